@@ -4,6 +4,7 @@ mod arguments;
 mod cell;
 mod machine;
 mod measure;
+mod mix;
 mod page;
 mod progress;
 pub mod report;
@@ -72,6 +73,12 @@ impl<'a> Bench<'a> {
         if !super::read::is_driven(file.request.program()) {
             return Err(Problem::could_not_run(format!("cannot measure {}: it has no workload", file.name()))
                 .help(super::read::WORKLOAD_HELP));
+        }
+        if let Some(contradiction) = mix::contradiction(file.request.program(), &file.request.options().profile) {
+            ui.warning(
+                &contradiction,
+                "give the closures of `drive` a `#[weight(..)]`, or correct the `#[rate(..)]` of the inputs",
+            );
         }
         Ok(Self { file, args, _state: state, rust, asked, ui, announcements: [Once::new(), Once::new()] })
     }

@@ -148,7 +148,7 @@ fn product(kind: Product, plan: &CheckedPlan, file: &FileRequest, args: &Args, u
 fn next(plan: &CheckedPlan, file: &FileRequest, ui: &Ui) -> Option<Suggestion> {
     let live = ui.live();
     live.say("evaluating alternatives");
-    Suggestion::of(plan, &|| file.sources(), explain::next_step(plan)?)
+    Suggestion::best(plan, &|| file.sources(), explain::next_step(plan))
 }
 
 /// The plan of the program in `source` as if it had been read from a file: generated code names the lines of this text.

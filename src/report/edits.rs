@@ -127,7 +127,7 @@ fn apply(name: &str, text: &str, edits: &[Edit]) -> (String, Vec<Range<usize>>) 
 }
 
 /// Returns the edited program, unless it has errors.
-fn read_edited(sources: &Sources, edits: &[Edit]) -> Option<Program> {
+pub(super) fn read_edited(sources: &Sources, edits: &[Edit]) -> Option<Program> {
     let mut edited = |name: &str| {
         let file = sources.files().iter().find(|file| file.name == name).ok_or("it is no part of the program")?;
         Ok(apply(name, &file.text, edits).0)

@@ -84,7 +84,12 @@ impl Explanation {
         let (mut more, mut laws) = (explain::changes_that_gain(plan), explain::conditions_that_bind(plan));
         let longer = explain::longer_search(plan, [&mut more, &mut laws]);
         let in_words =
-            |found: Vec<_>| found.into_iter().filter_map(|found| Suggestion::of(plan, sources, found)).collect();
+            |found: Vec<_>| Vec::from_iter(found.into_iter().filter_map(|found| Suggestion::of(plan, sources, found)));
+        let restated = Suggestion::restatement(plan, sources);
+        more.retain(|other| restated.as_ref().is_none_or(|it| !it.supersedes(other)));
+        let mut more = in_words(longer.into_iter().chain(more).collect());
+        more.extend(restated);
+        more.sort_by(|one, other| other.alternative.gain.total_cmp(&one.alternative.gain));
         Ok(Self {
             reason: "explanation",
             program: program.to_string(),
@@ -96,7 +101,7 @@ impl Explanation {
             rules: rules().iter().filter(|rule| operators.iter().any(|placed| placed.rule == rule.name)).collect(),
             operators,
             obstacles: Limit::all(plan, sources),
-            more: in_words(explain::best_first(longer.into_iter().chain(more))),
+            more,
             laws: in_words(laws),
             unreadable: explain::unreadable(plan),
             has_epochs: plan.source().has_scopes(),

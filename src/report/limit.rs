@@ -165,11 +165,12 @@ impl<'a> Writer<'a> {
 
     fn order(&self, stream: OperatorId, observer: OperatorId) -> Limit {
         const BY_KEY: &str = "use `key_by` before `arrival_order` if only the order of each key matters";
+        const KEEP_KEYS: &str = "add `.ordered_by(key)` after the `scan` if only the order of each key matters";
         let op = self.op(observer);
         let discard = format!("add `.unordered()` before `{}`", written_name(op));
         let (verb, fix) = match op.kind() {
-            Kind::Sink => ("shows", format!("{discard} if clients do not rely on that order")),
-            Kind::Hop => ("sends", format!("{discard} if neither order nor gaps after a crash matter, or {BY_KEY}")),
+            Kind::Sink => ("shows", format!("{KEEP_KEYS}, or {discard} if clients rely on no order")),
+            Kind::Hop => ("sends", format!("{KEEP_KEYS}, or {discard} if neither order nor gaps after a crash matter")),
             Kind::Ordered => ("reads", BY_KEY.to_string()),
             _ => ("reads", format!("{discard} if that order does not matter")),
         };
@@ -249,7 +250,7 @@ fn in_words(cause: Cause) -> (&'static str, &'static str) {
         }
         Cause::Rejected(Rejection::Gaps) => (
             "delivers a sequence to one process, because a crash of the sender must leave no gaps",
-            "use `key_by` before the sequence is ordered, or add `.unordered()` before it is sent",
+            "add `.ordered_by(key)` before it is sent if a prefix of each key suffices, or `.unordered()` if gaps do not matter",
         ),
         Cause::Rejected(Rejection::FixedAddress) => (
             "receives all requests at one address",

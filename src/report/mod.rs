@@ -10,6 +10,7 @@ mod key_names;
 mod limit;
 mod obstacles;
 mod plan;
+mod restatement;
 mod suggestion;
 pub mod words;
 

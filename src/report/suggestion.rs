@@ -1,8 +1,9 @@
 //! Changes that would allow more, with what to write or to say for each.
 
 use super::edits::{Edit, Edited, EditedLine, edited_lines, try_edits};
-use super::{obstacles, words};
+use super::{obstacles, restatement, words};
 use serde::Serialize;
+use std::collections::BTreeSet;
 use suki_driver::CheckedPlan;
 use suki_ir::connectors::written_name;
 use suki_ir::{Op, OperatorId, Program, Sources};
@@ -33,6 +34,49 @@ pub struct Suggestion {
 }
 
 impl Suggestion {
+    /// Returns the better of `alternative` and the weakest [restatement](Self::restatement).
+    pub fn best(
+        plan: &CheckedPlan,
+        sources: &dyn Fn() -> Option<Sources>,
+        alternative: Option<Alternative>,
+    ) -> Option<Self> {
+        let restated = Self::restatement(plan, sources);
+        let is_better = |it: &Alternative| restated.as_ref().is_none_or(|restated| !restated.supersedes(it));
+        let alternative = alternative.filter(is_better).and_then(|it| Self::of(plan, sources, it));
+        let gain = |it: &Self| it.alternative.gain;
+        restated.into_iter().chain(alternative).max_by(|one, other| gain(one).total_cmp(&gain(other)))
+    }
+
+    /// Returns the weakest edits of the `sources` that let the program scale, if there are any.
+    pub fn restatement(plan: &CheckedPlan, sources: &dyn Fn() -> Option<Sources>) -> Option<Self> {
+        let sources = sources()?;
+        let (all, throughput_per_s) = restatement::weakest(plan, &sources)?;
+        let (change, gain) =
+            (Change::Together { changes: Vec::new() }, throughput_per_s / plan.after().throughput_per_s);
+        let edits = Vec::from_iter(all.iter().flat_map(|it| it.edits.clone()));
+        let how = Vec::from_iter(BTreeSet::from_iter(all.iter().map(|it| it.how.clone())));
+        Some(Self {
+            alternative: Alternative { change, throughput_per_s, gain },
+            words: Vec::from_iter(all.into_iter().map(|it| it.words)).join("; "),
+            how: in_a_row(&how),
+            lines: edited_lines(&sources, &edits),
+            edits,
+            operator: Some(()),
+            port: Some(()),
+        })
+    }
+
+    /// Returns whether `other` only discards orders, for little more gain than this restatement has.
+    pub fn supersedes(&self, other: &Alternative) -> bool {
+        let changes = if let Change::Together { changes } = &other.change {
+            changes
+        } else {
+            std::slice::from_ref(&other.change)
+        };
+        changes.iter().all(|change| matches!(change, Change::Unordered { .. }))
+            && self.alternative.gain >= other.gain * restatement::THROUGHPUT_SHARE_MIN
+    }
+
     /// Describes a change. Returns `None` if it is an edit of the `sources` that has errors, or that does not bring its gain.
     pub fn of(plan: &CheckedPlan, sources: &dyn Fn() -> Option<Sources>, alternative: Alternative) -> Option<Self> {
         let is_statement = matches!(

@@ -38,6 +38,8 @@ pub fn of(name: &str) -> Option<&'static str> {
         "decouple" => "streams moved to a helper",
         "partition" => "streams partitioned by a key",
         "send-by-key" => "sequences sent between partitions with the same key",
+        "lock-keys" => "locks for steps with several keys",
+        "order-by-key" => "results that partitions send in the order of each key",
         "partition-together" => "operators that send the results of one element in one message for each key",
         "gather-together" => "operators that gather the results of one element in one message",
         "gather" => "streams gathered from partitions",

@@ -345,8 +345,11 @@ fn costliest(report: &Report) -> Option<(&'static str, String)> {
 
 /// Returns the rows for the obstacle, its fix and the best planned change. Long texts continue in rows without a name.
 fn advice(report: &Report) -> Vec<(&'static str, String)> {
+    // An edit that has been planned replaces the general advice.
+    let rows = if report.refused.as_ref().is_some_and(|step| !step.lines.is_empty()) { 1 } else { 2 };
     let obstacle =
         report.obstacle.iter().flat_map(|limit| [("obstacle", limit.to_string()), ("help", limit.fix.clone())]);
+    let obstacle = obstacle.take(rows);
     let suggestion = report.refused.iter().map(|step| {
         ("suggestion", format!("a further {:.2}x with {}: {}", step.alternative.gain, step.how, step.words))
     });
