@@ -9,5 +9,6 @@ pub const TYPE: &str = "UniqueIds";
 pub fn is_mentioned(program: &Program) -> bool {
     let closures = program.operators.iter().flat_map(|operator| operator.op.closures());
     let mut texts = program.items.iter().map(|item| item.text.as_str()).chain(closures.map(|closure| closure.text()));
-    texts.any(|text| text.contains(TYPE))
+    let is_separator = |letter: char| !letter.is_alphanumeric() && letter != '_';
+    texts.any(|text| text.contains(TYPE) && text.split(is_separator).any(|word| word == TYPE))
 }

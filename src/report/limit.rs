@@ -171,6 +171,10 @@ impl<'a> Writer<'a> {
         let (verb, fix) = match op.kind() {
             Kind::Sink => ("shows", format!("{KEEP_KEYS}, or {discard} if clients rely on no order")),
             Kind::Hop => ("sends", format!("{KEEP_KEYS}, or {discard} if neither order nor gaps after a crash matter")),
+            _ if suki_ir::key_order::key(op).is_some() => {
+                let fix = "order by the key of the state's entries, or replace `ordered_by` with `unordered()` if no order matters";
+                ("reads", fix.to_string())
+            }
             Kind::Ordered => ("reads", BY_KEY.to_string()),
             _ => ("reads", format!("{discard} if that order does not matter")),
         };

@@ -140,6 +140,8 @@ fn verdict_around_scopes(
     certificate: &Certificate,
     permissions: &Permissions,
 ) -> Result<(Checked, Equated), Vec<Refusal>> {
+    let is_well_numbered = plan.operators.iter().flat_map(|it| &it.inputs).all(|id| id.index() < plan.operators.len());
+    let wirings = if is_well_numbered { suki_ir::locks::Wiring::all(plan) } else { Vec::new() };
     let (mut plan, mut certificate) = (Cow::Borrowed(plan), Cow::Borrowed(certificate));
     let (placements, mut ids) = (plan.operators.len(), Vec::from_iter(plan.operator_ids()));
     for remove in [locks::remove, packing::remove] {
@@ -150,7 +152,13 @@ fn verdict_around_scopes(
     }
     let (checked, equated) = verdict_without_packing(source, &plan, &certificate, permissions)
         .map_err(|refusals| renumbered(refusals, &ids))?;
-    let equated = equated.into_iter().map(|(id, original)| (ids[id.index()], original)).collect();
+    // Locks wrap the events and the results of their `scan` in messages.
+    let unwrapped = |id: OperatorId| match wirings.iter().find(|it| [it.order, it.scan].contains(&id)) {
+        Some(wiring) => (id == wiring.scan).then_some(wiring.results),
+        None => Some(id),
+    };
+    let equated =
+        equated.into_iter().filter_map(|(id, original)| Some((unwrapped(ids[id.index()])?, original))).collect();
     Ok((Checked { placements, ..checked }, equated))
 }
 

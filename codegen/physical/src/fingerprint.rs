@@ -7,6 +7,7 @@ use crate::{Channel, PhysicalPlan};
 use proc_macro2::TokenStream;
 use quote::ToTokens;
 use std::collections::BTreeMap;
+use suki_ir::locks::{self, LockedScan, Wiring};
 use suki_ir::state::{Items, hash_tokens, types_and_constants};
 use suki_ir::{HASH_START, LocationId, Op, OperatorId, hash_text};
 
@@ -41,7 +42,7 @@ pub fn generated_channels(plan: &PhysicalPlan, element: impl Fn(OperatorId) -> T
             }
         }
         let key = channel.key().map(|key| key.closure().into_token_stream());
-        for tokens in key.into_iter().chain([element(channel.id)]) {
+        for tokens in key.into_iter().chain([element(channel.id)]).chain(locks(plan, channel)) {
             items.with_items(tokens).into_iter().for_each(|tokens| add(&hash_tokens(tokens, HASH_START).to_string()));
         }
         hash
@@ -107,6 +108,19 @@ impl Native {
     }
 }
 
+/// Returns the code that gives the messages of locks their meaning, if `channel` carries them.
+///
+/// These messages contain encoded entries, and their position in the list of an event's keys. Their own type shows neither.
+fn locks(plan: &PhysicalPlan, channel: &Channel) -> Option<TokenStream> {
+    channel.key().filter(|key| key.text() == locks::ROUTE)?;
+    let wiring = Wiring::all(&plan.program).into_iter().find(|wiring| wiring.channel == channel.id)?;
+    let LockedScan { init, step, keys, tables, .. } = LockedScan::of(plan.op(wiring.scan))?;
+    let mut tokens = TokenStream::from_iter([init, keys, tables].map(|it| it.closure().into_token_stream()));
+    tokens.extend(step.closure().inputs.first().map(ToTokens::to_token_stream));
+    tokens.extend(types(plan));
+    Some(tokens)
+}
+
 /// Returns the name of a channel's operator, with the way in which the receiver assigns keys to partitions.
 fn operator(plan: &PhysicalPlan, channel: &Channel) -> String {
     format!("{}{}", plan.op(channel.id).name(), plan.topology.partitions(channel.to).marker())
@@ -114,4 +128,40 @@ fn operator(plan: &PhysicalPlan, channel: &Channel) -> String {
 
 fn types(plan: &PhysicalPlan) -> TokenStream {
     types_and_constants(&plan.program).map(|(_, item)| item.into_token_stream()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the fingerprint of the channel of a scan with locks, after a change of its text.
+    fn of_locks(from: &str, to: &str) -> Option<u64> {
+        let texts =
+            ["|| Books::default()", "|books, x, out| out.push(x)", "|x| x.1", "|x, keys| keys.lock(&x.1)", "|s, _| s"];
+        let [init, step, route, keys, tables] = texts.map(locks::closure);
+        let scan = LockedScan { init, step, route, keys, tables }.op("(ClientId, u64)");
+        let [init, step] = [0, 1].map(|at| scan.closures()[at].to_string());
+        let text = format!(
+            "struct Account {{ balance: u32 }} type Books = std::collections::BTreeMap<u64, Account>;
+            process p; external clients; helper h of p[2];
+            let effects = clients.input::<u64>(\"in\").send(h, |x| x.1).map({}).union(sent).arrival_order().scan({init}, {step});
+            let sent = effects.filter_map({}).send(h, {});
+            clients.output(\"out\", effects.filter_map({}));",
+            locks::START,
+            locks::MESSAGES,
+            locks::ROUTE,
+            locks::RESULTS
+        );
+        let plan = PhysicalPlan::of(&suki_ir::parse(&text.replace(from, to)).0);
+        let channel = plan.topology.channels.iter().position(|channel| locks(&plan, channel).is_some());
+        channel.map(|at| generated_channels(&plan, |_| TokenStream::new())[at])
+    }
+
+    #[test]
+    fn messages_of_locks_depend_on_the_listed_keys_and_the_types_of_entries() {
+        let unchanged = of_locks("process", "process").expect("it has such a channel");
+        assert_eq!(of_locks("out.push(x)", "out.extend([x])"), Some(unchanged));
+        assert_ne!(of_locks("lock(&x.1)", "lock(&x.0)"), Some(unchanged));
+        assert_ne!(of_locks("u32", "u64"), Some(unchanged));
+    }
 }

@@ -141,7 +141,8 @@ fn check_ordered_by(graph: &Graph, places: &[Place], orders: &[Order], id: Opera
         return Some(error.help("write `.ordered_by(|element| key)`, or remove the attribute"));
     }
     if matches!(places[id.index()].clock, Clock::Inside(_) | Clock::Atomic(_)) {
-        let error = Diagnostic::new(Code::WrongAttribute, span, "`ordered_by` cannot stand in a tick or an epoch");
+        let error =
+            Diagnostic::new(Code::WrongClock, span, "`ordered_by` and `interleave` cannot stand in a tick or an epoch");
         return Some(error.help("call it on the stream that leaves it"));
     }
     (orders[input.index()] == Order::None).then(|| {

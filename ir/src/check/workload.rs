@@ -13,7 +13,12 @@ use std::collections::{BTreeMap, HashMap};
 
 /// Reports clauses that the program cannot be driven or judged by.
 pub(super) fn check(graph: &Graph, vocabulary: &Vocabulary, types: &[Ty]) -> Vec<Diagnostic> {
-    let Some(workload) = &graph.program.workload else { return Vec::new() };
+    let closures = graph.program.operators.iter().flat_map(|operator| operator.op.closures());
+    let diagnostics = Vec::from_iter(closures.filter(|closure| closure.has_attribute("weight")).map(|closure| {
+        Diagnostic::new(Code::WrongAttribute, closure.span(), "only the closure of a `drive` clause has a `#[weight]`")
+            .help("remove it; `#[rate]` on a `let` says how many elements a stream has")
+    }));
+    let Some(workload) = &graph.program.workload else { return diagnostics };
     let mut ports = Ports::default();
     for id in graph.program.operator_ids() {
         match &graph.op(id).op {
@@ -28,7 +33,7 @@ pub(super) fn check(graph: &Graph, vocabulary: &Vocabulary, types: &[Ty]) -> Vec
         _ => None,
     });
     let answers: Vec<(&str, &str)> = answers.collect();
-    let mut pass = Pass { vocabulary, types, ports, span: Span::NONE, diagnostics: Vec::new() };
+    let mut pass = Pass { vocabulary, types, ports, span: Span::NONE, diagnostics };
     let mut first_of: HashMap<(&str, &str, &str), Span> = HashMap::new();
     for (at, clause) in workload.clauses.iter().enumerate() {
         pass.span = workload.span(at);

@@ -37,10 +37,18 @@ fn locks(outcome: &Outcome) -> bool {
 #[test]
 fn steps_with_two_keys_or_a_list_of_keys_are_partitioned() {
     let list = bank(CREDIT, "for other in &order.others { state.0.insert(*other, amount); }");
-    for text in [BANK, &list] {
+    let only_list = list.replace("from: u64, to: u64, ", "").replace("state.0.remove(&order.from).unwrap_or(1)", "1");
+    for text in [BANK, &list, &only_list] {
         let outcome = planned(text, false);
         assert!(locks(&outcome) && gain(&outcome) > 8.0, "{}x\n{}", gain(&outcome), outcome.plan);
     }
+}
+
+#[test]
+fn a_list_is_locked_once_however_often_the_step_reads_it() {
+    let once = "for other in &order.others { state.0.insert(*other, amount); }";
+    let plans = [once, &once.repeat(2)].map(|loops| planned(&bank(CREDIT, loops), false).plan.to_string());
+    assert_eq!(plans.map(|plan| plan.matches("keys.entry(").count()), [2, 2]);
 }
 
 #[test]

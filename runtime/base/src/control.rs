@@ -36,7 +36,7 @@ pub const CLOSED_FILE: &str = "closed";
 
 /// The files and the exit code with which a durable process reports a message that crashes it.
 pub mod quarantine {
-    pub use crate::quarantine::{EXIT_CODE, FORMAT, HELD, MARKER, Record, SKIPPED};
+    pub use crate::quarantine::{EXIT_CODE, FORMAT, HELD, LOCKS_SUFFIX, MARKER, Record, SKIPPED};
 }
 
 /// Access to the files of a durable process without its program, for backups and for printing state.

@@ -36,6 +36,9 @@ pub const HELD: &str = "held";
 pub const SKIPPED: &str = "skipped";
 /// The version of [`Record`].
 pub const FORMAT: u32 = 1;
+/// The end of the name of a channel on which partitions lock keys. Dropping one of its messages would tear a step apart, so none is skipped.
+#[doc(hidden)]
+pub const LOCKS_SUFFIX: &str = "_key_locks";
 
 thread_local! {
     /// The folder of the durable process on this thread, once it has replayed its log.
@@ -159,7 +162,10 @@ impl Screening {
         let Some(Origin { name: from, is_client, position }) = screen.origin.take() else { return false };
         let seed = XxHash3_64::oneshot(format!("{from} {position} {}", element.channel).as_bytes());
         let id = format!("{:016x}", XxHash3_64::oneshot_with_seed(seed, element.payload));
-        if screen.skipped.contains(&id) {
+        let channel = plan.channels.get(element.channel as usize).map_or("rerouted", |it| it.name);
+        if screen.skipped.contains(&id) && channel.ends_with(LOCKS_SUFFIX) && !is_client {
+            log.line(Level::Warn, "not_skipped", &[("id", &id), ("why", &"it holds locks: deploy a fix")]);
+        } else if screen.skipped.contains(&id) {
             log.line(Level::Warn, "skipped", &[("id", &id), ("from", &from)]);
             return true;
         }
@@ -169,7 +175,7 @@ impl Screening {
             process: plan.name(me),
             from,
             is_from_client: is_client,
-            channel: plan.channels.get(element.channel as usize).map_or("rerouted", |it| it.name).into(),
+            channel: channel.into(),
             bytes: element.payload.len(),
             ..Record::default()
         };

@@ -8,7 +8,7 @@ use crate::{IoContext, Result};
 use std::io;
 use std::path::{Path, PathBuf};
 pub use suki_runtime_base::control::quarantine::Record;
-use suki_runtime_base::control::quarantine::{FORMAT, HELD, MARKER, SKIPPED};
+use suki_runtime_base::control::quarantine::{FORMAT, HELD, LOCKS_SUFFIX, MARKER, SKIPPED};
 use suki_runtime_base::disk::{self, Access, File};
 
 /// A saved message.
@@ -23,8 +23,12 @@ pub struct Message {
 }
 
 impl Message {
-    /// Makes the process drop the message from its next start on.
+    /// Makes the process drop the message from its next start on. Refuses a message by which partitions lock keys.
     pub fn skip(&self) -> Result<()> {
+        if self.record.channel.ends_with(LOCKS_SUFFIX) && self.status == HELD {
+            let why = "its keys would stay locked, and a step might take effect only in part; deploy a fix instead";
+            return Err(io::Error::other(why)).context("skip", &self.file);
+        }
         let renamed = disk::rename(&self.file, &self.file.with_extension(SKIPPED));
         renamed.and_then(|()| disk::sync_name(&self.file)).context("rename", &self.file)
     }
@@ -71,6 +75,14 @@ fn read(file: &Path) -> io::Result<Record> {
 mod tests {
     use super::*;
     use disk::simulated::scenario::*;
+
+    #[test]
+    fn a_message_that_locks_keys_is_not_skipped() {
+        let mut record = Record::default();
+        record.channel = format!("paid_send{LOCKS_SUFFIX}");
+        let error = Message { record, status: HELD.into(), file: "a.held".into() }.skip().expect_err("it is refused");
+        assert!(error.to_string().contains("deploy a fix"), "{error}");
+    }
 
     #[test]
     fn skipping_survives_power_cuts() {

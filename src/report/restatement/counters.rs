@@ -54,6 +54,14 @@ fn enclosing(text: &str, position: usize) -> (&str, &str) {
     (name, &text[start..end_of_block(text, position)])
 }
 
+/// Returns whether the number at `place` is assigned, compared or computed with. An ID is only copied.
+fn is_operand(text: &str, place: &Range<usize>) -> bool {
+    let (before, after) = (text[..place.start].trim_end(), text[place.end..].trim_start());
+    after.starts_with(['+', '-', '*', '/', '%', '<', '>', '=', '!'])
+        || before.ends_with(['+', '-', '*', '/', '%', '<'])
+        || ["==", "!=", "<=", ">=", " >"].iter().any(|operator| before.ends_with(operator))
+}
+
 /// Returns the edits for the counter whose place ends at `end`, where it is incremented.
 fn replace(file: &SourceFile, end: usize) -> Option<Restatement> {
     let text = file.text.as_str();
@@ -77,6 +85,12 @@ fn replace(file: &SourceFile, end: usize) -> Option<Restatement> {
 
     let (reads, read) = (find(text, place), format!("= {place};"));
     let later = Vec::from_iter(reads.iter().filter(|at| (after..end_of_block(text, after)).contains(&at.start)));
+    let is_copy_type = text[..declaration.start].rsplit_once("struct ").is_some_and(|(before, _)| {
+        before.rsplit(['}', ';']).next().is_some_and(|attributes| !find(attributes, "Copy").is_empty())
+    });
+    if is_copy_type || later.iter().any(|at| is_operand(text, at)) {
+        return None;
+    }
     let (before, next) = (text[..start].trim_end(), text[after..].trim_start());
     let is_copied_next = next.starts_with("let ") && next.split_inclusive(';').next()?.ends_with(&read);
     match later[..] {
@@ -134,5 +148,7 @@ mod tests {
     fn a_number_that_is_read_elsewhere_is_no_id() {
         assert_eq!(edited("if c { s.last += 1; g(s.last); } s.last"), "");
         assert_eq!(edited("s.last += 1; 0"), "");
+        assert_eq!(edited("s.last += 1; g(s.last); s.last += 1; s.last"), "");
+        assert_eq!(edited("s.last += 1; if s.last <= 100 { 1 } else { 0 }"), "");
     }
 }

@@ -5,7 +5,7 @@
 
 mod print;
 
-use crate::eval::{Access, Evaluator, Part, Typed, is_fresh_id, list_of};
+use crate::eval::{Access, Evaluator, Part, Typed, is_fresh_id, list_of, with_numbered_items};
 use crate::{Passed, Reader, Type, Unknown, Value, unknown};
 use std::collections::BTreeSet;
 use suki_ir::Ty;
@@ -149,6 +149,7 @@ impl Reader<'_> {
         let mut entries: Vec<Entry> = Vec::new();
         for Access { table, entry, text, .. } in &accesses {
             for key in alternatives(&entry.value).ok_or_else(|| unknown::TOO_LARGE.at(text))? {
+                let key = with_numbered_items(&key, &Default::default());
                 if key != Value::Never && !entries.iter().any(|known| known.table == *table && known.key == key) {
                     entries.push(Entry { variants: variants.clone(), table: table.clone(), key, text: text.clone() });
                 }

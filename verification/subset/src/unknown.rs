@@ -130,12 +130,12 @@ pub(crate) const NO_COMMON_KEY: Cause = Cause(
 );
 pub(crate) const TWO_ENTRIES: Cause = Cause(
     "access one table with different keys",
-    "a plan can lock both keys if they are fields of the element, the state has only tables, and the input has no order; otherwise \
+    "a plan locks both keys only under the conditions of \"Steps with several keys\" in the manual; if this step cannot meet them, \
      start both keys with a field that the two entries always share",
 );
 pub(crate) const TWO_TABLES: Cause = Cause(
     "access two tables with different keys",
-    "a plan can lock both keys if they are fields of the element, the state has only tables, and the input has no order; otherwise \
+    "a plan locks both keys only under the conditions of \"Steps with several keys\" in the manual; if this step cannot meet them, \
      start both keys with the same field of the element, if that keeps their meaning",
 );
 pub(crate) const NO_ELEMENT_KEY: Cause = Cause(

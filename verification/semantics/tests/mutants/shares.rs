@@ -41,6 +41,17 @@ pub const PARTITION_TOGETHER: Mutant = Mutant {
     ..NONE
 };
 
+pub const GATHER: Mutant = Mutant {
+    rule: "gather",
+    wrong: "a replicated stream is gathered, which duplicates its elements",
+    common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1); clients.output(\"out\", z.map(|x| (0, x)));",
+    source: "let z = x.map(|x| x + 1);",
+    right: "helper h of a[2]; let z = x.exchange(h, |x| x).map(|x| x + 1).gather(a);",
+    mutant: "helper h of a[2]; let z = x.replicate(h).map(|x| x + 1).gather(a);",
+    sent: &[&[1]],
+    ..NONE
+};
+
 pub const GATHER_TOGETHER: Mutant = Mutant {
     rule: "gather-together",
     wrong: "a message repeats the results of earlier ones",

@@ -462,16 +462,7 @@ pub const RULES: &[Mutant] = &[
     crate::shares::SEND_BY_KEY,
     crate::shares::ORDER_BY_KEY,
     crate::shares::LOCK_KEYS,
-    Mutant {
-        rule: "gather",
-        wrong: "a replicated stream is gathered, which duplicates its elements",
-        common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1); clients.output(\"out\", z.map(|x| (0, x)));",
-        source: "let z = x.map(|x| x + 1);",
-        right: "helper h of a[2]; let z = x.exchange(h, |x| x).map(|x| x + 1).gather(a);",
-        mutant: "helper h of a[2]; let z = x.replicate(h).map(|x| x + 1).gather(a);",
-        sent: &[&[1]],
-        ..NONE
-    },
+    crate::shares::GATHER,
     crate::shares::GATHER_TOGETHER,
     Mutant {
         rule: "replicate",

@@ -33,7 +33,7 @@ pub(crate) use call::{EMPTY, REPEATED};
 pub(crate) use shared::Applied;
 use state::Place;
 pub(crate) use state::{Access, Part};
-pub(crate) use symbols::{is_fresh_id, list_of};
+pub(crate) use symbols::{is_fresh_id, list_of, with_numbered_items};
 pub(crate) use update::Updates;
 
 type Evaluated<T = Typed> = Result<T, Unknown>;

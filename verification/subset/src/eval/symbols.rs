@@ -7,6 +7,7 @@ use crate::syntax::Expr;
 use crate::types::Type;
 use crate::unknown;
 use crate::value::Value;
+use std::cell::RefCell;
 
 /// The prefixes of the symbols. No literal or path begins with one.
 const FRESH_ID: &str = "new ID ::";
@@ -22,6 +23,20 @@ pub(crate) fn is_fresh_id(value: &Value) -> bool {
 /// Returns the list, if `value` is some item of it.
 pub(crate) fn list_of(value: &Value) -> Option<&Value> {
     if let Value::Operation(name, _, list) = value { list.first().filter(|_| name.starts_with(ITEM)) } else { None }
+}
+
+/// Renumbers the items in `key` by their first occurrence. Keys from two loops over one list then become equal.
+pub(crate) fn with_numbered_items(key: &Value, seen: &RefCell<Vec<String>>) -> Value {
+    key.rewritten(&|value| {
+        let (Value::Operation(name, ty, _), Some(list)) = (value, list_of(value)) else { return None };
+        let list = with_numbered_items(list, seen);
+        let mut seen = seen.borrow_mut();
+        let number = seen.iter().position(|known| known == name).unwrap_or_else(|| {
+            seen.push(name.clone());
+            seen.len() - 1
+        });
+        Some(Value::operation(&format!("{ITEM}{number}"), ty, vec![list]))
+    })
 }
 
 impl Evaluator<'_> {

@@ -7,7 +7,7 @@ use super::{Cases, Search, print};
 use crate::Key;
 use crate::analyses::lineage::Memo;
 use suki_ir::Ty;
-use suki_subset::{LockCases, Type, Value};
+use suki_subset::{Container, LockCases, Type, Value};
 
 /// Returns the key by which events with these locks are routed.
 pub(crate) fn first_lock(memo: &Memo, locks: &LockCases, element: &Ty) -> Option<Key> {
@@ -43,6 +43,10 @@ impl Search<'_> {
         let is_number = |field: &Value| matches!(self.reader.type_of(field), Type::Int(Some("u64" | "u32")));
         let key = keys.iter().filter(is_total).cloned().reduce(larger);
         let key = key.or_else(|| self.fields_within(variants).find(is_number));
+        let is_list = |field: &Value| {
+            matches!(self.reader.type_of(field), Type::Std(Container::Vec, _)) && self.reader.hashable(field).is_ok()
+        };
+        let key = key.or_else(|| self.fields_within(variants).find(is_list));
         types.extend(key.iter().map(|key| self.reader.type_of(key).owned()));
         key.map_or(Cases::Free, Cases::Value)
     }
