@@ -296,9 +296,9 @@ pub fn query(kubectl: &Kubectl, deployment: &Deployment, process: &str) -> Optio
     serde_json::from_str(&kubectl.query_pod_within(&pod_name(deployment, process), "members", QUERY_TIMEOUT).ok()?).ok()
 }
 
-/// Makes the nodes update the mounted record now.
+/// Makes the nodes update the mounted record now. Gateways need it too, because they connect only to the wanted slots.
 pub fn refresh_pods(kubectl: &Kubectl, deployment: &Deployment) {
-    let selector = format!("{},app.kubernetes.io/component=instance", deployment.selector());
+    let selector = deployment.selector();
     // A failure only delays the update.
     let _ = kubectl.run(&[
         "annotate",

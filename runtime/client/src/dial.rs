@@ -20,6 +20,11 @@ pub(super) trait LinkHandle {
     /// Returns the first and the longest pause between attempts to connect.
     fn redial(&self) -> (Duration, Duration);
 
+    /// Returns whether to skip an attempt to connect, given the pauses since the last one.
+    fn skips_attempt(&self, _waited: Duration) -> bool {
+        false
+    }
+
     /// Returns the client's part of the next handshake.
     fn hello(&self) -> From;
 
@@ -60,16 +65,20 @@ async fn handshake(link: &impl LinkHandle) -> io::Result<Reading> {
 /// Reads from the connection that a first [`dial`] has made, if any, and reconnects with exponential backoff. Never returns.
 pub(super) async fn stay_connected(link: impl LinkHandle, mut reading: Option<Reading>) {
     let (first, longest) = link.redial();
-    let mut pause = first;
+    let (mut pause, mut waited) = (first, Duration::ZERO);
     loop {
-        if let Some(reading) = reading {
+        if let Some(reading) = reading.take() {
             let why = read(&link, reading).await;
             link.lost(&why);
             pause = first;
         }
         sleep(pause).await;
+        waited += pause;
         pause = (pause * 2).min(longest);
-        reading = dial(&link).await.ok();
+        if !link.skips_attempt(waited) {
+            waited = Duration::ZERO;
+            reading = dial(&link).await.ok();
+        }
     }
 }
 

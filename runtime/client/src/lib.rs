@@ -34,6 +34,7 @@ pub mod simulated;
 mod think;
 mod timeouts;
 mod transfers;
+mod vacancy;
 pub mod workload;
 
 pub use entry::main;

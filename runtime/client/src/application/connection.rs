@@ -12,7 +12,7 @@ use crate::link::Greeting;
 use crate::transport::Writing;
 use crate::wire::WireError;
 use crate::wire::hello::{From, Refusal, Welcome};
-use crate::{Membership, Place, Plan};
+use crate::{Membership, Place, Plan, vacancy};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::sync::{Notify, Semaphore};
@@ -252,6 +252,16 @@ impl LinkHandle for Handle {
 
     fn redial(&self) -> (Duration, Duration) {
         (REDIAL.0, self.shared.state().routes().redial_max(self.link, REDIAL.1))
+    }
+
+    fn skips_attempt(&self, waited: Duration) -> bool {
+        let may_skip = {
+            let state = self.shared.state();
+            let (routes, is_overdue) = (state.routes(), state.has_call_older_than(vacancy::OVERDUE));
+            routes.can_rejoin[self.link] && waited < vacancy::interval(routes.places.len(), is_overdue)
+        };
+        let (plan, access, place) = self.target();
+        may_skip && vacancy::is_vacant(&access.membership, plan, place)
     }
 
     fn hello(&self) -> From {

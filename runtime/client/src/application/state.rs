@@ -425,6 +425,12 @@ impl State {
         late.into_iter().for_each(|slot| self.send_again(slot));
     }
 
+    /// Returns whether a caller has waited longer than `age` for its reply.
+    pub fn has_call_older_than(&self, age: Duration) -> bool {
+        let limit_ns = self.now_ns().saturating_sub(age.as_nanos() as u64);
+        self.requests.all_waiting().any(|it| it.due_ns < limit_ns && self.waiting.contains_key(&it.i))
+    }
+
     fn now_ns(&self) -> u64 {
         self.started.elapsed().as_nanos() as u64
     }
