@@ -40,6 +40,11 @@ pub fn is_paused(object: &Value) -> bool {
     object["metadata"]["labels"]["suki-opt/plan"] == PAUSED
 }
 
+/// Returns whether `kubectl rollout undo` has returned a StatefulSet to the paused template of an earlier migration.
+pub fn is_paused_by_undo(set: &Value) -> bool {
+    is_paused(&set["spec"]["template"]) && !is_paused(set)
+}
+
 /// Returns whether an object is being deleted.
 pub fn is_terminating(object: &Value) -> bool {
     !object["metadata"]["deletionTimestamp"].is_null()
@@ -54,6 +59,11 @@ pub fn is_ready(pod: &Value) -> bool {
 /// Returns whether the container of a pod runs, so that commands can be executed in it.
 pub fn is_started(pod: &Value) -> bool {
     is_ready(pod) || pod["status"]["containerStatuses"][0]["state"]["running"].is_object()
+}
+
+/// Returns whether a pod is ready, or is paused and can transfer its state. A paused pod never passes its readiness probe.
+pub fn is_usable(pod: &Value) -> bool {
+    if is_paused(pod) { is_started(pod) } else { is_ready(pod) }
 }
 
 /// Returns whether the process of a pod has loaded its state. Unlike readiness, this does not depend on other members.
@@ -95,7 +105,13 @@ pub fn as_applied(object: &Value) -> Value {
 
 /// Returns whether applying `object` would create it, or change the specification of its counterpart among `present`.
 pub fn differs(object: &Value, present: &[Value]) -> bool {
-    find(present, object).is_none_or(|found| as_applied(found)["spec"] != object["spec"])
+    find(present, object).is_none_or(|found| as_applied(found)["spec"] != object["spec"] || is_paused_by_undo(found))
+}
+
+/// Returns the `present` StatefulSets with these `names`. One that is [paused by mistake](is_paused_by_undo) has its applied form.
+pub fn named_sets(present: &[Value], names: &[String]) -> Vec<Value> {
+    let named = present.iter().filter(|it| is_set(it) && names.iter().any(|name| name == name_of(it)));
+    named.map(|set| if is_paused_by_undo(set) { as_applied(set) } else { set.clone() }).collect()
 }
 
 /// Returns an object as it was before the upgrade `id`, which is `null` if the upgrade has created it. `None`: it is unchanged.

@@ -201,18 +201,15 @@ impl<'a> Rollout<'a> {
 
     /// Replaces the processes of the `old` version, up to the point until which it can be restored.
     fn upgrade(&self, old: &Record, target: &Target, present: &[Value], image: &Image) -> Result<()> {
-        let sets: Vec<&Value> = {
-            let names = self.sets_in(&old.manifest);
-            present.iter().filter(|it| is_set(it) && names.iter().any(|name| name == name_of(it))).collect()
-        };
-        let is_running = !sets.is_empty() && !sets.iter().any(|set| is_paused(set));
+        let sets = objects::named_sets(present, &self.sets_in(&old.manifest));
+        let is_running = !sets.is_empty() && !sets.iter().any(is_paused);
         // Another image of the same plan may be unable to read the state.
         let has_new_code = sets.iter().any(|set| container(set)["image"] != *image.name);
         let dry_run = if is_running && has_new_code { self.dry_run(old)? } else { None };
         self.deliver(image)?;
         self.try_image(&target.objects)?;
         self.provide_secrets()?;
-        let flags_differ = |set: &&Value| {
+        let flags_differ = |set: &Value| {
             find(&target.objects, set).is_some_and(|new| container(new)["command"] != container(set)["command"])
         };
         let reason = if !self.unborn_founders().is_empty() {

@@ -6,7 +6,9 @@
 mod job;
 
 use crate::absence::Absence;
-use crate::objects::{component, is_live, is_ready, is_set, is_started, is_terminating};
+use crate::objects::{
+    component, is_live, is_paused, is_paused_by_undo, is_ready, is_set, is_started, is_terminating, is_usable,
+};
 use crate::{Error, Kubectl, Result, name_of};
 use serde_json::Value;
 use std::cell::{Cell, RefCell};
@@ -18,6 +20,8 @@ use suki_supervisor::{Context, Progress};
 pub const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The time that a StatefulSet gets to create its pod or to replace an unready one.
 const CONTROLLER_TIMEOUT: Duration = Duration::from_secs(10);
+/// The time that a StatefulSet gets to replace a paused pod. It is shorter, because the service is stopped meanwhile.
+const RESUME_TIMEOUT: Duration = Duration::from_secs(3);
 /// The time for which an error may persist that the kubelet retries. It pulls an image three times in this period.
 const RETRY_TIMEOUT: Duration = Duration::from_secs(45);
 /// The time that a `#[rejoin]` member which was down before the rollout gets to become ready with a new template.
@@ -58,9 +62,9 @@ impl Workloads {
         self.pod(name_of(set)).filter(|pod| is_current(set, pod) && !is_terminating(pod))
     }
 
-    /// Returns whether a StatefulSet has a ready pod with its current template.
+    /// Returns whether a StatefulSet has a pod with its current template that is ready, or that a rollout has paused.
     pub fn is_ready(&self, set: &str) -> bool {
-        self.current_pod(set).is_some_and(is_ready)
+        self.current_pod(set).is_some_and(is_usable) && !self.set(set).is_some_and(is_paused_by_undo)
     }
 
     /// Returns whether a StatefulSet has a pod with its current template whose process has loaded its state.
@@ -258,9 +262,8 @@ impl<'a> Watch<'a> {
             }
             Health::Stale => {
                 // Some releases of Kubernetes never replace a pod that is not ready.
-                if age > CONTROLLER_TIMEOUT.min(self.timeout / 2)
-                    && self.kubectl.delete(&[format!("pod/{name}")]).is_ok()
-                {
+                let patience = if is_paused(object) { RESUME_TIMEOUT } else { CONTROLLER_TIMEOUT };
+                if age > patience.min(self.timeout / 2) && self.kubectl.delete(&[format!("pod/{name}")]).is_ok() {
                     problems.since.remove(name);
                 }
                 "waiting to be replaced".into()
@@ -354,7 +357,7 @@ fn health(pod: &Value, earlier: Option<u64>, restarts: Restarts) -> Health {
         let reason = reason.map_or(String::new(), |reason| format!(" ({reason})"));
         return Health::Exited(format!("it exited with code {}{reason}", ended["exitCode"]));
     }
-    if is_ready(pod) {
+    if is_usable(pod) {
         return Health::Ready;
     }
     let mut conditions = pod["status"]["conditions"].as_array().into_iter().flatten();

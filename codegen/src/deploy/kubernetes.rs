@@ -287,9 +287,10 @@ impl Deployment {
             ("ports", Some(ports(&[("peers", PORT), ("admin", ADMIN_PORT)]))),
             // The first one waits while the state is read, the second finds a process that is stuck. The third says whether
             // the others can rely on it. That may need a majority, so neither starts nor addresses may depend on it.
+            // A paused pod fails the third, so that no disruption budget counts it as a member that serves.
             ("startupProbe", runs.then(|| probed(probe("/live"), 2, 2, START_PROBES))),
             ("livenessProbe", runs.then(|| probed(probe("/live"), 10, 10, 6))),
-            ("readinessProbe", runs.then(|| probed(probe("/ready"), 2, 5, 2))),
+            ("readinessProbe", Some(probed(probe("/ready"), 2, 5, 2))),
             ("securityContext", Some(confined())),
             ("volumeMounts", Some(json!([{ "name": volume.as_deref().unwrap_or(VOLUME), "mountPath": DATA }]))),
         ]);

@@ -1,5 +1,7 @@
 //! Rollouts of a Rust program against a simulated cluster, in which each step can be made to fail.
 
+mod operation;
+
 use super::path_of;
 use super::stand_in::{LAST_APPLIED, StandIn, name, ready, waiting};
 use crate::support::runs::{runs, wait_until};
@@ -149,6 +151,12 @@ fn break_new_pods(cluster: &StandIn, status: Value, selected: fn(&str, &Value) -
 /// Returns the groups of pods that were replaced together.
 fn replaced(cluster: &StandIn) -> Vec<Vec<String>> {
     cluster.cluster().replaced.iter().map(|(_, pods)| pods.clone()).collect()
+}
+
+/// Waits until the pod of the store runs a process that is not ready.
+fn wait_for_new_store(cluster: &StandIn) {
+    let is_starting = |pod: &mut Value| runs_process(pod) && pod["status"] != ready();
+    wait_until("it waits", || cluster.cluster().find("pod", STORE).is_some_and(is_starting));
 }
 
 fn has_paused(run: &Run) -> bool {
@@ -323,7 +331,7 @@ fn an_interrupted_migration_is_undone() {
     let interrupt = |name: &str| {
         break_new_pods(&cluster, waiting("ContainerCreating", 0), |name, pod| name == STORE && runs_process(pod));
         let deploy = deploying(&cluster, &PLANNED, &[]).stderr(Stdio::piped()).spawn().expect("it starts");
-        wait_until("it waits", || cluster.cluster().find("pod", STORE).is_some_and(|pod| pod["status"] != ready()));
+        wait_for_new_store(&cluster);
         signal(name, deploy.id());
         String::from_utf8(deploy.wait_with_output().expect("it ends").stderr).expect("it is UTF-8")
     };

@@ -34,7 +34,7 @@ pub struct Cluster {
     pub replaced: Vec<(usize, Vec<String>)>,
     /// The gateways that hold requests.
     pub held: BTreeSet<String>,
-    /// Returns the status of a new pod, given its name and its template. By default it is ready.
+    /// Returns the status of a new pod, given its name and its template. By default it has [`started`].
     pub status: Hook<Value>,
     /// Returns another reply to a call, given its input.
     pub intercept: Hook<Reply>,
@@ -137,6 +137,15 @@ pub fn ready() -> Value {
     json!({ "conditions": [{ "type": "Ready", "status": "True" }] })
 }
 
+/// Returns the status of a pod that has started well. A paused pod listens on no port, so it fails a readiness probe.
+pub fn started(pod: &Value) -> Value {
+    let is_probed = !pod["spec"]["containers"][0]["readinessProbe"].is_null();
+    match pod["metadata"]["labels"]["suki-opt/plan"] == "paused" && is_probed {
+        true => json!({ "containerStatuses": [{ "started": true, "state": { "running": {} } }] }),
+        false => ready(),
+    }
+}
+
 impl Cluster {
     pub fn find(&mut self, kind: &str, wanted: &str) -> Option<&mut Value> {
         self.objects.iter_mut().find(|object| has_kind(object, kind) && name(object) == wanted)
@@ -229,9 +238,9 @@ impl Cluster {
     }
 
     /// Replaces the pod of a StatefulSet or Deployment.
-    fn start(&mut self, owner: &Value) {
+    pub fn start(&mut self, owner: &Value) {
         let (pod_name, mut pod) = (format!("{}-0", name(owner)), owner["spec"]["template"].clone());
-        pod["status"] = (self.status)(&pod_name, &pod).unwrap_or_else(ready);
+        pod["status"] = (self.status)(&pod_name, &pod).unwrap_or_else(|| started(&pod));
         pod["kind"] = json!("Pod");
         pod["metadata"]["name"] = json!(pod_name);
         pod["metadata"]["uid"] = json!(format!("{pod_name}-{}", self.calls.len()));
@@ -265,7 +274,7 @@ impl Cluster {
     }
 
     fn exec(&mut self, pod: &str, action: &[&str], input: &Path) -> Reply {
-        if self.find("pod", pod).is_none_or(|pod| pod["status"] != ready()) {
+        if self.find("pod", pod).is_none_or(|pod| pod["status"] != started(pod)) {
             return Err("command terminated with exit code 128".into());
         }
         match action[1] {
