@@ -414,7 +414,8 @@ fn post(address: &str, body: &Value) -> Result<Value, String> {
     post_to(address, "requests", body)
 }
 
-/// Sends a request to an input of a gateway, and returns the reply, or else the whole response. Retries connecting.
+/// Sends a request to an input of a gateway, and returns the reply, or else the whole response. Retries connecting,
+/// and repeats a request that has timed out while it was held.
 fn post_to(address: &str, input: &str, body: &Value) -> Result<Value, String> {
     let (body, began) = (body.to_string(), Instant::now());
     loop {
@@ -429,6 +430,7 @@ fn post_to(address: &str, input: &str, body: &Value) -> Result<Value, String> {
         sent.and_then(|()| stream.read_to_string(&mut response)).map_err(|error| error.to_string())?;
         match response.split_once("\r\n\r\n").map(|(head, reply)| (head.split(' ').nth(1), reply)) {
             Some((Some("200"), reply)) => return Ok(serde_json::from_str(reply).expect("it is JSON")),
+            Some((Some("504"), problem)) if problem.contains("stopped for an upgrade") => {}
             _ => return Err(response),
         }
     }

@@ -127,7 +127,11 @@ fn run<F: Future<Output = Result<Gateway, String>>>(
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     runtime.map_err(|error| format!("cannot create the event loop: {error}"))?.block_on(async {
         let connect = application::Options { timeout: START_MAX, ..options.connect };
-        let relay = Arc::new(if handed.is_some() { Relay::followed() } else { Relay::among_others(options.successor) });
+        let relay = Arc::new(if handed.is_some() {
+            Relay::followed()
+        } else {
+            Relay::among_others(options.successor).holding_at_most(options.timeout)
+        });
         let connection = Arc::new(OnceLock::<Arc<Connection>>::new());
         if options.is_shared || handed.is_some() {
             let (obedient, connection) = (Arc::clone(&relay), Arc::clone(&connection));

@@ -23,6 +23,8 @@ pub struct Relay {
     linger: Duration,
     /// The address of the gateways that replace this one.
     successor: Option<String>,
+    /// The time limit of a held request. Another process ends the hold, and may have been killed.
+    hold_max: Duration,
     is_held: AtomicBool,
     is_leaving: AtomicBool,
     /// Whether it takes no more requests.
@@ -42,6 +44,8 @@ pub enum Admission<'a> {
     Forward(Call<'a>, &'a str),
     /// The caller has to connect again.
     Redirect,
+    /// It was held for too long.
+    TimedOut,
 }
 
 /// A request in flight.
@@ -65,11 +69,17 @@ impl Relay {
         Relay::new(Duration::ZERO, FLUSH)
     }
 
+    /// Limits the time for which a request is held.
+    pub fn holding_at_most(self, hold_max: Duration) -> Relay {
+        Relay { hold_max, ..self }
+    }
+
     fn new(moment: Duration, linger: Duration) -> Relay {
         Relay {
             moment,
             linger,
             successor: None,
+            hold_max: Duration::MAX,
             is_closed: AtomicBool::default(),
             is_held: AtomicBool::default(),
             is_leaving: AtomicBool::default(),
@@ -80,11 +90,14 @@ impl Relay {
         }
     }
 
-    /// Waits until a request is no longer held.
+    /// Waits until a request is no longer held, or times out.
     pub async fn enter(&self) -> Admission<'_> {
         loop {
             if self.is_held.load(Ordering::SeqCst) {
-                Box::pin(self.until(|| !self.is_held.load(Ordering::SeqCst) || self.is_leaving())).await;
+                let is_released = || !self.is_held.load(Ordering::SeqCst) || self.is_leaving();
+                if Box::pin(timeout(self.hold_max, self.until(is_released))).await.is_err() {
+                    return Admission::TimedOut;
+                }
             }
             // Another thread may begin to hold or to close now, so the call is counted before that is checked.
             self.under_way.fetch_add(1, Ordering::SeqCst);

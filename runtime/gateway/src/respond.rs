@@ -156,6 +156,10 @@ impl Router {
         let (_in_flight, successor) = match self.relay.enter().await {
             Admission::Serve(call) => (call, None),
             Admission::Forward(call, successor) => (call, Some(successor)),
+            Admission::TimedOut => {
+                let error = "the service is stopped for an upgrade, and the request was not sent to it";
+                return Err(refused(StatusCode::GATEWAY_TIMEOUT, error));
+            }
             Admission::Redirect => {
                 Box::pin(tokio::time::sleep(self.relay.moment)).await;
                 return Ok(redirect(head.uri.path()));

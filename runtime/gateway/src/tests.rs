@@ -246,6 +246,13 @@ fn a_stopping_gateway_answers_and_closes_the_connection() {
 }
 
 #[test]
+fn a_held_request_times_out_with_a_known_outcome() {
+    let (address, relay) = start_with(10, Relay::among_others(None).holding_at_most(Duration::from_millis(50)));
+    relay.hold(true);
+    check(send(address, "Content-Length: 0\r\n\r\n"), 504, r#""unknown":false"#);
+}
+
+#[test]
 fn held_requests_are_forwarded_to_the_successor() {
     let successor = start(10);
     let (address, relay) = start_with(10, Relay::among_others(Some(successor.to_string())));
