@@ -156,6 +156,13 @@ impl Kubectl {
         self.feed(&[&SERVER_SIDE[..], &["-o", "name"]].concat(), secrets).map(drop)
     }
 
+    /// Runs `create` or `replace` for one small object, within the time limit of a query.
+    pub(crate) fn write(&self, verb: &str, object: &Value) -> Result<()> {
+        let args = [verb, "-f", "-", "-o", "name"];
+        let output = output_within(self.command(&args), Some(object.to_string()), QUERY_TIMEOUT);
+        checked(output.map_err(Error::NoKubectl)?, &args).map(drop)
+    }
+
     /// Runs kubectl with a list of objects on its standard input.
     fn feed(&self, args: &[&str], objects: &[Value]) -> Result<String> {
         let input = json!({ "apiVersion": "v1", "kind": "List", "items": objects }).to_string();

@@ -67,6 +67,9 @@ pub struct Upgrade {
     /// The new image. It has started in the cluster, so it can run the commands that revert the volumes.
     pub image: String,
     pub phase: Phase,
+    /// The hash of the new plan. Earlier releases did not write it.
+    #[serde(default)]
+    pub plan: Option<String>,
 }
 
 /// The progress of an [`Upgrade`]. Each phase is recorded before it begins.
@@ -98,6 +101,11 @@ impl Phase {
 }
 
 impl Upgrade {
+    /// Returns whether it has stopped the service, and can still be undone.
+    pub fn is_migration(&self) -> bool {
+        matches!(self.phase, Phase::Paused | Phase::Provisional)
+    }
+
     /// Reads the upgrade from a ConfigMap, if one is unfinished.
     pub fn of(configmap: &Value) -> serde_json::Result<Option<Self>> {
         configmap["metadata"]["annotations"][UPGRADE].as_str().map(serde_json::from_str).transpose()

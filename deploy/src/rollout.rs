@@ -3,7 +3,7 @@
 //! Nothing stops before a dry run on a copy of the state and a [`trial`] of the image have succeeded. If both versions have the
 //! same processes and messages, fault domains are then replaced one at a time ([`rolling`]). Otherwise all processes stop for a
 //! [`migration`]. Each phase is recorded in the cluster before it begins, so [`restore`] can undo a rollout that has failed, and
-//! also one whose command was killed.
+//! also one whose command was killed. A [`Lease`] tells such a command from one that is still running.
 //!
 //! A rollout keeps the [`members`] of `#[rejoin]` clusters, and creates the founders of a new service. A new service can also start
 //! from a [`backup`]. A finite program is not upgraded, but runs as a [`job`].
@@ -21,7 +21,7 @@ use crate::objects::{self, container, differs, find, is_paused, is_set, retain_v
 use crate::record::{Phase, Record, Settings, SharedVolume, Upgrade};
 use crate::volumes::Volumes;
 use crate::wait::{Restarts, Watch};
-use crate::{Error, ImageLoader, KINDS, Kubectl, Result, name_of, ownership, prerequisites, secrets, unix_time};
+use crate::{Error, ImageLoader, KINDS, Kubectl, Lease, Result, name_of, ownership, prerequisites, secrets, unix_time};
 use serde_json::Value;
 use std::cell::Cell;
 use std::path::Path;
@@ -72,6 +72,7 @@ pub struct Rollout<'a> {
     service_id: Option<String>,
     /// The members that the rollout has read, until its first write of the record excludes other commands.
     unclaimed: Cell<Option<MemberRecord>>,
+    lease: Option<Lease>,
 }
 
 /// The version that a rollout deploys.
@@ -118,6 +119,7 @@ impl<'a> Rollout<'a> {
             members,
             service_id,
             unclaimed,
+            lease: None,
         };
         let configmap = rollout.configmap()?.unwrap_or_default();
         if let Ok(Some(upgrade)) = Upgrade::of(&configmap) {
@@ -144,6 +146,11 @@ impl<'a> Rollout<'a> {
         Ok(rollout)
     }
 
+    /// Holds a `lease` until the rollout is dropped. If another command takes it over, the rollout changes and undoes nothing more.
+    pub fn hold(&mut self, lease: Lease) {
+        self.lease = Some(lease);
+    }
+
     /// Returns the deployment with its occupied slots.
     pub fn deployment(&self) -> &Deployment {
         &self.deployment
@@ -162,28 +169,36 @@ impl<'a> Rollout<'a> {
 
     fn deploy(&mut self, image: &Image) -> Result<usize> {
         // The build may have taken long.
+        self.check_lease()?;
         let old = self.record()?;
         self.check_kind(old.as_ref())?;
         self.check_shared_volume(old.as_ref())?;
         self.check_origin(old.as_ref())?;
         self.adopt(old.as_ref())?;
         let restored = self.options.backup.map(|backup| self.unpack(backup)).transpose()?;
+        let interrupted = old.as_ref().and_then(|old| self.resumable(old));
         if let Some(old) = old.as_ref().filter(|old| old.manifest.has_rejoin()) {
             self.unclaimed.set(Some(old.members.clone()));
-            self.delete_former_members(if restored.is_some() { self.new } else { &old.manifest })?;
+            // An interrupted migration has deleted them, and has added the processes of the new plan since.
+            if interrupted.is_none() {
+                self.delete_former_members(if restored.is_some() { self.new } else { &old.manifest })?;
+            }
         }
         self.watch.begin()?;
-        if let Some(upgrade) = old.iter().flat_map(|old| &old.upgrade).find(|it| it.phase == Phase::Rolling) {
-            // The objects that an interrupted rolling upgrade has changed remember the version to restore.
+        if let Some(upgrade) =
+            old.iter().flat_map(|old| &old.upgrade).find(|it| it.phase == Phase::Rolling).or(interrupted)
+        {
+            // The objects that an interrupted upgrade has changed remember the version to restore.
             self.id.clone_from(&upgrade.id);
         }
         let present = self.kubectl.list(&format!("configmaps,{KINDS}"), &self.deployment.selector())?;
         let mut target = self.target(&present);
         let is_changed = target.objects.iter().any(|it| !container(it).is_null() && differs(it, &present));
         let is_rolling = |old: &Record| old.upgrade.as_ref().is_some_and(|upgrade| upgrade.phase == Phase::Rolling);
-        match (&old, &restored) {
-            (_, Some(restored)) => self.install(restored, &target, image)?,
-            (Some(old), None) if is_changed || is_rolling(old) => self.upgrade(old, &target, &present, image)?,
+        match (&old, &restored, interrupted) {
+            (_, Some(restored), _) => self.install(restored, &target, image)?,
+            (Some(old), None, Some(upgrade)) => self.resume(old, upgrade, &target, image)?,
+            (Some(old), None, None) if is_changed || is_rolling(old) => self.upgrade(old, &target, &present, image)?,
             _ => {
                 self.deliver(image)?;
                 self.provide_secrets()?;
@@ -243,12 +258,15 @@ impl<'a> Rollout<'a> {
 
     /// Applies all objects in their final form, and lets clients in. Returns the objects as the cluster has stored them.
     fn finish(&mut self, target: &mut Target) -> Result<Vec<Value>> {
+        self.check_lease()?;
         let applied = self.kubectl.apply(&target.objects)?;
         self.prune(&target.objects)?;
         self.create_founders(&mut target.record)?;
         self.watch.wait(&self.sets_in(self.new), Restarts::Allowed)?;
+        self.check_lease()?;
         self.volumes().confirm(&self.available(self.new))?;
         target.gateways().iter().try_for_each(|gateway| self.watch.wait_for_gateway(gateway))?;
+        self.check_lease()?;
         // Gateways that were not replaced may still hold requests.
         self.command_gateways("go-on")?;
         Ok(applied)
@@ -270,6 +288,11 @@ impl<'a> Rollout<'a> {
         Target { record, objects }
     }
 
+    /// Fails if another command may have begun to change the deployment. It precedes each change that follows a wait.
+    fn check_lease(&self) -> Result<()> {
+        self.lease.as_ref().map_or(Ok(()), Lease::check)
+    }
+
     fn configmap(&self) -> Result<Option<Value>> {
         self.kubectl.json(&["get", "configmap", &self.deployment.name])
     }
@@ -280,12 +303,18 @@ impl<'a> Rollout<'a> {
 
     /// Stores `record`, and that this rollout has reached `phase`.
     fn enter(&self, phase: Phase, record: &Record) -> Result<()> {
-        let upgrade = Upgrade { id: self.id.clone(), image: self.deployment.image.clone(), phase };
+        let upgrade = Upgrade {
+            id: self.id.clone(),
+            image: self.deployment.image.clone(),
+            phase,
+            plan: Some(self.new.hash.clone()),
+        };
         self.store(record, Some(&upgrade)).map(drop)
     }
 
     /// Writes the record, unless a command has changed the members since the rollout has read them.
     fn store(&self, record: &Record, upgrade: Option<&Upgrade>) -> Result<Vec<Value>> {
+        self.check_lease()?;
         let Some(expected) = self.unclaimed.take() else { return record.write(self.kubectl, upgrade) };
         match self.record()? {
             Some(stored) if stored.members == expected => record.replace(&stored, self.kubectl, upgrade),
@@ -295,6 +324,7 @@ impl<'a> Rollout<'a> {
 
     /// Applies those `objects` that differ from the cluster's, so that the upgrade `id` can be undone.
     fn apply_revertibly(&self, mut objects: Vec<Value>, id: &str) -> Result<()> {
+        self.check_lease()?;
         let present = self.kubectl.list(KINDS, &self.deployment.selector())?;
         retain_volumes(&mut objects, &present);
         objects.retain(|object| differs(object, &present));

@@ -32,11 +32,11 @@ use std::path::PathBuf;
 use std::time::Duration;
 use suki_codegen::deploy::{Apart, Certificates, Deployment, Environment, FaultDomain, host_name};
 use suki_codegen::{Manifest, rust, served};
-use suki_deploy::image::{self, Image};
+use suki_deploy::image;
 use suki_deploy::{ImageLoader, Kubectl, LABEL_MAX, Rollout, RolloutOptions};
 use suki_ir::Program;
 use suki_supervisor::backup::Backup;
-use suki_supervisor::{CLIENT, Ending, IoContext, RunDirectory, StopSignal};
+use suki_supervisor::{Ending, RunDirectory, StopSignal};
 
 /// The minimum number of gateway pods. One can be replaced while the other serves.
 const GATEWAYS: u32 = 2;
@@ -246,21 +246,26 @@ fn deploy(args: &Args, asked: &StopSignal, ui: &Ui) -> Result<(), Problem> {
         backup: backup.as_ref(),
     };
     let mut rollout = Rollout::check(&kubectl, &deployment, &manifest, options)?;
+    let mut resumes = false;
     if deployment.job.is_some() {
         args.cluster.connect(&JOB_PERMISSIONS)?;
     } else {
         volumes::warn(&kubectl, rollout.deployment(), &manifest, ui);
-        rollout.recover()?;
+        if let Some(lease) = cluster::lock(&kubectl, &deployment, "deploy", asked, ui)? {
+            rollout.hold(lease);
+        }
+        resumes = rollout.can_resume()?;
+        if !resumes {
+            rollout.recover()?;
+        }
     }
-    let mut names = serve::programs(&manifest, args.http);
-    names.retain(|name| name != CLIENT || !manifest.ports.is_empty());
-    let names = programs.provide(names, &context.dir, args.build, asked, ui)?;
-    let own = context.dir.executable("suki-opt");
-    std::env::current_exe().and_then(|program| std::fs::copy(program, &own)).context("copy", "suki-opt")?;
-    let files: Vec<PathBuf> = names.iter().map(|name| context.dir.executable(name)).chain([own]).collect();
-    // Generated code has no HTTPS client.
-    let roots = deployment.one.as_ref().and_then(|_| image::host_roots());
-    let image = Image::with_roots(&args.repository(&manifest), &files, roots.as_deref())?;
+    let image = match args.build_image(programs, &manifest, context, ui) {
+        Err(problem) if resumes => {
+            rollout.recover()?;
+            return Err(problem);
+        }
+        image => image?,
+    };
     if deployment.job.is_some() {
         let summary = rollout.run_job(&image, appended.as_deref())?;
         return ui.show(&Finished { deployment: rollout.deployment(), manifest: &manifest, summary });

@@ -3,6 +3,7 @@
 use super::deploy::cluster::{self, ClusterArgs};
 use crate::problem::Problem;
 use crate::ui::Ui;
+use suki_supervisor::StopSignal;
 
 /// Remove a deployment from Kubernetes; the data of a service is retained unless --delete-data is given
 #[derive(Debug, clap::Args)]
@@ -25,6 +26,8 @@ pub struct Args {
 pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     let kubectl = args.cluster.connect(&[["delete", "statefulsets.apps"]])?;
     let deployed = cluster::find(&kubectl, &args.program)?;
+    // Without signal handlers, Ctrl-C ends this command at once, and the Lease expires.
+    let _lease = cluster::lock(&kubectl, &deployed.deployment, "undeploy", &StopSignal::default(), ui)?;
     let live = ui.live();
     live.say("waiting for all processes to stop");
     let volumes = super::read::counted(deployed.remove(args.delete_data)?, "volume");

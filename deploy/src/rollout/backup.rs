@@ -66,7 +66,9 @@ impl Rollout<'_> {
         self.pause(self.paused_sets(&self.deployment, self.new), &self.id)?;
         let (_step, processes) =
             (self.options.context.working("uploading the state"), self.deployment.processes(self.new));
+        self.check_lease()?;
         self.volumes().upload(&processes, &restored.dir)?;
+        self.check_lease()?;
         self.volumes().commit(&processes)
     }
 }

@@ -59,7 +59,9 @@ impl Rollout<'_> {
         for cluster in clusters.iter().filter(|cluster| cluster.founders.is_some() && cluster.has_disk) {
             match before.iter().find(|old| cluster.names.iter().any(|name| old.is_called(name))) {
                 // An interrupted migration has passed this check, and has replaced the pods since.
-                Some(fixed) if fixed.founders.is_none() && !old.upgrade.as_ref().is_some_and(is_migration) => {
+                Some(fixed)
+                    if fixed.founders.is_none() && !old.upgrade.as_ref().is_some_and(record::Upgrade::is_migration) =>
+                {
                     self.check_founders(fixed)?;
                 }
                 Some(old) if old.founders.is_some() && !old.has_disk => {
@@ -147,10 +149,6 @@ impl Rollout<'_> {
             }
         }
     }
-}
-
-fn is_migration(upgrade: &record::Upgrade) -> bool {
-    matches!(upgrade.phase, record::Phase::Paused | record::Phase::Provisional)
 }
 
 /// Describes the clusters that are declared with another number of members in `new`.

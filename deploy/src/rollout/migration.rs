@@ -3,10 +3,14 @@
 //! Paused pods keep their volumes mounted, but run no process. The state is downloaded, migrated locally, staged in the volumes and
 //! committed. The commit is [provisional]: the new processes refuse clients until all of them are ready, so it can still be
 //! reverted if one is not.
+//!
+//! The migrated state of a killed command is lost with its host. A rollout of the same plan therefore resumes from the previous
+//! state, but without starting the previous version in between.
 
 use super::{Rollout, Target};
+use crate::image::Image;
 use crate::objects::{find, is_set};
-use crate::record::{Phase, Record};
+use crate::record::{Phase, Record, Upgrade};
 use crate::wait::Restarts;
 use crate::{Result, image, name_of};
 use serde_json::Value;
@@ -52,6 +56,32 @@ impl Rollout<'_> {
         }
     }
 
+    /// Returns whether an interrupted migration to the same plan has stopped the service.
+    ///
+    /// [`Rollout::apply`] then resumes it. [`Rollout::recover`] would restart the previous version, only for a second outage.
+    pub fn can_resume(&self) -> Result<bool> {
+        Ok(self.record()?.is_some_and(|old| self.resumable(&old).is_some()))
+    }
+
+    /// Returns the unfinished upgrade, if it is a migration to the new plan.
+    pub(super) fn resumable<'r>(&self, old: &'r Record) -> Option<&'r Upgrade> {
+        old.upgrade.as_ref().filter(|it| it.is_migration() && it.plan.as_ref() == Some(&self.new.hash))
+    }
+
+    /// Repeats the migration of an interrupted `upgrade`, whose ID this rollout has adopted.
+    pub(super) fn resume(&self, old: &Record, upgrade: &Upgrade, target: &Target, image: &Image) -> Result<()> {
+        self.note("resuming the interrupted migration");
+        self.deliver(image)?;
+        if upgrade.image != image.name {
+            self.try_image(&target.objects)?;
+        }
+        self.provide_secrets()?;
+        match upgrade.phase {
+            Phase::Provisional => self.migrate(&self.revert_volumes(old, upgrade)?, target, false),
+            _ => self.migrate(old, target, false),
+        }
+    }
+
     /// Migrates the state in the volumes, and starts the new processes if they refuse clients. Otherwise all pods stay paused.
     pub(super) fn migrate(&self, old: &Record, target: &Target, is_reported: bool) -> Result<()> {
         self.enter(Phase::Paused, old)?;
@@ -64,11 +94,17 @@ impl Rollout<'_> {
         sets.append(&mut removed);
         self.command_gateways("hold")?;
         self.pause(sets, &self.id)?;
+        if self.resumable(old).is_some() {
+            // A member that was absent when the others were reverted may have returned with the migrated state.
+            self.check_lease()?;
+            self.volumes().revert(&self.available(&old.manifest), &self.id)?;
+        }
         let names = self.available(self.new);
         let staged = self.stage(old, is_reported);
         let staged = staged.and_then(|closed| Ok(self.options.context.stop.check().map(|()| closed)?));
         // A staged state may have filled the volume that the old version is about to use again.
-        let closed = staged.inspect_err(|_| drop(self.volumes().revert(&names, &self.id)))?;
+        let closed =
+            staged.inspect_err(|_| drop(self.check_lease().and_then(|()| self.volumes().revert(&names, &self.id))))?;
         self.enter(Phase::Provisional, &old.with_files_of(&target.record))?;
         self.volumes().commit(&names)?;
         // A process without a state has no marker, and the runtime of the first releases ignores it.
@@ -115,6 +151,7 @@ impl Rollout<'_> {
         let migrated = if is_rewritten { &to } else { &from };
         let closed = provisional::close(migrated, &self.id)?;
         context.report(Progress::Working("uploading the state"));
+        self.check_lease()?;
         self.volumes().upload(&self.available(self.new), migrated)?;
         Ok(closed)
     }

@@ -39,6 +39,10 @@ impl Rollout<'_> {
 
     /// Restores the previous version after `error`, and returns the error with the state of the service.
     pub(super) fn undo(&self, error: Error) -> Error {
+        if let Err(lost @ Error::Concurrent(_)) = self.check_lease() {
+            // The unfinished upgrade may be that of the other command.
+            return lost;
+        }
         self.watch.is_interruptible.set(false);
         if self.options.context.stop.received().is_some() {
             self.options.context.stop.make_fatal();
@@ -53,7 +57,8 @@ impl Rollout<'_> {
     }
 
     /// Undoes the unfinished upgrade if that is still possible. Returns whether there was one to undo.
-    fn restore(&self) -> Result<bool> {
+    pub(super) fn restore(&self) -> Result<bool> {
+        self.check_lease()?;
         let Some(record) = self.record()? else { return Ok(false) };
         let Some(upgrade) = record.upgrade.as_ref().filter(|it| it.phase != Phase::Restoring) else { return Ok(false) };
         if upgrade.phase == Phase::Finishing {
@@ -80,6 +85,7 @@ impl Rollout<'_> {
             Ok(sets.iter().filter_map(|set| previous(set, &upgrade.id)).filter(|set| !set.is_null()).collect())
         };
         let result = self.roll_back(&record.manifest, &previous_sets()?);
+        self.check_lease()?;
         if result.is_ok() || previous_sets()?.is_empty() {
             record.write(self.kubectl, None)?;
         }
@@ -89,10 +95,11 @@ impl Rollout<'_> {
     }
 
     /// Stops the new processes, and gives the volumes their previous state. Returns the record with the previous files.
-    fn revert_volumes(&self, record: &Record, upgrade: &Upgrade) -> Result<Record> {
+    pub(super) fn revert_volumes(&self, record: &Record, upgrade: &Upgrade) -> Result<Record> {
         let with_image =
             Deployment { image: upgrade.image.clone(), cpu_milli: Default::default(), ..self.deployment.clone() };
         self.pause(self.paused_sets(&with_image, &record.manifest), &upgrade.id)?;
+        self.check_lease()?;
         self.volumes().revert(&self.available(&record.manifest), &upgrade.id)?;
         let record = record.with_own_files();
         record.write(self.kubectl, Some(&Upgrade { phase: Phase::Paused, ..upgrade.clone() }))?;
@@ -106,6 +113,7 @@ impl Rollout<'_> {
         let names: Vec<String> = sets.iter().map(|set| name_of(set).into()).collect();
         // Held requests would time out in the gateways while the processes start.
         let started = self.watch.wait(&names, Restarts::Allowed);
+        self.check_lease()?;
         self.command_gateways("go-on")?;
         record.write(self.kubectl, None)?;
         started

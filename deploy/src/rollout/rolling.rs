@@ -80,6 +80,7 @@ impl Rollout<'_> {
         let current: Vec<Value> = self.watch.workloads()?.sets;
         for batch in self.batches(old, previous)? {
             let apply = |sets: Vec<Value>| {
+                self.check_lease()?;
                 self.kubectl.apply(&sets)?;
                 self.watch.wait(&self.set_names(&batch.processes), Restarts::Allowed)
             };

@@ -3,9 +3,12 @@
 use crate::cmd::suggest::did_you_mean;
 use crate::cmd::supervisor;
 use crate::problem::{Exit, Problem};
+use crate::ui::Ui;
 use std::path::Path;
+use suki_codegen::deploy::Deployment;
 use suki_cost_model::Target;
-use suki_deploy::{Deployed, Error, Kubectl, ServiceState};
+use suki_deploy::{Deployed, Error, Kubectl, Lease, LeaseError, ServiceState};
+use suki_supervisor::StopSignal;
 
 /// The cluster and the namespace.
 #[derive(Clone, Debug, clap::Args)]
@@ -31,6 +34,30 @@ impl ClusterArgs {
 pub fn find<'a>(kubectl: &'a Kubectl, program: &str) -> Result<Deployed<'a>, Error> {
     let name = if program.ends_with(".ir") { crate::cmd::read::stem(Path::new(program)) } else { program.into() };
     Deployed::find(kubectl, &name)
+}
+
+/// Excludes other commands from a deployment until the result is dropped. Only warns if the user may not manage leases.
+pub fn lock(
+    kubectl: &Kubectl,
+    deployment: &Deployment,
+    command: &str,
+    stop: &StopSignal,
+    ui: &Ui,
+) -> Result<Option<Lease>, Problem> {
+    let name = &deployment.name;
+    let on_wait =
+        |holder: &str| ui.say(&format!("{name} is locked by {holder}; checking whether that is still running"));
+    match Lease::acquire(kubectl, deployment, command, stop, on_wait) {
+        Ok(lease) => Ok(Some(lease)),
+        Err(LeaseError::Other(error)) => Err(error.into()),
+        Err(error @ LeaseError::Forbidden) => {
+            let help = "run only one command at a time, or ask for the role `edit`";
+            ui.warning(&format!("cannot lock {name}: {error}"), help);
+            Ok(None)
+        }
+        Err(error) => Err(Problem::could_not_run(format!("cannot {command} {name}: {error}"))
+            .help("wait until that command has finished, or stop it; then repeat this one")),
+    }
 }
 
 impl From<Error> for Problem {

@@ -1,14 +1,18 @@
 //! The executables of an image: those of a generated workspace, or one Rust program.
 
+use super::Args;
 use crate::cmd::compile::Building;
 use crate::cmd::compiled::{Compiled, Described};
 use crate::cmd::read::Text;
 use crate::cmd::run::build::Profile;
+use crate::cmd::run::serve;
 use crate::problem::Problem;
 use crate::ui::Ui;
+use std::path::PathBuf;
+use suki_codegen::Manifest;
 use suki_codegen::deploy::OneProgram;
-use suki_deploy::image;
-use suki_supervisor::{RunDirectory, StopSignal};
+use suki_deploy::image::{self, Image};
+use suki_supervisor::{CLIENT, Context, IoContext, RunDirectory, StopSignal};
 
 /// Checks that a Rust program supports the requested TLS, and warns if it is unplanned or unoptimized.
 pub fn check(compiled: &Compiled, with_tls: bool, as_written: bool, ui: &Ui) -> Result<(), Problem> {
@@ -75,5 +79,26 @@ impl Programs {
                 Ok(vec![format!("{name}.plan"), name])
             }
         }
+    }
+}
+
+impl Args {
+    /// Builds the executables of a plan, and returns the image with them and with `suki-opt` itself.
+    pub(super) fn build_image(
+        &self,
+        programs: Programs,
+        manifest: &Manifest,
+        context: &Context,
+        ui: &Ui,
+    ) -> Result<Image, Problem> {
+        // Generated code has no HTTPS client.
+        let roots = matches!(programs, Programs::Compiled(_)).then(image::host_roots).flatten();
+        let mut names = serve::programs(manifest, self.http);
+        names.retain(|name| name != CLIENT || !manifest.ports.is_empty());
+        let names = programs.provide(names, &context.dir, self.build, &context.stop, ui)?;
+        let own = context.dir.executable("suki-opt");
+        std::env::current_exe().and_then(|program| std::fs::copy(program, &own)).context("copy", "suki-opt")?;
+        let files: Vec<PathBuf> = names.iter().map(|name| context.dir.executable(name)).chain([own]).collect();
+        Ok(Image::with_roots(&self.repository(manifest), &files, roots.as_deref())?)
     }
 }

@@ -126,6 +126,7 @@ fn the_private_directory_of_a_killed_deploy_is_deleted_by_the_next() {
     killed.kill().and_then(|()| killed.wait()).expect("it is ours");
     assert_eq!(dir(killed.id()).metadata().expect("it remains").permissions().mode() & 0o777, 0o700);
     assert!(is_locked);
+    cluster.shorten_lease();
 
     // No process has these IDs. One command runs in another container, and an earlier release has left the other directory.
     let (running, earlier) = (dir(5_000_000), dir(5_000_001));

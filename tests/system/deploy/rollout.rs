@@ -340,6 +340,7 @@ fn an_interrupted_migration_is_undone() {
     assert_eq!(Service::of(&cluster), before);
 
     interrupt("KILL");
+    cluster.shorten_lease();
     assert!(cluster.volume(STORE).join("store-0-0/closed").exists());
     let status = run(&mut cluster.command(&["status", "shop"]));
     assert!(status.stdout.contains("a rollout is unfinished: the service is stopped"), "{status:?}");
@@ -362,6 +363,7 @@ fn a_cluster_that_stops_responding_is_not_reported_as_restored() {
     });
     fails(&cluster, &PLANNED, &[], &["the state of the service is unknown", "deploy either version again"]);
     cluster.cluster().intercept = Box::new(|_, _| None);
+    cluster.shorten_lease();
     deploy(&cluster, &FIRST, &[]);
     assert_eq!(Service::of(&cluster), before);
 }

@@ -93,6 +93,14 @@ impl StandIn {
         command
     }
 
+    /// Lets the Lease that a command has left expire after one second.
+    #[track_caller]
+    pub fn shorten_lease(&self) {
+        let mut cluster = self.cluster();
+        let lease = cluster.objects.iter_mut().find(|object| object["kind"] == "Lease").expect("it remains");
+        lease["spec"]["leaseDurationSeconds"] = json!(1);
+    }
+
     /// Returns the volume of a pod.
     pub fn volume(&self, pod: &str) -> PathBuf {
         volume(&self.dir, pod)
@@ -179,6 +187,7 @@ impl Cluster {
                 None => return Err(format!("Error from server (NotFound): {kind} \"{wanted}\" not found")),
             },
             ["apply", ..] => self.apply(objects["items"].as_array().expect("a list"), args.contains(&"--server-side")),
+            [verb @ ("create" | "replace"), ..] => self.write(verb, objects)?,
             ["delete", rest @ ..] => {
                 rest.iter().filter_map(|id| id.split_once('/')).for_each(|(kind, name)| self.delete(kind, name));
                 String::new()
@@ -235,6 +244,24 @@ impl Cluster {
             self.replaced.push((self.calls.len() - 1, replaced));
         }
         json!({ "items": stored }).to_string()
+    }
+
+    /// Creates an object, or replaces the version that it names.
+    fn write(&mut self, verb: &str, given: &Value) -> Result<String, String> {
+        let kind = given["kind"].as_str().expect("it has a kind").to_lowercase();
+        let version = self.find(&kind, name(given)).map(|found| found["metadata"]["resourceVersion"].clone());
+        match (verb, version) {
+            ("create", None) => {}
+            ("create", Some(_)) => return Err("Error from server (AlreadyExists)".into()),
+            (_, None) => return Err("Error from server (NotFound)".into()),
+            (_, Some(version)) if version == given["metadata"]["resourceVersion"] => {}
+            _ => return Err("Error from server (Conflict)".into()),
+        }
+        let mut object = given.clone();
+        object["metadata"]["resourceVersion"] = json!(self.calls.len().to_string());
+        self.remove(&kind, name(given));
+        self.objects.push(object);
+        Ok(String::new())
     }
 
     /// Replaces the pod of a StatefulSet or Deployment.

@@ -1,6 +1,8 @@
 //! Rollouts that meet other commands, the remains of earlier ones, or their settings.
 
+use super::super::assert_fails;
 use super::*;
+use std::process::Child;
 use std::sync::mpsc::channel;
 
 #[test]
@@ -27,4 +29,85 @@ fn a_pod_that_an_undo_has_paused_is_not_ready_and_is_replaced_first() {
     assert!(!has_paused(&deploy(&cluster, &PLANNED, &["--env", "A=1"])));
     let groups = replaced(&cluster);
     assert!(groups.len() == 2 && groups[0].contains(&STORE.into()), "{groups:?}");
+}
+
+/// Starts a migration to [`PLANNED`], and returns once the state is committed. The new store does not become ready.
+fn stuck_migration(cluster: &StandIn) -> Child {
+    break_new_pods(cluster, waiting("ContainerCreating", 0), |name, pod| name == STORE && runs_process(pod));
+    let child = deploying(cluster, &PLANNED, &[]).stdout(Stdio::null()).stderr(Stdio::piped()).spawn();
+    wait_for_new_store(cluster);
+    child.expect("it starts")
+}
+
+/// Returns a cluster in which a migration was killed, and the state of its service before that.
+fn killed_migration(name: &str) -> (StandIn, Service) {
+    let cluster = running(name);
+    let (before, mut child) = (Service::of(&cluster), stuck_migration(&cluster));
+    child.kill().and_then(|()| child.wait()).expect("it is ours");
+    cluster.shorten_lease();
+    (cluster, before)
+}
+
+#[test]
+fn a_second_writer_is_refused_with_the_name_of_the_first() {
+    let cluster = running("writers");
+    let mut first = stuck_migration(&cluster);
+    let (holder, restarts) = (format!("(process {},", first.id()), replaced(&cluster));
+    let refused = [run(&mut deploying(&cluster, &FIRST, &[])), run(&mut cluster.command(&["undeploy", "shop"]))];
+    let is_undisturbed = replaced(&cluster) == restarts;
+    cluster.cluster().find("pod", STORE).expect("it exists")["status"] = ready();
+    assert!(first.wait().expect("it is ours").success() && is_undisturbed);
+    for run in &refused {
+        assert_fails(run, 2, &["shop: it is being changed by `suki-opt deploy` of", &holder]);
+    }
+    assert!(cluster.cluster().find("lease", "shop.suki-opt").is_none());
+}
+
+#[test]
+fn a_writer_that_has_lost_its_lease_undoes_nothing() {
+    let cluster = running("deposed");
+    let first = stuck_migration(&cluster);
+    let taken = {
+        let mut cluster = cluster.cluster();
+        let lease = cluster.find("lease", "shop.suki-opt").expect("it is held");
+        (lease["spec"]["holderIdentity"], lease["metadata"]["resourceVersion"]) = (json!("another"), json!("0"));
+        cluster.calls.len()
+    };
+    let has_noticed = || cluster.cluster().calls[taken..].iter().any(|call| call.starts_with("get lease"));
+    wait_until("it tries to renew the Lease", has_noticed);
+    signal("INT", first.id());
+    let said = String::from_utf8(first.wait_with_output().expect("it ends").stderr).expect("it is UTF-8");
+    assert!(said.contains("another command has changed shop"), "{said}");
+    let is_change = |call: &String| ["apply", "delete", "exec"].iter().any(|verb| call.starts_with(verb));
+    assert!(!cluster.cluster().calls[taken..].iter().any(is_change));
+}
+
+#[test]
+fn a_role_without_leases_deploys_with_a_warning() {
+    let cluster = StandIn::new("unlocked");
+    cluster.cluster().intercept =
+        Box::new(|call, _| call.starts_with("get lease").then(|| Err("Error from server (Forbidden): leases".into())));
+    assert!(deploy(&cluster, &FIRST, &[]).stderr.contains("cannot lock shop"));
+}
+
+#[test]
+fn a_killed_migration_resumes_without_starting_the_previous_version() {
+    let (cluster, _) = killed_migration("resumed");
+    let new = image(cluster.cluster().find("pod", STORE).expect("it exists")).clone();
+    let (sender, images) = channel();
+    cluster.cluster().status = Box::new(move |_, pod| {
+        let _ = sender.send(image(pod).clone());
+        None
+    });
+    assert!(deploy(&cluster, &PLANNED, &[]).stderr.contains("resuming the interrupted migration"));
+    assert!(images.try_iter().all(|image| image == new));
+    let state = cluster.volume(STORE).join("store-0-0");
+    assert!(state.exists() && !state.join("closed").exists() && cluster.cluster().held.is_empty());
+}
+
+#[test]
+fn a_resumed_migration_that_fails_is_undone() {
+    let (cluster, before) = killed_migration("resumed-in-vain");
+    fails(&cluster, &PLANNED, &[], &["resuming", "timed out", "the previous version is running again"]);
+    assert_eq!(Service::of(&cluster), before);
 }
