@@ -54,7 +54,11 @@ pub fn parse() -> Args {
         let message = format!("only --message-format and --color may come before `{verb}`");
         command.error(ErrorKind::ArgumentConflict, message).exit();
     }
-    Args::from_arg_matches(&matches).unwrap_or_else(|error| error.exit())
+    let mut args = Args::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
+    if let (Some(Verb::Deploy(deploy)), Some((_, matches))) = (&mut args.verb, matches.subcommand()) {
+        deploy.note_given(matches);
+    }
+    args
 }
 
 /// What `--color` says, before anything is parsed: errors of parsing must heed it too.

@@ -48,6 +48,7 @@ pub use loader::ImageLoader;
 pub use members::Members;
 pub use nodes::{Nodes, restrict_to_cluster};
 pub use quantity::{MIB, bytes};
+pub use record::stored_flags;
 pub use rollout::{Rollout, RolloutOptions};
 pub use state::ServiceState;
 

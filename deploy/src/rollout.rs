@@ -73,6 +73,8 @@ pub struct Rollout<'a> {
     /// The members that the rollout has read, until its first write of the record excludes other commands.
     unclaimed: Cell<Option<MemberRecord>>,
     lease: Option<Lease>,
+    /// The flags to store with the new version.
+    flags: Vec<String>,
 }
 
 /// The version that a rollout deploys.
@@ -120,6 +122,7 @@ impl<'a> Rollout<'a> {
             service_id,
             unclaimed,
             lease: None,
+            flags: Vec::new(),
         };
         let configmap = rollout.configmap()?.unwrap_or_default();
         if let Ok(Some(upgrade)) = Upgrade::of(&configmap) {
@@ -149,6 +152,11 @@ impl<'a> Rollout<'a> {
     /// Holds a `lease` until the rollout is dropped. If another command takes it over, the rollout changes and undoes nothing more.
     pub fn hold(&mut self, lease: Lease) {
         self.lease = Some(lease);
+    }
+
+    /// Stores the `flags` of the command with the new version. If the previous version is restored, its flags remain.
+    pub fn set_flags(&mut self, flags: &[String]) {
+        self.flags = flags.to_vec();
     }
 
     /// Returns the deployment with its occupied slots.
@@ -278,6 +286,7 @@ impl<'a> Rollout<'a> {
         image::configure(&mut objects, self.options.pull_secrets);
         retain_volumes(&mut objects, present);
         let mut record = Record::new(objects.remove(0), self.new, self.options.runtime);
+        record.set_flags(&self.flags);
         self.service_id.iter().for_each(|id| record.set_service_id(id));
         SharedVolume::of(&self.deployment).iter().for_each(|volume| record.set_shared_volume(volume));
         if self.new.has_rejoin() {

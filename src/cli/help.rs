@@ -100,7 +100,7 @@ const HEADINGS: &[Heading] = &[
     ("Workload", &["bench", "tune"], &["clients", "rate", "seconds", "warm-up", "check-share"]),
     ("Model checking", &["verify"], &["requests", "beats", "crash", "states", "schedules", "diagram"]),
     ("Serving", &["deploy"], &["http", "autoscale", "cpu-percent", "cooldown", "cert-manager", "without-tls"]),
-    ("Cluster", &["deploy"], &["name", "context", "namespace", "fault-domain", "apart", "timeout", "dry-run"]),
+    ("Cluster", &["deploy"], &["name", "context", "namespace", "fault-domain", "apart", "timeout", "dry-run", "unset"]),
     ("Image", &["deploy"], &["plan", "build", "image", "image-pull-secret", "load"]),
     ("Pods", &["deploy"], &["env", "env-from-secret", "memory"]),
     ("State", &["deploy"], &["disk", "storage-class", "restore", "drop", "rename"]),

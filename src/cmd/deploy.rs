@@ -7,6 +7,9 @@ mod flags;
 mod needs;
 pub mod page;
 mod programs;
+mod remembered;
+#[cfg(test)]
+mod tests;
 mod volumes;
 
 use super::compile::Building;
@@ -59,6 +62,8 @@ const NOT_STARTED: &str = "not-started";
 /// Deploying another version or plan under the same name upgrades the service and retains its state. If that fails, the previous
 /// version is restored. A finite program runs as a job, and the command waits for its results.
 ///
+/// A deployment remembers the flags that describe it, such as --http, --env and --plan, until --unset removes them.
+///
 /// The command needs kubectl, but no container engine.
 #[derive(Clone, Debug, clap::Args)]
 #[group(id = "deploy")]
@@ -86,6 +91,10 @@ pub struct Args {
     /// Print the Kubernetes objects, without building the image or applying them; with --context, fit them to that cluster
     #[arg(long)]
     dry_run: bool,
+
+    /// Remove a remembered flag, as in `http`; one of its values, as in `env=REGION`; or `all`; can be repeated
+    #[arg(long, value_name = "FLAG[=NAME]", value_parser = remembered::unset)]
+    unset: Vec<String>,
 
     /// Image name in a registry that the cluster can pull from, without a tag
     #[arg(long, value_name = "REGISTRY/NAME")]
@@ -179,6 +188,10 @@ pub struct Args {
     /// The program as it was first read, if this command deploys it repeatedly.
     #[arg(skip)]
     pinned: Option<(Program, Text)>,
+
+    /// The flags as words.
+    #[arg(skip)]
+    flags: remembered::Flags,
 }
 
 /// The unit of failure.
@@ -192,20 +205,32 @@ enum Domain {
 
 /// Deploys once, or repeatedly with --autoscale.
 pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
-    let asked = StopSignal::listen()?;
+    let (asked, compiled) = (StopSignal::listen()?, Compiled::ask(&args.file, true)?);
+    let stem = read::stem(&args.file);
+    let program = compiled.as_ref().map_or(stem.split('.').next().unwrap_or_default(), |it| &it.manifest.program);
+    let (args, unrecalled) = match args.recall(program, ui) {
+        Ok(recalled) => (recalled, None),
+        Err(problem) => (args.clone(), Some(problem)),
+    };
     super::caveats::warn_of_deploy_flags(&args.search, !args.without_tls, args.http, ui);
     args.check()?;
     if args.file.is_file() {
         // This needs no cluster. A program from a pipe can be read only once, so it is checked after planning.
-        let program = match Compiled::ask(&args.file, true)? {
+        let program = match compiled {
             Some(compiled) => compiled.program,
             None => read::program(&read::source(&args.file)?).program,
         };
         args.check_program(&program)?;
     }
+    match unrecalled {
+        Some(problem) if args.dry_run => ui.warning(&problem.message, "the manifests lack any remembered flags"),
+        // The check of the cluster explains a failure better.
+        Some(problem) => return args.target().and(Err(problem)),
+        None => {}
+    }
     match args.autoscale {
         Some(limits) => autoscale::run(&args.pin(ui)?, limits, &asked, ui),
-        None => deploy(args, &asked, ui),
+        None => deploy(&args, &asked, ui),
     }
 }
 
@@ -246,6 +271,7 @@ fn deploy(args: &Args, asked: &StopSignal, ui: &Ui) -> Result<(), Problem> {
         backup: backup.as_ref(),
     };
     let mut rollout = Rollout::check(&kubectl, &deployment, &manifest, options)?;
+    rollout.set_flags(&args.flags.current);
     let mut resumes = false;
     if deployment.job.is_some() {
         args.cluster.connect(&JOB_PERMISSIONS)?;
@@ -254,6 +280,7 @@ fn deploy(args: &Args, asked: &StopSignal, ui: &Ui) -> Result<(), Problem> {
         if let Some(lease) = cluster::lock(&kubectl, &deployment, "deploy", asked, ui)? {
             rollout.hold(lease);
         }
+        args.flags.check_unchanged(&kubectl, &deployment.name)?;
         resumes = rollout.can_resume()?;
         if !resumes {
             rollout.recover()?;
@@ -412,42 +439,6 @@ impl Args {
             plan: Some(text.to_string()).filter(|text| text.len() <= PLAN_BYTES_MAX),
             gateway: self.http.then(|| (serve::gateway(manifest), GATEWAYS)),
             ..Deployment::new(name, &image)
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use clap::Parser;
-
-    #[derive(Parser)]
-    struct Command {
-        #[command(flatten)]
-        args: Args,
-    }
-
-    #[test]
-    fn a_pinned_program_ignores_edits_of_its_files() {
-        let scratch = Scratch::new("pinned").expect("a directory");
-        let write = |name: &str, text: &str| std::fs::write(scratch.path().join(name), text).expect("a file");
-        let text = r#"use "step.ir"; process server; external clients;
-            let requests = clients.input::<u64>("requests").send(server);
-            clients.output("replies", requests.map(|(client, number)| (client, number + STEP + 2)));"#;
-        let (file, ui) =
-            (scratch.path().join("add.ir"), Ui::new(crate::args::MessageFormat::Short, clap::ColorChoice::Never));
-        for plan in ["source", "optimised"] {
-            write("add.ir", text);
-            write("step.ir", "const STEP: u64 = 1;");
-            let args = Command::parse_from(["deploy", &file.display().to_string(), "--plan", plan]).args;
-            let pinned = args.pin(&ui).expect("it is valid");
-            write("add.ir", &text.replace("+ 2", "+ 2_000"));
-            write("step.ir", "const STEP: u64 = 1_000;");
-            let edits = |args: &Args| {
-                let planned = args.program(None, &ui).expect("it has a plan").program.to_string();
-                ["2_000", "= 1_000"].map(|edit| planned.contains(edit))
-            };
-            assert_eq!([edits(&args), edits(&pinned)], [[true; 2], [false; 2]], "{plan}");
         }
     }
 }

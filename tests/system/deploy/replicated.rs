@@ -75,7 +75,7 @@ fn paxos_keeps_what_it_has_acknowledged_whatever_happens_to_its_pods_on_kubernet
     cluster.delete_pods();
     cluster.check_driver();
 
-    let larger = ["--http", "--target", &light_gateway("paxos"), "--max-machines", "13"];
+    let larger = ["--unset", "plan", "--target", &light_gateway("paxos"), "--max-machines", "13"];
     let (served, _) = under_load(&address, &mut keys, || cluster.deploy(&next, &larger));
     assert!(served["processes"].as_u64() > Some(8), "{served}");
     keys.for_each(|key| assert_eq!(call(&address, &json!({ "Get": key })), Some(key * 7)));

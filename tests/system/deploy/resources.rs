@@ -112,7 +112,7 @@ fn flags_that_do_not_change_existing_volumes_are_reported() {
     let claims: Vec<Value> =
         cluster.cluster().objects.iter().filter(|it| it["kind"] == "StatefulSet").map(claim).collect();
     cluster.cluster().objects.extend(claims);
-    check(&deploy(&cluster, &["--disk", "20480Mi"]), &[], &["new volumes"]);
+    check(&deploy(&cluster, &["--disk", "20480Mi", "--unset", "storage-class"]), &[], &["new volumes"]);
 }
 
 #[test]

@@ -111,3 +111,23 @@ fn a_resumed_migration_that_fails_is_undone() {
     fails(&cluster, &PLANNED, &[], &["resuming", "timed out", "the previous version is running again"]);
     assert_eq!(Service::of(&cluster), before);
 }
+
+#[test]
+fn omitted_flags_remove_nothing_until_they_are_unset() {
+    let cluster = StandIn::new("flags");
+    deploy(&cluster, &FIRST, &["--env", "REGION=north", "--env", "COLOR=teal"]);
+    let bare = |args: &[&str]| {
+        let mut command = cluster.command(&[&["deploy", path_of(&FIRST.0), "--load", "true"], args].concat());
+        run(command.env("SUKI_PLAN", &FIRST.1))
+    };
+    let before = Service::of(&cluster);
+    let again = bare(&[]);
+    assert_fails(&again, 0, &["shop remembers: --env=REGION=.. --env=COLOR=.. --http --without-tls"]);
+    assert_eq!(Service::of(&cluster), before);
+
+    assert_eq!(bare(&["--unset", "http", "--unset", "env=REGION"]).code, 0);
+    assert_fails(&bare(&[]), 0, &["shop remembers: --env=COLOR=.. --without-tls"]);
+    let store = cluster.cluster().find("pod", STORE).expect("it runs").to_string();
+    assert!(store.contains("teal") && !store.contains("north"), "{store}");
+    assert!(cluster.cluster().find("deployment", "shop-http").is_none());
+}

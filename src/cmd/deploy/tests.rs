@@ -1,0 +1,34 @@
+//! Tests of how `deploy` reads its program.
+
+use super::*;
+use clap::Parser;
+
+#[derive(Parser)]
+struct Command {
+    #[command(flatten)]
+    args: Args,
+}
+
+#[test]
+fn a_pinned_program_ignores_edits_of_its_files() {
+    let scratch = Scratch::new("pinned").expect("a directory");
+    let write = |name: &str, text: &str| std::fs::write(scratch.path().join(name), text).expect("a file");
+    let text = r#"use "step.ir"; process server; external clients;
+        let requests = clients.input::<u64>("requests").send(server);
+        clients.output("replies", requests.map(|(client, number)| (client, number + STEP + 2)));"#;
+    let (file, ui) =
+        (scratch.path().join("add.ir"), Ui::new(crate::args::MessageFormat::Short, clap::ColorChoice::Never));
+    for plan in ["source", "optimised"] {
+        write("add.ir", text);
+        write("step.ir", "const STEP: u64 = 1;");
+        let args = Command::parse_from(["deploy", &file.display().to_string(), "--plan", plan]).args;
+        let pinned = args.pin(&ui).expect("it is valid");
+        write("add.ir", &text.replace("+ 2", "+ 2_000"));
+        write("step.ir", "const STEP: u64 = 1_000;");
+        let edits = |args: &Args| {
+            let planned = args.program(None, &ui).expect("it has a plan").program.to_string();
+            ["2_000", "= 1_000"].map(|edit| planned.contains(edit))
+        };
+        assert_eq!([edits(&args), edits(&pinned)], [[true; 2], [false; 2]], "{plan}");
+    }
+}
