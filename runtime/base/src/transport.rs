@@ -345,10 +345,10 @@ mod tests {
         let queue: Vec<_> = std::iter::from_fn(|| waits().ok()).collect();
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("it can be built");
         let address = Address::Tcp(at.to_string());
-        let began = std::time::Instant::now();
-        let error = runtime.block_on(connect(&address)).expect_err("nobody answers");
+        // Timers fire in the order of their deadlines, however late this thread wakes.
+        let limited = async { timeout(Duration::from_millis(2 * CONNECT_MS_MAX), connect(&address)).await };
+        let error = runtime.block_on(limited).expect("it gives up in time").expect_err("nobody answers");
         assert_eq!(error.kind(), io::ErrorKind::TimedOut);
-        assert!(began.elapsed() < Duration::from_millis(2 * CONNECT_MS_MAX), "{:?}", began.elapsed());
         for _ in queue {
             host.accept().expect("it waits");
         }

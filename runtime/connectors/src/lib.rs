@@ -52,11 +52,18 @@ const TURN_NS_QUICK: u64 = TURN_NS_MAX / 4;
 thread_local! {
     /// For how long closures had waited when a source was last read, and how many elements it might give.
     static PIECE: Cell<(u64, usize)> = const { Cell::new((0, 16)) };
+    static IS_CLOCK_STOPPED: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Makes the sources of this thread size their pieces as if no time passed, so that a test gets the same pieces on a busy machine.
+#[doc(hidden)]
+pub fn stop_clock() {
+    IS_CLOCK_STOPPED.set(true);
 }
 
 /// How many elements a source may give now: fewer where programs take long to handle them.
 fn piece_elements() -> usize {
-    let waited_ns = answers::waited_ns();
+    let waited_ns = if IS_CLOCK_STOPPED.get() { 0 } else { answers::waited_ns() };
     let (before_ns, last) = PIECE.get();
     // Simulated processes share this thread, but each has its own total.
     let next = match waited_ns.saturating_sub(before_ns) {

@@ -18,7 +18,9 @@ fn order(id: u64, name: &str, price: f64) -> Order {
     Order { id, name: name.into(), price, note: None }
 }
 
+/// Writes a file. Also stops the clock of this thread's sources, so that one `read` returns all rows of a small file.
 fn file(name: &str, content: impl AsRef<[u8]>) -> String {
+    suki_connectors::stop_clock();
     let path = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(name);
     std::fs::write(&path, content).expect("the folder can be written");
     path.display().to_string()
@@ -52,6 +54,18 @@ fn tables_are_read_whatever_saved_them() {
     check("quotes behind a space", "id,name,price\n1, \"Müller, Anna\" ,12.5\n2,Li,1234.56\n");
     check("aligned", "id | name         | price\n1  | Müller, Anna | 12.5\n2  | Li           | 1234.56\n");
     check("other order", "price|note|name|id\n12.5||Müller, Anna|1\n1234.56||Li|2\n");
+}
+
+#[test]
+fn slow_turns_do_not_shrink_pieces_while_the_clock_is_stopped() {
+    let path = file("slow.csv", "1\n2\n");
+    for _ in 0..5 {
+        suki_runtime::answers::io(|| {
+            std::thread::sleep(std::time::Duration::from_millis(25));
+            Vec::new()
+        });
+        assert_eq!(csv(&path).read::<u64>(), [1, 2]);
+    }
 }
 
 #[test]

@@ -259,6 +259,7 @@ fn partitioned_folders_are_read_with_their_columns() {
     std::fs::rename(format!("{part}/part-000001.parquet"), format!("{part}/000000_0")).expect("it is there");
     let mut source = suki_connectors::parquet(&path);
     let row = |x, year, city: &str| Row { x, year, city: city.into() };
+    suki_connectors::stop_clock();
     assert_eq!(source.read::<Row>(), [row(1, Some(2025), "São Paulo"), row(2, None, "007")]);
     assert_eq!(source.clone().read::<Row>(), []);
     write("year=2024/city=Bern", 3);

@@ -214,6 +214,7 @@ mod tests {
         let mut rows = Vec::new();
         for part in (1..20).filter_map(|number| disk::read(&file(Path::new(TABLE), number)).ok()) {
             std::fs::write(&copy, part)?;
+            crate::stop_clock();
             let read = std::panic::catch_unwind(|| crate::parquet(&copy.to_string_lossy()).read::<u64>());
             std::fs::remove_file(&copy)?;
             rows.extend(read.map_err(|_| "a part is damaged")?.into_iter().map(|row| row.wrapping_sub(BASE)));
