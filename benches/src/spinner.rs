@@ -37,12 +37,12 @@ impl Spinner {
     ///
     /// # Errors
     /// It cannot be started, or the file cannot be created.
-    pub fn start(groups: Option<&Groups>, core: usize, folder: &Path) -> Result<Self, Error> {
+    pub fn start<'g>(groups: impl Into<Option<&'g Groups>>, core: usize, folder: &Path) -> Result<Self, Error> {
         let name = format!("spinner-{core}");
         fs::create_dir_all(folder).map_err(Error::file(folder))?;
         let done = folder.join(&name);
         let count = File::create(&done).map_err(Error::file(&done))?;
-        let (isolation, script) = match groups {
+        let (isolation, script) = match groups.into() {
             Some(groups) => (Isolation::Group(groups.idle()), SPIN.into()),
             None => (Isolation::SlowCpu, [WATCH, YIELD, SPIN].join(" ")),
         };
@@ -104,6 +104,12 @@ mod tests {
         // Waiting closes its input.
         let status = child.wait().expect("it is a child");
         assert!(is_idle && !status.success(), "{status}");
+    }
+
+    #[test]
+    fn start_accepts_groups_with_and_without_an_option() {
+        let _plain = |groups: &Groups| Spinner::start(groups, 0, Path::new(""));
+        let _optional = |groups: Option<&Groups>| Spinner::start(groups, 0, Path::new(""));
     }
 
     #[test]

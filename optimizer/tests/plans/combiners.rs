@@ -34,6 +34,23 @@ fn is_offered(text: &str, keeps_closures: bool) -> bool {
 }
 
 #[test]
+#[allow(deprecated)]
+fn the_deprecated_function_moves_a_combiner_to_its_sender() {
+    let (program, streams) = read(
+        r#"process p; cluster members[3]; external clients; tick t at p;
+        let readings = clients.input::<(MemberId<members>, u64)>("readings").demux(members).map(|(_, value)| value);
+        let highest = readings.send(p).map(|(_, value)| value).batch(t).persist().max();
+        let report = p.interval(1s).batch(t).cross_singleton(highest).map(|(_, value)| (ClientId::new(0), value.clone()));
+        clients.output("report", report.all_ticks());"#,
+    );
+    let scope = Scope { keeps_closures: false, with_keys: true, is_busy: &|_| true };
+    let found = find(&program, &streams, scope);
+    let moved = suki_rewrites::combiner::at_senders(&program, &streams, scope, &found);
+    assert!(!found.is_empty() && moved.len() == found.len() && moved != found, "{moved:?}");
+    assert!(moved.iter().all(|combiner| matches!(program.operator(combiner.root()).op, Op::Send { .. })), "{moved:?}");
+}
+
+#[test]
 fn peak_matches_its_version_by_hand() {
     let by_hand = program("peak").replace(
         r#"clients.input::<u64>("readings").send(monitor).map(|(_, value)| value);"#,

@@ -105,6 +105,13 @@ pub fn find_with(program: &Program, streams: &[Stream], scope: Scope<'_>, condit
     Finder::new(program, streams, scope).find(conditions)
 }
 
+/// Returns `combiners`, with each moved before the `send` that it follows if that is allowed.
+#[deprecated = "`Combiners` offers each combiner both at its receiver and at its sender"]
+pub fn at_senders(program: &Program, streams: &[Stream], scope: Scope<'_>, combiners: &[Combiner]) -> Vec<Combiner> {
+    let finder = Finder::new(program, streams, scope);
+    combiners.iter().map(|combiner| finder.at_sender(combiner.clone()).unwrap_or_else(|| combiner.clone())).collect()
+}
+
 /// Turns a certificate for the result of [`insert`] into one for `source`.
 ///
 /// Each reader gets one instance, whose sides name the root and the reader. These instances and their terms come last.
