@@ -40,8 +40,9 @@ pub(crate) fn open(
     let mut parts = Parts::check(&mut streams);
     let (savable, hash_order) = (node.keep(&mut parts), parts.hash_order);
     let savable = hash_order.filter(|_| !is_draining()).map_or(savable, |why| Err(KeepError::new(why)));
+    let has_data = || folder.extent().is_ok_and(|extent| disk::exists(&folder.turns(extent.last)));
     if savable.is_ok()
-        && let Some(why) = check_complete(|parts| node.keep(parts)).map_err(incomplete)?
+        && let Some(why) = check_complete(|parts| node.keep(parts), has_data).map_err(incomplete)?
     {
         net.cx.log.line(Level::Warn, "unchecked_state", &[("why", &why)]);
     }

@@ -93,7 +93,6 @@ pub fn take_over(
     let data = options.data.as_deref().ok_or(JournalError::NoFolder)?;
     let folder = Folder::new(data, &plan.name(me));
     let failed = |error: BlockError| refused(&folder.state(FIRST), error);
-    crate::keep::check_complete(|parts| node.keep(parts)).map_err(|error| failed(error.into()))?;
     let mut streams = Vec::new();
     node.keep(&mut Parts::check(&mut streams)).map_err(|error| failed(error.into()))?;
     let mut old = Vec::new();
@@ -105,6 +104,7 @@ pub fn take_over(
             old.push(resting);
         }
     }
+    crate::keep::check_complete(|parts| node.keep(parts), || !old.is_empty()).map_err(|error| failed(error.into()))?;
     let mut net = Net::new(plan, me, 0, Flush::Turn, Journal::noted());
     net.cx.log = Logger::silent();
     net.members.join(&mut net.cx, &mut net.peers, node.layout(), true);

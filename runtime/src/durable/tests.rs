@@ -1,6 +1,7 @@
 //! A process that crashes at any moment, and whose turns are in snapshots or not, is the same as one that never crashes.
 
 mod memory;
+mod omissions;
 mod power;
 mod timers;
 mod versions;

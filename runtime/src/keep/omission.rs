@@ -24,12 +24,14 @@ impl Parts<'_> {
 
 /// Checks that the snapshots of a durable process have the whole state that `keep` visits. Returns a warning if that cannot be known.
 ///
-/// A simulation passes, because it shows whether an omission changes a result.
+/// A simulation passes, because it shows whether an omission changes a result. A process that `has_data` only gets a warning, because
+/// releases before 0.1.4 stored such states.
 ///
 /// # Errors
-/// Fails if serde skips a part of the state.
+/// Fails if serde skips a part of the state, and the process has no data yet.
 pub(crate) fn check_complete(
     keep: impl FnOnce(&mut Parts<'_>) -> Result<(), KeepError>,
+    has_data: impl Fn() -> bool,
 ) -> Result<Option<String>, KeepError> {
     let mut streams = Vec::new();
     let mut parts = Parts { omissions: Some(Vec::new()), ..Parts::check(&mut streams) };
@@ -41,10 +43,14 @@ pub(crate) fn check_complete(
     for (state, omission) in parts.omissions.unwrap_or_default() {
         match omission {
             Omission::Skipped(field) => {
-                return Err(KeepError::new(format!(
-                    "cannot store {state}: serde skips `{field}`, so a restart would reset it. Remove the `#[serde(skip)]`, or \
-                     declare the type transparent if no result depends on that value"
-                )));
+                let why = format!(
+                    "serde skips `{field}`, so a restart would reset it. Remove the `#[serde(skip)]`, or declare the type \
+                     transparent if no result depends on that value"
+                );
+                if !has_data() {
+                    return Err(KeepError::new(format!("cannot store {state}: {why}")));
+                }
+                return Ok(Some(format!("{state} is stored incompletely: {why}")));
             }
             Omission::Unknown(name) => {
                 warning = warning.or(Some(format!(
