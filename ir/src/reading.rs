@@ -38,7 +38,17 @@ pub struct Reading {
 /// assert_eq!(reading.program.operators.len(), 4);
 /// ```
 pub fn read(name: &str, text: &str, load: &mut Load) -> Reading {
+    read_sources(Sources::of(name, text), load)
+}
+
+/// Reads a program as [`read`] does, but with the flow `sessions` of release 0.1.3, so that a job can finish as it has begun.
+pub fn read_with_earlier_flows(name: &str, text: &str, load: &mut Load) -> Reading {
     let mut sources = Sources::of(name, text);
+    sources.has_earlier_flows = true;
+    read_sources(sources, load)
+}
+
+fn read_sources(mut sources: Sources, load: &mut Load) -> Reading {
     let Read { program, mut diagnostics, lacks_names } = text::parsed(&mut sources, load);
     let (streams, found) = infer_whole(&program);
     let is_partial = diagnostics.iter().any(Diagnostic::is_error);

@@ -11,6 +11,8 @@ const IN_USE: &str = "in this use of ";
 pub struct Sources {
     files: Vec<SourceFile>,
     uses: Vec<FlowUse>,
+    /// Whether the library is read with the flows of an earlier release.
+    pub(crate) has_earlier_flows: bool,
 }
 
 /// One file.

@@ -70,7 +70,9 @@ impl Loader<'_, '_> {
         }
         if !self.known.contains_key(&name) {
             let number = self.sources.files().len();
-            self.sources.push_library(name.clone(), module.text.to_string());
+            let text =
+                if self.sources.has_earlier_flows { module.text_with_earlier_flows() } else { module.text.into() };
+            self.sources.push_library(name.clone(), text);
             self.known.insert(name, number);
             self.uses_of(number);
         }

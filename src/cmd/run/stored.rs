@@ -36,18 +36,26 @@ impl Origin {
     }
 }
 
-/// Returns `program` with the library functions of the stored plan `text`, if an update of these is its only change since that plan.
+/// Returns `program` with the library functions and flows of the stored plan `text`, if an update of these is its only change since
+/// that plan.
 ///
 /// `source` is the text of `program`.
 pub fn with_stored_library(text: &str, source: &Text, program: &Program) -> Option<Program> {
     let origin = Origin::of(text).filter(|origin| origin.program != hash(program))?;
-    let (sources, mut earlier) = (read::program(source).sources, program.clone());
-    for (item, stored) in earlier.items.iter_mut().zip(suki_ir::parse(text).0.items) {
-        if sources.locate(item.span).is_some_and(|(file, _)| file.name.starts_with("std::")) {
-            item.text = stored.text;
+    let (sources, stored) = (read::program(source).sources, suki_ir::parse(text).0.items);
+    let with_stored_functions = |mut earlier: Program| {
+        for (item, stored) in earlier.items.iter_mut().zip(&stored) {
+            if sources.locate(item.span).is_some_and(|(file, _)| file.name.starts_with("std::")) {
+                item.text.clone_from(&stored.text);
+            }
         }
-    }
-    (hash(&earlier) == origin.program).then_some(earlier)
+        (hash(&earlier) == origin.program).then_some(earlier)
+    };
+    with_stored_functions(program.clone()).or_else(|| {
+        with_stored_functions(
+            suki_ir::read_with_earlier_flows(&source.name, &source.text, &mut read::used_file).program,
+        )
+    })
 }
 
 /// A plan with its origin.
@@ -213,6 +221,26 @@ mod tests {
         };
         assert!(is_taken("NAN.abs()", "NAN.exp()"));
         assert!(!is_taken("value / 2.0", "value / 3.0"));
+    }
+
+    #[test]
+    fn a_job_keeps_the_sessions_that_it_has_begun_with() {
+        const JOB: &str = r#"use std::analytics; process p; epoch pane at p: windows(10s);
+            let hits = p.read_from::<(u64, u64, u64)>(csv("in.csv")).window(pane, |hit| hit.1);
+            let _visits = hits.sessions::<u64, u64>(pane, 30s).write_to(json_lines("out"));"#;
+        let earlier = suki_ir::read_with_earlier_flows("job.ir", JOB, &mut read::used_file).program;
+        let text = Stored { plan: earlier.clone(), flags: Flags::new(), certificate: None }.text(&earlier);
+        // This statement is in the `scan` that only the current flow has.
+        assert!(
+            !earlier.operators.is_empty() && !earlier.to_string().contains("earlier.append(&mut session)"),
+            "{earlier}"
+        );
+        let resumed = |job: &str| {
+            let source = Text::new("job.ir", job);
+            with_stored_library(&text, &source, &read::program(&source).program)
+        };
+        assert_eq!(resumed(JOB), Some(earlier));
+        assert_eq!(resumed(&JOB.replace("30s", "40s")), None);
     }
 
     /// The names and values are stored, and later versions compare them.

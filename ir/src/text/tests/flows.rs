@@ -423,3 +423,21 @@ fn the_library_never_refers_to_a_type_of_the_same_name_in_the_program() {
         paths.filter(|path| path.split_once("::").is_some_and(|(first, _)| names.contains(&first))).collect();
     assert!(names.contains(&"Note") && printed.contains("Note2::Empty") && wrong.is_empty(), "{wrong:?}");
 }
+
+#[test]
+fn multi_paxos_may_omit_its_proxy_share() {
+    let expanded = |shares: &str| {
+        let (program, diagnostics) = parse(&format!(
+            r#"use std::replicated; cluster nodes[3]; external clients;
+            struct Put {{ seq: u64, acked: u64, attempt: u64, value: u64 }}
+            let requests = clients.input::<(MemberId<nodes>, Put)>("requests").demux(nodes);
+            let (replies, redirects) = requests.multi_paxos::<Put, (), u64, u64>(
+                nodes, nodes, nodes, {shares}, |_| 1, |_| (), |_| (), |state, put| put.value + *state, |_| false, |_, _| 0,
+            );
+            clients.output("replies", replies); clients.output("redirects", redirects);"#
+        ));
+        assert!(!diagnostics.iter().any(crate::Diagnostic::is_error), "{diagnostics:?}");
+        program.to_string()
+    };
+    assert_eq!(expanded("0.25"), expanded("0.25, 0.0"));
+}
