@@ -1,8 +1,15 @@
 //! Assumptions that the model makes about values that are neither declared nor measured.
 
+use crate::{Profile, Rates};
 use serde::Serialize;
 use std::fmt;
 use suki_ir::{Op, OperatorId, Program};
+
+/// The text between the number of unpriced closures and their list.
+const UNPRICED: &str = "without #[cost_ns], priced at 0: ";
+
+/// The number of unpriced closures that are named.
+const NAMED_MAX: usize = 5;
 
 /// An assumption, described for the user.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -20,6 +27,31 @@ impl Assumption {
     pub(crate) fn about(program: &Program, consumers: &[Vec<OperatorId>], id: OperatorId, sentence: &str) -> Self {
         Self { operator: id, sentence: format!("{}: {sentence}", describe(program, consumers, id)) }
     }
+
+    /// Returns whether this is the list of unpriced closures. An estimate has at most one.
+    pub fn lists_closures(&self) -> bool {
+        self.sentence.contains(UNPRICED)
+    }
+}
+
+/// Returns the assumption that closures add nothing to the price of their operators, and names those that run most often.
+///
+/// It is reported if the profile has no streams, and a closure that runs for requests has no `#[cost_ns]`.
+pub(crate) fn unpriced_closures(program: &Program, rates: &Rates, profile: &Profile) -> Option<Assumption> {
+    let calls = |id: &OperatorId| program.operator(*id).inputs.iter().map(|it| rates.of(*it).total).sum::<f64>();
+    let is_unpriced = |id: &OperatorId| {
+        let op = &program.operator(*id).op;
+        // The keys of network operators are the plan's own, and have a price.
+        calls(id) > 0.0 && op.target().is_none() && !op.closures().is_empty() && !op.states_cost()
+    };
+    let mut unpriced: Vec<OperatorId> = program.operator_ids().filter(is_unpriced).collect();
+    let operator = *unpriced.first().filter(|_| profile.streams.is_empty())?;
+    unpriced.sort_by(|one, other| calls(other).total_cmp(&calls(one)));
+    let consumers = program.consumers();
+    let mut names: Vec<String> = unpriced.iter().take(NAMED_MAX).map(|id| describe(program, &consumers, *id)).collect();
+    names.extend((unpriced.len() > NAMED_MAX).then(|| "..".into()));
+    let noun = if unpriced.len() == 1 { "closure" } else { "closures" };
+    Some(Assumption { operator, sentence: format!("{} {noun} {UNPRICED}{}", unpriced.len(), names.join(", ")) })
 }
 
 impl fmt::Display for Assumption {
@@ -45,4 +77,26 @@ fn describe(program: &Program, consumers: &[Vec<OperatorId>], id: OperatorId) ->
         }
     }
     name.to_string()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_busy_closures_without_a_cost_are_named_and_the_busiest_comes_first() {
+        let (program, _) = suki_ir::parse(
+            r#"process p; external clients;
+            let first = clients.input::<u64>("in").send(p).map(|(client, n)| (client, n + 1));
+            #[rate(3.0)] let priced = first.flat_map(#[cost_ns(50)] |pair| [pair; 3]);
+            #[rate(0.0)] let rare = priced.filter(|(_, n)| *n == 0);
+            let idle = rare.map(|(client, n)| (client, n + 2));
+            clients.output("out", idle);"#,
+        );
+        let profile = Profile::default();
+        let rates = crate::rate::rates(&program, &suki_ir::infer(&program).0, &profile);
+        let found = unpriced_closures(&program, &rates, &profile).expect("two closures are unpriced");
+        assert_eq!(found.sentence, "2 closures without #[cost_ns], priced at 0: filter `rare`, map `first`");
+        assert!(found.lists_closures());
+    }
 }

@@ -1,5 +1,6 @@
 //! The estimate for a whole program or plan.
 
+use crate::assumption::unpriced_closures;
 use crate::charge::{Costs, sharing};
 use crate::keys::is_aligned;
 use crate::latency::{OutputLatency, latencies};
@@ -10,8 +11,8 @@ use crate::role::Roles;
 use crate::throughput_limit::ceiling;
 use crate::turn_rate::with_turn_rate;
 use crate::{
-    Assumption, Bound, Flush, Gateway, GatewayEstimate, Isolation, KeySpread, Profile, Rates, RoleLoad, Target,
-    Throughput, throughput,
+    Assumption, Bound, Flush, Gateway, GatewayEstimate, Isolation, KeySpread, Profile, RoleLoad, Target, Throughput,
+    throughput,
 };
 use serde::Serialize;
 use suki_ir::check::Vocabulary;
@@ -165,7 +166,7 @@ pub fn estimate_within(
         load: relative_load(&found, at),
         operators: role.operators,
     });
-    let (closures, alignment) = (free_closures(program, &rates, profile), alignment(&costs));
+    let (closures, alignment) = (unpriced_closures(program, &rates, profile), alignment(&costs));
     Estimate {
         throughput_per_s: found.per_s,
         latency_ns_p50: latencies.iter().map(|output| output.latency_ns_p50).fold(0.0, f64::max),
@@ -212,20 +213,6 @@ fn saturated_loads(costs: &mut Costs, gateway: Option<Gateway>, instances: u32) 
 fn relative_load(found: &Throughput, role: usize) -> f64 {
     let hottest_ns = found.loads_ns.iter().copied().fold(0.0, f64::max);
     if hottest_ns > 0.0 { found.loads_ns[role] / hottest_ns } else { 0.0 }
-}
-
-/// Returns the assumption that closures add nothing to the price of their operators.
-///
-/// It is reported if the profile has no streams, and a closure that runs for requests has no `#[cost_ns]`.
-fn free_closures(program: &Program, rates: &Rates, profile: &Profile) -> Option<Assumption> {
-    let is_free = |id: &OperatorId| {
-        let operator = program.operator(*id);
-        let is_busy = operator.inputs.iter().any(|input| rates.of(*input).total > 0.0);
-        // The keys of network operators are the plan's own, and have a price.
-        is_busy && operator.op.target().is_none() && !operator.op.closures().is_empty() && !operator.op.states_cost()
-    };
-    let operator = program.operator_ids().find(is_free).filter(|_| profile.streams.is_empty())?;
-    Some(Assumption { operator, sentence: "closures are assumed to cost nothing; set #[cost_ns]".into() })
 }
 
 /// Returns the assumption that all locations are close, if the program names regions and the target has none.

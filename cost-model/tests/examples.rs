@@ -39,8 +39,7 @@ fn check(text: &str, role: &str, (reads, writes): (f64, f64), others_ns: f64, ma
     assert!((messages_ns..messages_ns + others_ns).contains(&load_ns), "{load_ns} for {messages_ns}: {found:#?}");
     assert_eq!((found.bottleneck.as_str(), found.machines), (role, machines));
     assert!((found.throughput_per_s * load_ns / 0.05e9 - 1.0).abs() < 1e-9);
-    let said: Vec<String> = found.assumptions.iter().map(ToString::to_string).collect();
-    assert_eq!(said, ["closures are assumed to cost nothing; set #[cost_ns]"]);
+    assert!(matches!(&found.assumptions[..], [only] if only.lists_closures()), "{:?}", found.assumptions);
 }
 
 #[test]

@@ -13,7 +13,7 @@ use suki_ir::LocationKind;
 use suki_ir::view::in_short;
 use suki_optimizer::{Goal, Objective, Stop};
 
-/// Characters of an assumption.
+/// Characters of an assumption that is followed by the number of others.
 const ASSUMPTION_CHARACTERS_MAX: usize = 56;
 /// Characters of a reason, or of one line of advice.
 const REASON_CHARACTERS_MAX: usize = 88;
@@ -289,11 +289,11 @@ fn reasons(report: &Report, verbose: bool, rows_max: usize) -> Table {
     let rows_max = rows_max.saturating_sub(usize::from(!report.assumptions.is_empty()) + advice.len());
     let last = regions(report).into_iter().chain(costliest(report)).take(rows_max);
     if let Some(first) = report.assumptions.first() {
-        let more = match report.assumptions.len() - 1 {
-            0 => String::new(),
-            more => format!(" (and {more} more: --emit cost)"),
+        let text = match report.assumptions.len() - 1 {
+            0 => in_short(first, REASON_CHARACTERS_MAX),
+            more => format!("{} (and {more} more: --emit cost)", in_short(first, ASSUMPTION_CHARACTERS_MAX)),
         };
-        table.add_row(["caveat", "", &format!("{}{more}", in_short(first, ASSUMPTION_CHARACTERS_MAX))]);
+        table.add_row(["caveat", "", &text]);
     }
     for (name, words) in last {
         table.add_row([name, "", &in_short(&words, REASON_CHARACTERS_MAX)]);
@@ -390,5 +390,7 @@ fn closing(planned: &CheckedPlan, report: &Report) -> String {
     };
     // What came over standard input has no name to give to another command.
     let name = if report.program.starts_with('<') { "FILE" } else { &report.program };
-    format!("{INDENT}{verdict}diagram: --emit html=p.html; details: suki-opt explain {name}")
+    // With a verdict, the plan is the program itself.
+    let start = if verdict.is_empty() { "the plan: --emit ir; " } else { verdict };
+    format!("{INDENT}{start}diagram: --emit html=p.html; details: suki-opt explain {name}")
 }

@@ -112,6 +112,14 @@ fn the_page_names_the_key_and_lists_rules_only_with_verbose() {
 }
 
 #[test]
+fn the_page_names_unpriced_closures_once_and_says_how_to_print_the_plan() {
+    let page = plan("examples/voting.ir", "20", &[]).stdout;
+    let caveat = page.lines().find(|line| line.starts_with("  caveat")).unwrap_or_default();
+    assert!(caveat.contains("without #[cost_ns], priced at 0: ") && !caveat.contains("more:"), "{page}");
+    assert!(page.contains("the plan: --emit ir;"), "{page}");
+}
+
+#[test]
 fn only_an_unchanged_program_has_no_better_plan() {
     let says_so = |file| plan(file, "1", &[]).stdout.contains("no plan is better");
     assert_eq!(["examples/echo.ir", "benches/mechanisms/join_order.ir"].map(says_so), [true, false]);

@@ -48,9 +48,12 @@ pub(super) fn raises(plan: &Program) -> Option<Assumption> {
     Some(Assumption { operator, sentence })
 }
 
-/// Returns the assumptions of `before`, followed by those of `after` whose text is new.
+/// Returns the assumptions of `before`, followed by those of `after` whose text is new. Only one list of closures is kept,
+/// because a plan has the closures of its source under other names.
 pub(super) fn assumptions(before: &Estimate, after: &Estimate) -> Vec<Assumption> {
     let mut seen: FxHashSet<String> = before.assumptions.iter().map(ToString::to_string).collect();
-    let new = after.assumptions.iter().filter(|assumption| seen.insert(assumption.to_string()));
+    let has_closures = before.assumptions.iter().any(Assumption::lists_closures);
+    let new =
+        after.assumptions.iter().filter(|it| !(has_closures && it.lists_closures()) && seen.insert(it.to_string()));
     before.assumptions.iter().chain(new).cloned().collect()
 }
