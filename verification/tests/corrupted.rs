@@ -2,8 +2,11 @@
 #![allow(missing_docs)]
 
 mod plans;
+#[path = "support/random.rs"]
+mod random;
 mod support;
 
+use random::Random;
 use std::time::{Duration, Instant};
 use suki_ir::{OperatorId, Program};
 use suki_rewrites::{Certificate, Distribution, Instance, Key, Logical, Origin, Placement, Term};
@@ -12,42 +15,25 @@ use support::Case;
 /// Seeds for each plan.
 const SEEDS: u64 = 200;
 
-/// splitmix64: the same seed, the same damage.
-struct Random(u64);
-
-impl Random {
-    fn below(&mut self, bound: usize) -> usize {
-        self.0 = self.0.wrapping_add(0x9E37_79B9_7F4A_7C15);
-        let mut z = self.0;
-        z = (z ^ (z >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
-        z = (z ^ (z >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
-        ((z ^ (z >> 31)) % bound.max(1) as u64) as usize
-    }
-
-    fn pick<T: Clone>(&mut self, items: &[T]) -> Option<T> {
-        if items.is_empty() { None } else { Some(items[self.below(items.len())].clone()) }
-    }
-}
-
 fn damage(certificate: &mut Certificate, random: &mut Random) {
     let Certificate { terms, instances, variables, origins, placements, version } = certificate;
     let any = |random: &mut Random, bound: usize| random.below(bound + 2) as u32;
     let (term_count, operator_count) = (terms.len(), placements.len());
     match random.below(16) {
         0 => *version = any(random, 3),
-        1 => drop(random.pick(terms).map(|term| terms.push(term))),
+        1 => drop(random.pick(terms).cloned().map(|term| terms.push(term))),
         2 if !terms.is_empty() => drop(terms.remove(random.below(term_count))),
         3 if !terms.is_empty() => {
             let index = random.below(term_count);
             terms[index].children = vec![any(random, term_count)];
         }
         4 if !terms.is_empty() => {
-            let head = random.pick(terms).map_or(Logical::Union, |term: Term| term.head);
+            let head = random.pick(terms).cloned().map_or(Logical::Union, |term: Term| term.head);
             let index = random.below(term_count);
             terms[index].head = head;
         }
         5 => instances.push(Instance {
-            rule: random.pick(&["fuse-stateless", "push-down", "forget-early", "x"]).unwrap_or("x").into(),
+            rule: random.pick(&["fuse-stateless", "push-down", "forget-early", "x"]).copied().unwrap_or("x").into(),
             left: any(random, term_count),
             right: any(random, term_count),
         }),
@@ -68,12 +54,14 @@ fn damage(certificate: &mut Certificate, random: &mut Random) {
             origins.sort_by_key(|origin| origin.plan);
         }
         12 if !placements.is_empty() => drop(placements.remove(random.below(placements.len()))),
-        13 => drop(random.pick(placements).map(|placement: Placement| placements.push(placement))),
+        13 => drop(random.pick(placements).cloned().map(|placement: Placement| placements.push(placement))),
         _ if !placements.is_empty() => {
             let index = random.below(operator_count);
-            let other =
-                random.pick(placements).map_or(Distribution::One, |placement: Placement| placement.distribution);
-            let path = |random: &mut Random| random.pick(&["0", "1", "id", "key"]).unwrap_or("0").to_string();
+            let other = random
+                .pick(placements)
+                .cloned()
+                .map_or(Distribution::One, |placement: Placement| placement.distribution);
+            let path = |random: &mut Random| random.pick(&["0", "1", "id", "key"]).copied().unwrap_or("0").to_string();
             placements[index].distribution = match random.below(6) {
                 0 => Distribution::One,
                 1 => Distribution::Any,
@@ -118,7 +106,7 @@ fn random_damage_is_refused_or_harmless() {
     for (name, case) in &cases {
         case.accepted();
         for seed in 0..SEEDS {
-            let mut random = Random(seed);
+            let mut random = Random::of(seed);
             let mut damaged = case.clone();
             for _ in 0..=random.below(3) {
                 damage(&mut damaged.certificate, &mut random);
@@ -173,7 +161,7 @@ fn mutilated_programs_are_refused() {
     let case = plans::voting();
     let mut accepted = Vec::new();
     for seed in 0..SEEDS {
-        let mut random = Random(seed);
+        let mut random = Random::of(seed);
         let mut plan: Program = case.plan.clone();
         let count = plan.operators.len();
         let index = random.below(count);

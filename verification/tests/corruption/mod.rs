@@ -1,5 +1,9 @@
 //! Corruptions: one field of a certificate, or of the plan that it is for, is something else.
 
+#[path = "../support/random.rs"]
+mod random;
+
+pub use random::Random;
 use suki_cost_model::{Profile, Target};
 use suki_ir::{LocationKind, Op, OperatorId, Program, parse};
 use suki_optimizer::{Goal, optimize};
@@ -24,27 +28,6 @@ impl Proof {
         let found = optimize(&source, &Profile::default(), &target, &Goal::default()).expect("a plan");
         let certificate = slice(&source, &found.plan, found.certificate, &Permissions::default());
         Proof { source, plan: found.plan, certificate }
-    }
-}
-
-/// splitmix64: the same seed, the same corruption.
-pub struct Random(u64);
-
-impl Random {
-    pub fn of(seed: u64) -> Random {
-        Random(seed)
-    }
-
-    pub fn below(&mut self, bound: usize) -> usize {
-        self.0 = self.0.wrapping_add(0x9E37_79B9_7F4A_7C15);
-        let mut z = self.0;
-        z = (z ^ (z >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
-        z = (z ^ (z >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
-        ((z ^ (z >> 31)) % bound.max(1) as u64) as usize
-    }
-
-    fn pick<'a, T>(&mut self, items: &'a [T]) -> Option<&'a T> {
-        if items.is_empty() { None } else { Some(&items[self.below(items.len())]) }
     }
 }
 
