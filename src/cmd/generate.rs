@@ -324,15 +324,14 @@ mod tests {
         let (source, plan) = (text("|n: &u8| *n > 0"), text("|n| *n > 0"));
         let [source, program] = [&source, &plan].map(|text| suki_ir::parse(&text.text).0);
         let equated: Vec<_> = program.operator_ids().map(|id| (id, id)).collect();
-        let cache = std::env::temp_dir().join(format!("suki-confirm-types-{}", std::process::id()));
+        let cache = tempfile::tempdir().expect("it can be created");
         let confirmed = confirm_types(
             (&source, &program),
             &equated,
             &plan,
-            &cache,
+            cache.path(),
             &Ui::new(MessageFormat::Json, clap::ColorChoice::Never),
         );
-        let _ = std::fs::remove_dir_all(&cache);
         let problem = confirmed.expect_err("the types differ");
         assert!(
             problem.message.ends_with("the plan changes the type of `n` from `u8` to `i32`"),

@@ -56,10 +56,9 @@ mod tests {
         let certificate = certificate_as_written(&program, &infer(&program).0);
         let refused = [RefusedCandidate { plan: program.to_string(), certificate, reasons: vec!["why".into()] }];
         let source = Text::new("some/program.ir", text);
-        let folder = std::env::temp_dir().join(format!("suki-refused-{}", std::process::id()));
-        let path = write(&folder, &refused, &source).expect("it can be written");
+        let folder = tempfile::tempdir().expect("it can be created");
+        let path = write(&folder.path().join("new"), &refused, &source).expect("it can be written");
         let read = std::fs::read_to_string(&path).expect("it is there");
-        std::fs::remove_dir_all(&folder).expect("it was made here");
         let report: serde_json::Value = serde_json::from_str(&read).expect("it is JSON");
         assert!(path.file_name().is_some_and(|name| name.to_string_lossy().starts_with("program-")), "{path:?}");
         assert_eq!(report["program"], text);

@@ -141,12 +141,12 @@ mod tests {
 
     /// Runs a shell script as a process that is restarted `rounds` times at most. Returns the restarts and the notices.
     fn supervise(name: &str, script: &str, has_served: bool, rounds: usize) -> (usize, usize) {
-        let log = std::env::temp_dir().join(format!("suki-restart-{}-{name}", std::process::id()));
+        let log = tempfile::NamedTempFile::new().expect("it can be created");
         let (mut restarts, notices) = (Restarts { has_served, ..Restarts::default() }, std::cell::Cell::new(0));
         let mut survives = || {
             let mut command = Command::new("sh");
             command.args(["-c", &format!("ulimit -c 0; {script}")]);
-            let mut process = ChildProcess::spawn(name.into(), command, log.clone()).expect("there is a shell");
+            let mut process = ChildProcess::spawn(name.into(), command, log.path().into()).expect("there is a shell");
             restarts.started();
             loop {
                 match restarts.next(&mut process, &|_| notices.set(notices.get() + 1)) {
@@ -156,7 +156,6 @@ mod tests {
             }
         };
         let count = (0..rounds).take_while(|_| survives()).count();
-        std::fs::remove_file(log).expect("it is ours");
         (count, notices.get())
     }
 

@@ -49,12 +49,10 @@ mod tests {
 
     #[test]
     fn the_manifest_decides_also_for_a_profile_that_inherits() {
-        let folder = std::env::temp_dir().join(format!("suki-profiles-{}", std::process::id()));
-        std::fs::create_dir_all(&folder).expect("a folder");
+        let folder = tempfile::tempdir().expect("it can be created");
         let manifest = "[profile.release]\npanic = \"abort\"\n[profile.measure]\ninherits = \"release\"\n";
-        std::fs::write(folder.join("Cargo.toml"), manifest).expect("a file");
-        let found = ["dev", "measure"].map(|profile| fixed_semantics(&folder, profile).join(" "));
-        std::fs::remove_dir_all(&folder).expect("it is ours");
+        std::fs::write(folder.path().join("Cargo.toml"), manifest).expect("a file");
+        let found = ["dev", "measure"].map(|profile| fixed_semantics(folder.path(), profile).join(" "));
         assert_eq!(found[0], "--config profile.dev.panic=\"unwind\" --config profile.dev.overflow-checks=true");
         assert_eq!(found[1], "--config profile.measure.panic=\"abort\" --config profile.measure.overflow-checks=false");
     }
