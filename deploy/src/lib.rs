@@ -49,7 +49,7 @@ pub use members::Members;
 pub use nodes::{Nodes, restrict_to_cluster};
 pub use quantity::{MIB, bytes};
 pub use record::stored_flags;
-pub use rollout::{Rollout, RolloutOptions};
+pub use rollout::{Rollout, RolloutOptions, Strategy};
 pub use state::ServiceState;
 
 /// The maximum length of a label, of a host name segment, and of an image name segment.

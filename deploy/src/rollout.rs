@@ -14,10 +14,13 @@ mod members;
 mod migration;
 mod restore;
 mod rolling;
+mod strategy;
 mod trial;
 
+pub use strategy::Strategy;
+
 use crate::image::{self, Image};
-use crate::objects::{self, container, differs, find, is_paused, is_set, retain_volumes, revision};
+use crate::objects::{self, container, differs, find, is_paused, retain_volumes, revision};
 use crate::record::{Phase, Record, Settings, SharedVolume, Upgrade};
 use crate::volumes::Volumes;
 use crate::wait::{Restarts, Watch};
@@ -26,6 +29,7 @@ use serde_json::Value;
 use std::cell::Cell;
 use std::path::Path;
 use std::time::Duration;
+use strategy::Difference;
 use suki_codegen::Manifest;
 use suki_codegen::deploy::{Certificates, Deployment};
 use suki_supervisor::backup::Backup;
@@ -172,10 +176,18 @@ impl<'a> Rollout<'a> {
     /// Restores the previous version, and returns [`Error::Rollout`] with the state of the service.
     pub fn apply(&mut self, image: &Image) -> Result<usize> {
         self.deployment.image.clone_from(&image.name);
-        self.deploy(image).map_err(|error| self.undo(error))
+        self.deploy(image, true).map(Result::unwrap_or_default).map_err(|error| self.undo(error))
     }
 
-    fn deploy(&mut self, image: &Image) -> Result<usize> {
+    /// Deploys the `image` like [`Rollout::apply`], unless a running service would have to stop.
+    ///
+    /// In that case, the previous version stays deployed, and the inner error is the reason for the stop.
+    pub fn apply_without_stop(&mut self, image: &Image) -> Result<Result<usize, String>> {
+        self.deployment.image.clone_from(&image.name);
+        self.deploy(image, false).map_err(|error| self.undo(error))
+    }
+
+    fn deploy(&mut self, image: &Image, may_stop: bool) -> Result<Result<usize, String>> {
         // The build may have taken long.
         self.check_lease()?;
         let old = self.record()?;
@@ -206,7 +218,12 @@ impl<'a> Rollout<'a> {
         match (&old, &restored, interrupted) {
             (_, Some(restored), _) => self.install(restored, &target, image)?,
             (Some(old), None, Some(upgrade)) => self.resume(old, upgrade, &target, image)?,
-            (Some(old), None, None) if is_changed || is_rolling(old) => self.upgrade(old, &target, &present, image)?,
+            (Some(old), None, None) if is_changed || is_rolling(old) => {
+                if let Some(reason) = self.upgrade(old, &target, &present, image, may_stop)? {
+                    // A rolling upgrade may have begun.
+                    return self.restore().map(|_| Err(reason));
+                }
+            }
             _ => {
                 self.deliver(image)?;
                 self.provide_secrets()?;
@@ -219,11 +236,20 @@ impl<'a> Rollout<'a> {
         let mut applied = self.finish(&mut target)?;
         applied.extend(self.store(&target.record, None)?);
         self.report_members();
-        Ok(applied.iter().filter(|object| !present.iter().any(|one| revision(one) == revision(object))).count())
+        Ok(Ok(applied.iter().filter(|object| !present.iter().any(|one| revision(one) == revision(object))).count()))
     }
 
     /// Replaces the processes of the `old` version, up to the point until which it can be restored.
-    fn upgrade(&self, old: &Record, target: &Target, present: &[Value], image: &Image) -> Result<()> {
+    ///
+    /// If the service would have to stop, and that is not allowed, returns the reason instead.
+    fn upgrade(
+        &self,
+        old: &Record,
+        target: &Target,
+        present: &[Value],
+        image: &Image,
+        may_stop: bool,
+    ) -> Result<Option<String>> {
         let sets = objects::named_sets(present, &self.sets_in(&old.manifest));
         let is_running = !sets.is_empty() && !sets.iter().any(is_paused);
         // Another image of the same plan may be unable to read the state.
@@ -232,36 +258,36 @@ impl<'a> Rollout<'a> {
         self.deliver(image)?;
         self.try_image(&target.objects)?;
         self.provide_secrets()?;
-        let flags_differ = |set: &Value| {
-            find(&target.objects, set).is_some_and(|new| container(new)["command"] != container(set)["command"])
+        let difference = Difference {
+            old,
+            sets: &sets,
+            new: self.new,
+            deployment: &self.deployment,
+            objects: &target.objects,
+            runtime: self.options.runtime,
+            changes: self.options.changes,
+            has_new_code,
+            has_new_files: old.files() != target.record.files(),
         };
-        let reason = if !self.unborn_founders().is_empty() {
-            Some("the previous rollout has not created the founders")
-        } else if !old.manifest.is_similar(self.new) || (has_new_code && self.new.forms.is_empty()) {
-            Some("the processes or their messages differ")
-        } else if has_new_code && (old.runtime().is_none() || old.runtime() != self.options.runtime) {
-            Some("another version of suki-opt has built the running processes")
-        } else if sets.iter().any(flags_differ) || old.files() != target.record.files() {
-            Some("the processes connect in another way")
-        } else if old.shared_volume().is_none() && self.deployment.volume.is_some() {
-            Some("the processes get a shared volume")
-        } else if has_new_code && !self.options.changes.is_empty() {
-            Some("streams are dropped or renamed")
-        } else if dry_run.as_ref().is_some_and(|result| result.needs_full_stop) {
-            Some("the new code cannot run beside the old")
-        } else {
-            None
+        let needs_full_stop = dry_run.as_ref().is_some_and(|result| result.needs_full_stop);
+        let reason = match self.unborn_founders().is_empty() {
+            true => difference.reason_to_stop(),
+            false => Some("the previous rollout has not created the founders".into()),
         };
+        let reason = reason.or_else(|| needs_full_stop.then(|| "the new code cannot run beside the old".into()));
         self.options.context.stop.check()?;
         if is_running {
             let reason = match reason {
                 Some(reason) => reason,
-                None if self.roll(old, target)? => return Ok(()),
-                None => "the processes that were not ready cannot start on their state",
+                None if self.roll(old, target)? => return Ok(None),
+                None => "the processes that were not ready cannot start on their state".into(),
             };
+            if !may_stop {
+                return Ok(Some(reason));
+            }
             self.note(&format!("stopping all processes to migrate the state, because {reason}"));
         }
-        self.migrate(old, target, dry_run.is_some())
+        self.migrate(old, target, dry_run.is_some()).map(|()| None)
     }
 
     /// Applies all objects in their final form, and lets clients in. Returns the objects as the cluster has stored them.

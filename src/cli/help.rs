@@ -103,7 +103,7 @@ const HEADINGS: &[Heading] = &[
     ("Cluster", &["deploy"], &["name", "context", "namespace", "fault-domain", "apart", "timeout", "dry-run", "unset"]),
     ("Image", &["deploy"], &["plan", "build", "image", "image-pull-secret", "load"]),
     ("Pods", &["deploy"], &["env", "env-from-secret", "memory"]),
-    ("State", &["deploy"], &["disk", "storage-class", "restore", "drop", "rename"]),
+    ("State", &["deploy"], &["disk", "storage-class", "restore", "drop", "rename", "no-stop"]),
     ("Planning goal", PLANNERS, &[
         "max-machines", "objective", "max-latency", "min-throughput", "max-price", "time-limit", "prove",
     ]),

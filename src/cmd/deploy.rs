@@ -5,6 +5,7 @@ mod capacity;
 pub mod cluster;
 mod flags;
 mod needs;
+mod outage;
 pub mod page;
 mod programs;
 mod remembered;
@@ -88,7 +89,8 @@ pub struct Args {
     #[arg(long, value_name = "NAME")]
     name: Option<String>,
 
-    /// Print the Kubernetes objects, without building the image or applying them; with --context, fit them to that cluster
+    /// Print the Kubernetes objects, without building the image or applying them; with --context, fit them to that cluster,
+    /// and say whether a running service would stop
     #[arg(long)]
     dry_run: bool,
 
@@ -177,6 +179,10 @@ pub struct Args {
     #[command(flatten)]
     missing: MissingStreams,
 
+    /// Fail instead of stopping a running service to migrate its state
+    #[arg(long, conflicts_with = "autoscale")]
+    no_stop: bool,
+
     /// Seconds to wait for pods to become ready, in each step of the rollout, or for a pod of a job to return
     #[arg(long, value_name = "S", default_value = "600")]
     timeout: u64,
@@ -247,7 +253,9 @@ fn deploy(args: &Args, asked: &StopSignal, ui: &Ui) -> Result<(), Problem> {
     };
     let Prepared { manifest, mut deployment, programs, prediction, appended } = prepared;
     let capacity = args.adapt(&mut deployment, &manifest, &prediction, kubectl, ui)?;
+    let runtime = programs.runtime();
     let Some((kubectl, loader)) = target else {
+        args.announce(None, &deployment, &manifest, runtime.as_deref(), ui)?;
         let mut objects = deployment.objects(&manifest);
         image::configure(&mut objects, &args.image_pull_secret);
         let list = serde_json::json!({ "apiVersion": "v1", "kind": "List", "items": objects });
@@ -258,7 +266,7 @@ fn deploy(args: &Args, asked: &StopSignal, ui: &Ui) -> Result<(), Problem> {
     };
     deployment.namespace = Some(kubectl.namespace.clone());
     let (context, scratch) = (&supervisor::context(RunDirectory::new()?, asked, ui), Scratch::new("deploy")?);
-    let (changes, runtime) = (args.missing.changes(), programs.runtime());
+    let changes = args.missing.changes();
     let options = RolloutOptions {
         context,
         given_name: args.name.as_deref().unwrap_or(&manifest.program),
@@ -285,6 +293,7 @@ fn deploy(args: &Args, asked: &StopSignal, ui: &Ui) -> Result<(), Problem> {
         if !resumes {
             rollout.recover()?;
         }
+        args.announce(Some(&kubectl), &deployment, &manifest, runtime.as_deref(), ui)?;
     }
     let image = match args.build_image(programs, &manifest, context, ui) {
         Err(problem) if resumes => {
@@ -297,7 +306,10 @@ fn deploy(args: &Args, asked: &StopSignal, ui: &Ui) -> Result<(), Problem> {
         let summary = rollout.run_job(&image, appended.as_deref())?;
         return ui.show(&Finished { deployment: rollout.deployment(), manifest: &manifest, summary });
     }
-    let changed = rollout.apply(&image)?;
+    let changed = match args.no_stop {
+        true => rollout.apply_without_stop(&image)?.map_err(|reason| outage::refusal(&deployment.name, &reason))?,
+        false => rollout.apply(&image)?,
+    };
     deployment.image = image.name;
     capacity.review(&kubectl, &deployment, &manifest, ui);
     if let Some(backup) = &backup {

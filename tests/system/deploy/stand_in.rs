@@ -177,7 +177,7 @@ impl Cluster {
 
     fn reply(&mut self, args: &[&str], objects: &Value, input: &Path) -> Reply {
         let text = match args {
-            ["config", "current-context"] => "test".into(),
+            ["config", "current-context" | "get-contexts", ..] => "test".into(),
             ["auth", ..] => "yes".into(),
             ["get", kinds, "-l", selector, ..] => self.list(kinds, selector),
             ["get", kinds, flag, ..] if flag.starts_with('-') => self.list(kinds, ""),

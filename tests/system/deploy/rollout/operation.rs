@@ -131,3 +131,30 @@ fn omitted_flags_remove_nothing_until_they_are_unset() {
     assert!(store.contains("teal") && !store.contains("north"), "{store}");
     assert!(cluster.cluster().find("deployment", "shop-http").is_none());
 }
+
+#[test]
+fn a_stop_is_predicted_and_can_be_refused() {
+    let cluster = running("predicted");
+    let (before, dry_run) = (Service::of(&cluster), ["--dry-run", "--context", "test"]);
+    let stops = ["this upgrade stops shop", "because the process `"];
+    assert_fails(&deploy(&cluster, &PLANNED, &dry_run), 0, &stops);
+    assert_fails(&deploy(&cluster, &COMPATIBLE, &dry_run), 0, &["shop keeps running"]);
+    for flags in [&dry_run[..], &[]] {
+        let refused = run(deploying(&cluster, &PLANNED, flags).arg("--no-stop"));
+        assert_fails(&refused, 1, &["cannot upgrade shop without stopping it", stops[1]]);
+    }
+    fails(&cluster, &PLANNED, &["--dry-run", "--no-stop"], &["name the cluster with --context"]);
+    assert_eq!(Service::of(&cluster), before);
+    assert!(!has_paused(&deploy(&cluster, &COMPATIBLE, &["--no-stop"])));
+}
+
+#[test]
+fn a_stop_that_turns_out_to_be_necessary_is_refused_too() {
+    let cluster = running("unpredicted");
+    let before = Service::of(&cluster);
+    cluster.cluster().find("pod", STORE).expect("it exists")["status"] = waiting("CrashLoopBackOff", 9);
+    break_new_pods(&cluster, waiting("CrashLoopBackOff", 3), |name, _| name == STORE);
+    let refused = run(&mut deploying(&cluster, &COMPATIBLE, &["--no-stop"]));
+    assert_fails(&refused, 1, &["without stopping it, because the processes that were not ready"]);
+    assert_eq!(Service::of(&cluster), before);
+}
