@@ -177,20 +177,34 @@ impl<'a> Deployed<'a> {
     /// Unless `delete_data` is set, the volumes, secrets and ConfigMap of a service remain for the next rollout. The shared volume
     /// always remains.
     pub fn remove(&self, delete_data: bool) -> Result<usize> {
-        let (kubectl, selector) = (self.kubectl, &self.deployment.selector());
-        let delete_data = delete_data || self.is_job();
-        if self.is_job() {
-            kubectl.delete_selected("jobs", selector)?;
-        }
-        kubectl.delete_selected(KINDS, selector)?;
-        kubectl.run(&["wait", "pod", "-l", selector, "--for=delete", "--timeout=600s"])?;
-        let volumes = kubectl.list("persistentvolumeclaims", selector)?.len();
-        crate::addons::remove(kubectl, &self.deployment, delete_data)?;
-        if delete_data {
-            kubectl.delete_selected("persistentvolumeclaims,configmaps,secrets", selector)?;
-        }
-        Ok(volumes)
+        remove(self.kubectl, &self.deployment, self.is_job(), delete_data || self.is_job())
     }
+
+    /// Returns whether the cluster has processes or volumes of a `deployment`, even if its ConfigMap is missing.
+    pub fn has_remains(kubectl: &Kubectl, deployment: &Deployment) -> Result<bool> {
+        Ok(!kubectl.list("persistentvolumeclaims,statefulsets", &deployment.selector())?.is_empty())
+    }
+
+    /// Removes a `deployment` whose ConfigMap is missing, like [`Deployed::remove`].
+    pub fn remove_remains(kubectl: &Kubectl, deployment: &Deployment, delete_data: bool) -> Result<usize> {
+        let has_jobs = kubectl.list("jobs", &deployment.selector()).is_ok_and(|jobs| !jobs.is_empty());
+        remove(kubectl, deployment, has_jobs, delete_data)
+    }
+}
+
+fn remove(kubectl: &Kubectl, deployment: &Deployment, has_jobs: bool, delete_data: bool) -> Result<usize> {
+    let selector = &deployment.selector();
+    if has_jobs {
+        kubectl.delete_selected("jobs", selector)?;
+    }
+    kubectl.delete_selected(KINDS, selector)?;
+    kubectl.run(&["wait", "pod", "-l", selector, "--for=delete", "--timeout=600s"])?;
+    let volumes = kubectl.list("persistentvolumeclaims", selector)?.len();
+    crate::addons::remove(kubectl, deployment, delete_data)?;
+    if delete_data {
+        kubectl.delete_selected("persistentvolumeclaims,configmaps,secrets", selector)?;
+    }
+    Ok(volumes)
 }
 
 fn status(name: &str, pod: &Value, (before, after): (&Sample, &Sample)) -> ProcessStatus {

@@ -3,6 +3,8 @@
 use super::deploy::cluster::{self, ClusterArgs};
 use crate::problem::Problem;
 use crate::ui::Ui;
+use suki_codegen::deploy::Deployment;
+use suki_deploy::{Deployed, Error};
 use suki_supervisor::StopSignal;
 
 /// Remove a deployment from Kubernetes; the data of a service is retained unless --delete-data is given
@@ -25,17 +27,33 @@ pub struct Args {
 /// Removes the deployment, and reports what happened to its data.
 pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     let kubectl = args.cluster.connect(&[["delete", "statefulsets.apps"]])?;
-    let deployed = cluster::find(&kubectl, &args.program)?;
+    let found = cluster::find(&kubectl, &args.program);
+    let deployment = match &found {
+        Ok(deployed) => deployed.deployment.clone(),
+        Err(Error::NotDeployed { name, .. }) => Deployment::new(name, ""),
+        Err(_) => return Ok(found.map(drop)?),
+    };
+    if found.is_err() && !Deployed::has_remains(&kubectl, &deployment)? {
+        return Ok(found.map(drop)?);
+    }
     // Without signal handlers, Ctrl-C ends this command at once, and the Lease expires.
-    let _lease = cluster::lock(&kubectl, &deployed.deployment, "undeploy", &StopSignal::default(), ui)?;
+    let _lease = cluster::lock(&kubectl, &deployment, "undeploy", &StopSignal::default(), ui)?;
     let live = ui.live();
     live.say("waiting for all processes to stop");
-    let volumes = super::read::counted(deployed.remove(args.delete_data)?, "volume");
+    let volumes = match &found {
+        Ok(deployed) => deployed.remove(args.delete_data)?,
+        Err(_) => Deployed::remove_remains(&kubectl, &deployment, args.delete_data)?,
+    };
     drop(live);
-    let name = &deployed.deployment.name;
+    let (name, volumes) = (&deployment.name, super::read::counted(volumes, "volume"));
     ui.say(&match args.delete_data {
-        _ if deployed.is_job() => format!("removed the job {name}; its files remain in the shared volume"),
+        _ if found.as_ref().is_ok_and(Deployed::is_job) => {
+            format!("removed the job {name}; its files remain in the shared volume")
+        }
         true => format!("removed {name}, and deleted its data in {volumes}"),
+        false if found.is_err() => {
+            format!("removed {name}; its data is retained in {volumes}, but its ConfigMap is missing")
+        }
         false => format!("removed {name}; its data is retained in {volumes} for the next `deploy`"),
     });
     Ok(())

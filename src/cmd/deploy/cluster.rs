@@ -102,9 +102,10 @@ fn advice(error: &Error) -> (Exit, Option<String>) {
             let fix = fix.map(|fix| fix + "; ").unwrap_or_default();
             return (exit, Some(format!("{fix}`suki-opt status {name}` shows the job, and `suki-opt undeploy {name}` stops it; once it has ended, `deploy` runs it again")));
         }
-        Error::OrphanedClaims { .. } => {
-            "bring the ConfigMap back, or choose another --name; or delete these claims, with the data in them".into()
-        }
+        Error::OrphanedClaims { name, .. } => format!(
+            "bring the ConfigMap back, or choose another --name; or delete these claims, with the data in them, by running \
+             `suki-opt undeploy {name} --delete-data`"
+        ),
         Error::AlreadyDeployed(name) => format!(
             "choose another --name or --namespace, or delete it with `suki-opt undeploy {name} --delete-data`. If an earlier \
              restore has installed the backup, deploy without --restore"

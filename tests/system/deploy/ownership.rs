@@ -95,3 +95,18 @@ fn undeploy_fails_if_a_volume_remains() {
     let ended = undeploy_with("remains", "false");
     assert!(ended.code != 0 && ended.stderr.contains("persistentvolumeclaim/data still exists"), "{ended:?}");
 }
+
+#[test]
+fn undeploy_deletes_the_volumes_of_a_deployment_without_its_configmap() {
+    let claims = json!({ "items": [{ "kind": "PersistentVolumeClaim", "metadata": { "name": "data" } }] });
+    let undeploy = |name: &str, answers: &[(&str, Value)]| {
+        let path = path_with(name, Some(&kubectl(answers)));
+        let ended = run(command(&["undeploy", "voting", "--delete-data"]).env("PATH", &path));
+        let calls = std::fs::read_to_string(path.join("kubectl.calls")).expect("kubectl was called");
+        (ended, calls.contains(&format!("delete persistentvolumeclaims,configmaps,secrets -l {OURS} ")))
+    };
+    let (ended, has_deleted) = undeploy("orphans", &[("get persistentvolumeclaims,statefulsets ", claims)]);
+    assert!(ended.code == 0 && has_deleted, "{ended:?}");
+    let (ended, has_deleted) = undeploy("no-orphans", &[]);
+    assert!(ended.stderr.contains("no program called `voting`") && !has_deleted, "{ended:?}");
+}
