@@ -23,6 +23,7 @@ pub mod hosts;
 pub mod image;
 mod job;
 mod kubectl;
+mod lease;
 mod loader;
 mod members;
 mod nodes;
@@ -42,11 +43,13 @@ pub use deployed::{Deployed, ProcessStatus};
 pub use error::{Error, Result};
 pub use job::JobState;
 pub use kubectl::Kubectl;
+pub use lease::{Lease, LeaseError};
 pub use loader::ImageLoader;
 pub use members::Members;
 pub use nodes::{Nodes, restrict_to_cluster};
 pub use quantity::{MIB, bytes};
-pub use rollout::{Rollout, RolloutOptions};
+pub use record::stored_flags;
+pub use rollout::{Rollout, RolloutOptions, Strategy};
 pub use state::ServiceState;
 
 /// The maximum length of a label, of a host name segment, and of an image name segment.

@@ -22,8 +22,10 @@ pub const PROGRAM: &str = "suki-opt/program";
 const RUNTIME: &str = "suki-opt/runtime";
 /// The annotation with the [`Upgrade`] as JSON. Its name has the version of that format.
 const UPGRADE: &str = "suki-opt/upgrade-v1";
+/// The annotation with the flags of `deploy`, as a JSON array of words. Its name has the version of that format.
+const FLAGS: &str = "suki-opt/flags-v1";
 /// The annotations that belong to the record. Others, such as the autoscaler's, are left alone.
-const ANNOTATIONS: [&str; 3] = [PROGRAM, "suki-opt/plan", RUNTIME];
+const ANNOTATIONS: [&str; 4] = [PROGRAM, "suki-opt/plan", RUNTIME, FLAGS];
 /// The prefix of the keys that hold the files of the previous version, while pods read those of the new one.
 const SAVED: &str = "previous.";
 
@@ -67,6 +69,9 @@ pub struct Upgrade {
     /// The new image. It has started in the cluster, so it can run the commands that revert the volumes.
     pub image: String,
     pub phase: Phase,
+    /// The hash of the new plan. Earlier releases did not write it.
+    #[serde(default)]
+    pub plan: Option<String>,
 }
 
 /// The progress of an [`Upgrade`]. Each phase is recorded before it begins.
@@ -98,6 +103,11 @@ impl Phase {
 }
 
 impl Upgrade {
+    /// Returns whether it has stopped the service, and can still be undone.
+    pub fn is_migration(&self) -> bool {
+        matches!(self.phase, Phase::Paused | Phase::Provisional)
+    }
+
     /// Reads the upgrade from a ConfigMap, if one is unfinished.
     pub fn of(configmap: &Value) -> serde_json::Result<Option<Self>> {
         configmap["metadata"]["annotations"][UPGRADE].as_str().map(serde_json::from_str).transpose()
@@ -232,6 +242,11 @@ impl Record {
         self.object["data"][SHARED_VOLUME] = json!(json!(volume).to_string());
     }
 
+    /// Records the flags for [`stored_flags`].
+    pub fn set_flags(&mut self, flags: &[String]) {
+        self.object["metadata"]["annotations"][FLAGS] = json!(json!(flags).to_string());
+    }
+
     /// Returns the version of the runtime in the executables, if it is known.
     pub fn runtime(&self) -> Option<&str> {
         self.object["metadata"]["annotations"][RUNTIME].as_str()
@@ -260,6 +275,15 @@ impl Record {
         record.object["data"] = files.into();
         record
     }
+}
+
+/// Returns the flags that the last rollout of the deployment `name` has [stored](crate::Rollout::set_flags), if any.
+///
+/// An annotation that is not a list of words is returned as one word, so that the caller rejects it like any invalid flag.
+pub fn stored_flags(kubectl: &Kubectl, name: &str) -> Result<Vec<String>> {
+    let configmap = kubectl.json(&["get", "configmap", name])?.unwrap_or_default();
+    let text = configmap["metadata"]["annotations"][FLAGS].as_str().unwrap_or("[]");
+    Ok(serde_json::from_str(text).unwrap_or_else(|_| vec![text.into()]))
 }
 
 /// Reads the members that belong to the `manifest` of a ConfigMap.

@@ -3,7 +3,7 @@
 //! Nothing stops before a dry run on a copy of the state and a [`trial`] of the image have succeeded. If both versions have the
 //! same processes and messages, fault domains are then replaced one at a time ([`rolling`]). Otherwise all processes stop for a
 //! [`migration`]. Each phase is recorded in the cluster before it begins, so [`restore`] can undo a rollout that has failed, and
-//! also one whose command was killed.
+//! also one whose command was killed. A [`Lease`] tells such a command from one that is still running.
 //!
 //! A rollout keeps the [`members`] of `#[rejoin]` clusters, and creates the founders of a new service. A new service can also start
 //! from a [`backup`]. A finite program is not upgraded, but runs as a [`job`].
@@ -14,18 +14,22 @@ mod members;
 mod migration;
 mod restore;
 mod rolling;
+mod strategy;
 mod trial;
 
+pub use strategy::Strategy;
+
 use crate::image::{self, Image};
-use crate::objects::{self, container, differs, find, is_paused, is_set, retain_volumes, revision};
+use crate::objects::{self, container, differs, find, is_paused, retain_volumes, revision};
 use crate::record::{Phase, Record, Settings, SharedVolume, Upgrade};
 use crate::volumes::Volumes;
 use crate::wait::{Restarts, Watch};
-use crate::{Error, ImageLoader, KINDS, Kubectl, Result, name_of, ownership, prerequisites, secrets, unix_time};
+use crate::{Error, ImageLoader, KINDS, Kubectl, Lease, Result, name_of, ownership, prerequisites, secrets, unix_time};
 use serde_json::Value;
 use std::cell::Cell;
 use std::path::Path;
 use std::time::Duration;
+use strategy::Difference;
 use suki_codegen::Manifest;
 use suki_codegen::deploy::{Certificates, Deployment};
 use suki_supervisor::backup::Backup;
@@ -72,6 +76,9 @@ pub struct Rollout<'a> {
     service_id: Option<String>,
     /// The members that the rollout has read, until its first write of the record excludes other commands.
     unclaimed: Cell<Option<MemberRecord>>,
+    lease: Option<Lease>,
+    /// The flags to store with the new version.
+    flags: Vec<String>,
 }
 
 /// The version that a rollout deploys.
@@ -118,6 +125,8 @@ impl<'a> Rollout<'a> {
             members,
             service_id,
             unclaimed,
+            lease: None,
+            flags: Vec::new(),
         };
         let configmap = rollout.configmap()?.unwrap_or_default();
         if let Ok(Some(upgrade)) = Upgrade::of(&configmap) {
@@ -144,6 +153,16 @@ impl<'a> Rollout<'a> {
         Ok(rollout)
     }
 
+    /// Holds a `lease` until the rollout is dropped. If another command takes it over, the rollout changes and undoes nothing more.
+    pub fn hold(&mut self, lease: Lease) {
+        self.lease = Some(lease);
+    }
+
+    /// Stores the `flags` of the command with the new version. If the previous version is restored, its flags remain.
+    pub fn set_flags(&mut self, flags: &[String]) {
+        self.flags = flags.to_vec();
+    }
+
     /// Returns the deployment with its occupied slots.
     pub fn deployment(&self) -> &Deployment {
         &self.deployment
@@ -157,33 +176,54 @@ impl<'a> Rollout<'a> {
     /// Restores the previous version, and returns [`Error::Rollout`] with the state of the service.
     pub fn apply(&mut self, image: &Image) -> Result<usize> {
         self.deployment.image.clone_from(&image.name);
-        self.deploy(image).map_err(|error| self.undo(error))
+        self.deploy(image, true).map(Result::unwrap_or_default).map_err(|error| self.undo(error))
     }
 
-    fn deploy(&mut self, image: &Image) -> Result<usize> {
+    /// Deploys the `image` like [`Rollout::apply`], unless a running service would have to stop.
+    ///
+    /// In that case, the previous version stays deployed, and the inner error is the reason for the stop.
+    pub fn apply_without_stop(&mut self, image: &Image) -> Result<Result<usize, String>> {
+        self.deployment.image.clone_from(&image.name);
+        self.deploy(image, false).map_err(|error| self.undo(error))
+    }
+
+    fn deploy(&mut self, image: &Image, may_stop: bool) -> Result<Result<usize, String>> {
         // The build may have taken long.
+        self.check_lease()?;
         let old = self.record()?;
         self.check_kind(old.as_ref())?;
         self.check_shared_volume(old.as_ref())?;
         self.check_origin(old.as_ref())?;
         self.adopt(old.as_ref())?;
         let restored = self.options.backup.map(|backup| self.unpack(backup)).transpose()?;
+        let interrupted = old.as_ref().and_then(|old| self.resumable(old));
         if let Some(old) = old.as_ref().filter(|old| old.manifest.has_rejoin()) {
             self.unclaimed.set(Some(old.members.clone()));
-            self.delete_former_members(if restored.is_some() { self.new } else { &old.manifest })?;
+            // An interrupted migration has deleted them, and has added the processes of the new plan since.
+            if interrupted.is_none() {
+                self.delete_former_members(if restored.is_some() { self.new } else { &old.manifest })?;
+            }
         }
         self.watch.begin()?;
-        if let Some(upgrade) = old.iter().flat_map(|old| &old.upgrade).find(|it| it.phase == Phase::Rolling) {
-            // The objects that an interrupted rolling upgrade has changed remember the version to restore.
+        if let Some(upgrade) =
+            old.iter().flat_map(|old| &old.upgrade).find(|it| it.phase == Phase::Rolling).or(interrupted)
+        {
+            // The objects that an interrupted upgrade has changed remember the version to restore.
             self.id.clone_from(&upgrade.id);
         }
         let present = self.kubectl.list(&format!("configmaps,{KINDS}"), &self.deployment.selector())?;
         let mut target = self.target(&present);
         let is_changed = target.objects.iter().any(|it| !container(it).is_null() && differs(it, &present));
         let is_rolling = |old: &Record| old.upgrade.as_ref().is_some_and(|upgrade| upgrade.phase == Phase::Rolling);
-        match (&old, &restored) {
-            (_, Some(restored)) => self.install(restored, &target, image)?,
-            (Some(old), None) if is_changed || is_rolling(old) => self.upgrade(old, &target, &present, image)?,
+        match (&old, &restored, interrupted) {
+            (_, Some(restored), _) => self.install(restored, &target, image)?,
+            (Some(old), None, Some(upgrade)) => self.resume(old, upgrade, &target, image)?,
+            (Some(old), None, None) if is_changed || is_rolling(old) => {
+                if let Some(reason) = self.upgrade(old, &target, &present, image, may_stop)? {
+                    // A rolling upgrade may have begun.
+                    return self.restore().map(|_| Err(reason));
+                }
+            }
             _ => {
                 self.deliver(image)?;
                 self.provide_secrets()?;
@@ -196,62 +236,71 @@ impl<'a> Rollout<'a> {
         let mut applied = self.finish(&mut target)?;
         applied.extend(self.store(&target.record, None)?);
         self.report_members();
-        Ok(applied.iter().filter(|object| !present.iter().any(|one| revision(one) == revision(object))).count())
+        Ok(Ok(applied.iter().filter(|object| !present.iter().any(|one| revision(one) == revision(object))).count()))
     }
 
     /// Replaces the processes of the `old` version, up to the point until which it can be restored.
-    fn upgrade(&self, old: &Record, target: &Target, present: &[Value], image: &Image) -> Result<()> {
-        let sets: Vec<&Value> = {
-            let names = self.sets_in(&old.manifest);
-            present.iter().filter(|it| is_set(it) && names.iter().any(|name| name == name_of(it))).collect()
-        };
-        let is_running = !sets.is_empty() && !sets.iter().any(|set| is_paused(set));
+    ///
+    /// If the service would have to stop, and that is not allowed, returns the reason instead.
+    fn upgrade(
+        &self,
+        old: &Record,
+        target: &Target,
+        present: &[Value],
+        image: &Image,
+        may_stop: bool,
+    ) -> Result<Option<String>> {
+        let sets = objects::named_sets(present, &self.sets_in(&old.manifest));
+        let is_running = !sets.is_empty() && !sets.iter().any(is_paused);
         // Another image of the same plan may be unable to read the state.
         let has_new_code = sets.iter().any(|set| container(set)["image"] != *image.name);
         let dry_run = if is_running && has_new_code { self.dry_run(old)? } else { None };
         self.deliver(image)?;
         self.try_image(&target.objects)?;
         self.provide_secrets()?;
-        let flags_differ = |set: &&Value| {
-            find(&target.objects, set).is_some_and(|new| container(new)["command"] != container(set)["command"])
+        let difference = Difference {
+            old,
+            sets: &sets,
+            new: self.new,
+            deployment: &self.deployment,
+            objects: &target.objects,
+            runtime: self.options.runtime,
+            changes: self.options.changes,
+            has_new_code,
+            has_new_files: old.files() != target.record.files(),
         };
-        let reason = if !self.unborn_founders().is_empty() {
-            Some("the previous rollout has not created the founders")
-        } else if !old.manifest.is_similar(self.new) || (has_new_code && self.new.forms.is_empty()) {
-            Some("the processes or their messages differ")
-        } else if has_new_code && (old.runtime().is_none() || old.runtime() != self.options.runtime) {
-            Some("another version of suki-opt has built the running processes")
-        } else if sets.iter().any(flags_differ) || old.files() != target.record.files() {
-            Some("the processes connect in another way")
-        } else if old.shared_volume().is_none() && self.deployment.volume.is_some() {
-            Some("the processes get a shared volume")
-        } else if has_new_code && !self.options.changes.is_empty() {
-            Some("streams are dropped or renamed")
-        } else if dry_run.as_ref().is_some_and(|result| result.needs_full_stop) {
-            Some("the new code cannot run beside the old")
-        } else {
-            None
+        let needs_full_stop = dry_run.as_ref().is_some_and(|result| result.needs_full_stop);
+        let reason = match self.unborn_founders().is_empty() {
+            true => difference.reason_to_stop(),
+            false => Some("the previous rollout has not created the founders".into()),
         };
+        let reason = reason.or_else(|| needs_full_stop.then(|| "the new code cannot run beside the old".into()));
         self.options.context.stop.check()?;
         if is_running {
             let reason = match reason {
                 Some(reason) => reason,
-                None if self.roll(old, target)? => return Ok(()),
-                None => "the processes that were not ready cannot start on their state",
+                None if self.roll(old, target)? => return Ok(None),
+                None => "the processes that were not ready cannot start on their state".into(),
             };
+            if !may_stop {
+                return Ok(Some(reason));
+            }
             self.note(&format!("stopping all processes to migrate the state, because {reason}"));
         }
-        self.migrate(old, target, dry_run.is_some())
+        self.migrate(old, target, dry_run.is_some()).map(|()| None)
     }
 
     /// Applies all objects in their final form, and lets clients in. Returns the objects as the cluster has stored them.
     fn finish(&mut self, target: &mut Target) -> Result<Vec<Value>> {
+        self.check_lease()?;
         let applied = self.kubectl.apply(&target.objects)?;
         self.prune(&target.objects)?;
         self.create_founders(&mut target.record)?;
         self.watch.wait(&self.sets_in(self.new), Restarts::Allowed)?;
+        self.check_lease()?;
         self.volumes().confirm(&self.available(self.new))?;
         target.gateways().iter().try_for_each(|gateway| self.watch.wait_for_gateway(gateway))?;
+        self.check_lease()?;
         // Gateways that were not replaced may still hold requests.
         self.command_gateways("go-on")?;
         Ok(applied)
@@ -263,6 +312,7 @@ impl<'a> Rollout<'a> {
         image::configure(&mut objects, self.options.pull_secrets);
         retain_volumes(&mut objects, present);
         let mut record = Record::new(objects.remove(0), self.new, self.options.runtime);
+        record.set_flags(&self.flags);
         self.service_id.iter().for_each(|id| record.set_service_id(id));
         SharedVolume::of(&self.deployment).iter().for_each(|volume| record.set_shared_volume(volume));
         if self.new.has_rejoin() {
@@ -271,6 +321,11 @@ impl<'a> Rollout<'a> {
             record.set_members(self.members.clone());
         }
         Target { record, objects }
+    }
+
+    /// Fails if another command may have begun to change the deployment. It precedes each change that follows a wait.
+    fn check_lease(&self) -> Result<()> {
+        self.lease.as_ref().map_or(Ok(()), Lease::check)
     }
 
     fn configmap(&self) -> Result<Option<Value>> {
@@ -283,12 +338,18 @@ impl<'a> Rollout<'a> {
 
     /// Stores `record`, and that this rollout has reached `phase`.
     fn enter(&self, phase: Phase, record: &Record) -> Result<()> {
-        let upgrade = Upgrade { id: self.id.clone(), image: self.deployment.image.clone(), phase };
+        let upgrade = Upgrade {
+            id: self.id.clone(),
+            image: self.deployment.image.clone(),
+            phase,
+            plan: Some(self.new.hash.clone()),
+        };
         self.store(record, Some(&upgrade)).map(drop)
     }
 
     /// Writes the record, unless a command has changed the members since the rollout has read them.
     fn store(&self, record: &Record, upgrade: Option<&Upgrade>) -> Result<Vec<Value>> {
+        self.check_lease()?;
         let Some(expected) = self.unclaimed.take() else { return record.write(self.kubectl, upgrade) };
         match self.record()? {
             Some(stored) if stored.members == expected => record.replace(&stored, self.kubectl, upgrade),
@@ -298,6 +359,7 @@ impl<'a> Rollout<'a> {
 
     /// Applies those `objects` that differ from the cluster's, so that the upgrade `id` can be undone.
     fn apply_revertibly(&self, mut objects: Vec<Value>, id: &str) -> Result<()> {
+        self.check_lease()?;
         let present = self.kubectl.list(KINDS, &self.deployment.selector())?;
         retain_volumes(&mut objects, &present);
         objects.retain(|object| differs(object, &present));

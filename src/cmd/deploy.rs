@@ -5,8 +5,12 @@ mod capacity;
 pub mod cluster;
 mod flags;
 mod needs;
+mod outage;
 pub mod page;
 mod programs;
+mod remembered;
+#[cfg(test)]
+mod tests;
 mod volumes;
 
 use super::compile::Building;
@@ -32,11 +36,11 @@ use std::path::PathBuf;
 use std::time::Duration;
 use suki_codegen::deploy::{Apart, Certificates, Deployment, Environment, FaultDomain, host_name};
 use suki_codegen::{Manifest, rust, served};
-use suki_deploy::image::{self, Image};
+use suki_deploy::image;
 use suki_deploy::{ImageLoader, Kubectl, LABEL_MAX, Rollout, RolloutOptions};
 use suki_ir::Program;
 use suki_supervisor::backup::Backup;
-use suki_supervisor::{CLIENT, Ending, IoContext, RunDirectory, StopSignal};
+use suki_supervisor::{Ending, RunDirectory, StopSignal};
 
 /// The minimum number of gateway pods. One can be replaced while the other serves.
 const GATEWAYS: u32 = 2;
@@ -58,6 +62,8 @@ const NOT_STARTED: &str = "not-started";
 ///
 /// Deploying another version or plan under the same name upgrades the service and retains its state. If that fails, the previous
 /// version is restored. A finite program runs as a job, and the command waits for its results.
+///
+/// A deployment remembers the flags that describe it, such as --http, --env and --plan, until --unset removes them.
 ///
 /// The command needs kubectl, but no container engine.
 #[derive(Clone, Debug, clap::Args)]
@@ -83,9 +89,14 @@ pub struct Args {
     #[arg(long, value_name = "NAME")]
     name: Option<String>,
 
-    /// Print the Kubernetes objects, without building the image or applying them; with --context, fit them to that cluster
+    /// Print the Kubernetes objects, without building the image or applying them; with --context, fit them to that cluster,
+    /// and say whether a running service would stop
     #[arg(long)]
     dry_run: bool,
+
+    /// Remove a remembered flag, as in `http`; one of its values, as in `env=REGION`; or `all`; can be repeated
+    #[arg(long, value_name = "FLAG[=NAME]", value_parser = remembered::unset)]
+    unset: Vec<String>,
 
     /// Image name in a registry that the cluster can pull from, without a tag
     #[arg(long, value_name = "REGISTRY/NAME")]
@@ -168,6 +179,10 @@ pub struct Args {
     #[command(flatten)]
     missing: MissingStreams,
 
+    /// Fail instead of stopping a running service to migrate its state
+    #[arg(long, conflicts_with = "autoscale")]
+    no_stop: bool,
+
     /// Seconds to wait for pods to become ready, in each step of the rollout, or for a pod of a job to return
     #[arg(long, value_name = "S", default_value = "600")]
     timeout: u64,
@@ -179,6 +194,10 @@ pub struct Args {
     /// The program as it was first read, if this command deploys it repeatedly.
     #[arg(skip)]
     pinned: Option<(Program, Text)>,
+
+    /// The flags as words.
+    #[arg(skip)]
+    flags: remembered::Flags,
 }
 
 /// The unit of failure.
@@ -192,20 +211,32 @@ enum Domain {
 
 /// Deploys once, or repeatedly with --autoscale.
 pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
-    let asked = StopSignal::listen()?;
+    let (asked, compiled) = (StopSignal::listen()?, Compiled::ask(&args.file, true)?);
+    let stem = read::stem(&args.file);
+    let program = compiled.as_ref().map_or(stem.split('.').next().unwrap_or_default(), |it| &it.manifest.program);
+    let (args, unrecalled) = match args.recall(program, ui) {
+        Ok(recalled) => (recalled, None),
+        Err(problem) => (args.clone(), Some(problem)),
+    };
     super::caveats::warn_of_deploy_flags(&args.search, !args.without_tls, args.http, ui);
     args.check()?;
     if args.file.is_file() {
         // This needs no cluster. A program from a pipe can be read only once, so it is checked after planning.
-        let program = match Compiled::ask(&args.file, true)? {
+        let program = match compiled {
             Some(compiled) => compiled.program,
             None => read::program(&read::source(&args.file)?).program,
         };
         args.check_program(&program)?;
     }
+    match unrecalled {
+        Some(problem) if args.dry_run => ui.warning(&problem.message, "the manifests lack any remembered flags"),
+        // The check of the cluster explains a failure better.
+        Some(problem) => return args.target().and(Err(problem)),
+        None => {}
+    }
     match args.autoscale {
         Some(limits) => autoscale::run(&args.pin(ui)?, limits, &asked, ui),
-        None => deploy(args, &asked, ui),
+        None => deploy(&args, &asked, ui),
     }
 }
 
@@ -222,7 +253,9 @@ fn deploy(args: &Args, asked: &StopSignal, ui: &Ui) -> Result<(), Problem> {
     };
     let Prepared { manifest, mut deployment, programs, prediction, appended } = prepared;
     let capacity = args.adapt(&mut deployment, &manifest, &prediction, kubectl, ui)?;
+    let runtime = programs.runtime();
     let Some((kubectl, loader)) = target else {
+        args.announce(None, &deployment, &manifest, runtime.as_deref(), ui)?;
         let mut objects = deployment.objects(&manifest);
         image::configure(&mut objects, &args.image_pull_secret);
         let list = serde_json::json!({ "apiVersion": "v1", "kind": "List", "items": objects });
@@ -233,7 +266,7 @@ fn deploy(args: &Args, asked: &StopSignal, ui: &Ui) -> Result<(), Problem> {
     };
     deployment.namespace = Some(kubectl.namespace.clone());
     let (context, scratch) = (&supervisor::context(RunDirectory::new()?, asked, ui), Scratch::new("deploy")?);
-    let (changes, runtime) = (args.missing.changes(), programs.runtime());
+    let changes = args.missing.changes();
     let options = RolloutOptions {
         context,
         given_name: args.name.as_deref().unwrap_or(&manifest.program),
@@ -246,26 +279,37 @@ fn deploy(args: &Args, asked: &StopSignal, ui: &Ui) -> Result<(), Problem> {
         backup: backup.as_ref(),
     };
     let mut rollout = Rollout::check(&kubectl, &deployment, &manifest, options)?;
+    rollout.set_flags(&args.flags.current);
+    let mut resumes = false;
     if deployment.job.is_some() {
         args.cluster.connect(&JOB_PERMISSIONS)?;
     } else {
         volumes::warn(&kubectl, rollout.deployment(), &manifest, ui);
-        rollout.recover()?;
+        if let Some(lease) = cluster::lock(&kubectl, &deployment, "deploy", asked, ui)? {
+            rollout.hold(lease);
+        }
+        args.flags.check_unchanged(&kubectl, &deployment.name)?;
+        resumes = rollout.can_resume()?;
+        if !resumes {
+            rollout.recover()?;
+        }
+        args.announce(Some(&kubectl), &deployment, &manifest, runtime.as_deref(), ui)?;
     }
-    let mut names = serve::programs(&manifest, args.http);
-    names.retain(|name| name != CLIENT || !manifest.ports.is_empty());
-    let names = programs.provide(names, &context.dir, args.build, asked, ui)?;
-    let own = context.dir.executable("suki-opt");
-    std::env::current_exe().and_then(|program| std::fs::copy(program, &own)).context("copy", "suki-opt")?;
-    let files: Vec<PathBuf> = names.iter().map(|name| context.dir.executable(name)).chain([own]).collect();
-    // Generated code has no HTTPS client.
-    let roots = deployment.one.as_ref().and_then(|_| image::host_roots());
-    let image = Image::with_roots(&args.repository(&manifest), &files, roots.as_deref())?;
+    let image = match args.build_image(programs, &manifest, context, ui) {
+        Err(problem) if resumes => {
+            rollout.recover()?;
+            return Err(problem);
+        }
+        image => image?,
+    };
     if deployment.job.is_some() {
         let summary = rollout.run_job(&image, appended.as_deref())?;
         return ui.show(&Finished { deployment: rollout.deployment(), manifest: &manifest, summary });
     }
-    let changed = rollout.apply(&image)?;
+    let changed = match args.no_stop {
+        true => rollout.apply_without_stop(&image)?.map_err(|reason| outage::refusal(&deployment.name, &reason))?,
+        false => rollout.apply(&image)?,
+    };
     deployment.image = image.name;
     capacity.review(&kubectl, &deployment, &manifest, ui);
     if let Some(backup) = &backup {
@@ -407,42 +451,6 @@ impl Args {
             plan: Some(text.to_string()).filter(|text| text.len() <= PLAN_BYTES_MAX),
             gateway: self.http.then(|| (serve::gateway(manifest), GATEWAYS)),
             ..Deployment::new(name, &image)
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use clap::Parser;
-
-    #[derive(Parser)]
-    struct Command {
-        #[command(flatten)]
-        args: Args,
-    }
-
-    #[test]
-    fn a_pinned_program_ignores_edits_of_its_files() {
-        let scratch = Scratch::new("pinned").expect("a directory");
-        let write = |name: &str, text: &str| std::fs::write(scratch.path().join(name), text).expect("a file");
-        let text = r#"use "step.ir"; process server; external clients;
-            let requests = clients.input::<u64>("requests").send(server);
-            clients.output("replies", requests.map(|(client, number)| (client, number + STEP + 2)));"#;
-        let (file, ui) =
-            (scratch.path().join("add.ir"), Ui::new(crate::args::MessageFormat::Short, clap::ColorChoice::Never));
-        for plan in ["source", "optimised"] {
-            write("add.ir", text);
-            write("step.ir", "const STEP: u64 = 1;");
-            let args = Command::parse_from(["deploy", &file.display().to_string(), "--plan", plan]).args;
-            let pinned = args.pin(&ui).expect("it is valid");
-            write("add.ir", &text.replace("+ 2", "+ 2_000"));
-            write("step.ir", "const STEP: u64 = 1_000;");
-            let edits = |args: &Args| {
-                let planned = args.program(None, &ui).expect("it has a plan").program.to_string();
-                ["2_000", "= 1_000"].map(|edit| planned.contains(edit))
-            };
-            assert_eq!([edits(&args), edits(&pinned)], [[true; 2], [false; 2]], "{plan}");
         }
     }
 }

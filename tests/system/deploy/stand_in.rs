@@ -34,7 +34,7 @@ pub struct Cluster {
     pub replaced: Vec<(usize, Vec<String>)>,
     /// The gateways that hold requests.
     pub held: BTreeSet<String>,
-    /// Returns the status of a new pod, given its name and its template. By default it is ready.
+    /// Returns the status of a new pod, given its name and its template. By default it has [`started`].
     pub status: Hook<Value>,
     /// Returns another reply to a call, given its input.
     pub intercept: Hook<Reply>,
@@ -93,6 +93,14 @@ impl StandIn {
         command
     }
 
+    /// Lets the Lease that a command has left expire after one second.
+    #[track_caller]
+    pub fn shorten_lease(&self) {
+        let mut cluster = self.cluster();
+        let lease = cluster.objects.iter_mut().find(|object| object["kind"] == "Lease").expect("it remains");
+        lease["spec"]["leaseDurationSeconds"] = json!(1);
+    }
+
     /// Returns the volume of a pod.
     pub fn volume(&self, pod: &str) -> PathBuf {
         volume(&self.dir, pod)
@@ -137,6 +145,15 @@ pub fn ready() -> Value {
     json!({ "conditions": [{ "type": "Ready", "status": "True" }] })
 }
 
+/// Returns the status of a pod that has started well. A paused pod listens on no port, so it fails a readiness probe.
+pub fn started(pod: &Value) -> Value {
+    let is_probed = !pod["spec"]["containers"][0]["readinessProbe"].is_null();
+    match pod["metadata"]["labels"]["suki-opt/plan"] == "paused" && is_probed {
+        true => json!({ "containerStatuses": [{ "started": true, "state": { "running": {} } }] }),
+        false => ready(),
+    }
+}
+
 impl Cluster {
     pub fn find(&mut self, kind: &str, wanted: &str) -> Option<&mut Value> {
         self.objects.iter_mut().find(|object| has_kind(object, kind) && name(object) == wanted)
@@ -160,7 +177,7 @@ impl Cluster {
 
     fn reply(&mut self, args: &[&str], objects: &Value, input: &Path) -> Reply {
         let text = match args {
-            ["config", "current-context"] => "test".into(),
+            ["config", "current-context" | "get-contexts", ..] => "test".into(),
             ["auth", ..] => "yes".into(),
             ["get", kinds, "-l", selector, ..] => self.list(kinds, selector),
             ["get", kinds, flag, ..] if flag.starts_with('-') => self.list(kinds, ""),
@@ -170,6 +187,7 @@ impl Cluster {
                 None => return Err(format!("Error from server (NotFound): {kind} \"{wanted}\" not found")),
             },
             ["apply", ..] => self.apply(objects["items"].as_array().expect("a list"), args.contains(&"--server-side")),
+            [verb @ ("create" | "replace"), ..] => self.write(verb, objects)?,
             ["delete", rest @ ..] => {
                 rest.iter().filter_map(|id| id.split_once('/')).for_each(|(kind, name)| self.delete(kind, name));
                 String::new()
@@ -228,10 +246,28 @@ impl Cluster {
         json!({ "items": stored }).to_string()
     }
 
+    /// Creates an object, or replaces the version that it names.
+    fn write(&mut self, verb: &str, given: &Value) -> Result<String, String> {
+        let kind = given["kind"].as_str().expect("it has a kind").to_lowercase();
+        let version = self.find(&kind, name(given)).map(|found| found["metadata"]["resourceVersion"].clone());
+        match (verb, version) {
+            ("create", None) => {}
+            ("create", Some(_)) => return Err("Error from server (AlreadyExists)".into()),
+            (_, None) => return Err("Error from server (NotFound)".into()),
+            (_, Some(version)) if version == given["metadata"]["resourceVersion"] => {}
+            _ => return Err("Error from server (Conflict)".into()),
+        }
+        let mut object = given.clone();
+        object["metadata"]["resourceVersion"] = json!(self.calls.len().to_string());
+        self.remove(&kind, name(given));
+        self.objects.push(object);
+        Ok(String::new())
+    }
+
     /// Replaces the pod of a StatefulSet or Deployment.
-    fn start(&mut self, owner: &Value) {
+    pub fn start(&mut self, owner: &Value) {
         let (pod_name, mut pod) = (format!("{}-0", name(owner)), owner["spec"]["template"].clone());
-        pod["status"] = (self.status)(&pod_name, &pod).unwrap_or_else(ready);
+        pod["status"] = (self.status)(&pod_name, &pod).unwrap_or_else(|| started(&pod));
         pod["kind"] = json!("Pod");
         pod["metadata"]["name"] = json!(pod_name);
         pod["metadata"]["uid"] = json!(format!("{pod_name}-{}", self.calls.len()));
@@ -265,7 +301,7 @@ impl Cluster {
     }
 
     fn exec(&mut self, pod: &str, action: &[&str], input: &Path) -> Reply {
-        if self.find("pod", pod).is_none_or(|pod| pod["status"] != ready()) {
+        if self.find("pod", pod).is_none_or(|pod| pod["status"] != started(pod)) {
             return Err("command terminated with exit code 128".into());
         }
         match action[1] {
