@@ -45,12 +45,21 @@ fn start_with(connections_max: usize, relay: Relay) -> (SocketAddr, Arc<Relay>) 
     start_behind(None, connections_max, relay)
 }
 
+/// Starts a gateway like [`start`], whose idle timeout does not expire during a test. A connection that ends therefore has another cause.
+fn start_patient(connections_max: usize) -> (SocketAddr, Arc<Relay>) {
+    start_changed(connections_max, Relay::among_others(None), |server| server.idle_timeout = Duration::from_secs(3_600))
+}
+
 fn start_behind(proxy: Option<proxy::Proxy>, connections_max: usize, relay: Relay) -> (SocketAddr, Arc<Relay>) {
+    start_changed(connections_max, relay, |server| server.router.proxy = proxy)
+}
+
+fn start_changed(connections_max: usize, relay: Relay, change: impl FnOnce(&mut Server)) -> (SocketAddr, Arc<Relay>) {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("there is a free port");
     let address = listener.local_addr().expect("it is bound");
     listener.set_nonblocking(true).expect("it is a socket");
     let mut server = server(address, connections_max, relay);
-    server.router.proxy = proxy;
+    change(&mut server);
     let relay = Arc::clone(&server.router.relay);
     spawn(async move { accept(server, TcpListener::from_std(listener).expect("it is a socket")).await.is_ok() });
     (address, relay)
@@ -198,22 +207,25 @@ fn keep_alive(stream: &mut TcpStream, method: &str, headers: &str) -> String {
 /// A proxy that reuses a connection which the gateway has just closed reports 502.
 #[test]
 fn idle_connections_outlast_the_transfer_timeout() {
+    let mut stream = TcpStream::connect(start_patient(10).0).expect("it listens");
+    assert!(keep_alive(&mut stream, "POST", "").starts_with("HTTP/1.1 200"));
+    std::thread::sleep(Duration::from_millis(1_500));
+    assert!(keep_alive(&mut stream, "POST", "").starts_with("HTTP/1.1 200"));
+}
+
+#[test]
+fn idle_connections_end_after_the_idle_timeout() {
     let mut stream = TcpStream::connect(start(10)).expect("it listens");
-    for _ in 0..2 {
-        assert!(keep_alive(&mut stream, "POST", "").starts_with("HTTP/1.1 200"));
-        std::thread::sleep(Duration::from_millis(1_500));
-    }
+    assert!(keep_alive(&mut stream, "POST", "").starts_with("HTTP/1.1 200"));
     assert_eq!(stream.read(&mut [0]).expect("it is closed in time"), 0);
 }
 
 #[test]
 fn idle_connections_make_room_for_waiting_callers() {
-    let address = start(1);
+    let address = start_patient(1).0;
     let mut idle = TcpStream::connect(address).expect("it listens");
     keep_alive(&mut idle, "POST", "");
-    let began = Instant::now();
     check(post(address, 1, "7"), 200, "7");
-    assert!(began.elapsed() < Duration::from_millis(2_900), "{:?}", began.elapsed());
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! The limits of a gateway over HTTP/2.
 
-use super::{Relay, SocketAddr, spawn, start, start_with};
+use super::{SocketAddr, spawn, start, start_patient};
 use h2::client::{ResponseFuture, SendRequest};
 use h2::{RecvStream, SendStream};
 use hyper::Request;
@@ -133,9 +133,15 @@ fn cancelled_and_unread_requests_free_their_place() {
         let waiting = caller.post("never").await;
         check(caller.post("7").await, 503, "not sent").await;
         drop(waiting);
-        sleep(Duration::from_millis(200)).await;
-        let metrics = caller.begin(Request::get("http://localhost/metrics"), "", true).await.0;
-        check(metrics, 200, r#"{route="/in",status="503"} 1"#).await;
+        let metrics = loop {
+            let response = caller.begin(Request::get("http://localhost/metrics"), "", true).await.0;
+            let response = response.await.expect("it responds");
+            if response.status() == 200 {
+                break read(response.into_body()).await.expect("the body is complete");
+            }
+            sleep(Duration::from_millis(10)).await;
+        };
+        assert!(metrics.contains(r#"{route="/in",status="503"} 1"#), "{metrics}");
         let unread = caller.post("large").await.await.expect("it responds");
         assert_eq!(unread.status(), 200);
         while caller.post("7").await.await.expect("it responds").status() != 200 {
@@ -178,7 +184,7 @@ fn an_idle_connection_ends_after_the_idle_timeout_and_a_busy_one_stays() {
 #[test]
 fn a_stopping_gateway_answers_and_ends_the_connection() {
     run(async {
-        let (address, relay) = start_with(10, Relay::among_others(None));
+        let (address, relay) = start_patient(10);
         let early = Caller::connect(address).await;
         let (response, mut stream) = early.begin(head(), "7", false).await;
         check(early.post("6").await, 200, "6").await;
@@ -189,7 +195,7 @@ fn a_stopping_gateway_answers_and_ends_the_connection() {
         let late = Caller::connect(address).await;
         check(late.post("9").await, 200, "9").await;
         for caller in [early, late] {
-            let ended = timeout(Duration::from_secs(2), caller.1).await.expect("it ends before the idle timeout");
+            let ended = timeout(Duration::from_secs(30), caller.1).await.expect("it ends before the idle timeout");
             ended.expect("it does not panic").expect("the end is orderly");
         }
     });
