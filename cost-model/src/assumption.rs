@@ -39,10 +39,15 @@ impl Assumption {
 /// It is reported if the profile has no streams, and a closure that runs for requests has no `#[cost_ns]`.
 pub(crate) fn unpriced_closures(program: &Program, rates: &Rates, profile: &Profile) -> Option<Assumption> {
     let calls = |id: &OperatorId| program.operator(*id).inputs.iter().map(|it| rates.of(*it).total).sum::<f64>();
+    let added = Vec::from_iter(suki_ir::locks::Wiring::all(program).iter().flat_map(suki_ir::locks::Wiring::added));
     let is_unpriced = |id: &OperatorId| {
         let op = &program.operator(*id).op;
         // The keys of network operators are the plan's own, and have a price.
-        calls(id) > 0.0 && op.target().is_none() && !op.closures().is_empty() && !op.states_cost()
+        calls(id) > 0.0
+            && op.target().is_none()
+            && !op.closures().is_empty()
+            && !op.states_cost()
+            && !added.contains(id)
     };
     let mut unpriced: Vec<OperatorId> = program.operator_ids().filter(is_unpriced).collect();
     let operator = *unpriced.first().filter(|_| profile.streams.is_empty())?;

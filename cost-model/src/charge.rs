@@ -1,6 +1,7 @@
 //! Attributes the CPU time of operators, messages and logs to the locations that spend it.
 
 use crate::alignment::aligned;
+use crate::op_cost::stated_ns;
 use crate::op_cost::{has_whole_key, whole_key_ns};
 use crate::role::{Role, Roles, lives_at};
 use crate::{
@@ -115,9 +116,16 @@ impl Costs<'_> {
     pub fn charges(&self) -> Vec<Charge> {
         let replicated = replicated(self.program, self.streams);
         let (mut charges, mut logged) = (Vec::new(), Vec::new());
+        let locked = suki_ir::locks::Wiring::all(self.program);
         for id in self.program.operator_ids() {
             let operator = self.program.operator(id);
+            // The step of a `scan` with locks runs once for each event, not for each message.
+            let moved_ns = locked.iter().map(|wiring| {
+                let step_ns = stated_ns(self.target, &self.program.operator(wiring.scan).op);
+                step_ns * (f64::from(id == wiring.start) - f64::from(id == wiring.scan))
+            });
             let op_ns = op_ns(self.target, self.flush, &operator.op)
+                + moved_ns.sum::<f64>()
                 + scopes::work_ns(self.target, &operator.op, &self.streams[id.index()]);
             let message = self.message(id);
             let charge = |what, (at, rate), each, is_replicated| Charge {

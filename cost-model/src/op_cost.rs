@@ -16,11 +16,17 @@ const RECORD_NS: f64 = 60.0;
 /// Network operators, exchanges, inputs and outputs are charged only for hashing their key, if they have one. [`edge`](crate::edge)
 /// prices their messages.
 pub fn op_ns(target: &Target, flush: Flush, op: &Op) -> f64 {
-    let stated: u64 = op.closures().iter().filter_map(|closure| closure.cost_ns()).sum();
-    let waits = calls_program(op) && !op.states_cost();
     let factors = target.factors().unwrap_or_default();
     let own_factor = if matches!(op, Op::PersistTo { .. }) { factors.logs } else { factors.operators };
-    own_factor * own_ns(target, flush, op) + factors.closures * if waits { PROGRAM_ANSWER_NS } else { stated as f64 }
+    own_factor * own_ns(target, flush, op) + stated_ns(target, op)
+}
+
+/// Returns the part of [`op_ns`] that the closures of `op` take.
+#[doc(hidden)]
+pub fn stated_ns(target: &Target, op: &Op) -> f64 {
+    let stated: u64 = op.closures().iter().filter_map(|closure| closure.cost_ns()).sum();
+    let waits = calls_program(op) && !op.states_cost();
+    target.factors().unwrap_or_default().closures * if waits { PROGRAM_ANSWER_NS } else { stated as f64 }
 }
 
 /// Returns the CPU time for routing an element of `bytes` by the hash of all of it, for which the sender encodes it a second time.

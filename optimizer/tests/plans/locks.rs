@@ -40,7 +40,7 @@ fn steps_with_two_keys_or_a_list_of_keys_are_partitioned() {
     let only_list = list.replace("from: u64, to: u64, ", "").replace("state.0.remove(&order.from).unwrap_or(1)", "1");
     for text in [BANK, &list, &only_list] {
         let outcome = planned(text, false);
-        assert!(locks(&outcome) && gain(&outcome) > 8.0, "{}x\n{}", gain(&outcome), outcome.plan);
+        assert!(locks(&outcome) && gain(&outcome) > 10.0, "{}x\n{}", gain(&outcome), outcome.plan);
     }
 }
 

@@ -3,8 +3,9 @@
 use super::Encoded;
 use super::keys::{entries, spreads};
 use super::lineage::first_lock;
+use crate::language::Demand;
 use crate::language::condition::Condition;
-use crate::{Key, Logical};
+use crate::{Distribution, Key, Logical};
 use egg::Id;
 use rustc_hash::FxHashMap;
 use suki_ir::{Op, OperatorId, Shape};
@@ -18,6 +19,8 @@ pub(crate) struct Locks {
     pub locking: Locking,
     /// The key by which events are routed. It is their first lock wherever a routing key can express that.
     pub route: Key,
+    /// The class of its `arrival_order`.
+    order: Id,
     /// The streams of its events, each with the messages between partitions for one element.
     operands: Vec<(OperatorId, f64)>,
 }
@@ -66,7 +69,12 @@ impl Locks {
             (id, cases.iter().sum::<f64>() / cases.len().max(1) as f64)
         };
         let operands = lineage.subset().operands(program, streams, program.operator(*order).inputs[0]);
-        Some(Self { operands: operands.into_iter().map(messages).collect(), locking, route })
+        Some(Self {
+            operands: operands.into_iter().map(messages).collect(),
+            order: encoded.class(*order)?,
+            locking,
+            route,
+        })
     }
 }
 
@@ -90,6 +98,12 @@ impl Encoded {
     /// Returns the locks of the `scan` that yields `stream`, if it can be partitioned with them.
     pub(crate) fn locks(&self, stream: Id) -> Option<&Locks> {
         self.settled.locks.get(&stream)
+    }
+
+    /// Returns whether `lock-keys` makes this demand. Its `arrival_order` must run at the partitions, where it also orders their messages.
+    pub(crate) fn is_input_of_locks(&self, demand: &Demand) -> bool {
+        let is_route = |key: &Key| matches!(&demand.place.distribution, Distribution::Hash(route) if route == key);
+        self.settled.locks.values().any(|locks| locks.order == demand.stream && is_route(&locks.route))
     }
 
     /// Lists the inputs of the `scan` that yields `stream`, each with the messages that its locks take for one element.

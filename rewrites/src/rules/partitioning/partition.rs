@@ -57,7 +57,7 @@ pub(crate) fn can_route(encoded: &Encoded, demand: &Demand) -> bool {
 }
 
 fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
-    if !can_route(encoded, demand) {
+    if !can_route(encoded, demand) || encoded.is_input_of_locks(demand) {
         return Vec::new();
     }
     let facts = encoded.graph[demand.stream].data.stream();
