@@ -183,6 +183,7 @@ impl Graph<'_> {
         match op {
             Op::Batch(_) | Op::Snapshot(_) => true,
             Op::Inspect(_) => has_order,
+            Op::KeyBy(_) => key_order::key(op).is_some(),
             Op::Output { .. } => has_order && self.program.shows_order(op),
             Op::Fold { step, .. } | Op::Reduce(step) => !step.has_attribute("commutative"),
             _ => op.properties().needs_order != Matters::Never,

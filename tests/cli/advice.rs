@@ -52,7 +52,7 @@ fn a_shared_counter_is_blamed_on_its_line() {
 fn a_key_that_differs_between_accesses_is_blamed() {
     let change = ["state.1[&key]", "state.1[&(key / 2)]"];
     let cause = "`state.1.entry(key)` and `state.1[&(key / 2)]` access one table with different keys";
-    check("keys", TABLE, change, "entry(key)", [cause, "gives up their atomicity"]);
+    check("keys", TABLE, change, "entry(key)", [cause, "start both keys with a field"]);
 }
 
 /// Frequent payments and a rare audit. Tests add an obstacle to the method or to the audit.
@@ -92,7 +92,7 @@ fn two_keys_of_one_table_are_blamed_before_those_of_two_tables() {
     );
     let change = ["self.seen.insert((from, to));", "self.seen.insert((to, 0));\nself.paid.remove(&to);"];
     let cause = "`self.paid.remove(&to)` and `self.paid.entry(from)` access one table";
-    check("entries", BANK, change, "remove(&to)", [cause, "cannot be partitioned"]);
+    check("entries", BANK, change, "remove(&to)", [cause, "Steps with several keys"]);
 }
 
 #[test]
@@ -276,7 +276,9 @@ fn the_page_has_all_words_of_the_advice() {
     let (report, page) = (report("page", &text), summary("page", &text, &[]));
     let joined = page.split_whitespace().collect::<Vec<_>>().join(" ");
     let (obstacle, step) = (&report["obstacle"], &report["refused"]);
-    for words in [&obstacle["cause"], &obstacle["fix"], &step["how"], &step["words"]] {
+    // The planned edit replaces the general help.
+    assert!(!page.contains("  help  "), "{page}");
+    for words in [&obstacle["cause"], &step["lines"][0]["text"], &step["how"], &step["words"]] {
         assert!(words.as_str().is_some_and(|words| joined.contains(words)), "{words} is missing in\n{page}");
     }
 }
@@ -380,6 +382,6 @@ fn the_suggested_lines_compile_and_bring_their_gain() {
                 && followed["after"]["throughput_per_s"].as_f64() >= Some(0.95 * per_s),
             "{edited}"
         );
-        assert!(summary(name, &text, &[]).contains(".unordered();\n"), "the page shows the line");
+        assert!(summary(name, &text, &[]).contains("replies.unordered());\n"), "the page shows the line");
     }
 }

@@ -67,7 +67,7 @@ fn statements_that_need_one_another_are_found() {
              .scan(|| std::collections::BTreeSet::<u64>::new(), |seen, (client, n), out| if seen.insert(n) { out.push((client, n)); out.push((client, 0)); });
          clients.output(\"out\", fresh.send(store).map(|(client, n)| (client, n / 2)));
          workload { observe(\"out\", bag); }",
-        ".unordered() at the end of `let fresh`",
+        "`unordered`",
         2.0,
     );
 }
@@ -90,8 +90,8 @@ let totals = sold.map(|item| Event::Sold(item)).union(asked.map(|(client, item)|
 clients.output("totals", totals);
 "#;
     let found = explain(&[&scratch("sold.ir", text).display().to_string()]);
-    let how = found["more"][0]["how"].as_str().unwrap_or_default();
-    assert!(how.contains(".unordered() after `read_from` in `let sold`"), "{found}");
+    let line = found["more"][0]["lines"][0]["text"].as_str().unwrap_or_default();
+    assert!(line.contains(r#".read_from::<u64>(csv("sold.csv")).unordered().send(shop)"#), "{found}");
 }
 
 #[test]

@@ -4,12 +4,13 @@ use super::{root, sources};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The modules of `ir`, and which of the others each may use. All other files there are the program as data, and use none.
-const MODULES_OF_IR: [(&str, &[&str]); 10] = [
+const MODULES_OF_IR: [(&str, &[&str]); 11] = [
     ("text", &[]),
     ("json", &["text"]),
     // Messages quote expressions as they are printed.
-    ("check", &["text"]),
+    ("check", &["text", "locks"]),
     ("delivery", &[]),
+    ("locks", &["text", "delivery"]),
     ("dataflow", &["check", "delivery"]),
     ("state", &["text"]),
     ("projection", &["check"]),

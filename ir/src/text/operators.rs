@@ -389,9 +389,8 @@ pub(crate) fn takes_arguments(name: &str) -> bool {
 /// What somebody who writes `name` should write, with `flows` to choose from, too.
 pub(super) fn meant<'a>(name: &str, flows: impl Iterator<Item = &'a str>) -> Option<String> {
     /// Names from other dataflow systems.
-    const ELSEWHERE: [(&str, &str); 14] = [
+    const ELSEWHERE: [(&str, &str); 13] = [
         ("concat", "union"),
-        ("interleave", "union"),
         ("difference", "anti_join"),
         ("weaken_ordering", "unordered"),
         ("chain", "union"),

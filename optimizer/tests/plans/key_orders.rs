@@ -57,6 +57,16 @@ fn partitions_send_directly_if_the_order_key_determines_them() {
 }
 
 #[test]
+fn the_order_of_a_client_reaches_an_ordered_by_without_a_scan() {
+    let text = r#"process echo; external clients;
+        let asked = clients.input::<u64>("in").send(echo);
+        let slow = asked.map(#[cost_ns(20_000)] |(client, n)| (client, n ^ 1));
+        clients.output("out", slow.arrival_order().ordered_by(|(client, _)| *client));"#;
+    let plan = planned(text, false).plan.to_string();
+    assert!(plan.contains("|x| x.0.clone()") && !plan.contains("|x| x.clone()") && !plan.contains("x.1"), "{plan}");
+}
+
+#[test]
 fn a_receiver_is_partitioned_only_by_the_order_key() {
     let [same, other] = ["post.channel", "post.author"].map(|key| planned(&archived(key), false));
     assert!(gain(&same) > 10.0, "{}x\n{}", gain(&same), same.plan);

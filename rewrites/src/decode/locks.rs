@@ -7,7 +7,7 @@ use crate::language::LOCK_KEYS;
 use crate::limits::RATE_STEPS;
 use egg::Id;
 use suki_ir::locks::{LockedScan, MESSAGES, RESULTS, ROUTE, START, closure};
-use suki_ir::{Fact, LocationId, Op, OperatorId, Ty};
+use suki_ir::{ElementType, Fact, LocationId, Op, OperatorId, Span, Ty};
 
 impl Decoder<'_> {
     /// Adds locks to each `scan` that needs them. One partition has all keys, so its `scan` stays as it is.
@@ -62,9 +62,13 @@ impl Decoder<'_> {
         let mut facts = std::mem::replace(&mut operators[scan.index()].facts, vec![rate(emitted + sent)]);
         facts.retain(|fact| !matches!(fact, Fact::Rate(_) | Fact::Selectivity(_)));
         facts.push(rate(emitted));
-        let annotation = operators[scan.index()].annotation.take();
-        operators[unwrapped.index()].annotation = annotation
-            .or_else(|| Some(suki_ir::ElementType::from_canonical(ty(results).to_string(), suki_ir::Span::NONE)));
+        // These streams form a cycle, whose types rustc cannot infer.
+        let stated = |text: String| Some(ElementType::from_canonical(text, Span::NONE));
+        let (event, result) = (ty(events), ty(results));
+        let effect = stated(format!("KeyLockEffect<{event}, {result}>"));
+        let annotation = std::mem::replace(&mut operators[scan.index()].annotation, effect);
+        operators[unwrapped.index()].annotation = annotation.or_else(|| stated(result.to_string()));
+        operators[messages.index()].annotation = stated(format!("KeyLockMessage<{event}>"));
         operators[unwrapped.index()].facts = facts;
         operators[messages.index()].facts = vec![rate(sent)];
         operators[scan.index()].op = op;

@@ -112,7 +112,7 @@ mod tests {
         assert_eq!(suggestion("selectivty", super::FACTS), "; did you mean `selectivity`?");
         assert_eq!(
             suggestion("frequency", super::HINTS),
-            "; expected one of `commutative`, `idempotent`, `monotone`, `cost_ns`"
+            "; expected one of `commutative`, `idempotent`, `monotone`, `cost_ns`, `weight`"
         );
     }
 }

@@ -8,7 +8,7 @@ use proptest::prelude::*;
 
 /// Steps of chains in flows, every operator on streams among them. What is in capitals is put in: the
 /// parameters of the flow, or what they stand for outside of flows. Other names are those of the program.
-const STEPS: [&str; 63] = [
+const STEPS: [&str; 65] = [
     ".ask::<u64, (u64, bool)>(\"other\", \"in\", \"out\", |id, _| id, |reply| reply.0)",
     ".send(HOME)",
     ".send(fan, |v: &(ClientId, u64)| v.1 + COUNT)",
@@ -38,6 +38,8 @@ const STEPS: [&str; 63] = [
     ".deal(FAR)",
     ".round_robin(FAR)",
     ".in_order(|v| v.1 + COUNT)",
+    ".ordered_by(|v| v.1 + COUNT)",
+    ".interleave(STREAM)",
     ".through::<(MemberId<FAR>, u64)>(#[pure] program(\"cat\"))",
     ".write_to(json_lines(\"a.jsonl\"))",
     ".merge()",

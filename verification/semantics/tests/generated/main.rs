@@ -144,7 +144,9 @@ fn campaign(cases: u32, seed: [u8; 32]) -> Counted {
 }
 
 /// Operators that occur only in plans, those that belong to other rows, and those that reach outside.
-const OTHERS: [&str; 12] = [
+const OTHERS: [&str; 14] = [
+    "ordered_by",
+    "interleave",
     "ask",
     "members",
     "ready",

@@ -129,6 +129,8 @@ pub const ROWS: &[Row] = &[
     pairs("N = X.flat_map(|x| vec![x, (x.1, x.0)]).batch(T).count().all_ticks().map(|x| (x, x));").orders(),
     pairs("N = X.union(X.map(|x| (x.1, x.0))).batch(T).max().all_ticks();").orders(),
     pairs("b_# = X.batch(T); let N = b_#.all_ticks().union(b_#.count().all_ticks().map(|x| (x, x))).union(Y).arrival_order().scan(|| 0, |sum, x, out| { *sum = (*sum * 3 + x.1) % 7; out.push((x.0, *sum)); });").orders(),
+    passes("N = X.arrival_order().ordered_by(|x| x.0);"),
+    passes("N = X.interleave(Y);").orders(),
 ];
 
 /// The value of a number that is missing.
@@ -177,7 +179,7 @@ pub fn native_closures() -> NativeClosures {
         known!(|x: lend(Value, Seen)| x.1.1 > 0),
         known!(|x: lend(Value, (Value, Seen))| x.1.1.1 > 0),
         known!(|x: lend Pair| x.1 < 2),
-        (String::from("#[ordered] |x| x.0"), known!(|x: lend Pair| x.0).1),
+        (String::from("|_| ()"), known!(|_x: lend Value| ()).1),
         known!(|x: lend Pair| x.0 < 2),
         known!(|x: own Seen| (x.0 > 0).then_some((x.1, x.0))),
         known!(|x: own Pair| vec![x, (x.1, x.0)]),

@@ -40,7 +40,6 @@ fn native_closures() -> NativeClosures {
         known!(|x: lend u64| *x > 1),
         known!(|x: lend u64| *x > 2),
         known!(|x: lend u64| x / 10),
-        (String::from("#[ordered] |x| x / 10"), known!(|x: lend u64| x / 10).1),
         known!(|x: own(u64, u64)| x.0 + 1),
         known!(|x: own(u64, u64)| (x.0, ())),
         known!(|x: own(u64, u64)| (x.1, ())),

@@ -25,6 +25,7 @@ pub(super) fn read(source: &Graph<'_>, forks: impl Iterator<Item = OperatorId>) 
     let program = source.view.program;
     let reads = |id: &OperatorId| match source.flow(*id) {
         Flow::Entry | Flow::Scan | Flow::Sequence => true,
+        Flow::Each => suki_ir::key_order::key(source.op(*id)).is_some(),
         Flow::Inspect => source.is_ordered(*id),
         Flow::Output => source.is_ordered(source.inputs(*id)[0]) && program.shows_order(source.op(*id)),
         Flow::Running => source.op(*id).closures().last().is_some_and(|step| !step.has_attribute("commutative")),
