@@ -102,8 +102,8 @@ pub const SPLIT_BEHIND_BARRIER: Mutant = Mutant {
 pub const ORDER_BY_KEY: Mutant = Mutant {
     rule: "order-by-key",
     wrong: "the order key does not determine the partition",
-    common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1);
-            clients.output(\"out\", y.arrival_order().ordered_by(|x| x / 10).map(|x| (0, x)));",
+    common: "let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1).arrival_order();
+            clients.output(\"out\", y.ordered_by(|x| x / 10).map(|x| (0, x)));",
     source: "let y = x.map(|x| x);",
     right: "helper h of a[2]; let y = x.exchange(h, |x| x / 10);",
     mutant: "helper h of a[2]; let y = x.exchange(h, |x| x % 2);",
