@@ -63,7 +63,8 @@ impl Cause {
     }
 }
 
-const KEY_FIRST: &str = "use fields, operators and listed methods, or compute the value in an earlier `map`";
+const KEY_FIRST: &str = "use fields, operators and listed methods, or compute the value in an earlier `map`; if it is read from the state, no plan \
+     can partition the step";
 
 pub(crate) const SYNTAX: Cause =
     Cause("is not part of the subset", "move it out of the closure, or into a function that takes no state");
@@ -140,8 +141,8 @@ pub(crate) const TWO_TABLES: Cause = Cause(
 );
 pub(crate) const NO_ELEMENT_KEY: Cause = Cause(
     "has a key that is not known to be determined by the element alone",
-    "start the key with an integer or string from the element; a step that must search the entries of several keys cannot be \
-     partitioned",
+    "start the key with an integer or string from the element; a step that must search the entries of several keys, or read its \
+     key from the state, cannot be partitioned",
 );
 pub(crate) const HASH_ORDER: Cause = Cause(
     "is in a sweep over a hash table with a compound key, whose order would change with the partitioning",
