@@ -183,9 +183,10 @@ pub fn may_overtake(program: &Program, streams: &[Stream], order: OperatorId) ->
     }
     let recovers = |operator: &Operator| operator.op.recovers().is_some_and(|(_, of)| of == at);
     let location = program.location(at);
-    (streams[input.index()].order == Order::None && !Delivery::of(program, streams).by_sender[input.index()])
-        && (location.kind == LocationKind::Process && !location.wishes.lazy && !location.wishes.rejoin)
-        && !(program.has_scopes() || program.operators.iter().any(recovers))
+    let has_order =
+        streams[input.index()].order != Order::None || Delivery::of(program, streams).by_sender[input.index()];
+    let may_lose = location.wishes.lazy || location.wishes.rejoin || program.operators.iter().any(recovers);
+    location.kind == LocationKind::Process && !(has_order || may_lose || program.has_scopes())
 }
 
 #[cfg(test)]
