@@ -35,8 +35,11 @@ pub(crate) fn services(nodes: Nodes, clients: Callers) {
         .union(nodes.interval(Duration::from_millis(20)).map(|_| None))
         .arrival_order()
         .scan(|| Scheduler::default(), |scheduler, report, out| scheduler.step(self_id(), report, out));
-    let polls = chores.filter(|(_, chore)| chore.is_poll()).map(|(client, poll)| local_read(client, poll));
-    let submitted = chores.filter(|(_, chore)| !chore.is_poll()).map(|(client, chore)| submit_chore(client, chore));
+    // Each chore is a request of its own, so those of one step need not arrive together. Otherwise all shards would share a process.
+    let separate_chores = chores.unordered();
+    let polls = separate_chores.filter(|(_, chore)| chore.is_poll()).map(|(client, poll)| local_read(client, poll));
+    let submitted =
+        separate_chores.filter(|(_, chore)| !chore.is_poll()).map(|(client, chore)| submit_chore(client, chore));
 
     let (results, redirects) = multi_paxos::<ServiceCommand, Shard, Applied, Nodes, Nodes, Nodes, _>(
         Intake::Sharded { tasks: accepted.union(submitted), local_reads: polls },
