@@ -18,6 +18,8 @@ pub struct Absence {
     earlier: BTreeMap<String, (Vec<Value>, Instant)>,
     /// The StatefulSets whose failure does not end the rollout, each with whether it has had enough time.
     sets: BTreeMap<String, bool>,
+    /// Whether the rollout needs every member.
+    is_strict: bool,
 }
 
 /// Returns the StatefulSets of `#[rejoin]` members, by cluster and member.
@@ -39,9 +41,14 @@ impl Absence {
     pub fn new(all: &Workloads) -> Self {
         let members = clusters(all).into_values().flatten().filter(|(_, sets)| is_down(all, sets));
         let earlier = members.map(|(member, _)| (member.into(), (Vec::new(), Instant::now()))).collect();
-        let mut absence = Absence { earlier, sets: BTreeMap::new() };
+        let mut absence = Absence { earlier, ..Absence::default() };
         absence.update(all, Duration::ZERO);
         absence
+    }
+
+    /// Creates the decision of a rollout that needs every member.
+    pub fn never() -> Self {
+        Absence { is_strict: true, ..Absence::default() }
     }
 
     /// Decides anew. A member that was down at the start gets the time `grace` after each change of its StatefulSets.
@@ -62,7 +69,7 @@ impl Absence {
                     absent.push((sets, since.elapsed() >= grace));
                 }
             }
-            if 2 * absent.len() < members.len() {
+            if !self.is_strict && 2 * absent.len() < members.len() {
                 for (sets, is_skipped) in absent {
                     self.sets.extend(sets.iter().map(|set| (name_of(set).into(), is_skipped)));
                 }

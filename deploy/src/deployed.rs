@@ -2,7 +2,7 @@
 
 use crate::job::{JobState, Jobs};
 use crate::members::slots;
-use crate::objects::{is_lost, is_paused, is_ready};
+use crate::objects::{is_lost, is_paused, is_ready, main_status};
 use crate::record::{SharedVolume, Upgrade, members_of};
 use crate::volumes::Volumes;
 use crate::wait::Workloads;
@@ -187,14 +187,14 @@ impl<'a> Deployed<'a> {
 
     /// Removes a `deployment` whose ConfigMap is missing, like [`Deployed::remove`].
     pub fn remove_remains(kubectl: &Kubectl, deployment: &Deployment, delete_data: bool) -> Result<usize> {
-        let has_jobs = kubectl.list("jobs", &deployment.selector()).is_ok_and(|jobs| !jobs.is_empty());
-        remove(kubectl, deployment, has_jobs, delete_data)
+        remove(kubectl, deployment, false, delete_data)
     }
 }
 
-fn remove(kubectl: &Kubectl, deployment: &Deployment, has_jobs: bool, delete_data: bool) -> Result<usize> {
+fn remove(kubectl: &Kubectl, deployment: &Deployment, is_job: bool, delete_data: bool) -> Result<usize> {
     let selector = &deployment.selector();
-    if has_jobs {
+    // A base has a Job, too.
+    if is_job || kubectl.list("jobs", selector).is_ok_and(|jobs| !jobs.is_empty()) {
         kubectl.delete_selected("jobs", selector)?;
     }
     kubectl.delete_selected(KINDS, selector)?;
@@ -216,7 +216,7 @@ fn status(name: &str, pod: &Value, (before, after): (&Sample, &Sample)) -> Proce
     let peers = counters["peers"].as_array().into_iter().flatten();
     let missing = peers.filter(|peer| peer["state"] != "here").filter_map(|peer| peer["name"].as_str());
     let status = &pod["status"];
-    let container = &status["containerStatuses"][0];
+    let container = main_status(pod);
     let waits = container["state"]["waiting"]["reason"].as_str().or(status["phase"].as_str());
     ProcessStatus {
         name: name.into(),

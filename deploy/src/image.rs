@@ -154,7 +154,7 @@ fn machine(path: &Path) -> Result<Option<[u8; 4]>> {
     Ok((head.len() == 20 && head.starts_with(b"\x7fELF")).then(|| [head[4], head[5], head[18], head[19]]))
 }
 
-fn hex(bytes: &[u8]) -> String {
+pub(crate) fn hex(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 

@@ -52,7 +52,7 @@ impl Jobs {
     pub fn state(&self, processes: usize) -> JobState {
         let ended = |kind| self.jobs.iter().filter_map(move |job| Some((name_of(job), condition(job, kind)?)));
         let message =
-            |job: &str| self.pod(job)?["status"]["containerStatuses"][0]["state"]["terminated"]["message"].as_str();
+            |job: &str| crate::objects::main_status(self.pod(job)?)["state"]["terminated"]["message"].as_str();
         // A process that has only seen the failure of another may not know the cause.
         let longest = |kind| ended(kind).filter_map(|(job, _)| message(job)).max_by_key(|text| text.len());
         let lines = |text: Option<&str>| text.unwrap_or_default().lines().map(String::from).collect();

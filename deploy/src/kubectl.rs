@@ -215,6 +215,28 @@ impl Kubectl {
         checked(output_within(self.command(&args), None, timeout).map_err(Error::NoKubectl)?, &args)
     }
 
+    /// Runs a quick `suki-opt WORDS..` in a pod, and returns what it prints.
+    pub(crate) fn run_in_pod(&self, pod: &str, words: &[&str]) -> Result<String> {
+        self.run(&suki_opt_args(pod, words, false))
+    }
+
+    /// Runs `suki-opt WORDS..` in a pod with this `input`, and returns its output even if it fails.
+    pub(crate) fn output_in_pod(&self, pod: &str, words: &[&str], input: String) -> Result<Output> {
+        let command = self.command(&suki_opt_args(pod, words, true));
+        output_within(command, Some(input), COMMAND_TIMEOUT).map_err(Error::NoKubectl)
+    }
+
+    /// Returns a text file of a secret.
+    pub(crate) fn secret_file(&self, secret: &str, file: &str) -> Result<String> {
+        self.run(&[
+            "get",
+            "secret",
+            secret,
+            "-o",
+            &format!("go-template={{{{index .data \"{file}\" | base64decode}}}}"),
+        ])
+    }
+
     /// Runs `suki-opt pod ACTION..` in a pod, without a time limit.
     pub(crate) fn exec(&self, pod: &str, action: &[&str], input: Option<Stdio>, output: Stdio) -> Result<()> {
         let args = exec_args(pod, action, input.is_some());
@@ -237,8 +259,12 @@ impl Kubectl {
 }
 
 fn exec_args<'a>(pod: &'a str, action: &[&'a str], has_input: bool) -> Vec<&'a str> {
+    suki_opt_args(pod, &[&["pod"], action].concat(), has_input)
+}
+
+fn suki_opt_args<'a>(pod: &'a str, words: &[&'a str], has_input: bool) -> Vec<&'a str> {
     let flag: &[&str] = if has_input { &["-i"] } else { &[] };
-    [&["exec", pod, "-c", "main"], flag, &["--", "suki-opt", "pod"], action].concat()
+    [&["exec", pod, "-c", "main"], flag, &["--", "suki-opt"], words].concat()
 }
 
 /// Returns the namespace that kubectl uses inside a pod.

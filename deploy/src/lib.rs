@@ -3,7 +3,7 @@
 //! A [`Rollout`] takes a manifest and a directory of executables, whichever back end built them, and brings a cluster to that
 //! version. It talks to the cluster only through the user's `kubectl`, and needs no container engine. [`Deployed`] inspects and
 //! removes what is running, [`Members`] replaces and adds members, and [`backup`] copies the state. [`hosts`] lists and backs up members
-//! on plain hosts.
+//! on plain hosts. A [`Base`] describes a version for Kustomize instead, and runs its rollout inside the cluster.
 //!
 //! **Scope**: rollouts with state migration, jobs, changes of members, backups, images, volumes, autoscaling decisions, certificates and Terraform.
 //! **Out of scope**: the Kubernetes objects themselves (`suki_codegen::deploy`); planning and compiling; terminal output and
@@ -14,6 +14,7 @@ pub mod addons;
 pub mod archive;
 pub mod autoscale;
 pub mod backup;
+mod base;
 pub mod capacity;
 pub mod certificates;
 pub mod claims;
@@ -21,6 +22,7 @@ mod deployed;
 mod error;
 pub mod hosts;
 pub mod image;
+mod inspect;
 mod job;
 mod kubectl;
 mod lease;
@@ -29,6 +31,7 @@ mod members;
 mod nodes;
 mod objects;
 mod ownership;
+mod patches;
 mod prerequisites;
 mod quantity;
 mod record;
@@ -39,6 +42,7 @@ pub mod terraform;
 mod volumes;
 mod wait;
 
+pub use base::Base;
 pub use deployed::{Deployed, ProcessStatus};
 pub use error::{Error, Result};
 pub use job::JobState;
@@ -47,6 +51,7 @@ pub use lease::{Lease, LeaseError};
 pub use loader::ImageLoader;
 pub use members::Members;
 pub use nodes::{Nodes, restrict_to_cluster};
+pub use patches::Patches;
 pub use quantity::{MIB, bytes};
 pub use record::stored_flags;
 pub use rollout::{Rollout, RolloutOptions, Strategy};

@@ -11,7 +11,7 @@ use crate::objects::{self, differs, is_lost, is_set, is_started, last_exit, stor
 use crate::record::Record;
 use crate::volumes::Volumes;
 use crate::wait::Workloads;
-use crate::{Deployed, Error, Kubectl, Result, image, name_of, pod_name, unix_time};
+use crate::{Deployed, Error, Kubectl, Patches, Result, image, name_of, pod_name, unix_time};
 use serde_json::Value;
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -145,16 +145,19 @@ impl<'a> Members<'a> {
             return Err(Error::Undeployed(name.clone()));
         }
         let (clusters, manifest) = (record.clusters(), &record.manifest);
-        let (mut deployment, mut wanted) = (self.deployment.clone(), Vec::new());
+        let (mut deployment, mut wanted, mut patches) = (self.deployment.clone(), Vec::new(), Patches::default());
         if manifest.has_rejoin() {
             let settings = record.settings()?;
             deployment = Deployment { slots: slots(&record.members, &clusters, |_| true), ..settings.deployment };
             wanted = deployment.sets(manifest);
             wanted.retain(|set| storage(set).is_some());
             image::configure_for(&settings.architecture, &mut wanted, &settings.pull_secrets);
+            patches = settings.patches;
+            patches.apply(&mut wanted);
         }
         let former = former_sets(&present, &wanted);
         let mut budgets = if wanted.is_empty() { Vec::new() } else { deployment.budgets(manifest) };
+        patches.apply(&mut budgets);
         budgets.retain(|budget| differs(budget, &present));
         let mut all = Workloads::default();
         for object in present {
@@ -189,7 +192,7 @@ impl Round<'_> {
                 for (process, pod) in cluster.processes(at).iter().filter_map(|it| Some((it, self.pod(it)?))) {
                     let Some(exit) = last_exit(pod) else { continue };
                     let line = exit["message"].as_str().and_then(|log| log.lines().next_back());
-                    let restarts = pod["status"]["containerStatuses"][0]["restartCount"].as_u64();
+                    let restarts = objects::main_status(pod)["restartCount"].as_u64();
                     if is_lost(pod) {
                         observation.lost.insert(root.clone(), line.unwrap_or("its volume lacks its state").into());
                     } else if !is_started(pod) && restarts >= Some(RESTARTS_MAX) {

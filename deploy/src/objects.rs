@@ -9,6 +9,20 @@ use suki_codegen::deploy::{LOST_EXIT_CODE, PAUSED, STORAGE_ANNOTATION};
 /// It is written together with the change, so an upgrade can be undone from the cluster alone.
 const PREVIOUS: &str = "suki-opt/previous";
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
+/// The annotation of a StatefulSet or Deployment with the version of the [base](crate::Base) that it comes from.
+pub const VERSION: &str = "suki-opt/version";
+/// The update strategy of the StatefulSets of a base.
+pub const ON_DELETE: &str = "OnDelete";
+/// The fields of a pod that an auxiliary pod needs, to be admitted and scheduled like it.
+pub const SCHEDULING: [&str; 7] = [
+    "nodeSelector",
+    "tolerations",
+    "imagePullSecrets",
+    "securityContext",
+    "serviceAccountName",
+    "automountServiceAccountToken",
+    "enableServiceLinks",
+];
 
 /// Returns `KIND/NAME`, by which kubectl identifies an object.
 pub fn id(object: &Value) -> String {
@@ -32,7 +46,44 @@ pub fn component(object: &Value) -> &Value {
 
 /// Returns the main container of a StatefulSet or Deployment.
 pub fn container(object: &Value) -> &Value {
-    &object["spec"]["template"]["spec"]["containers"][0]
+    main(&object["spec"]["template"]["spec"]["containers"])
+}
+
+/// Returns the entry of the process in a list of containers or of their statuses. Patches may have added others.
+pub fn main(containers: &Value) -> &Value {
+    containers.as_array().into_iter().flatten().find(|it| it["name"] == "main").unwrap_or(&containers[0])
+}
+
+/// Returns the status of the main container of a pod.
+pub fn main_status(pod: &Value) -> &Value {
+    main(&pod["status"]["containerStatuses"])
+}
+
+/// Returns whether the process in a container uses TLS.
+pub fn uses_tls(container: &Value) -> bool {
+    container["command"].as_array().is_some_and(|words| words.contains(&json!("--tls")))
+}
+
+/// Returns an object with those of the `keys` that `from` has.
+pub fn copy(from: &Value, keys: &[&str]) -> Value {
+    keys.iter().filter_map(|key| Some((*key, from.get(key)?.clone()))).collect()
+}
+
+/// Returns the version of the base that an object comes from, if any.
+pub fn version(object: &Value) -> Option<&String> {
+    if let Value::String(version) = &object["metadata"]["annotations"][VERSION] { Some(version) } else { None }
+}
+
+/// Returns whether a StatefulSet leaves its pod running when its template changes.
+pub fn is_on_delete(set: &Value) -> bool {
+    set["spec"]["updateStrategy"]["type"] == ON_DELETE
+}
+
+/// Makes a StatefulSet replace its pod, although its counterpart among `present` comes from a base.
+fn take_over(set: &mut Value, present: &[Value]) {
+    if find(present, set).is_some_and(is_on_delete) {
+        set["spec"]["updateStrategy"] = json!({ "type": "RollingUpdate" });
+    }
 }
 
 /// Returns whether a pod or StatefulSet only keeps its volume mounted, during a migration.
@@ -58,7 +109,7 @@ pub fn is_ready(pod: &Value) -> bool {
 
 /// Returns whether the container of a pod runs, so that commands can be executed in it.
 pub fn is_started(pod: &Value) -> bool {
-    is_ready(pod) || pod["status"]["containerStatuses"][0]["state"]["running"].is_object()
+    is_ready(pod) || main_status(pod)["state"]["running"].is_object()
 }
 
 /// Returns whether a pod is ready, or is paused and can transfer its state. A paused pod never passes its readiness probe.
@@ -68,12 +119,12 @@ pub fn is_usable(pod: &Value) -> bool {
 
 /// Returns whether the process of a pod has loaded its state. Unlike readiness, this does not depend on other members.
 pub fn is_live(pod: &Value) -> bool {
-    is_ready(pod) || pod["status"]["containerStatuses"][0]["started"] == true
+    is_ready(pod) || main_status(pod)["started"] == true
 }
 
 /// Returns the last termination of the container of a pod that is not [live](is_live).
 pub fn last_exit(pod: &Value) -> Option<&Value> {
-    let container = &pod["status"]["containerStatuses"][0];
+    let container = main_status(pod);
     container["state"].get("terminated").or(container["lastState"].get("terminated")).filter(|_| !is_live(pod))
 }
 
@@ -126,10 +177,12 @@ pub fn with_previous(object: &Value, present: &[Value], id: &str) -> Value {
         let mut original = as_applied(found);
         // An earlier upgrade may have left its annotation.
         original.pointer_mut("/metadata/annotations").and_then(Value::as_object_mut).map(|all| all.remove(PREVIOUS));
+        take_over(&mut original, present);
         original
     };
     let saved = find(present, object).map(|found| previous(found, id).unwrap_or_else(|| original(found)));
     let mut object = object.clone();
+    take_over(&mut object, present);
     object["metadata"]["annotations"][PREVIOUS] = json!(json!({ "upgrade": id, "object": saved }).to_string());
     object
 }

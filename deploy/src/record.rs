@@ -4,7 +4,7 @@
 //!
 //! It also has the members of `#[rejoin]` clusters. A command changes them only if the ConfigMap is unchanged since the command read it.
 
-use crate::{Error, Kubectl, Result, name_of};
+use crate::{Base, Error, Kubectl, Patches, Result, name_of};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use suki_codegen::Manifest;
@@ -36,6 +36,9 @@ pub struct Settings {
     /// The architecture of the image.
     pub architecture: String,
     pub pull_secrets: Vec<String>,
+    /// Earlier releases did not write them.
+    #[serde(default)]
+    pub patches: Patches,
 }
 
 /// The use of a shared volume, with the settings that determine which files are read and written.
@@ -247,6 +250,16 @@ impl Record {
         self.object["metadata"]["annotations"][FLAGS] = json!(json!(flags).to_string());
     }
 
+    /// Returns the version of the base whose pods may start, if a base has been applied since the last `deploy`.
+    pub fn admitted(&self) -> Option<&str> {
+        self.object["data"][Base::ADMITTED].as_str()
+    }
+
+    /// Lets only the pods of this version of a base start.
+    pub fn admit(&mut self, version: &str) {
+        self.object["data"][Base::ADMITTED] = json!(version);
+    }
+
     /// Returns the version of the runtime in the executables, if it is known.
     pub fn runtime(&self) -> Option<&str> {
         self.object["metadata"]["annotations"][RUNTIME].as_str()
@@ -300,7 +313,7 @@ pub fn members_of(configmap: &Value, manifest: &Manifest) -> Result<MemberRecord
 }
 
 fn describes_plan(key: &str) -> bool {
-    [MANIFEST, PLAN, SETTINGS, SHARED_VOLUME].contains(&key)
+    [MANIFEST, PLAN, SETTINGS, SHARED_VOLUME, Base::ADMITTED].contains(&key)
 }
 
 fn select(map: &Value, has: impl Fn(&str) -> bool) -> Map<String, Value> {

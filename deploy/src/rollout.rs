@@ -6,9 +6,11 @@
 //! also one whose command was killed. A [`Lease`] tells such a command from one that is still running.
 //!
 //! A rollout keeps the [`members`] of `#[rejoin]` clusters, and creates the founders of a new service. A new service can also start
-//! from a [`backup`]. A finite program is not upgraded, but runs as a [`job`].
+//! from a [`backup`]. A finite program is not upgraded, but runs as a [`job`]. The Job of a Kustomize base can only [`follow`] the objects
+//! that were applied with it.
 
 mod backup;
+mod follow;
 mod job;
 mod members;
 mod migration;
@@ -17,6 +19,7 @@ mod rolling;
 mod strategy;
 mod trial;
 
+pub(crate) use members::takes_part;
 pub use strategy::Strategy;
 
 use crate::image::{self, Image};
@@ -24,12 +27,13 @@ use crate::objects::{self, container, differs, find, is_paused, retain_volumes, 
 use crate::record::{Phase, Record, Settings, SharedVolume, Upgrade};
 use crate::volumes::Volumes;
 use crate::wait::{Restarts, Watch};
-use crate::{Error, ImageLoader, KINDS, Kubectl, Lease, Result, name_of, ownership, prerequisites, secrets, unix_time};
+use crate::{
+    Error, ImageLoader, KINDS, Kubectl, Lease, Patches, Result, name_of, ownership, prerequisites, secrets, unix_time,
+};
 use serde_json::Value;
 use std::cell::Cell;
 use std::path::Path;
 use std::time::Duration;
-use strategy::Difference;
 use suki_codegen::Manifest;
 use suki_codegen::deploy::{Certificates, Deployment};
 use suki_supervisor::backup::Backup;
@@ -79,6 +83,7 @@ pub struct Rollout<'a> {
     lease: Option<Lease>,
     /// The flags to store with the new version.
     flags: Vec<String>,
+    patches: Patches,
 }
 
 /// The version that a rollout deploys.
@@ -104,6 +109,13 @@ impl Target {
 }
 
 impl<'a> Rollout<'a> {
+    fn new(kubectl: &'a Kubectl, deployment: &Deployment, new: &'a Manifest, options: RolloutOptions<'a>) -> Self {
+        let watch = Watch::new(kubectl, deployment.selector(), options.context, options.timeout);
+        let (deployment, id) = (deployment.clone(), format!("{:x}", unix_time().as_millis()));
+        let (members, service_id, unclaimed, lease, flags, patches) = Default::default();
+        Rollout { kubectl, deployment, new, options, watch, id, members, service_id, unclaimed, lease, flags, patches }
+    }
+
     /// Checks that the cluster has the prerequisites, and that the deployment overwrites no foreign objects, abandons no data,
     /// and can continue what is deployed. Changes nothing in the cluster.
     pub fn check(
@@ -112,22 +124,7 @@ impl<'a> Rollout<'a> {
         new: &'a Manifest,
         options: RolloutOptions<'a>,
     ) -> Result<Self> {
-        let watch = Watch::new(kubectl, deployment.selector(), options.context, options.timeout);
-        let id = format!("{:x}", unix_time().as_millis());
-        let (members, service_id, unclaimed) = Default::default();
-        let mut rollout = Rollout {
-            kubectl,
-            deployment: deployment.clone(),
-            new,
-            options,
-            watch,
-            id,
-            members,
-            service_id,
-            unclaimed,
-            lease: None,
-            flags: Vec::new(),
-        };
+        let mut rollout = Self::new(kubectl, deployment, new, options);
         let configmap = rollout.configmap()?.unwrap_or_default();
         if let Ok(Some(upgrade)) = Upgrade::of(&configmap) {
             rollout.note(&format!("an earlier rollout is unfinished: {}", upgrade.phase.effect()));
@@ -161,6 +158,17 @@ impl<'a> Rollout<'a> {
     /// Stores the `flags` of the command with the new version. If the previous version is restored, its flags remain.
     pub fn set_flags(&mut self, flags: &[String]) {
         self.flags = flags.to_vec();
+    }
+
+    /// Applies the Kustomize component in the directory `dir` to all pods, including those of members that are added later.
+    pub fn patch(&mut self, dir: &Path) -> Result<()> {
+        let scratch = self.options.scratch;
+        self.patches = Patches::read(dir, &self.deployment, self.new, scratch)?;
+        if let Some(old) = self.record()?.filter(|old| old.manifest.hash != self.new.hash) {
+            // The processes that a migration removes get paused pods.
+            self.patches.extend(Patches::read(dir, &self.deployment, &old.manifest, scratch)?);
+        }
+        Ok(())
     }
 
     /// Returns the deployment with its occupied slots.
@@ -250,25 +258,17 @@ impl<'a> Rollout<'a> {
         image: &Image,
         may_stop: bool,
     ) -> Result<Option<String>> {
-        let sets = objects::named_sets(present, &self.sets_in(&old.manifest));
+        let mut sets = objects::named_sets(present, &self.sets_in(&old.manifest));
+        if sets.iter().any(objects::is_on_delete) {
+            sets = self.watch.workloads()?.as_running(sets);
+        }
         let is_running = !sets.is_empty() && !sets.iter().any(is_paused);
-        // Another image of the same plan may be unable to read the state.
-        let has_new_code = sets.iter().any(|set| container(set)["image"] != *image.name);
+        let has_new_code = self.has_new_code(&sets);
         let dry_run = if is_running && has_new_code { self.dry_run(old)? } else { None };
         self.deliver(image)?;
         self.try_image(&target.objects)?;
         self.provide_secrets()?;
-        let difference = Difference {
-            old,
-            sets: &sets,
-            new: self.new,
-            deployment: &self.deployment,
-            objects: &target.objects,
-            runtime: self.options.runtime,
-            changes: self.options.changes,
-            has_new_code,
-            has_new_files: old.files() != target.record.files(),
-        };
+        let difference = self.difference(old, target, &sets, has_new_code);
         let needs_full_stop = dry_run.as_ref().is_some_and(|result| result.needs_full_stop);
         let reason = match self.unborn_founders().is_empty() {
             true => difference.reason_to_stop(),
@@ -284,6 +284,13 @@ impl<'a> Rollout<'a> {
             };
             if !may_stop {
                 return Ok(Some(reason));
+            }
+            // If the migration failed, it would restore templates whose pods never start.
+            let is_refused =
+                |set: &Value| objects::version(set).is_some_and(|it| old.admitted().is_some_and(|own| own != it));
+            if sets.iter().any(is_refused) {
+                let why = "the applied base has a version that does not run; first apply the previous base, or deploy the running version";
+                return Err(self.refusal("migrate", &self.deployment.name, why));
             }
             self.note(&format!("stopping all processes to migrate the state, because {reason}"));
         }
@@ -310,6 +317,7 @@ impl<'a> Rollout<'a> {
     fn target(&self, present: &[Value]) -> Target {
         let mut objects = self.deployment.objects(self.new);
         image::configure(&mut objects, self.options.pull_secrets);
+        self.patches.apply(&mut objects);
         retain_volumes(&mut objects, present);
         let mut record = Record::new(objects.remove(0), self.new, self.options.runtime);
         record.set_flags(&self.flags);
@@ -317,7 +325,8 @@ impl<'a> Rollout<'a> {
         SharedVolume::of(&self.deployment).iter().for_each(|volume| record.set_shared_volume(volume));
         if self.new.has_rejoin() {
             let (architecture, pull_secrets) = (image::architecture().into(), self.options.pull_secrets.to_vec());
-            record.set_settings(&Settings { deployment: self.deployment.clone(), architecture, pull_secrets });
+            let (deployment, patches) = (self.deployment.clone(), self.patches.clone());
+            record.set_settings(&Settings { deployment, architecture, pull_secrets, patches });
             record.set_members(self.members.clone());
         }
         Target { record, objects }
@@ -433,6 +442,11 @@ impl<'a> Rollout<'a> {
 
     fn volumes(&self) -> Volumes<'_> {
         Volumes { kubectl: self.kubectl, deployment: &self.deployment }
+    }
+
+    /// Returns the error that refuses to `verb` an `object`.
+    fn refusal(&self, verb: &'static str, object: &str, why: &str) -> Error {
+        suki_supervisor::Error::Io { action: verb, path: object.into(), cause: std::io::Error::other(why) }.into()
     }
 
     fn note(&self, text: &str) {

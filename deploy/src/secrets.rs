@@ -35,10 +35,7 @@ pub fn provide(kubectl: &Kubectl, deployment: &Deployment, manifest: &Manifest, 
     let mut secrets = Vec::new();
     let authority = match present.iter().any(|one| name_of(one) == name) {
         true => {
-            let read = |file: &str| {
-                let template = format!("go-template={{{{index .data \"{file}\" | base64decode}}}}");
-                kubectl.run(&["get", "secret", &name, "-o", &template])
-            };
+            let read = |file: &str| kubectl.secret_file(&name, file);
             let unusable =
                 |error: rcgen::Error| Error::Authority { location: format!("secret {name}"), cause: error.to_string() };
             Authority::read(read("ca.crt")?, &read("ca.key")?).map_err(unusable)?

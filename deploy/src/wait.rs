@@ -7,7 +7,8 @@ mod job;
 
 use crate::absence::Absence;
 use crate::objects::{
-    component, is_live, is_paused, is_paused_by_undo, is_ready, is_set, is_started, is_terminating, is_usable,
+    component, is_live, is_on_delete, is_paused, is_paused_by_undo, is_ready, is_set, is_started, is_terminating,
+    is_usable, main, main_status,
 };
 use crate::{Error, Kubectl, Result, name_of};
 use serde_json::Value;
@@ -52,7 +53,8 @@ impl Workloads {
         self.sets.iter().find(|set| name_of(set) == name)
     }
 
-    fn pod(&self, set: &str) -> Option<&Value> {
+    /// Returns the pod of a StatefulSet, whatever its template.
+    pub fn pod(&self, set: &str) -> Option<&Value> {
         self.pods.iter().find(|pod| name_of(pod).strip_suffix("-0") == Some(set))
     }
 
@@ -72,6 +74,21 @@ impl Workloads {
         self.current_pod(set).is_some_and(is_live)
     }
 
+    /// Returns whether a StatefulSet has a pod with an earlier template, which is not terminating yet.
+    pub fn is_outdated(&self, set: &str) -> bool {
+        self.set(set).zip(self.pod(set)).is_some_and(|(set, pod)| !has_template(set, pod) && !is_terminating(pod))
+    }
+
+    /// Returns the `sets` with the containers that their pods run. Those of a base may have a newer template.
+    pub fn as_running(&self, mut sets: Vec<Value>) -> Vec<Value> {
+        for set in sets.iter_mut().filter(|set| is_on_delete(set)) {
+            if let Some(pod) = self.pod(name_of(set)) {
+                set["spec"]["template"]["spec"]["containers"] = pod["spec"]["containers"].clone();
+            }
+        }
+        sets
+    }
+
     /// Returns why a StatefulSet has no running container, unless it has one.
     pub fn obstacle(&self, set: &str) -> Option<String> {
         Some(match self.current_pod(set) {
@@ -87,9 +104,17 @@ impl Workloads {
     }
 }
 
-fn is_current(set: &Value, pod: &Value) -> bool {
+fn is_observed(set: &Value) -> bool {
     set["status"]["observedGeneration"].as_u64() >= set["metadata"]["generation"].as_u64()
-        && pod["metadata"]["labels"]["controller-revision-hash"] == set["status"]["updateRevision"]
+}
+
+fn has_template(set: &Value, pod: &Value) -> bool {
+    is_observed(set) && pod["metadata"]["labels"]["controller-revision-hash"] == set["status"]["updateRevision"]
+}
+
+/// Returns whether a StatefulSet is not about to replace its pod.
+fn is_current(set: &Value, pod: &Value) -> bool {
+    (is_on_delete(set) || has_template(set, pod))
         // A deleted StatefulSet of the same name may have had the same template.
         && pod["metadata"]["ownerReferences"][0]["uid"] == set["metadata"]["uid"]
 }
@@ -152,6 +177,24 @@ impl<'a> Watch<'a> {
         let restarts = all.pods.iter().map(|pod| (uid(pod), restart_count(pod)));
         self.earlier = restarts.chain(events.iter().map(|event| (uid(event), event_count(event)))).collect();
         Ok(())
+    }
+
+    /// Begins like [`Watch::begin`], but never continues without a member that is down. An earlier attempt may have broken it.
+    pub fn begin_strictly(&mut self) -> Result<()> {
+        self.begin()?;
+        self.absence = Absence::never().into();
+        Ok(())
+    }
+
+    /// Reads the StatefulSets and pods, once the status of each StatefulSet reflects its template.
+    pub fn settled_workloads(&self) -> Result<Workloads> {
+        let problems = Problems::new();
+        loop {
+            let all = self.workloads()?;
+            let Some(set) = all.sets.iter().find(|set| !is_observed(set)) else { return Ok(all) };
+            self.check_deadline(&problems, vec![format!("{}: its controller has not seen it", name_of(set))])?;
+            std::thread::sleep(POLL_INTERVAL);
+        }
     }
 
     /// Returns whether the rollout continues without the member that a StatefulSet belongs to.
@@ -228,7 +271,7 @@ impl<'a> Watch<'a> {
             let Err(error) = status else { return Ok(()) };
             let mut pending = Vec::new();
             for pod in self.workloads()?.pods.iter().filter(|pod| component(pod) == "gateway") {
-                if pod["spec"]["containers"][0]["image"] == *image && !is_terminating(pod) {
+                if main(&pod["spec"]["containers"])["image"] == *image && !is_terminating(pod) {
                     pending.extend(self.judge(
                         name_of(pod),
                         pod,
@@ -269,7 +312,7 @@ impl<'a> Watch<'a> {
                 "waiting to be replaced".into()
             }
             Health::Blocked(reason, message) if age > RETRY_TIMEOUT || problems.began.elapsed() > self.timeout => {
-                let image = text(&object["spec"]["containers"][0]["image"]);
+                let image = text(&main(&object["spec"]["containers"])["image"]);
                 return Err(match reason.contains("Image") {
                     true => Error::ImagePull { image, reason, output: vec![message] },
                     false => {
@@ -348,7 +391,7 @@ impl Problems {
 
 /// Diagnoses a pod that has the current template. `earlier` is its restart count before the rollout, if it existed then.
 fn health(pod: &Value, earlier: Option<u64>, restarts: Restarts) -> Health {
-    let container = &pod["status"]["containerStatuses"][0];
+    let container = main_status(pod);
     let (waiting, count) = (&container["state"]["waiting"], restart_count(pod).saturating_sub(earlier.unwrap_or(0)));
     let failure = |state: &str| container[state].get("terminated").filter(|ended| ended["exitCode"] != 0);
     let failure = failure("state").or(failure("lastState")).filter(|_| earlier.is_none() || count > 0);
@@ -379,7 +422,7 @@ fn uid(object: &Value) -> String {
 }
 
 fn restart_count(pod: &Value) -> u64 {
-    pod["status"]["containerStatuses"][0]["restartCount"].as_u64().unwrap_or(0)
+    main_status(pod)["restartCount"].as_u64().unwrap_or(0)
 }
 
 fn event_count(event: &Value) -> u64 {

@@ -1,7 +1,9 @@
 //! `suki-opt deploy`: plans and builds a program, and deploys it to Kubernetes.
 
 mod autoscale;
+pub mod base;
 mod capacity;
+mod channels;
 pub mod cluster;
 mod flags;
 mod needs;
@@ -16,7 +18,7 @@ mod volumes;
 use super::compile::Building;
 use super::compiled::Compiled;
 use super::generate::{self, Emit};
-use super::plan::as_text;
+use super::plan::{as_text, plan_text};
 use super::read::{self, Text};
 use super::request::FileRequest;
 use super::run::build::Profile;
@@ -93,6 +95,15 @@ pub struct Args {
     /// and say whether a running service would stop
     #[arg(long)]
     dry_run: bool,
+
+    /// Build and deliver the image, and write a Kustomize base to this directory instead of applying anything; with --context,
+    /// fit it to that cluster and to the members of the running service
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["dry_run", "autoscale", "restore", "volume", "drop", "rename"])]
+    kustomize: Option<PathBuf>,
+
+    /// Directory of a Kustomize component that patches the objects, for example with tolerations, limits or a service account
+    #[arg(long, value_name = "DIR")]
+    patches: Option<PathBuf>,
 
     /// Remove a remembered flag, as in `http`; one of its values, as in `env=REGION`; or `all`; can be repeated
     #[arg(long, value_name = "FLAG[=NAME]", value_parser = remembered::unset)]
@@ -198,6 +209,10 @@ pub struct Args {
     /// The flags as words.
     #[arg(skip)]
     flags: remembered::Flags,
+
+    /// The names of the channels in the running version.
+    #[arg(skip)]
+    running_channels: Vec<String>,
 }
 
 /// The unit of failure.
@@ -230,6 +245,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     }
     match unrecalled {
         Some(problem) if args.dry_run => ui.warning(&problem.message, "the manifests lack any remembered flags"),
+        Some(problem) if args.kustomize.is_some() => return Err(problem),
         // The check of the cluster explains a failure better.
         Some(problem) => return args.target().and(Err(problem)),
         None => {}
@@ -244,7 +260,8 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
 fn deploy(args: &Args, asked: &StopSignal, ui: &Ui) -> Result<(), Problem> {
     // The backup and the cluster are checked first, because planning and building take long.
     let backup = args.restore.as_deref().map(Backup::open).transpose()?;
-    let target = if args.dry_run { None } else { Some(args.target()?) };
+    let base = args.kustomize.as_deref().map(|dir| args.base_loader(dir).map(|loader| (dir, loader))).transpose()?;
+    let target = if args.dry_run || base.is_some() { None } else { Some(args.target()?) };
     let kubectl = target.as_ref().map(|(kubectl, _)| kubectl);
     let compiled = if args.pinned.is_some() { None } else { Compiled::ask(&args.file, args.plan == Which::Source)? };
     let prepared = match compiled {
@@ -256,11 +273,21 @@ fn deploy(args: &Args, asked: &StopSignal, ui: &Ui) -> Result<(), Problem> {
     let runtime = programs.runtime();
     let Some((kubectl, loader)) = target else {
         args.announce(None, &deployment, &manifest, runtime.as_deref(), ui)?;
+        if let Some((dir, loader)) = base {
+            return args.write_base((dir, &loader), (deployment, &manifest, programs), asked, ui);
+        }
         let mut objects = deployment.objects(&manifest);
         image::configure(&mut objects, &args.image_pull_secret);
+        args.patches(&deployment, &manifest)?.apply(&mut objects);
         let list = serde_json::json!({ "apiVersion": "v1", "kind": "List", "items": objects });
-        if deployment.certificates == Certificates::Secrets {
-            ui.say("the secrets with certificates are omitted; `deploy` creates them when it applies the objects");
+        let omitted = [
+            (deployment.certificates == Certificates::Secrets, "the secrets with certificates"),
+            (manifest.has_rejoin(), "the identities of the members"),
+        ];
+        let omitted = Vec::from_iter(omitted.into_iter().filter_map(|(is_omitted, what)| is_omitted.then_some(what)));
+        if !omitted.is_empty() {
+            let omitted = omitted.join(" and ");
+            ui.say(&format!("{omitted} are omitted, so these objects do not run; --kustomize writes objects that do"));
         }
         return ui.write(&format!("{list:#}\n"));
     };
@@ -280,6 +307,9 @@ fn deploy(args: &Args, asked: &StopSignal, ui: &Ui) -> Result<(), Problem> {
     };
     let mut rollout = Rollout::check(&kubectl, &deployment, &manifest, options)?;
     rollout.set_flags(&args.flags.current);
+    if let Some(dir) = &args.patches {
+        rollout.patch(dir)?;
+    }
     let mut resumes = false;
     if deployment.job.is_some() {
         args.cluster.connect(&JOB_PERMISSIONS)?;
@@ -295,7 +325,7 @@ fn deploy(args: &Args, asked: &StopSignal, ui: &Ui) -> Result<(), Problem> {
         }
         args.announce(Some(&kubectl), &deployment, &manifest, runtime.as_deref(), ui)?;
     }
-    let image = match args.build_image(programs, &manifest, context, ui) {
+    let image = match args.build_image(programs, &manifest, &[], context, ui) {
         Err(problem) if resumes => {
             rollout.recover()?;
             return Err(problem);
@@ -340,6 +370,10 @@ impl Args {
     fn generated(&self, cluster: Option<&Kubectl>, asked: &StopSignal, ui: &Ui) -> Result<Prepared, Problem> {
         let Planned { program, source, prediction } = asked.interruptible(|| self.program(cluster, ui))?;
         self.check_program(&program)?;
+        let (program, source) = match self.with_running_names(&program, ui) {
+            Some(renamed) => plan_text(&renamed, source, "deploy", ui)?,
+            None => (program, source),
+        };
         let search = (self.plan == Which::Optimised).then(|| self.search());
         let workspace = cache::folder(&self.file, self.plan.as_str(), search.as_ref());
         let emit: Emit = if self.http { served } else { rust };
@@ -357,6 +391,12 @@ impl Args {
     /// Prepares a Rust program, which is already planned and compiled.
     fn compiled(&self, compiled: Compiled, cluster: Option<&Kubectl>, ui: &Ui) -> Result<Prepared, Problem> {
         programs::check(&compiled, !self.without_tls, self.plan == Which::Source, ui)?;
+        let compiled = match self.with_running_names(&compiled.program, ui) {
+            Some(renamed) => {
+                compiled.with_plan(&super::recheck::programs(&compiled.described.name, &compiled.plan)?.0, &renamed)?
+            }
+            None => compiled,
+        };
         let prediction = self.predict(&compiled.program, cluster, ui)?;
         let (manifest, one) = (compiled.manifest.clone(), Some(programs::one_program(&compiled)));
         // No plan text is stored, because only the program itself can run its closures for profiling.

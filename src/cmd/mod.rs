@@ -1,5 +1,6 @@
 //! The commands: what is done in which order, and what ends a run.
 
+mod admin;
 mod as_placed;
 mod backup;
 pub mod bench;
@@ -79,6 +80,7 @@ macro_rules! verbs {
 }
 
 verbs! {
+    admin: Admin,
     backup: Backup,
     bench: Bench,
     calibrate: Calibrate,

@@ -12,7 +12,8 @@ use std::net::{Ipv4Addr, Ipv6Addr, TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
-use suki_codegen::deploy::{ADMIN_PORT, DATA, GATEWAY_PORT};
+use suki_codegen::deploy::{ADMIN_PORT, DATA, GATEWAY_PORT, MEMBER_RECORD};
+use suki_deploy::Base;
 use suki_deploy::archive::{pack, unpack};
 use suki_supervisor::members::unsupervised::HostReport;
 use suki_supervisor::migration::{commit, files, provisional};
@@ -36,8 +37,8 @@ pub struct Args {
     #[arg(long)]
     programs: bool,
 
-    /// With `revert`: the ID of the upgrade
-    #[arg(long, value_name = "ID", required_if_eq("action", "revert"))]
+    /// With `revert` and `admit`: the ID of the upgrade
+    #[arg(long, value_name = "ID", required_if_eq_any([("action", "revert"), ("action", "admit")]))]
     upgrade: Option<String>,
 
     /// With `job`: the directory that all processes of the run share
@@ -86,6 +87,12 @@ enum Action {
     Programs,
     /// Print the state of the members that run on a plain host
     Report,
+    /// Wait until the record admits this version of a Kustomize base
+    Admit,
+    /// Install or roll the version of a Kustomize base
+    RollOut,
+    /// Run the `admin` command of a Rust service
+    Admin,
 }
 
 /// Runs the action.
@@ -133,6 +140,9 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
             ui.write(&format!("{members}\n"))?;
         }
         Action::Report => ui.write(&format!("{}\n", serde_json::json!(HostReport::collect(data)?)))?,
+        Action::Admit => wait_until_admitted(args.upgrade.as_deref().unwrap_or_default(), ui)?,
+        Action::RollOut => super::deploy::base::roll_out(ui)?,
+        Action::Admin => super::admin::run_in_pod(&args.member.command)?,
         Action::Start => args.member.start(data, ui)?,
         Action::Job => job::run(&args.member, data, &args.shared.clone().unwrap_or_default(), ui)?,
         Action::Create => args.member.create(data)?,
@@ -150,6 +160,25 @@ fn wait() -> suki_supervisor::Result<()> {
         std::thread::sleep(POLL_INTERVAL);
     }
     Ok(())
+}
+
+/// Waits until the record admits `version`, or belongs to `deploy`. Fails on a stop signal.
+fn wait_until_admitted(version: &str, ui: &Ui) -> suki_supervisor::Result<()> {
+    let (stop, file, mut is_reported) =
+        (StopSignal::listen()?, Path::new(MEMBER_RECORD).with_file_name(Base::ADMITTED), false);
+    loop {
+        match std::fs::read_to_string(&file) {
+            Ok(admitted) if admitted == version => return Ok(()),
+            // While the node updates the record, a name can briefly lead nowhere.
+            Err(_) if std::fs::symlink_metadata(&file).is_err() => return Ok(()),
+            _ if std::mem::replace(&mut is_reported, true) => {}
+            _ => ui.say(&format!(
+                "version {version} does not start until its rollout Job admits it; the log of that Job has the reason"
+            )),
+        }
+        stop.check()?;
+        std::thread::sleep(POLL_INTERVAL);
+    }
 }
 
 /// Fails unless every executable in `dir` reaches its own code.

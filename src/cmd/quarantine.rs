@@ -1,10 +1,11 @@
 //! `suki-opt quarantine`: lists and skips the messages that crash durable processes.
 
+use super::deploy::cluster;
 use super::suggest::did_you_mean;
+use super::target::Target;
 use crate::problem::Problem;
 use crate::ui::{Paint, Render, Ui};
-use serde_json::json;
-use std::path::PathBuf;
+use serde_json::{Value, json};
 use suki_supervisor::quarantine::{self, Message, Record};
 
 /// List or skip messages that crashed durable processes
@@ -18,15 +19,13 @@ pub struct Args {
 enum Action {
     /// List the held and skipped messages, with the panic that each one caused
     List {
-        /// The data directory, as passed to `run --data`
-        #[arg(value_name = "DIR")]
-        data: PathBuf,
+        #[command(flatten)]
+        target: Target,
     },
     /// Drop a held message when its process next starts, so that the program never receives it
     Skip {
-        /// The data directory, as passed to `run --data`
-        #[arg(value_name = "DIR")]
-        data: PathBuf,
+        #[command(flatten)]
+        target: Target,
         /// The message ID, as printed by `list`
         #[arg(value_name = "ID")]
         id: String,
@@ -37,11 +36,14 @@ struct Listing(Vec<Message>);
 
 /// Runs the action.
 pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
-    let (data, id) = match &args.action {
-        Action::List { data } => return ui.show(&Listing(quarantine::list(data)?)),
-        Action::Skip { data, id } => (data, id),
+    let (Action::List { target } | Action::Skip { target, .. }) = &args.action;
+    let (kubectl, data) = (target.connect(&[])?, &target.service);
+    let deployed = kubectl.as_ref().map(|kubectl| cluster::find(kubectl, &target.name())).transpose()?;
+    let all = match &deployed {
+        Some(deployed) => deployed.quarantine()?.iter().map(from_json).collect(),
+        None => quarantine::list(data)?,
     };
-    let all = quarantine::list(data)?;
+    let Action::Skip { id, .. } = &args.action else { return ui.show(&Listing(all)) };
     let ids: Vec<&str> = all.iter().map(|message| message.record.id.as_str()).collect();
     if !ids.contains(&id.as_str()) {
         let help = if ids.is_empty() {
@@ -54,10 +56,24 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     }
     // A broadcast may have one ID at several processes.
     for message in all.iter().filter(|message| message.record.id == *id) {
-        message.skip()?;
+        match &deployed {
+            Some(deployed) => deployed.skip(&message.record.process, id)?,
+            None => message.skip()?,
+        }
         ui.say(&format!("{} will skip {id} when it next starts", message.record.process));
     }
     Ok(())
+}
+
+/// Reads a message that this command has printed as JSON in a pod.
+fn from_json(message: &Value) -> Message {
+    let (text, mut record) = (|key: &str| message[key].as_str().unwrap_or_default().to_string(), Record::default());
+    (record.id, record.process, record.from, record.channel) =
+        (text("id"), text("process"), text("from"), text("channel"));
+    (record.why, record.at) = (text("why"), text("at"));
+    record.format = serde_json::from_value(message["format"].clone()).unwrap_or_default();
+    record.bytes = serde_json::from_value(message["bytes"].clone()).unwrap_or_default();
+    Message { record, status: text("status"), file: text("file").into() }
 }
 
 fn line(Message { record, status, .. }: &Message) -> String {

@@ -29,12 +29,20 @@ impl Rollout<'_> {
             Some(true) if !has_backup => Err(Error::UnfinishedRestore(name)),
             // A founder that has lost its volume would be created again, and a job would delete the volumes.
             None if has_backup || self.new.has_rejoin() || self.deployment.job.is_some() => {
-                let claims = self.kubectl.list("persistentvolumeclaims", &self.deployment.selector())?;
-                let claims: Vec<String> = claims.iter().map(|claim| name_of(claim).into()).collect();
-                if claims.is_empty() { Ok(()) } else { Err(Error::OrphanedClaims { name, claims }) }
+                match self.orphaned_claims()? {
+                    Error::OrphanedClaims { claims, .. } if claims.is_empty() => Ok(()),
+                    error => Err(error),
+                }
             }
             _ => Ok(()),
         }
+    }
+
+    /// Returns the error that lists the volume claims of the deployment.
+    pub(super) fn orphaned_claims(&self) -> Result<Error> {
+        let claims = self.kubectl.list("persistentvolumeclaims", &self.deployment.selector())?;
+        let claims = claims.iter().map(|claim| name_of(claim).into()).collect();
+        Ok(Error::OrphanedClaims { name: self.deployment.name.clone(), claims })
     }
 
     /// Unpacks a backup, migrates it to the new version, and adopts its members and its new service id.

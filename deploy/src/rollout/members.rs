@@ -11,7 +11,7 @@ use suki_codegen::{Manifest, RoleEntry};
 use suki_supervisor::members::{Cluster, Identity, MemberRecord, Phase, Slot};
 
 /// Returns whether a member takes part in a rollout.
-pub(super) fn takes_part(slot: &Slot) -> bool {
+pub fn takes_part(slot: &Slot) -> bool {
     slot.pending.is_none() || slot.phase == Phase::Active
 }
 

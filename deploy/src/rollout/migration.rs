@@ -123,6 +123,7 @@ impl Rollout<'_> {
         let pause = Some(["suki-opt", "pod", "wait", DATA].map(str::to_string).to_vec());
         let mut sets = Deployment { pause, certificates: Certificates::None, ..deployment.clone() }.sets(manifest);
         image::configure(&mut sets, self.options.pull_secrets);
+        self.patches.apply(&mut sets);
         sets
     }
 
@@ -158,7 +159,12 @@ impl Rollout<'_> {
 
     /// Copies the volumes of the `old` version to a local data directory. Returns whether they have any state.
     fn download(&self, old: &Record, to: &Path) -> Result<bool> {
-        self.volumes().download(&self.available(&old.manifest), to)?;
+        self.download_of(&self.available(&old.manifest), old, to)
+    }
+
+    /// Copies the volumes of some `processes` like [`Self::download`].
+    pub(super) fn download_of(&self, processes: &[String], old: &Record, to: &Path) -> Result<bool> {
+        self.volumes().download(processes, to)?;
         if old.manifest.has_rejoin() {
             folders::write_record(to, &old.members)?;
             // A member has an identity before it has state.

@@ -7,7 +7,7 @@ use super::{Rollout, Target};
 use crate::members::query;
 use crate::objects::{as_applied, differs, is_set};
 use crate::record::{Phase, Record};
-use crate::wait::{POLL_INTERVAL, Restarts};
+use crate::wait::{POLL_INTERVAL, Restarts, Workloads};
 use crate::{Error, Result, name_of, pod_name};
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -19,8 +19,8 @@ use suki_supervisor::in_parallel;
 const CLIENTS_TIMEOUT: Duration = Duration::from_secs(35);
 
 /// Processes that are replaced together.
-struct Batch {
-    processes: Vec<String>,
+pub(super) struct Batch {
+    pub processes: Vec<String>,
     /// Whether it is one ready fault domain, or else all those that are not ready.
     is_ready: bool,
 }
@@ -53,7 +53,7 @@ impl Rollout<'_> {
             let result = self.replace(self.new, &batch, || {
                 previous.retain(|process| !batch.processes.contains(process));
                 replaced.extend(self.set_names(&batch.processes));
-                self.apply_revertibly(self.sets_of(&batch, &sets), &self.id)?;
+                self.apply_revertibly(self.sets_of(&batch.processes, &sets), &self.id)?;
                 self.watch.wait(&replaced, Restarts::Forbidden)
             });
             match result {
@@ -84,9 +84,9 @@ impl Rollout<'_> {
                 self.kubectl.apply(&sets)?;
                 self.watch.wait(&self.set_names(&batch.processes), Restarts::Allowed)
             };
-            if let Err(error) = self.replace(old, &batch, || apply(self.sets_of(&batch, previous))) {
+            if let Err(error) = self.replace(old, &batch, || apply(self.sets_of(&batch.processes, previous))) {
                 if batch.is_ready {
-                    apply(self.sets_of(&batch, &current).iter().map(as_applied).collect())?;
+                    apply(self.sets_of(&batch.processes, &current).iter().map(as_applied).collect())?;
                 }
                 return Err(error);
             }
@@ -98,7 +98,19 @@ impl Rollout<'_> {
     ///
     /// Stopping a ready fault domain while another is down could cost the majority. Those that are down may also wait for each other.
     fn batches(&self, manifest: &Manifest, sets: &[Value]) -> Result<Vec<Batch>> {
-        let all = self.watch.workloads()?;
+        let changes = |processes: &[String], all: &Workloads| {
+            self.sets_of(processes, sets).iter().any(|set| differs(set, &all.sets))
+        };
+        Ok(self.batches_with(manifest, &self.watch.workloads()?, changes))
+    }
+
+    /// Returns the [batches](Self::batches), given a function that decides whether the processes of a ready fault domain change.
+    pub(super) fn batches_with(
+        &self,
+        manifest: &Manifest,
+        all: &Workloads,
+        changes: impl Fn(&[String], &Workloads) -> bool,
+    ) -> Vec<Batch> {
         let mut domains: Vec<(String, Vec<String>)> = Vec::new();
         for instance in self.deployment.instances(manifest) {
             let root = manifest.home_of(&instance);
@@ -111,17 +123,21 @@ impl Rollout<'_> {
         let (ready, down): (Vec<_>, Vec<_>) = domains.into_iter().map(|(_, processes)| processes).partition(is_ready);
         let down = (!down.is_empty()).then(|| Batch { processes: down.concat(), is_ready: false });
         let ready = ready.into_iter().map(|processes| Batch { processes, is_ready: true });
-        let changes = |batch: &Batch| self.sets_of(batch, sets).iter().any(|set| differs(set, &all.sets));
-        Ok(down.into_iter().chain(ready.filter(changes)).collect())
+        down.into_iter().chain(ready.filter(|batch| changes(&batch.processes, all))).collect()
     }
 
-    fn sets_of(&self, batch: &Batch, sets: &[Value]) -> Vec<Value> {
-        let names = self.set_names(&batch.processes);
+    fn sets_of(&self, processes: &[String], sets: &[Value]) -> Vec<Value> {
+        let names = self.set_names(processes);
         sets.iter().filter(|set| names.iter().any(|name| name == name_of(set))).cloned().collect()
     }
 
     /// Calls `restart`, and waits until the processes of `batch` have their peers and clients again.
-    fn replace(&self, manifest: &Manifest, batch: &Batch, restart: impl FnOnce() -> Result<()>) -> Result<()> {
+    pub(super) fn replace(
+        &self,
+        manifest: &Manifest,
+        batch: &Batch,
+        restart: impl FnOnce() -> Result<()>,
+    ) -> Result<()> {
         if batch.is_ready {
             self.watch.wait(&self.sets_in(manifest), Restarts::Allowed)?;
         }

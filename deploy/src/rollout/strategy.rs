@@ -1,9 +1,10 @@
 //! Decides whether an upgrade can replace one fault domain at a time, and otherwise names the difference that stops the service.
 
-use super::members::takes_part;
+use super::{Rollout, Target, takes_part};
 use crate::members::slots;
-use crate::objects::{container, find, is_paused, named_sets};
+use crate::objects::{self, container, find, is_paused, named_sets};
 use crate::record::{Record, Upgrade};
+use crate::wait::Workloads;
 use crate::{Kubectl, Result};
 use serde_json::{Value, json};
 use suki_codegen::Manifest;
@@ -38,7 +39,8 @@ impl Strategy {
         let old = Record::parse(&configmap, &new.program, kubectl)?;
         let deployment = Deployment { slots: slots(&old.members, &old.clusters(), takes_part), ..deployment.clone() };
         let names: Vec<String> = deployment.processes(&old.manifest).iter().map(|it| deployment.set_name(it)).collect();
-        let sets = named_sets(&kubectl.list("statefulsets", &deployment.selector())?, &names);
+        let all = Workloads::read(kubectl, &deployment.selector())?;
+        let sets = all.as_running(named_sets(&all.sets, &names));
         if sets.is_empty() || sets.iter().any(is_paused) || old.upgrade.as_ref().is_some_and(Upgrade::is_migration) {
             return Ok(None);
         }
@@ -55,6 +57,34 @@ impl Strategy {
             has_new_files: old.files().get(MEMBERSHIP) != objects[0]["data"].get(MEMBERSHIP),
         };
         Ok(Some(difference.reason_to_stop().map_or(Strategy::Roll, Strategy::Stop)))
+    }
+}
+
+impl Rollout<'_> {
+    /// Returns whether one of the running `sets` has another image. Even with the same plan, the new one may be unable to read the state.
+    pub(super) fn has_new_code(&self, sets: &[Value]) -> bool {
+        sets.iter().any(|set| container(set)["image"] != *self.deployment.image)
+    }
+
+    /// Compares the `old` version, whose StatefulSets are `sets`, with the `target`.
+    pub(super) fn difference<'d>(
+        &'d self,
+        old: &'d Record,
+        target: &'d Target,
+        sets: &'d [Value],
+        has_new_code: bool,
+    ) -> Difference<'d> {
+        Difference {
+            old,
+            sets,
+            new: self.new,
+            deployment: &self.deployment,
+            objects: &target.objects,
+            runtime: self.options.runtime,
+            changes: self.options.changes,
+            has_new_code,
+            has_new_files: old.files() != target.record.files(),
+        }
     }
 }
 
@@ -78,8 +108,7 @@ impl Difference<'_> {
     /// Returns why processes of the two versions cannot run together, unless they can.
     pub fn reason_to_stop(&self) -> Option<String> {
         let Difference { old, new, has_new_code, .. } = *self;
-        let uses_tls =
-            |set: &Value| container(set)["command"].as_array().is_some_and(|it| it.contains(&json!("--tls")));
+        let uses_tls = |set: &Value| objects::uses_tls(container(set));
         let pairs = || self.sets.iter().filter_map(|set| Some((set, find(self.objects, set)?)));
         let reason = if !old.manifest.is_similar(new) {
             return Some(describe(&json!(old.manifest), &json!(new)));

@@ -6,7 +6,7 @@
 use super::Rollout;
 use crate::objects::{self, is_set};
 use crate::wait::Restarts;
-use crate::{Error, Result, name_of};
+use crate::{Error, Result, base, name_of};
 use serde_json::{Value, json};
 use suki_codegen::deploy::ADMIN_PORT;
 
@@ -42,26 +42,13 @@ impl Rollout<'_> {
 
     /// Returns the StatefulSet of a trial that resembles `pod`.
     fn trial(&self, name: &str, pod: &Value, is_small: bool) -> Value {
-        let copy = |from: &Value, keys: &[&str]| -> Value {
-            keys.iter().filter_map(|key| Some((*key, from.get(key)?.clone()))).collect()
-        };
-        let inherited = ["name", "image", "imagePullPolicy", "resources", "securityContext"];
-        let mut container = copy(&pod["containers"][0], &inherited);
-        container["command"] = json!(["suki-opt", "pod", "try", crate::image::BIN]);
+        let mut container = base::auxiliary(objects::main(&pod["containers"]), "main", &["try", crate::image::BIN]);
         container["readinessProbe"] = json!({ "tcpSocket": { "port": ADMIN_PORT }, "periodSeconds": 1 });
         if is_small {
             // The processes may have reserved nearly all of their nodes.
             container["resources"]["requests"] = json!({ "cpu": "10m", "memory": "1Mi" });
         }
-        let inherited = [
-            "nodeSelector",
-            "tolerations",
-            "imagePullSecrets",
-            "securityContext",
-            "automountServiceAccountToken",
-            "enableServiceLinks",
-        ];
-        let mut spec = copy(pod, &inherited);
+        let mut spec = objects::copy(pod, &objects::SCHEDULING);
         spec["containers"] = json!([container]);
         spec["terminationGracePeriodSeconds"] = json!(1);
         let labels = json!({ "app.kubernetes.io/component": "trial", "suki-opt/trial": name });

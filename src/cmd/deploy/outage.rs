@@ -22,7 +22,7 @@ impl Args {
             return Ok(());
         }
         if cluster.is_none() && self.cluster.context.is_none() {
-            let problem = Problem::could_not_run("cannot check --no-stop: this dry run does not read a cluster");
+            let problem = Problem::could_not_run("cannot check --no-stop: this command does not read a cluster");
             return if self.no_stop { Err(problem.help("name the cluster with --context")) } else { Ok(()) };
         }
         let kubectl = cluster.cloned().map_or_else(|| self.cluster.connect(&[]), Ok);

@@ -83,11 +83,12 @@ impl Programs {
 }
 
 impl Args {
-    /// Builds the executables of a plan, and returns the image with them and with `suki-opt` itself.
+    /// Builds the executables of a plan, and returns the image with them, `suki-opt` itself and `more` files.
     pub(super) fn build_image(
         &self,
         programs: Programs,
         manifest: &Manifest,
+        more: &[PathBuf],
         context: &Context,
         ui: &Ui,
     ) -> Result<Image, Problem> {
@@ -98,7 +99,8 @@ impl Args {
         let names = programs.provide(names, &context.dir, self.build, &context.stop, ui)?;
         let own = context.dir.executable("suki-opt");
         std::env::current_exe().and_then(|program| std::fs::copy(program, &own)).context("copy", "suki-opt")?;
-        let files: Vec<PathBuf> = names.iter().map(|name| context.dir.executable(name)).chain([own]).collect();
+        let files: Vec<PathBuf> =
+            names.iter().map(|name| context.dir.executable(name)).chain([own]).chain(more.to_vec()).collect();
         Ok(Image::with_roots(&self.repository(manifest), &files, roots.as_deref())?)
     }
 }

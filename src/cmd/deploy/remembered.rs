@@ -11,16 +11,16 @@ use clap::parser::ValueSource;
 use clap::{Arg, ArgAction, ArgMatches, Command, FromArgMatches};
 use std::ffi::OsString;
 use suki_codegen::deploy::Deployment;
-use suki_deploy::{Error, Kubectl, stored_flags};
+use suki_deploy::{Deployed, Error, Kubectl, stored_flags};
 
 /// The flags that describe the deployment, and not one run of the command.
 ///
-/// `--load` must never be among them, because whoever can edit the ConfigMap could then run a command on the deploying host.
+/// `--load` must never be among them, because a user who can edit the ConfigMap could then run a command on the deploying host.
 #[rustfmt::skip]
-const REMEMBERED: [&str; 28] = [
+const REMEMBERED: [&str; 29] = [
     "plan", "image", "image-pull-secret", "http", "cert-manager", "without-tls", "env", "env-from-secret", "memory", "volume",
     "callee", "disk", "storage-class", "fault-domain", "apart", "target", "profile", "objective", "max-machines", "max-latency",
-    "min-throughput", "max-price", "time-limit", "prove", "flush", "colocate", "fixed-addresses", "routed",
+    "min-throughput", "max-price", "time-limit", "prove", "flush", "colocate", "fixed-addresses", "routed", "patches",
 ];
 /// The value of `--unset` that stands for every flag.
 const ALL: &str = "all";
@@ -111,13 +111,14 @@ impl Args {
 
     /// Returns these arguments with the flags that the deployment of `program` remembers.
     ///
-    /// A dry run reads the cluster only if `--context` names one.
+    /// A dry run or a base reads the cluster only if `--context` names one.
     pub(super) fn recall(&self, program: &str, ui: &Ui) -> Result<Self, Problem> {
-        if self.dry_run && self.cluster.context.is_none() {
+        if (self.dry_run || self.kustomize.is_some()) && self.cluster.context.is_none() {
             return Ok(self.clone());
         }
         let name = Deployment::new(self.name.as_deref().unwrap_or(program), "").name;
-        let stored = stored_flags(&self.cluster.connect(&[])?, &name)?;
+        let kubectl = self.cluster.connect(&[])?;
+        let stored = stored_flags(&kubectl, &name)?;
         for unset in self.unset.iter().filter(|it| *it != ALL && !stored.iter().any(|word| selects(it, word))) {
             ui.say(&format!("--unset {unset} has no effect, because {name} does not remember it"));
         }
@@ -134,6 +135,8 @@ impl Args {
             let shown = retained.iter().map(show).collect::<Vec<_>>().join(" ");
             ui.say(&format!("using the flags that {name} remembers: {shown}; `--unset FLAG` removes one"));
         }
+        let channels = Deployed::find(&kubectl, &name).into_iter().flat_map(|running| running.manifest.channels);
+        args.running_channels = channels.map(|channel| channel.name).collect();
         args.flags.recalled = Some((name, stored));
         Ok(args)
     }

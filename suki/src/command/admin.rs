@@ -15,7 +15,8 @@ Usage: cargo run -- admin keys|timers|messages|effects|failed|overdue DIR [FLAGS
        cargo run -- admin cancel|retry DIR ID..
 
 Lists the contents of a running service as JSON, or changes the items with these IDs, in order. DIR is the data directory of `run`,
-or a directory or TOML file with the addresses of the nodes.
+or a directory or TOML file with the addresses of the nodes. For a service on Kubernetes, write `--deployed NAME` in its place, with
+any --context and --namespace.
 
 `failed` lists the timers, messages and results whose methods have panicked or exceeded the time limit. `retry` runs such a call, a
 timer or the next attempt at an effect now. `cancel` discards an item and its `.then`, but does not interrupt a running attempt.

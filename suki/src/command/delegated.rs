@@ -39,7 +39,7 @@ pub(super) fn call(flow: &Flow, verb: &str, flags: &[String]) -> Failure {
             let end = (0..after.len()).find(is_positional).map_or(after.len(), |at| at + 1);
             optimizer.args(before).args(&after[..end]).arg(own).args(&after[end..])
         }
-        "member" | "quarantine" | "backup" | "state" => optimizer.args(flags),
+        "admin" | "member" | "quarantine" | "backup" | "state" => optimizer.args(flags),
         "migrate" | "restore" => optimizer.args(flags).arg("--to").arg(own),
         _ => optimizer.args(named.is_none().then_some(&flow.name)).args(flags),
     };

@@ -108,6 +108,7 @@ fn start(built: Result<Flow, Problems>) -> ExitCode {
         }
         "run" => run::run(&flow, arguments),
         "gateway" => return gateway::serve(&flow, arguments),
+        "admin" if measure::has_flag(&arguments, &["--deployed"]) => Err(delegated::call(&flow, &verb, &arguments)),
         "admin" => admin::run(&flow, &arguments),
         "drive" => measure::drive_running(&flow, arguments),
         "simulate" => {

@@ -1,0 +1,173 @@
+//! The rollout of a [`Base`], which its Job runs inside the cluster.
+//!
+//! The objects belong to whoever has applied the base, so this rollout changes only pods, secrets and the record, and cannot be undone.
+//! If it fails, at most one fault domain is down. The Job of the previous base then replaces that one first.
+
+use super::{Rollout, RolloutOptions, Target};
+use crate::members::{former_sets, refresh_pods};
+use crate::objects::{self, component, is_live, is_set, version};
+use crate::record::{Phase, Record, Upgrade};
+use crate::wait::{Restarts, Workloads};
+use crate::{Base, Error, Kubectl, Result, name_of};
+use serde_json::Value;
+use suki_codegen::Manifest;
+
+impl<'a> Rollout<'a> {
+    /// Prepares the rollout of a `base`, and deletes the Jobs of other versions. Returns `None` if another base has replaced it.
+    pub fn of_base(
+        kubectl: &'a Kubectl,
+        base: &Base,
+        manifest: &'a Manifest,
+        options: RolloutOptions<'a>,
+    ) -> Result<Option<Self>> {
+        let mut rollout = Rollout::new(kubectl, &base.deployment, manifest, options);
+        rollout.deployment.namespace = Some(kubectl.namespace.clone());
+        (rollout.id, rollout.flags, rollout.patches) = (base.version(), base.flags.clone(), base.patches.clone());
+        if version(&kubectl.json(&["get", "service", &base.deployment.name])?.unwrap_or_default()) != Some(&rollout.id)
+        {
+            return Ok(None);
+        }
+        if let Some(own) = rollout.watch.workloads()?.sets.iter().find(|set| version(set) == Some(&rollout.id)) {
+            // An overlay may name a mirror of the image.
+            rollout.deployment.image = objects::container(own)["image"].as_str().unwrap_or_default().into();
+        }
+        let mut jobs = kubectl.list("jobs", &rollout.deployment.selector())?;
+        jobs.retain(|job| component(job) == "rollout" && name_of(job) != base.job_name());
+        kubectl.delete(&jobs.iter().map(objects::id).collect::<Vec<_>>())?;
+        Ok(Some(rollout))
+    }
+
+    /// Installs the service of a base, or replaces its outdated pods one fault domain at a time.
+    ///
+    /// If the service would have to stop, its processes remain as they are, and the inner error is the reason.
+    pub fn follow(&mut self) -> Result<Result<(), String>> {
+        let (old, all) = (self.record()?, self.watch.workloads()?);
+        self.check_kind(old.as_ref())?;
+        match &old {
+            Some(old) if old.upgrade.as_ref().is_some_and(Upgrade::is_migration) => old.check_finished()?,
+            Some(_) => self.check_origin(old.as_ref())?,
+            None if all.pods.iter().any(|pod| component(pod) == "instance" && is_live(pod)) => {
+                return Err(self.orphaned_claims()?);
+            }
+            None => {}
+        }
+        self.adopt(old.as_ref())?;
+        self.watch.begin_strictly()?;
+        let mut target = self.target(&all.sets);
+        target.record.admit(&self.id);
+        if let Some(mut old) = old {
+            let members = old.manifest.has_rejoin().then(|| old.members.clone());
+            self.unclaimed.set(members.clone());
+            if old.admitted().is_none() {
+                // `deploy` has made the running version. Until this write, any pod would pass its init container.
+                old.admit("");
+                self.store(&old, old.upgrade.as_ref())?;
+                self.unclaimed.set(members);
+            }
+            if let Some(reason) = self.obstacle(&old, &target, &all)? {
+                return Ok(Err(reason));
+            }
+            self.check_sets(&target, &all)?;
+            self.provide_secrets()?;
+            // The founders of an interrupted installation have never run, so all pods may be replaced together.
+            let is_new = !self.unborn_founders().is_empty();
+            if old.admitted() != Some(&self.id) {
+                let mut record = if is_new { target.record.clone() } else { old };
+                record.admit(&self.id);
+                self.enter(if is_new { Phase::Finishing } else { Phase::Rolling }, &record)?;
+                refresh_pods(self.kubectl, &self.deployment);
+            }
+            if is_new { self.delete_outdated(&self.sets_in(self.new)) } else { self.roll_pods() }?;
+        } else {
+            self.check_sets(&target, &all)?;
+            self.provide_secrets()?;
+            self.enter(Phase::Finishing, &target.record)?;
+            self.delete_outdated(&self.sets_in(self.new))?;
+        }
+        self.check_unused(&target.record)?;
+        self.create_founders(&mut target.record)?;
+        self.watch.wait(&self.sets_in(self.new), Restarts::Allowed)?;
+        self.volumes().confirm(&self.available(self.new))?;
+        target.gateways().iter().try_for_each(|gateway| self.watch.wait_for_gateway(gateway))?;
+        self.store(&target.record, None)?;
+        self.report_members();
+        Ok(Ok(()))
+    }
+
+    /// Returns why the new processes cannot run beside those of the `old` version, unless they can.
+    fn obstacle(&self, old: &Record, target: &Target, all: &Workloads) -> Result<Option<String>> {
+        if !self.unborn_founders().is_empty() {
+            return Ok(None);
+        }
+        let sets = all.as_running(objects::named_sets(&all.sets, &self.sets_in(&old.manifest)));
+        let has_new_code = old.manifest.hash != self.new.hash || self.has_new_code(&sets);
+        if let Some(reason) = self.difference(old, target, &sets, has_new_code).reason_to_stop() {
+            return Ok(Some(reason));
+        }
+        let dry_run = if has_new_code { self.dry_run(old)? } else { None };
+        Ok(dry_run.filter(|it| it.needs_full_stop).map(|_| "the new code cannot run beside the old".into()))
+    }
+
+    /// Fails unless the base has a StatefulSet for each recorded member, and none is lost. No member can be replaced during a rollout.
+    fn check_sets(&self, target: &Target, all: &Workloads) -> Result<()> {
+        if let Some(pod) = all.pods.iter().find(|pod| objects::is_lost(pod)) {
+            let why =
+                "its member is lost; run `suki-opt member replace --deployed`, and write the base again with --context";
+            return Err(self.refusal("roll out", &objects::id(pod), why));
+        }
+        let is_applied = |set: &Value| {
+            let own = all.set(name_of(set)).filter(|own| version(own) == Some(&self.id));
+            own.is_some_and(|own| former_sets(std::slice::from_ref(own), &target.objects).is_empty())
+        };
+        let Some(set) = target.select(is_set).into_iter().find(|set| !is_applied(set)) else { return Ok(()) };
+        let why = "the applied base lacks this member; write the base again with --context";
+        Err(self.refusal("roll out", &objects::id(&set), why))
+    }
+
+    /// Fails if founders are to be created, but a volume has state. One of them may then have lost its volume, and its promises.
+    fn check_unused(&self, record: &Record) -> Result<()> {
+        let founders = self.unborn_founders();
+        if founders.is_empty() {
+            return Ok(());
+        }
+        self.watch.wait_until_started(&self.sets_in(self.new))?;
+        match self.download_of(&founders, record, &self.options.scratch.join("unused"))? {
+            true => Err(self.orphaned_claims()?),
+            false => Ok(()),
+        }
+    }
+
+    /// Replaces the fault domains that have outdated pods, including those that a patch outdates meanwhile.
+    fn roll_pods(&self) -> Result<()> {
+        let mut replaced = Vec::new();
+        loop {
+            let is_outdated =
+                |processes: &[String], all: &Workloads| self.set_names(processes).iter().any(|it| all.is_outdated(it));
+            let all = self.watch.settled_workloads()?;
+            let mut batches = self.batches_with(self.new, &all, is_outdated).into_iter();
+            let Some(batch) = batches.find(|batch| is_outdated(&batch.processes, &all)) else {
+                // A process may have become ready before it failed.
+                return self.watch.wait(&replaced, Restarts::Forbidden);
+            };
+            self.options.context.stop.check()?;
+            let sets = self.set_names(&batch.processes);
+            self.note(&format!("replacing {}", batch.processes.join(", ")));
+            self.replace(self.new, &batch, || {
+                self.delete_outdated(&sets)?;
+                replaced.extend_from_slice(&sets);
+                self.watch.wait(&replaced, Restarts::Forbidden)
+            })?;
+        }
+    }
+
+    /// Deletes the outdated pods of these StatefulSets, unless their successors would have a version that is not admitted.
+    fn delete_outdated(&self, sets: &[String]) -> Result<()> {
+        let all = self.watch.settled_workloads()?;
+        if sets.iter().any(|name| all.set(name).and_then(version) != Some(&self.id)) {
+            return Err(Error::Concurrent(self.deployment.name.clone()));
+        }
+        self.check_lease()?;
+        let outdated = sets.iter().filter(|name| all.is_outdated(name));
+        self.kubectl.delete(&outdated.map(|name| format!("pod/{name}-0")).collect::<Vec<_>>())
+    }
+}

@@ -1,0 +1,159 @@
+//! `deploy --kustomize`, which writes a base, and the command that the Job of that base runs.
+
+use super::programs::Programs;
+use super::{Args, cluster, outage};
+use crate::cmd::connectors;
+use crate::cmd::run::serve;
+use crate::cmd::scratch::Scratch;
+use crate::cmd::supervisor::{self, quoted};
+use crate::problem::Problem;
+use crate::ui::Ui;
+use serde_json::{Value, json};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::Duration;
+use suki_codegen::Manifest;
+use suki_codegen::deploy::Deployment;
+use suki_deploy::image::{self, BIN};
+use suki_deploy::{Base, Error, ImageLoader, Kubectl, Patches, Rollout, RolloutOptions};
+use suki_supervisor::{CLIENT, IoContext, RunDirectory, StopSignal, StreamChanges};
+
+/// The file in the image with the manifest and the text of the plan. They are too long for a variable.
+const PLAN_FILE: &str = "suki-plan.json";
+/// The time that pods get to become ready, after which the Job starts over.
+const TIMEOUT: Duration = Duration::from_secs(600);
+
+impl Args {
+    /// Returns the effect of `--patches` on the objects of a deployment.
+    pub(super) fn patches(&self, deployment: &Deployment, manifest: &Manifest) -> Result<Patches, Problem> {
+        let Some(dir) = &self.patches else { return Ok(Patches::default()) };
+        Ok(Patches::read(dir, deployment, manifest, Scratch::new("patches")?.path())?)
+    }
+
+    /// Checks that a base can be written to `dir`, and chooses how to deliver its image.
+    pub(super) fn base_loader(&self, dir: &Path) -> Result<ImageLoader, Problem> {
+        image::check_host()?;
+        Base::check_directory(dir)?;
+        find_kubectl()?;
+        if self.load.is_none() && self.image.is_none() && self.cluster.context.is_none() {
+            return Err(Problem::could_not_run("cannot write a base: the cluster could not get its image").help(
+                "pass a registry, as in `--image registry.example.com/team/NAME`, or the --context of a local cluster",
+            ));
+        }
+        let context = self.cluster.context.as_deref().unwrap_or_default();
+        Ok(ImageLoader::choose(self.load.as_deref(), self.image.is_some(), context, connectors::is_installed)?)
+    }
+
+    /// Builds and delivers the image, and writes the base to `dir`.
+    pub(super) fn write_base(
+        &self,
+        (dir, loader): (&Path, &ImageLoader),
+        (deployment, manifest, programs): (Deployment, &Manifest, Programs),
+        stop: &StopSignal,
+        ui: &Ui,
+    ) -> Result<(), Problem> {
+        let cluster = self.cluster.context.as_ref().map(|_| self.cluster.connect(&[])).transpose()?;
+        let (context, scratch) = (supervisor::context(RunDirectory::new()?, stop, ui), Scratch::new("deploy")?);
+        let (plan, kubectl) = (scratch.path().join(PLAN_FILE), scratch.path().join("kubectl"));
+        std::fs::write(&plan, json!({ "manifest": manifest, "text": deployment.plan }).to_string())
+            .context("write", &plan)?;
+        std::fs::copy(find_kubectl()?, &kubectl).context("copy", "kubectl")?;
+        if !Command::new(&kubectl)
+            .args(["version", "--client"])
+            .env_clear()
+            .output()
+            .is_ok_and(|it| it.status.success())
+        {
+            return Err(foreign_kubectl("it does not run by itself"));
+        }
+
+        let mut base = Base::new(deployment);
+        base.patches = self.patches(&base.deployment, manifest)?;
+        (base.pull_secrets, base.runtime) = (self.image_pull_secret.clone(), programs.runtime());
+        base.flags.clone_from(&self.flags.current);
+        let image = self.build_image(programs, manifest, &[plan, kubectl], &context, ui)?;
+        let step = context.working("delivering the image");
+        base.deliver(&image, loader, &scratch.path().join("image.tar"))?;
+        drop(step);
+        base.write(manifest, cluster.as_ref(), dir)?;
+        ui.say(&format!(
+            "wrote a base with the image {}\n`kubectl apply -k {}` starts the rollout, and `kubectl wait job/{} --for=delete --timeout=20m` waits for it",
+            image.name,
+            quoted(dir),
+            base.job_name()
+        ));
+        Ok(())
+    }
+}
+
+/// Returns the `kubectl` on the path, which the Job needs in its image.
+fn find_kubectl() -> Result<PathBuf, Problem> {
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    let found = std::env::split_paths(&path).map(|dir| dir.join("kubectl")).find(|file| file.is_file());
+    let file = found.ok_or_else(|| Error::NoKubectl(std::io::ErrorKind::NotFound.into()))?;
+    match crate::cmd::compiled::Compiled::is_at(&file) {
+        true => Ok(file),
+        false => Err(foreign_kubectl(&format!("{} is a script", file.display()))),
+    }
+}
+
+fn foreign_kubectl(why: &str) -> Problem {
+    Problem::could_not_run(format!("cannot copy kubectl to the image: {why}"))
+        .help("put the directory of the real executable first on the PATH, in place of a wrapper")
+}
+
+/// Installs or rolls the version whose Job this process is.
+pub fn roll_out(ui: &Ui) -> Result<(), Problem> {
+    let (stop, bin) = (StopSignal::listen()?, Path::new(BIN));
+    let invalid = |what: &str, error: serde_json::Error| {
+        Problem::could_not_run(format!("invalid {what}: {error}"))
+            .help("write the base again with `suki-opt deploy --kustomize`")
+    };
+    let settings = std::env::var(Base::VARIABLE).unwrap_or_default();
+    let mut base: Base = serde_json::from_str(&settings).map_err(|error| invalid(Base::VARIABLE, error))?;
+    let plan = std::fs::read(bin.join(PLAN_FILE)).context("read", PLAN_FILE)?;
+    let mut plan: Value = serde_json::from_slice(&plan).map_err(|error| invalid(PLAN_FILE, error))?;
+    let manifest: Manifest =
+        serde_json::from_value(plan["manifest"].take()).map_err(|error| invalid(PLAN_FILE, error))?;
+    base.deployment.plan = plan["text"].as_str().map(Into::into);
+
+    let (context, scratch) = (&supervisor::context(RunDirectory::new()?, &stop, ui), Scratch::new("deploy")?);
+    let (kubectl, name) = (Kubectl::connect(None, None, &[])?, &base.deployment.name);
+    let options = RolloutOptions {
+        context,
+        given_name: name,
+        // The image is in the cluster already.
+        loader: &ImageLoader::choose(Some("true"), false, "", |_| true)?,
+        pull_secrets: &base.pull_secrets,
+        runtime: base.runtime.as_deref(),
+        changes: &StreamChanges::default(),
+        timeout: TIMEOUT,
+        scratch: scratch.path(),
+        backup: None,
+    };
+    let Some(mut rollout) = Rollout::of_base(&kubectl, &base, &manifest, options)? else {
+        ui.say("another version has replaced this one");
+        return Ok(());
+    };
+    let mut names = serve::programs(&manifest, false);
+    match &base.deployment.one {
+        Some(one) => {
+            let text = std::fs::read_to_string(&one.plan).context("read", &one.plan)?;
+            context.dir.install_rust_program(&bin.join(&one.name), &one.name, &names, &text)?;
+        }
+        None => {
+            names.retain(|name| name != CLIENT);
+            context.dir.install(bin, &names)?;
+        }
+    }
+    if let Some(lease) = cluster::lock(&kubectl, &base.deployment, "deploy", &stop, ui)? {
+        rollout.hold(lease);
+    }
+    rollout.follow()?.map_err(|reason| {
+        outage::refusal(name, &reason).help(
+            "the previous version keeps serving. Apply its base again, migrate with `suki-opt deploy`, and then write the base with --context",
+        )
+    })?;
+    ui.say(&format!("{name} runs version {}", base.version()));
+    Ok(())
+}
