@@ -43,13 +43,35 @@ mod first {
     use super::*;
 
     #[suki::data]
-    struct Stock {
-        count: u32,
+    pub struct Stock {
+        pub count: u32,
     }
 
     #[suki::flow]
     pub fn shop(front: Front, store: Store, clients: Clients) {
         let orders = clients.input::<Order>("requests").send(front).send(store);
+        let sold = orders.key_by(|(_, order)| order.item).arrival_order().scan(
+            || Stock { count: 0 },
+            |stock, (client, order), out| {
+                stock.count += 1;
+                out.push((client, Total { id: order.id, sold: stock.count.into(), mark: mark() }));
+            },
+        );
+        clients.output("totals", sold.values());
+        clients.drive("requests", |i, rng| Order { id: i, item: rng.below(1_000) as u32 });
+        clients.answer("requests", "totals", |order: &Order, total: &Total| order.id == total.id);
+        clients.observe("totals", View::Bag);
+    }
+}
+
+/// Version 8: version 1 with a filter after the last `send`, which renames that channel.
+mod eighth {
+    use super::first::Stock;
+    use super::*;
+
+    #[suki::flow]
+    pub fn shop(front: Front, store: Store, clients: Clients) {
+        let orders = clients.input::<Order>("requests").send(front).send(store).filter(|(_, order)| order.item > 0);
         let sold = orders.key_by(|(_, order)| order.item).arrival_order().scan(
             || Stock { count: 0 },
             |stock, (client, order), out| {
@@ -100,5 +122,9 @@ fn main() -> ExitCode {
     if *VERSION == 9 && is_store && std::env::var_os("KUBERNETES_SERVICE_HOST").is_some() {
         return ExitCode::FAILURE;
     }
-    if *VERSION < 3 { suki::run(first::shop) } else { suki::run(third::shop) }
+    match *VERSION {
+        ..3 => suki::run(first::shop),
+        8 => suki::run(eighth::shop),
+        _ => suki::run(third::shop),
+    }
 }

@@ -3,7 +3,7 @@
 mod compiled;
 mod families;
 mod keys;
-mod poison;
+pub mod poison;
 pub mod service;
 mod tables;
 mod versions;

@@ -13,7 +13,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst};
 use std::time::{Duration, Instant};
 
 /// Repeats a request until it has a reply.
-fn call(address: &str, request: &Value) -> Value {
+pub(super) fn call(address: &str, request: &Value) -> Value {
     let began = Instant::now();
     loop {
         match post(address, request) {
@@ -78,7 +78,7 @@ fn plan_with_helpers(name: &str) -> PathBuf {
 impl Cluster {
     /// Runs a command that takes `--deployed`, and returns its report.
     #[track_caller]
-    fn operate(&self, command: &[&str], args: &[&str]) -> Value {
+    pub(super) fn operate(&self, command: &[&str], args: &[&str]) -> Value {
         let run = self.try_operate(command, args);
         assert_eq!(run.code, 0, "{run:?}");
         serde_json::from_str(&run.stdout).expect("it is JSON")
@@ -90,7 +90,7 @@ impl Cluster {
 
     /// Runs `member`, and returns the status of each member.
     #[track_caller]
-    fn member(&self, action: &str, args: &[&str]) -> String {
+    pub(super) fn member(&self, action: &str, args: &[&str]) -> String {
         let args = [args, if args.is_empty() { &[] } else { &["--timeout", "120"] }].concat();
         let members = self.operate(&["member", action], &args)["members"].as_array().expect("a list").clone();
         members.iter().filter_map(|member| member["status"].as_str()).collect::<Vec<_>>().join(" ")

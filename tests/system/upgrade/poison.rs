@@ -12,7 +12,7 @@ use std::process::Command;
 
 /// Adds `100 / by` to a guarded or to a plain sum, after a change that a rollback must undo. Requests reach the store as messages
 /// of another process, so they are never skipped automatically.
-const SUMS: &str = "
+pub const SUMS: &str = "
 struct Request { seq: u64, by: u64, is_guarded: bool }
 struct Reply { seq: u64, sum: u64 }
 struct Sums { guarded: suki_runtime::poison::Guarded<u64>, plain: u64 }

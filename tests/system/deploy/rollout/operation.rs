@@ -149,6 +149,13 @@ fn a_stop_is_predicted_and_can_be_refused() {
 }
 
 #[test]
+fn adding_and_removing_a_filter_rolls_although_it_renames_a_channel() {
+    let cluster = running("filtered");
+    assert_fails(&deploy(&cluster, &Version::new(8, false), &["--no-stop"]), 0, &["channel names `orders`"]);
+    assert!(!deploy(&cluster, &FIRST, &["--no-stop"]).stderr.contains("channel names"));
+}
+
+#[test]
 fn a_stop_that_turns_out_to_be_necessary_is_refused_too() {
     let cluster = running("unpredicted");
     let before = Service::of(&cluster);

@@ -1,0 +1,190 @@
+//! Services on the real cluster that `kubectl apply -k` installs and upgrades, and the commands that reach into their pods.
+
+use super::history::linearizable_during;
+use super::{Cluster, POLL_INTERVAL, changed_file, path_of, post, post_to};
+use crate::support::runs::wait_until;
+use crate::support::{fresh, in_rust, numbered, root, scratch};
+use crate::upgrade::poison::SUMS;
+use serde_json::{Value, json};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+const COMPONENT: &str = "
+apiVersion: kustomize.config.k8s.io/v1alpha1
+kind: Component
+patches:
+- target: { kind: StatefulSet|Deployment }
+  patch: |
+    apiVersion: apps/v1
+    kind: StatefulSet
+    metadata: { name: any }
+    spec:
+      template:
+        spec:
+          serviceAccountName: ours
+          tolerations: [{ key: dedicated, operator: Exists }]
+          containers: [{ name: main, resources: { limits: { memory: 1Gi } } }]
+";
+
+/// A directory with a base, a component, and an overlay of both.
+struct Repository<'a>(&'a Cluster, PathBuf);
+
+impl<'a> Repository<'a> {
+    fn new(cluster: &'a Cluster) -> Self {
+        let dir = fresh(&format!("{}-repository", cluster.name));
+        for (name, text) in [("patches", COMPONENT), ("overlay", "resources: [../base]\ncomponents: [../patches]\n")] {
+            std::fs::create_dir_all(dir.join(name)).expect("a directory");
+            std::fs::write(dir.join(name).join("kustomization.yaml"), text).expect("a file");
+        }
+        cluster.kubectl(&["create", "serviceaccount", "ours"]);
+        Repository(cluster, dir)
+    }
+
+    /// Writes the base, and returns its objects.
+    #[track_caller]
+    fn write(&self, file: &Path, flags: &[&str]) -> String {
+        let run = self.0.try_deploy(file, &[&["--kustomize", path_of(&self.1.join("base"))], flags].concat());
+        assert_eq!(run.code, 0, "{run:?}");
+        std::fs::read_to_string(self.1.join("base/objects.json")).expect("it is written")
+    }
+
+    /// Applies the overlay, and returns the name of its Job.
+    fn apply(&self) -> String {
+        let applied = self.0.kubectl(&["apply", "-k", path_of(&self.1.join("overlay")), "-o", "name"]);
+        applied.lines().find(|name| name.starts_with("job")).expect("it has a Job").into()
+    }
+
+    /// Applies the overlay, and waits until its Job has completed.
+    #[track_caller]
+    fn roll_out(&self) {
+        let job = self.apply();
+        let has =
+            |field: &str| self.0.kubectl(&["get", &job, "--ignore-not-found", "-o", &format!("jsonpath={{{field}}}")]);
+        for _ in 0..400 {
+            if has(".metadata.name").is_empty() {
+                return;
+            }
+            std::thread::sleep(POLL_INTERVAL);
+        }
+        panic!("{}{}", self.0.kubectl(&["get", "pods"]), self.0.kubectl(&["logs", &job]));
+    }
+}
+
+impl Cluster {
+    /// Returns a field of the pod of each process.
+    fn of_pods(&self, field: &str) -> Vec<String> {
+        let read = |pod: &String| self.kubectl(&["get", pod, "-o", &format!("jsonpath={{{field}}}")]);
+        self.pods().iter().map(read).collect()
+    }
+
+    #[track_caller]
+    fn assert_patched(&self) {
+        let fields =
+            [".spec.serviceAccountName", ".spec.tolerations[0].key", ".spec.containers[0].resources.limits.memory"];
+        assert_eq!(fields.map(|field| self.of_pods(field)), ["ours", "dedicated", "1Gi"].map(|value| [value; 3]));
+    }
+}
+
+/// Returns the number of UDP datagrams that have reached the node, where only the cluster's DNS server listens for them.
+fn dns_queries() -> u64 {
+    let counters = std::fs::read_to_string("/proc/net/snmp").expect("it is Linux");
+    let line = counters.lines().rfind(|line| line.starts_with("Udp:")).expect("it counts datagrams");
+    line.split(' ').nth(1).and_then(|count| count.parse().ok()).expect("it is a number")
+}
+
+#[test]
+#[ignore = "slow: needs a Kubernetes cluster"]
+fn kubectl_alone_installs_and_upgrades_a_store_on_kubernetes() {
+    let (cluster, example) = (Cluster::new("gitops"), root().join("examples/store.ir"));
+    let (repository, flags) = (Repository::new(&cluster), ["--http", "--plan", "source"]);
+    let version = |changes: &[(&str, &str)]| changed_file(&example, "store-deployed", changes);
+    let at_start = dns_queries();
+    repository.write(&version(&[]), &flags);
+    repository.roll_out();
+    cluster.assert_patched();
+
+    let (before, seconds) = (dns_queries(), 20);
+    std::thread::sleep(Duration::from_secs(seconds));
+    println!("{} DNS queries in {seconds} idle seconds", dns_queries() - before);
+    assert!(before > at_start && dns_queries() - before < seconds);
+
+    let filtered = version(&[(".demux(nodes);", ".demux(nodes).filter(|(_, request)| request.key.len() < 200);")]);
+    let (first, uids) = (cluster.of_pods(".spec.containers[0].image"), || cluster.of_pods(".metadata.uid"));
+    let second = repository.write(&filtered, &["--context", "test", "--no-stop"]);
+    linearizable_during(&cluster.gateway(), || {
+        repository.roll_out();
+        let images = cluster.of_pods(".spec.containers[0].image");
+        assert!(images.iter().all(|image| second.contains(image) && !first.contains(image)), "{images:?}");
+
+        // Without TLS, the new processes could not connect to the old ones.
+        let before = uids();
+        repository.write(&filtered, &["--context", "test", "--without-tls"]);
+        let job = repository.apply();
+        let state = || cluster.kubectl(&["get", "pods", "-l", "app.kubernetes.io/component=rollout", "-o", "json"]);
+        wait_until(&job, || (std::thread::sleep(POLL_INTERVAL), state().contains("without stopping it, because")).1);
+        assert_eq!(uids(), before);
+        cluster.kubectl(&["delete", "pod", "gitops-nodes-0-0-0"]);
+        wait_until("the pod waits", || {
+            cluster
+                .kubectl(&["get", "pods"])
+                .lines()
+                .any(|it| it.starts_with("gitops-nodes-0") && it.contains("Init:0/1"))
+        });
+        std::thread::sleep(Duration::from_secs(10));
+        assert_eq!(cluster.of_pods(".status.phase"), ["Pending", "Running", "Running"]);
+
+        std::fs::write(repository.1.join("base/objects.json"), &second).expect("a file");
+        repository.roll_out();
+        assert_eq!(uids()[1..], before[1..]);
+
+        // `deploy` takes over with the same patches, and gives them to a new member too.
+        cluster.deploy(&filtered, &["--no-stop", "--patches", path_of(&repository.1.join("patches"))]);
+        cluster.member("replace", &["nodes/1"]);
+        cluster.assert_patched();
+    });
+}
+
+#[test]
+#[ignore = "slow: needs a Kubernetes cluster"]
+fn a_service_in_rust_is_rolled_by_kubectl_and_administered_on_kubernetes() {
+    let (cluster, program) = (Cluster::new("tally"), in_rust("suki-tally"));
+    let (repository, flags) = (Repository::new(&cluster), ["--http", "--without-tls", "--plan", "source"]);
+    let add = |amount: u32| post_to(&cluster.gateway(), "Tally/a/add", &json!({ "amount": amount }));
+    repository.write(&numbered(&program, "gitops", 0), &flags);
+    repository.roll_out();
+    assert_eq!(add(5), Ok(json!(5)));
+    repository.write(&numbered(&program, "gitops", 1), &flags);
+    repository.roll_out();
+    assert_eq!(add(2), Ok(json!(7)));
+
+    let keys = cluster.suki_opt(&["admin", "keys", "--deployed", "tally", "--key", "a"]);
+    assert!(keys.code == 0 && keys.stdout.contains("\"total\":7"), "{keys:?}");
+    let refused = cluster.suki_opt(&["admin", "retry", "--deployed", "tally", "failed/7/42"]);
+    assert!(refused.code == 1 && refused.stderr.contains("cannot retry failed/7/42"), "{refused:?}");
+    assert_eq!(cluster.suki_opt(&["undeploy", "tally", "--delete-data"]).code, 0);
+}
+
+#[test]
+#[ignore = "slow: needs a Kubernetes cluster"]
+fn a_message_that_keeps_crashing_a_process_is_skipped_on_kubernetes() {
+    let cluster = Cluster::new("sums");
+    cluster.deploy(&scratch("deployed_sums.ir", SUMS), &["--http", "--without-tls", "--plan", "source"]);
+    let add = |by: u64| post(&cluster.gateway(), &json!({ "by": by, "is_guarded": false })).map(|it| it["sum"].clone());
+    assert_eq!(add(4), Ok(json!(1_025)));
+    assert!(add(0).is_err());
+    wait_until("the kubelet backs off", || {
+        cluster.phase("sums-store-0-0-0") == "Running" && cluster.kubectl(&["get", "pods"]).contains("CrashLoopBackOff")
+    });
+    let mut held = Value::Null;
+    wait_until("a held message", || {
+        held = cluster.operate(&["quarantine", "list"], &[])["messages"][0].take();
+        !held.is_null()
+    });
+    assert_eq!([&held["process"], &held["status"], &held["why"]], ["store/0/0", "held", "attempt to divide by zero"]);
+    assert_eq!(
+        cluster.suki_opt(&["quarantine", "skip", "--deployed", "sums", held["id"].as_str().expect("an ID")]).code,
+        0
+    );
+    cluster.kubectl(&["rollout", "status", "statefulset/sums-store-0-0", "--timeout=3m"]);
+    assert_eq!(add(4), Ok(json!(2_050)));
+}

@@ -1,0 +1,78 @@
+//! Concurrent clients of the store, and the check that their history is linearizable.
+//!
+//! One client counts up with `Replace(n - 1, n)`, which has no effect when it is repeated, and two others read. Each reply thus shows
+//! the counter at some moment of its call. For such a register, the history is linearizable if no value precedes its write, and no
+//! call shows a smaller value than one that had ended before it began.
+
+use super::replacement::call;
+use crate::upgrade::service::OnDrop;
+use serde_json::json;
+use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
+use std::time::{Duration, Instant};
+
+/// A call, with the value of the counter when it took effect.
+#[derive(Clone, Copy, Debug)]
+struct Call {
+    began: Instant,
+    ended: Instant,
+    value: u64,
+    is_write: bool,
+}
+
+/// Returns a call that no linearization explains.
+fn violation(history: &[Call]) -> Option<&Call> {
+    history.iter().find(|call| {
+        let is_written = |write: &Call| write.is_write && write.value == call.value && write.began < call.ended;
+        let is_newer = |earlier: &Call| earlier.ended < call.began && earlier.value > call.value;
+        (call.value > 0 && !history.iter().any(is_written)) || history.iter().any(is_newer)
+    })
+}
+
+/// Records a history at the gateway `address` during `scenario`, and checks it. Returns the longest call.
+pub(super) fn linearizable_during(address: &str, scenario: impl FnOnce()) -> Duration {
+    let is_over = AtomicBool::new(false);
+    let client = |is_write: bool| {
+        let mut history = Vec::new();
+        // The last call begins after the scenario.
+        let mut is_last = false;
+        while !std::mem::replace(&mut is_last, is_over.load(SeqCst)) {
+            let (began, count) = (Instant::now(), history.len() as u64);
+            let replace = json!({ "Replace": [(count > 0).then(|| count.to_string()), (count + 1).to_string()] });
+            let reply =
+                call(address, &json!({ "key": "counter", "op": if is_write { replace } else { json!("Read") } }));
+            let found = reply["value"].as_str().map_or(0, |text| text.parse().expect("it is a number"));
+            assert!(!is_write || [count, count + 1].contains(&found), "found {found} after writing {count}");
+            history.push(Call {
+                began,
+                ended: Instant::now(),
+                value: if is_write { count + 1 } else { found },
+                is_write,
+            });
+            std::thread::sleep(Duration::from_millis(200));
+        }
+        history
+    };
+    let history: Vec<Call> = std::thread::scope(|scope| {
+        let end = OnDrop(|| is_over.store(true, SeqCst));
+        let clients = [true, false, false].map(|is_write| scope.spawn(move || client(is_write)));
+        scenario();
+        drop(end);
+        clients.into_iter().flat_map(|client| client.join().expect("every call is answered")).collect()
+    });
+    assert!(violation(&history).is_none(), "{:?}", violation(&history));
+    let longest = history.iter().map(|call| call.ended - call.began).max().expect("there are calls");
+    println!("{} calls are linearizable; the longest took {longest:.1?}", history.len());
+    longest
+}
+
+#[test]
+fn stale_and_premature_reads_are_violations() {
+    let start = Instant::now();
+    let at = |[began, ended]: [u64; 2], value, is_write| {
+        let [began, ended] = [began, ended].map(|seconds| start + Duration::from_secs(seconds));
+        Call { began, ended, value, is_write }
+    };
+    for (times, value, is_violation) in [([3, 5], 0, false), ([3, 5], 1, false), ([5, 6], 0, true), ([0, 1], 1, true)] {
+        assert_eq!(violation(&[at([2, 4], 1, true), at(times, value, false)]).is_some(), is_violation, "{times:?}");
+    }
+}
