@@ -81,16 +81,16 @@ impl Node for Echo {
 
 /// Starts the process on a thread; returns a client's connection, and the handle to stop the process.
 fn start(flush: Flush) -> (TcpStream, Stop) {
-    let folder = std::env::temp_dir().join(format!("suki-bench-{}-{flush:?}", std::process::id()));
-    std::fs::create_dir_all(&folder).expect("the folder for temporary files can be written");
+    let temporary = tempfile::tempdir().expect("a temporary directory");
+    let folder = temporary.path();
     let stop = Stop::default();
-    let (asked, path) = (stop.clone(), folder.clone());
+    let (asked, path) = (stop.clone(), folder.to_path_buf());
     std::thread::spawn(move || {
         let membership = Membership::read(&path).expect("it is a folder");
         let options = Options { flush, stop: asked, ..Options::new(0, 0, membership) };
         run(&PLAN, 0, options, Box::<Echo>::default()).expect("it starts")
     });
-    let membership = Membership::read(&folder).expect("it is a folder");
+    let membership = Membership::read(folder).expect("it is a folder");
     let address = loop {
         match membership.address(&PLAN, PLACE).expect("the folder can be read") {
             Some(Address::Tcp(address)) => break address,
@@ -104,7 +104,6 @@ fn start(flush: Flush) -> (TcpStream, Stop) {
     let mut answer = [0; WELCOME_BYTES];
     stream.read_exact(&mut answer).expect("it answers");
     decode_answer(&answer).expect("we are welcome");
-    std::fs::remove_dir_all(&folder).expect("it is there");
     (stream, stop)
 }
 

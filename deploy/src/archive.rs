@@ -60,7 +60,8 @@ mod tests {
 
     #[test]
     fn states_arrive_in_whole_or_not_at_all() {
-        let folder = std::env::temp_dir().join(format!("suki-states-{}", std::process::id()));
+        let temporary = tempfile::tempdir().expect("a temporary directory");
+        let folder = temporary.path();
         let (from, to) = (folder.join("from"), folder.join("to"));
         std::fs::create_dir_all(from.join("leader-0-0")).expect("a folder");
         std::fs::write(from.join("leader-0-0/turns.0"), [7; 10_000]).expect("a file");
@@ -99,6 +100,5 @@ mod tests {
         for length in [512 + 512 + 10_240, 4_096] {
             unpack(&bytes[..length], &to).expect_err("the rest is missing");
         }
-        std::fs::remove_dir_all(&folder).expect("it is ours");
     }
 }

@@ -199,12 +199,6 @@ fn header(bytes: u64) -> Header {
 mod tests {
     use super::*;
 
-    fn folder(name: &str) -> PathBuf {
-        let folder = std::env::temp_dir().join(format!("suki-image-{name}-{}", std::process::id()));
-        std::fs::create_dir_all(&folder).expect("a folder");
-        folder
-    }
-
     fn entries(archive: &[u8]) -> BTreeMap<String, Vec<u8>> {
         let read = |mut entry: tar::Entry<'_, &[u8]>| {
             let mut bytes = Vec::new();
@@ -217,7 +211,8 @@ mod tests {
 
     #[test]
     fn the_tag_is_the_hash_of_the_archived_image() {
-        let folder = folder("tag");
+        let temporary = tempfile::tempdir().expect("a temporary directory");
+        let folder = temporary.path();
         let (archive, files) = (folder.join("image.tar"), ["/bin/sh".into(), folder.join("data")]);
         let image = |data: &str| {
             std::fs::write(&files[1], data).expect("a file");
@@ -233,12 +228,12 @@ mod tests {
         let names: Vec<String> = entries(&archived["layer.tar"]).into_keys().collect();
         assert!(names.contains(&"usr/local/bin/sh".into()), "{names:?}");
         assert!(names.iter().any(|name| name.starts_with("usr/local/lib/libc.")), "{names:?}");
-        std::fs::remove_dir_all(&folder).expect("it is ours");
     }
 
     #[test]
     fn root_certificates_are_where_the_variable_points() {
-        let folder = folder("roots");
+        let temporary = tempfile::tempdir().expect("a temporary directory");
+        let folder = temporary.path();
         let (archive, roots) = (folder.join("image.tar"), folder.join("ours.pem"));
         let image = || Image::with_roots("some", &[], Some(&roots));
         assert!(image().is_err_and(|error| error.to_string().contains("ours.pem")));
@@ -247,18 +242,17 @@ mod tests {
         let archived = entries(&std::fs::read(&archive).expect("it exists"));
         assert_eq!(entries(&archived["layer.tar"])[&ROOTS[0][1..]], b"ours");
         assert!(String::from_utf8_lossy(&archived["config.json"]).contains(&format!("SSL_CERT_FILE={}", ROOTS[0])));
-        std::fs::remove_dir_all(&folder).expect("it is ours");
     }
 
     #[test]
     fn executables_of_other_platforms_are_refused() {
-        let folder = folder("foreign");
+        let temporary = tempfile::tempdir().expect("a temporary directory");
+        let folder = temporary.path();
         let mut bytes = std::fs::read("/bin/sh").expect("it exists");
         bytes[18] ^= 1;
         std::fs::write(folder.join("server"), bytes).expect("a file");
         let refused = Image::new("some", &[folder.join("server")]);
         assert!(matches!(refused, Err(Error::ForeignExecutable(name)) if name == "server"));
         assert!(matches!(check_system("macos"), Err(Error::NotLinux("macos"))));
-        std::fs::remove_dir_all(&folder).expect("it is ours");
     }
 }

@@ -187,10 +187,10 @@ mod tests {
 
     #[test]
     fn a_start_vouches_for_an_earlier_write_only_if_the_watchdog_has_caused_it() {
-        let folder = std::env::temp_dir().join(format!("suki-overdue-{}", std::process::id()));
-        std::fs::create_dir_all(&folder).expect("it can be written");
+        let temporary = tempfile::tempdir().expect("a temporary directory");
+        let folder = temporary.path();
         let start = |is_new| {
-            open(&folder, is_new).expect("it can be read");
+            open(folder, is_new).expect("it can be read");
             follow(&Wanted::default());
             [1, 3].map(|position| fate(7, position, 1))
         };
@@ -202,7 +202,6 @@ mod tests {
         assert_eq!(start(false), [Fate::Unknown; 2], "after a crash");
         crate::rejoin::set_self_incarnation(Incarnation { generation: 0, id: 9 });
         assert_eq!(start(true), [Fate::Unknown; 2], "on a new disk");
-        std::fs::remove_dir_all(&folder).expect("it is ours");
         assert_eq!([6, 7].map(|shard| overdue::find(shard, 0, |_| true)), [None, Some(3)]);
         let logged = overdue::take_found().expect("the turn has found one");
         let replay = std::thread::spawn(move || overdue::replay(&logged).map(|()| overdue::find(7, 0, |_| true)));

@@ -96,16 +96,13 @@ mod tests {
         all.iter().map(|(path, text)| (path.to_string(), text.to_string())).collect()
     }
 
-    fn folder(name: &str) -> PathBuf {
-        std::env::temp_dir().join(format!("suki-workspace-{name}-{}", std::process::id()))
-    }
-
     const OURS: &str = r#"{"format": 1, "program": "x", "hash": "0", "roles": [], "channels": [], "timers": [],
         "logs": [], "ports": [], "processes": [{"name": "b", "members": 1, "parts": 1, "roles": []}]}"#;
 
     #[test]
     fn only_what_changes_is_written() {
-        let folder = folder("write");
+        let temporary = tempfile::tempdir().expect("a temporary directory");
+        let folder = temporary.path().join("workspace");
         let old = files(&[
             ("a/Cargo.toml", ""),
             ("a/src/lib.rs", "a"),
@@ -131,22 +128,22 @@ mod tests {
             assert!(folder.join(kept).exists(), "{kept} is not ours to remove");
         }
         assert_eq!(std::fs::read_to_string(folder.join("Cargo.toml")).expect("it is there"), "d");
-        std::fs::remove_dir_all(&folder).expect("it is ours");
     }
 
     #[test]
     fn a_manifest_of_another_format_is_refused() {
-        let folder = folder("format");
+        let temporary = tempfile::tempdir().expect("a temporary directory");
+        let folder = temporary.path().join("workspace");
         write(&folder, &files(&[(MANIFEST, &OURS.replace("\"format\": 1", "\"format\": 2"))]))
             .expect("it can be written");
         let message = manifest(&folder).expect_err("its format is unknown").message;
         assert!(message.contains("has format 2, and this suki-opt reads format 1"), "{message}");
-        std::fs::remove_dir_all(&folder).expect("it is ours");
     }
 
     #[test]
     fn a_folder_with_other_things_is_refused() {
-        let folder = folder("check");
+        let temporary = tempfile::tempdir().expect("a temporary directory");
+        let folder = temporary.path().join("workspace");
         check(&folder).expect("it is not there");
         std::fs::create_dir_all(&folder).expect("a folder");
         check(&folder).expect("it is empty");
@@ -157,6 +154,5 @@ mod tests {
         std::fs::write(folder.join(MANIFEST), OURS).expect("a file");
         check(&folder).expect("it is ours");
         assert!(check(&folder.join("main.rs")).is_err(), "no folder");
-        std::fs::remove_dir_all(&folder).expect("it is ours");
     }
 }

@@ -6,14 +6,14 @@ use suki_cost_model::Profile;
 
 #[test]
 fn voting_has_three_votes_for_a_request() {
-    let runs = std::env::temp_dir().join(format!("suki-profile-{}", std::process::id()));
-    std::fs::create_dir_all(&runs).expect("the folder can be written");
+    let temporary = tempfile::tempdir().expect("a temporary directory");
+    let runs = temporary.path();
     let path = scratch("voting.profile.toml", "");
     let out = path.to_str().expect("it is UTF-8");
     let args = ["profile", "examples/voting.ir", "--build", "dev", "--requests", "500", "--out", out];
     let mut command = command(&args);
     let cache = Path::new(env!("CARGO_TARGET_TMPDIR")).join("cache");
-    let run = run(command.env("SUKI_CACHE", cache).env("TMPDIR", &runs));
+    let run = run(command.env("SUKI_CACHE", cache).env("TMPDIR", runs));
     assert_eq!((run.code, run.stdout.as_str()), (0, ""), "{run:?}");
     let profile = Profile::parse(&std::fs::read_to_string(&path).expect("it was written")).expect("it is a profile");
     let of = |name: &str| (profile.streams[name].rate, profile.streams[name].bytes);
@@ -25,7 +25,6 @@ fn voting_has_three_votes_for_a_request() {
     assert_eq!(of("votes").1, Some(8.0));
     let planned = suki_opt(&["examples/voting.ir", "--profile", out, "--message-format", "json"]);
     assert_eq!((planned.code, planned.stderr.as_str()), (0, ""));
-    let left: Vec<PathBuf> = std::fs::read_dir(&runs).expect("it is there").flatten().map(|it| it.path()).collect();
+    let left: Vec<PathBuf> = std::fs::read_dir(runs).expect("it is there").flatten().map(|it| it.path()).collect();
     assert_eq!(left, Vec::<PathBuf>::new());
-    std::fs::remove_dir_all(&runs).expect("it is ours");
 }

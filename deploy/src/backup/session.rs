@@ -171,7 +171,8 @@ mod tests {
 
     #[test]
     fn a_pause_ends_by_itself_and_a_later_write_spoils_its_cut() {
-        let root = std::env::temp_dir().join(format!("suki-session-{}", std::process::id()));
+        let temporary = tempfile::tempdir().expect("a temporary directory");
+        let root = temporary.path();
         let (data, dir) = (root.join("data"), root.join("data/p-0-0"));
         std::fs::create_dir_all(&dir).expect("a directory");
         let write = |text: &str| std::fs::write(dir.join("turns.0"), text).expect("a file");
@@ -196,6 +197,5 @@ mod tests {
         unpack(&mut replies, &root.join("copy")).expect("it is complete");
         pod.join().expect("it does not panic").expect("the files are intact");
         assert_eq!(std::fs::read(root.join("copy/p-0-0/turns.0")).expect("it has arrived"), b"one, two");
-        std::fs::remove_dir_all(root).expect("it is ours");
     }
 }

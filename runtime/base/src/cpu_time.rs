@@ -84,10 +84,10 @@ mod tests {
 
     #[test]
     fn an_account_is_charged_only_after_its_first_reset() {
-        let path = std::env::temp_dir().join(format!("suki-account-{}", std::process::id()));
+        let temporary = tempfile::tempdir().expect("a temporary directory");
+        let path = temporary.path().join("account");
         File::create(&path).expect("the directory can be written");
         let [one, other] = [(); 2].map(|()| CpuAccount::open(&path).expect("it exists"));
-        std::fs::remove_file(path).expect("it exists");
         let add = |account: &CpuAccount| account.update(|paid_at_ns| paid_at_ns + 7);
         assert_eq!(add(&one), None);
         other.reset().expect("it can be written");

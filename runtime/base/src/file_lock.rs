@@ -101,16 +101,16 @@ mod tests {
     use std::fs::File;
 
     /// Runs `test` with the path of a new file, and a function that opens it.
-    fn with_file(name: &str, test: impl FnOnce(&Path, &dyn Fn() -> File)) {
-        let path = std::env::temp_dir().join(format!("suki-lock-{name}-{}", std::process::id()));
+    fn with_file(test: impl FnOnce(&Path, &dyn Fn() -> File)) {
+        let temporary = tempfile::tempdir().expect("a temporary directory");
+        let path = temporary.path().join("lock");
         test(&path, &|| File::create(&path).expect("it can be written"));
-        std::fs::remove_file(path).expect("it exists");
     }
 
     /// The clone stands for the descriptor of a child process between its fork and its `exec`.
     #[test]
     fn a_copy_of_the_descriptor_does_not_retain_the_lock() {
-        with_file("copy", |path, open| {
+        with_file(|path, open| {
             let lock = FileLock::new(open()).expect("it is free");
             let _inherited = lock.file().try_clone().expect("a descriptor");
             assert!(is_locked(path) && FileLock::where_supported(open()).is_none());
@@ -126,7 +126,7 @@ mod tests {
 
     #[test]
     fn a_probe_is_not_an_owner() {
-        with_file("probe", |path, open| {
+        with_file(|path, open| {
             let probe = open();
             probe.lock_shared().expect("it is free");
             assert!(!is_locked(path));

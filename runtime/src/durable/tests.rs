@@ -23,6 +23,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::atomic::{AtomicU8, Ordering};
+use tempfile::TempDir;
 use twox_hash::XxHash3_64;
 
 const CLIENTS: u16 = 1;
@@ -119,18 +120,16 @@ impl Node for Adder {
 const NO_PROGRAM: &str = "\0";
 
 /// A folder, and how much log a process keeps in it.
-struct Folder(PathBuf, u64);
+struct Folder(TempDir, u64);
 
 impl Folder {
     fn new(name: &str) -> Folder {
-        let path = std::env::temp_dir().join(format!("suki-durable-{}-{name}", std::process::id()));
-        std::fs::create_dir_all(&path).expect("the folder for temporary files can be written");
-        Folder(path, 0)
+        Folder(TempDir::with_prefix(name).expect("a temporary directory"), 0)
     }
 
     fn options(&self) -> Options {
-        let membership = Membership::read(&self.0).expect("it is a folder");
-        let data = Some(self.0.join("data"));
+        let membership = Membership::read(self.0.path()).expect("it is a folder");
+        let data = Some(self.0.path().join("data"));
         Options {
             data,
             durable: true,
@@ -141,17 +140,11 @@ impl Folder {
     }
 
     fn file(&self, name: &str) -> PathBuf {
-        self.0.join("data/adder-0-0").join(name)
+        self.0.path().join("data/adder-0-0").join(name)
     }
 
     fn settle(&self) {
         settle(&PLAN, 0, &self.options(), Box::<Adder>::default()).expect("all parts can be saved");
-    }
-}
-
-impl Drop for Folder {
-    fn drop(&mut self) {
-        let _ = std::fs::remove_dir_all(&self.0);
     }
 }
 
@@ -252,7 +245,7 @@ fn whoever_crashes_goes_on_as_if_nothing_had_happened() {
             }
         }
         assert_eq!(running.state(), expect.state(), "seed {seed}");
-        let log = std::fs::metadata(struck.0.join("data/adder-0-0-numbers.log")).expect("it is there");
+        let log = std::fs::metadata(struck.0.path().join("data/adder-0-0-numbers.log")).expect("it is there");
         assert_eq!(log.len(), FILE_HEADER_BYTES as u64, "what the program stores is in the log of its turns alone");
     }
     assert!(snapshots > 15, "{snapshots} snapshots");
@@ -316,11 +309,12 @@ fn nothing_leaves_that_is_not_on_disk() {
 #[test]
 fn programs_are_kept_once_and_nothing_else() {
     let folder = Folder::new("programs");
-    let programs = folder.0.join("data/programs");
+    let programs = folder.0.path().join("data/programs");
     std::fs::create_dir_all(&programs).expect("it can be written");
     // No process has such a number.
     std::fs::write(programs.join("part-1999999999"), "some").expect("it can be written");
-    keep_program(&PLAN, Place { process: 0, member: 0, part: 0 }, &folder.0.join("data"), None).expect("there is room");
+    keep_program(&PLAN, Place { process: 0, member: 0, part: 0 }, &folder.0.path().join("data"), None)
+        .expect("there is room");
     let files = std::fs::read_dir(&programs).expect("it is there").flatten().map(|entry| entry.file_name());
     let executable = crate::turn_log::writer::Writer::current().executable.expect("the test can read itself");
     assert_eq!(files.collect::<Vec<_>>(), [format!("adder-0000000000000005-{executable:016x}").as_str()]);
@@ -344,7 +338,7 @@ fn two_files(name: &str) -> (Folder, (Adder, Vec<Vec<u8>>)) {
 fn each_file_is_one_programs() {
     let (folder, expect) = two_files("versions");
     let later: &'static Plan = Box::leak(Box::new(Plan { hash: 6, ..PLAN }));
-    let written_by = || fleet::members(&folder.0.join("data"), &[]).expect("they can be read")[0].plan;
+    let written_by = || fleet::members(&folder.0.path().join("data"), &[]).expect("they can be read")[0].plan;
     assert_eq!((written_by(), folder.file("turns.2").exists()), (5, false));
     assert_eq!(Running::of(later, &folder).expect("all is there").state(), expect);
     assert_eq!((written_by(), folder.file("turns.2").exists()), (6, true));

@@ -349,7 +349,8 @@ mod tests {
 
     #[test]
     fn rows_of_another_run_are_detected() {
-        let path = std::env::temp_dir().join(format!("suki-hidden-{}", std::process::id()));
+        let temporary = tempfile::tempdir().expect("a temporary directory");
+        let path = temporary.path().join("rows");
         let mut written = Contents::default();
         [&b"1\n2"[..], b"", b"\n3\n"].into_iter().for_each(|piece| written.extend(piece));
         let is_accepted = |text: &str| {
@@ -358,6 +359,5 @@ mod tests {
         };
         let texts = ["1\n2\n3\n", "1\n2\n3\nfrom a lost turn", "7\n2\n3\n", "2\n1\n3\n", "1\n2\n"];
         assert_eq!(texts.map(is_accepted), [true, true, false, false, false]);
-        std::fs::remove_file(path).expect("it exists");
     }
 }

@@ -289,9 +289,9 @@ mod tests {
     /// A pipe cannot be synced, which shows both that the sync happens and that it comes first.
     #[test]
     fn a_turn_is_not_logged_before_its_sinks_are_synced() {
-        let path = std::env::temp_dir().join(format!("suki-sinks-{}", std::process::id()));
+        let temporary = tempfile::tempdir().expect("a temporary directory");
+        let path = temporary.path().join("log");
         let file = BlockFile::begin(&path, *b"sukitest", &mut [0; BLOCK_HEADER_BYTES]).expect("it is new");
-        std::fs::remove_file(path).expect("it is there");
         let (length, writer) = (file.length(), LogWriter::new(file, None).expect("there is a thread"));
         let pipe = std::os::fd::OwnedFd::from(io::pipe().expect("there is a pipe").1);
         answers::log();
@@ -306,9 +306,9 @@ mod tests {
 
     #[test]
     fn the_thread_leaves_the_interval_between_two_writes() {
-        let path = std::env::temp_dir().join(format!("suki-interval-{}", std::process::id()));
+        let temporary = tempfile::tempdir().expect("a temporary directory");
+        let path = temporary.path().join("log");
         let file = BlockFile::begin(&path, *b"sukitest", &mut [0; BLOCK_HEADER_BYTES]).expect("it is new");
-        std::fs::remove_file(path).expect("it is there");
         let (writer, interval) = (LogWriter::new(file, None).expect("there is a thread"), Duration::from_millis(300));
         writer.shared.lock().interval = interval;
         let began = Instant::now();
@@ -324,10 +324,10 @@ mod tests {
 
     #[test]
     fn a_backup_that_hangs_delays_a_write_only_for_the_limit() {
-        let dir = std::env::temp_dir().join(format!("suki-pause-{}", std::process::id()));
-        std::fs::create_dir_all(&dir).expect("a directory");
+        let temporary = tempfile::tempdir().expect("a temporary directory");
+        let dir = temporary.path();
         let file = BlockFile::begin(&dir.join("log"), *b"sukitest", &mut [0; BLOCK_HEADER_BYTES]).expect("it is new");
-        let writer = LogWriter::new(file, File::open(&dir).ok()).expect("there is a thread");
+        let writer = LogWriter::new(file, File::open(dir).ok()).expect("there is a thread");
         let write = || {
             let mut tail = writer.shared.lock();
             tail.block = vec![0; 2 * BLOCK_HEADER_BYTES];
@@ -335,10 +335,9 @@ mod tests {
             tail.written
         };
         assert_eq!(write(), 1);
-        let (backup, began) = (File::open(&dir).expect("it is there"), Instant::now());
+        let (backup, began) = (File::open(dir).expect("it is there"), Instant::now());
         file_lock::try_lock(&backup).expect("the writer holds no lock between writes");
         assert_eq!(write(), 2);
         assert!(began.elapsed() >= Duration::from_millis(BACKUP_PAUSE_MS_MAX));
-        std::fs::remove_dir_all(dir).expect("it is ours");
     }
 }

@@ -156,14 +156,14 @@ mod tests {
     /// The test plays the service: it takes the request or leaves it, and then stops or has the requester interrupted.
     #[test]
     fn an_abandoned_request_reports_whether_the_switch_has_begun() {
-        let data = std::env::temp_dir().join(format!("suki-abandoned-{}", std::process::id()));
-        std::fs::create_dir_all(&data).expect("it can be written");
+        let temporary = tempfile::tempdir().expect("a temporary directory");
+        let data = temporary.path();
         let request = json!({ "programs": "/bin", "manifest": manifest(), "drops": [] });
         let request: SwitchRequest = serde_json::from_value(request).expect("it is a request");
         let check = |is_taken: bool, is_interrupted: bool, expected: &str| {
-            let (inbox, stop) = (Inbox::open(&data, false).expect("it is not locked"), StopSignal::default());
+            let (inbox, stop) = (Inbox::open(data, false).expect("it is not locked"), StopSignal::default());
             let error = std::thread::scope(|scope| {
-                let requester = scope.spawn(|| request.send(&data, &stop));
+                let requester = scope.spawn(|| request.send(data, &stop));
                 while !data.join(REQUEST).exists() {
                     std::thread::sleep(crate::FAST_POLL);
                 }
@@ -177,7 +177,6 @@ mod tests {
         check(true, true, "continues without this command");
         check(false, false, "has stopped before the switch began");
         check(true, false, "has stopped during the switch");
-        std::fs::remove_dir_all(&data).expect("it exists");
     }
 
     /// A supervisor of an earlier release must understand a newer requester, and the reverse.

@@ -159,14 +159,14 @@ mod tests {
         (count, notices.get())
     }
 
-    /// Runs a shell script to its end.
-    fn exited(name: &str, script: &str) -> ChildProcess {
-        let log = std::env::temp_dir().join(format!("suki-restart-{}-{name}", std::process::id()));
+    /// Runs a shell script to its end. Returns the process and the guard of its log.
+    fn exited(name: &str, script: &str) -> (ChildProcess, tempfile::NamedTempFile) {
+        let log = tempfile::NamedTempFile::new().expect("it can be created");
         let mut command = Command::new("sh");
         command.args(["-c", script]);
-        let mut process = ChildProcess::spawn(name.into(), command, log).expect("there is a shell");
+        let mut process = ChildProcess::spawn(name.into(), command, log.path().into()).expect("there is a shell");
         process.child.wait().expect("it is ours");
-        process
+        (process, log)
     }
 
     #[test]
@@ -184,19 +184,17 @@ mod tests {
     #[test]
     fn the_cause_is_found_behind_later_information() {
         let script = r#"echo '{"level":"warn","why":"full"}' >&2; yes '{"level":"info"}' | head -20 >&2; exit 1"#;
-        let process = exited("cause", script);
+        let (process, _log) = exited("cause", script);
         assert_eq!(process.cause(), "full");
-        std::fs::remove_file(&process.log).expect("it is ours");
     }
 
     #[test]
     fn an_unusable_file_is_reported_by_its_cause_and_as_fatal() {
         let script = r#"ulimit -c 0; echo '{"event":"panic","why":"bad row","at":"connectors/src/table.rs:1:1"}' >&2; kill -ABRT $$"#;
-        let mut process = exited("row", script);
+        let (mut process, _log) = exited("row", script);
         let reported = std::cell::RefCell::new(String::new());
         Restarts::after_serving().next(&mut process, &|progress| *reported.borrow_mut() = format!("{progress:?}"));
         assert_eq!(reported.into_inner(), r#"Restarting { failure: "row failed: bad row", outlook: Limited }"#);
-        std::fs::remove_file(&process.log).expect("it is ours");
     }
 
     #[test]
@@ -204,19 +202,17 @@ mod tests {
         let failed = r#"{"time_ms":1,"level":"warn","event":"request_failed","why":"zero","at":"a.rs:1:2"}"#;
         let script =
             format!(r#"exec >&2; echo hello; echo '{{"time_ms":1,"level":"info"}}'; echo '{failed}'; printf half"#);
-        let (mut process, reported) = (exited("p", &script), std::cell::RefCell::new(Vec::new()));
+        let ((mut process, _log), reported) = (exited("p", &script), std::cell::RefCell::new(Vec::new()));
         (0..2).for_each(|_| process.forward_log(&|progress| reported.borrow_mut().push(format!("{progress:?}"))));
         let expected = [r#"Output("hello")"#, r#"RequestFailed("p: request_failed: panicked at a.rs:1:2: zero")"#];
         assert_eq!(reported.into_inner(), expected);
-        std::fs::remove_file(&process.log).expect("it is ours");
     }
 
     #[test]
     fn a_panic_in_generated_code_names_the_function() {
         let line = r#"{"event":"panic","why":"zero","at":"messages/src/items/share.1.rs:8:2"}"#;
-        let process = exited("item", &format!("echo '{line}' >&2"));
+        let (process, _log) = exited("item", &format!("echo '{line}' >&2"));
         assert_eq!(process.cause(), "panicked in `share` (generated code at messages/src/items/share.1.rs:8:2): zero");
-        std::fs::remove_file(&process.log).expect("it is ours");
     }
 
     #[test]

@@ -105,7 +105,8 @@ mod tests {
 
     #[test]
     fn warnings_are_counted_and_described() {
-        let log = std::env::temp_dir().join(format!("suki-warnings-{}", std::process::id()));
+        let temporary = tempfile::tempdir().expect("a temporary directory");
+        let log = temporary.path().join("log");
         let line =
             |level: &str, more: &str| format!("{{\"time_ms\":7,\"level\":\"{level}\",\"process\":\"a/0/0\",{more}}}\n");
         let lines = [
@@ -120,7 +121,6 @@ mod tests {
         std::fs::write(&log, lines.concat()).expect("the folder can be written");
         let mut warnings = Vec::new();
         read(&log, |name| name == "b/0/0", &mut warnings);
-        std::fs::remove_file(&log).expect("it is ours");
         let found: Vec<(String, bool)> = warnings.iter().map(|warning| (warning.describe(), warning.lost)).collect();
         let expected = [
             ("a/0/0 gave up on b/1/0: its queue is full", true),

@@ -168,15 +168,14 @@ fn another_program_is_refused() {
 
 #[test]
 fn whoever_is_missing_is_named() {
-    let folder = std::env::temp_dir().join(format!("suki-missing-{}", std::process::id()));
-    std::fs::create_dir_all(&folder).expect("it can be written");
+    let temporary = tempfile::tempdir().expect("a temporary directory");
+    let folder = temporary.path();
     let options = |path: &Path| Options { timeout: Duration::from_millis(100), ..Options::new(path) };
     let began = Instant::now();
     let error = |path: &Path| block_on(connect(&PLAN, options(path))).err().expect("nobody is there").to_string();
-    assert_eq!(error(&folder), "server/0/0 cannot be reached: server/0/0 has not started yet");
+    assert_eq!(error(folder), "server/0/0 cannot be reached: server/0/0 has not started yet");
     assert!(began.elapsed() < Duration::from_secs(5));
     assert!(error(&folder.join("at")).starts_with("the membership cannot be used: "));
-    std::fs::remove_dir_all(&folder).expect("it is ours");
     assert!(PLAN.has(Place { process: 0, member: 0, part: 0 }));
 }
 

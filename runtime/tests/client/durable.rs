@@ -21,6 +21,7 @@ use suki_runtime::{
     Address, Channel, ClientId, ExitReason, Instance, Log, Membership, Net, Node, Options, Place, Plan, Process, Reach,
     Recovered, Role, Sender, Timer, host, keep, run, settle,
 };
+use tempfile::TempDir;
 
 const SERVER: u16 = 0;
 const CLIENTS: u16 = 1;
@@ -223,6 +224,7 @@ pub struct Pair {
     /// The test that runs the processes.
     test: &'static str,
     children: [Child; 2],
+    _temporary: TempDir,
 }
 
 impl Pair {
@@ -232,13 +234,16 @@ impl Pair {
 
     /// Starts the processes of another program, with `files` in their folder.
     pub fn start_test(test: &'static str, name: &str, files: &[(&str, &str)]) -> Pair {
-        // Tests in different modules may choose the same name.
-        static STARTED: std::sync::atomic::AtomicU32 = std::sync::atomic::AtomicU32::new(0);
-        let number = STARTED.fetch_add(1, std::sync::atomic::Ordering::Relaxed);
-        let folder = std::env::temp_dir().join(format!("suki-durable-{}-{number}-{name}", std::process::id()));
+        let temporary = TempDir::with_prefix(name).expect("a temporary directory");
+        let folder = temporary.path().to_path_buf();
         std::fs::create_dir_all(folder.join("at")).expect("it can be written");
         files.iter().for_each(|(name, text)| std::fs::write(folder.join(name), text).expect("it can be written"));
-        Pair { children: [0, 1].map(|process| spawn(test, process, &folder, false)), folder, test }
+        Pair {
+            children: [0, 1].map(|process| spawn(test, process, &folder, false)),
+            folder,
+            test,
+            _temporary: temporary,
+        }
     }
 
     pub fn id(&self, process: usize) -> u32 {
@@ -303,7 +308,6 @@ impl Drop for Pair {
             let _ = child.kill();
             let _ = child.wait();
         }
-        let _ = std::fs::remove_dir_all(&self.folder);
     }
 }
 

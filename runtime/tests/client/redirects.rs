@@ -127,10 +127,10 @@ impl Program for Clients {
 
 #[test]
 fn a_client_asks_the_member_that_answers() {
-    let folder = std::env::temp_dir().join(format!("suki-redirects-{}", std::process::id()));
-    std::fs::create_dir_all(&folder).expect("it can be written");
+    let temporary = tempfile::tempdir().expect("a temporary directory");
+    let folder = temporary.path();
     let servers = [0, 1].map(|me| {
-        let (path, stop) = (folder.clone(), Stop::default());
+        let (path, stop) = (folder.to_path_buf(), Stop::default());
         let asked = stop.clone();
         let server = std::thread::spawn(move || {
             let mut options = Options::new(me, 0, Membership::read(&path).expect("it is a folder"));
@@ -142,7 +142,7 @@ fn a_client_asks_the_member_that_answers() {
     });
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("an event loop");
     runtime.block_on(async {
-        let options = ClientOptions { timeout: Duration::from_secs(20), ..ClientOptions::new(&folder) };
+        let options = ClientOptions { timeout: Duration::from_secs(20), ..ClientOptions::new(folder) };
         let number = |_: &(u64, u32), call: &Call| (call.i, call.target);
         let client = Client::connect(Clients, number, options).await.expect("both are there");
         for count in 1..=10 {
@@ -155,5 +155,4 @@ fn a_client_asks_the_member_that_answers() {
         stop.ask();
         server.join().expect("no panic");
     }
-    std::fs::remove_dir_all(&folder).expect("it is ours");
 }

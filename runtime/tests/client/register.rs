@@ -2,7 +2,6 @@
 
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicU32, Ordering};
 use suki_runtime::client::check::{Sequential, Spec, View};
 use suki_runtime::client::load::Load;
 use suki_runtime::client::program::{Outbox, Program};
@@ -212,12 +211,10 @@ pub fn drive_all(registers: &Registers, changes: Vec<Change<'_>>) -> Vec<Report>
 
 /// Serves as long as `used` runs, which gets the membership.
 pub fn serve<T>(registers: &Registers, used: impl FnOnce(&Path) -> T) -> T {
-    static NUMBER: AtomicU32 = AtomicU32::new(0);
-    let number = NUMBER.fetch_add(1, Ordering::Relaxed);
-    let folder: PathBuf = std::env::temp_dir().join(format!("suki-client-{}-{number}", std::process::id()));
-    std::fs::create_dir_all(&folder).expect("it can be written");
+    let temporary = tempfile::tempdir().expect("a temporary directory");
+    let folder = temporary.path();
     let stop = Stop::default();
-    let (asked, fault, path, tcp) = (stop.clone(), registers.fault, folder.clone(), registers.tcp);
+    let (asked, fault, path, tcp) = (stop.clone(), registers.fault, folder.to_path_buf(), registers.tcp);
     let tls = registers.tls.clone();
     let server = std::thread::spawn(move || {
         let mut options = Options::new(0, 0, Membership::read(&path).expect("it is a folder"));
@@ -228,9 +225,8 @@ pub fn serve<T>(registers: &Registers, used: impl FnOnce(&Path) -> T) -> T {
         let server = Server { fault, values: HashMap::new(), arrived: Vec::new(), count: 0 };
         suki_runtime::run(&PLAN, 0, options, Box::new(server)).expect("it starts")
     });
-    let result = used(&folder);
+    let result = used(folder);
     stop.ask();
     server.join().expect("no panic");
-    std::fs::remove_dir_all(&folder).expect("it is ours");
     result
 }

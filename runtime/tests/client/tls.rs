@@ -3,16 +3,12 @@
 use crate::authority::{Authority, Valid};
 use crate::check_right;
 use crate::register::{self, Clients, Fault, PLAN, Registers, Request, serve, spec};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 use suki_runtime::client::application::{Client, Error, Options};
 use suki_runtime::client::drive;
 use suki_runtime::client::load::Load;
 use suki_runtime::client::workload::Call;
-
-fn folder(name: &str) -> PathBuf {
-    std::env::temp_dir().join(format!("suki-client-{}-{name}", std::process::id()))
-}
 
 /// What a call to processes with certificates yields, for a client with the certificate in `tls`.
 fn call(registers: &Path, tls: Option<&Path>, timeout: Duration) -> Result<u64, Error> {
@@ -39,7 +35,8 @@ fn is_refused(registers: &Path, tls: Option<&Path>, expect: &str) {
 
 #[test]
 fn clients_show_their_certificate() {
-    let all = folder("tls");
+    let temporary = tempfile::tempdir().expect("a temporary directory");
+    let all = temporary.path();
     let authority = Authority::new("ours");
     let program = PLAN.program;
     let (server, client) = (
@@ -83,5 +80,4 @@ fn clients_show_their_certificate() {
     serve(&Registers { fault: Fault::None, tcp: true, tls: None }, |at| {
         is_refused(at, Some(&all.join("client")), "it does not use TLS: was it started without `--tls`?");
     });
-    let _ = std::fs::remove_dir_all(all);
 }

@@ -4,37 +4,27 @@ use rustls::{ClientConnection, StreamOwned};
 use std::io::{self, Read, Write};
 use std::net::TcpStream;
 use std::os::unix::net::UnixStream;
-use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicU32, Ordering};
+use std::path::Path;
 use std::thread::JoinHandle;
 use std::time::Duration;
 use suki_runtime::wire::frame::{self, HEADER_BYTES};
 use suki_runtime::wire::hello::{From, Hello, Refusal, WELCOME_BYTES, decode_answer};
 use suki_runtime::{Address, ClientId, ExitReason, Membership, Node, Options, Place, Plan, Stop, run};
+use tempfile::TempDir;
 
 /// Nothing in these tests takes so long unless it is broken.
 pub const PATIENCE: Duration = Duration::from_secs(30);
 
 /// A folder of its own, gone at the end.
-pub struct Folder(PathBuf);
+pub struct Folder(TempDir);
 
 impl Folder {
     pub fn new() -> Folder {
-        static NUMBER: AtomicU32 = AtomicU32::new(0);
-        let number = NUMBER.fetch_add(1, Ordering::Relaxed);
-        let path = std::env::temp_dir().join(format!("suki-{}-{number}", std::process::id()));
-        std::fs::create_dir_all(&path).expect("the folder for temporary files can be written");
-        Folder(path)
+        Folder(tempfile::tempdir().expect("a temporary directory"))
     }
 
     pub fn path(&self) -> &Path {
-        &self.0
-    }
-}
-
-impl Drop for Folder {
-    fn drop(&mut self) {
-        let _ = std::fs::remove_dir_all(&self.0);
+        self.0.path()
     }
 }
 

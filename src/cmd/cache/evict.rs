@@ -119,7 +119,8 @@ mod tests {
     /// `limit` while `locked` is in use, and compares the remaining payload files with `expected`.
     #[track_caller]
     fn check(target: usize, locked: Option<&str>, limit: u64, expected: &[&str]) {
-        let root = std::env::temp_dir().join(format!("suki-evict-{}-{target}-{limit}", std::process::id()));
+        let temporary = tempfile::tempdir().expect("a temporary directory");
+        let root = temporary.path();
         let all =
             [("a-0000000c", 100), ("b-0000000b", 100), ("c-0000000a", 100), ("target/debug", target), ("mine", 9)];
         for (age, (name, bytes)) in all.iter().enumerate() {
@@ -128,10 +129,9 @@ mod tests {
             fs::write(root.join(name).join("payload"), vec![0; *bytes]).expect("it can be written");
         }
         let _lock = locked.map(|name| try_lock(&root.join(name)).expect("it is free"));
-        shrink(&root, limit);
+        shrink(root, limit);
         let left = all.iter().map(|(name, _)| *name).filter(|name| root.join(name).join("payload").exists());
         assert_eq!(left.collect::<Vec<_>>(), expected);
-        fs::remove_dir_all(&root).expect("it is ours");
     }
 
     #[test]

@@ -4,7 +4,7 @@
 //! All processes are this program once more, with one test and a variable that says which of them it is.
 
 use super::{Build, kvs, outside, paxos};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::pin::Pin;
 use std::process::{Child, Command, Stdio};
 use std::sync::Arc;
@@ -66,7 +66,7 @@ fn process() {
 
 /// The processes of an optimised program.
 struct Fleet {
-    folder: PathBuf,
+    folder: tempfile::TempDir,
     processes: Vec<(String, Child)>,
 }
 
@@ -84,7 +84,8 @@ fn spawn(text: &str) -> Child {
 
 impl Fleet {
     fn start(name: &str) -> Fleet {
-        let folder = std::env::temp_dir().join(format!("suki-{name}-{}", std::process::id()));
+        let temporary = tempfile::tempdir().expect("a temporary directory");
+        let folder = temporary.path();
         std::fs::create_dir_all(folder.join("at")).expect("it can be written");
         let program = build(name).program;
         let mut options = suki_driver::Options::default().within(8);
@@ -93,14 +94,14 @@ impl Fleet {
         let text = format!("// A plan.\n\n{program}\n// ---- The plan.\n\n{}", plan.program());
         std::fs::write(folder.join(format!("at/{name}.plan")), text).expect("it can be written");
         let mut processes = Vec::new();
-        for (number, kind) in executable(name, &folder).plan().processes.iter().enumerate() {
+        for (number, kind) in executable(name, folder).plan().processes.iter().enumerate() {
             for (member, part) in (0..kind.members).flat_map(|member| (0..kind.parts).map(move |part| (member, part))) {
                 let text = format!("{name} {number} {member} {part} {}", folder.display());
                 processes.push((text.clone(), spawn(&text)));
             }
         }
         assert!(processes.len() > 3, "it is optimised: {}", plan.program());
-        Fleet { folder, processes }
+        Fleet { folder: temporary, processes }
     }
 
     /// Kills each process, one after the other, and starts it again. Each time some calls are answered first.
@@ -125,7 +126,6 @@ impl Drop for Fleet {
             let _ = process.kill();
             let _ = process.wait();
         }
-        let _ = std::fs::remove_dir_all(&self.folder);
     }
 }
 
@@ -137,7 +137,7 @@ type Put =
 /// be the value that was put before; those of other registers are under way at the same time.
 fn check<F: Future<Output = Result<Put, suki::Error>>>(name: &str, connect: impl FnOnce(suki::Options) -> F + Send) {
     let mut fleet = Fleet::start(name);
-    let options = suki::Options { timeout: PATIENCE, ..suki::Options::new(fleet.folder.join("at")) };
+    let options = suki::Options { timeout: PATIENCE, ..suki::Options::new(fleet.folder.path().join("at")) };
     let (answered, is_over) = (Arc::new(AtomicU64::new(0)), Arc::new(AtomicBool::new(false)));
     std::thread::scope(|scope| {
         let (counted, ends) = (answered.clone(), is_over.clone());
@@ -171,16 +171,15 @@ fn check<F: Future<Output = Result<Put, suki::Error>>>(name: &str, connect: impl
 
 #[test]
 fn another_program_is_told_by_its_difference() {
-    let folder = std::env::temp_dir().join(format!("suki-other-{}", std::process::id()));
-    std::fs::create_dir_all(&folder).expect("it can be written");
+    let temporary = tempfile::tempdir().expect("a temporary directory");
+    let folder = temporary.path();
     let program = build("kvs").program.to_string();
     let other = program.replace("register.replace(new)", "register.insert(new)");
     assert_ne!(program, other);
     std::fs::write(folder.join("kvs.plan"), format!("// A plan.\n\n{other}\n// ---- The plan.\n\n{other}"))
         .expect("it can be written");
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("an event loop");
-    let error = runtime.block_on(suki::connect(kvs::kvs, &folder)).expect_err("it is another program").to_string();
-    std::fs::remove_dir_all(&folder).expect("it is ours");
+    let error = runtime.block_on(suki::connect(kvs::kvs, folder)).expect_err("it is another program").to_string();
     assert!(error.contains("kvs.plan is out of date, because the program has changed:\n  "), "{error}");
 }
 

@@ -125,7 +125,8 @@ fn http(address: &str, path: &str, body: &str) -> (String, String) {
 
 #[test]
 fn a_program_is_served_until_it_is_no_longer_wanted() {
-    let folder = std::env::temp_dir().join(format!("suki-served-{}", std::process::id()));
+    let temporary = tempfile::tempdir().expect("a temporary directory");
+    let folder = temporary.path();
     let [at, data] = ["at", "data"].map(|part| folder.join(part).display().to_string());
     let mut command = Command::new(env!("CARGO_BIN_EXE_suki-begin"));
     command.args(["run", "--serve", &at, "--data", &data, "--http", "0"]).env("SUKI_OPT", "/nowhere/suki-opt");
@@ -151,7 +152,6 @@ fn a_program_is_served_until_it_is_no_longer_wanted() {
     assert_eq!(served.wait().expect("it ends").code(), Some(0));
     assert_eq!(std::fs::read_dir(&at).expect("it is there").count(), 0, "nobody looks for what has ended");
     assert!(folder.join("data/leader-0-0/state.1").exists(), "another version could not go on with the log alone");
-    std::fs::remove_dir_all(&folder).expect("it is ours");
 }
 
 #[test]

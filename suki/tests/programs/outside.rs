@@ -104,7 +104,8 @@ pub fn copied(worker: Worker, clients: Clients) {
 
 #[test]
 fn files_are_read_and_written() {
-    let folder = std::env::temp_dir().join(format!("suki-copied-{}", std::process::id()));
+    let temporary = tempfile::tempdir().expect("a temporary directory");
+    let folder = temporary.path();
     std::fs::create_dir_all(folder.join("at")).expect("it can be written");
     let program = suki::build(copied).unwrap_or_else(|problems| panic!("{problems}")).program;
     let plan = format!("// A plan.\n\n{program}\n// ---- The plan.\n\n{program}");
@@ -112,7 +113,7 @@ fn files_are_read_and_written() {
     let pictures: String = (0..100).map(|n| format!("{{\"pixels\":[{n}]}}\n")).collect();
     std::fs::write(folder.join("pictures.jsonl"), &pictures).expect("it can be written");
     let mut process =
-        process_of(&format!("copied 0 0 0 {}", folder.display())).current_dir(&folder).spawn().expect("ours");
+        process_of(&format!("copied 0 0 0 {}", folder.display())).current_dir(folder).spawn().expect("ours");
     let (began, expect) = (Instant::now(), pictures.replace("pixels", "digits"));
     let mut labels = String::new();
     while labels.len() < expect.len() && began.elapsed() < PATIENCE {
@@ -121,6 +122,5 @@ fn files_are_read_and_written() {
     }
     process.kill().expect("it is ours");
     process.wait().expect("it is ours");
-    std::fs::remove_dir_all(&folder).expect("it is ours");
     assert_eq!(labels, expect);
 }

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 use suki::Options;
+use tempfile::TempDir;
 
 /// The time after which a test gives up waiting.
 pub const PATIENCE: Duration = Duration::from_secs(90);
@@ -14,14 +15,14 @@ pub const PATIENCE: Duration = Duration::from_secs(90);
 pub struct Running {
     pub folder: PathBuf,
     supervisor: Option<Child>,
+    _temporary: TempDir,
 }
 
 impl Running {
     /// Creates the directory.
     pub fn new(test: &str) -> Self {
-        let folder = std::env::temp_dir().join(format!("suki-{test}-{}", std::process::id()));
-        std::fs::create_dir_all(&folder).expect("it can be written");
-        Running { folder, supervisor: None }
+        let temporary = TempDir::with_prefix(test).expect("a temporary directory");
+        Running { folder: temporary.path().to_path_buf(), supervisor: None, _temporary: temporary }
     }
 
     /// Returns a command that runs in the directory. The program supervises itself unless the caller sets `SUKI_OPT`.
@@ -82,7 +83,6 @@ impl Drop for Running {
         if std::thread::panicking() {
             eprintln!("{}", self.log());
         }
-        let _ = std::fs::remove_dir_all(&self.folder);
     }
 }
 

@@ -3,22 +3,21 @@
 mod power;
 
 use super::*;
+use tempfile::TempDir;
 
 const MAGIC: [u8; 8] = *b"sukitest";
 
 type Opened = (BlockFile, Vec<Vec<u8>>, Option<Cut>);
 
-struct Folder(PathBuf);
+struct Folder(TempDir);
 
 impl Folder {
-    fn new(name: &str) -> Folder {
-        let path = std::env::temp_dir().join(format!("suki-blocks-{}-{name}", std::process::id()));
-        std::fs::create_dir_all(&path).expect("the folder for temporary files can be written");
-        Folder(path)
+    fn new() -> Folder {
+        Folder(tempfile::tempdir().expect("a temporary directory"))
     }
 
     fn file(&self) -> PathBuf {
-        self.0.join("blocks")
+        self.0.path().join("blocks")
     }
 
     /// Opens the file: what is in it, and what was cut off.
@@ -41,19 +40,13 @@ impl Folder {
     }
 }
 
-impl Drop for Folder {
-    fn drop(&mut self) {
-        let _ = std::fs::remove_dir_all(&self.0);
-    }
-}
-
 fn append(file: &mut BlockFile, payload: &[u8]) {
     file.append(&mut [&[0; BLOCK_HEADER_BYTES], payload].concat()).expect("it is written");
 }
 
 #[test]
 fn whatever_is_left_of_the_last_write_is_kept_beside_the_file() {
-    let folder = Folder::new("torn");
+    let folder = Folder::new();
     let blocks: [&[u8]; 3] = [b"one", b"", b"the third"];
     let whole = folder.written(&blocks);
     let second = FILE_HEADER_BYTES + BLOCK_HEADER_BYTES + 3;
@@ -79,7 +72,7 @@ fn whatever_is_left_of_the_last_write_is_kept_beside_the_file() {
 
 #[test]
 fn pages_of_the_last_write_may_be_missing() {
-    let folder = Folder::new("pages");
+    let folder = Folder::new();
     let long: Vec<u8> = (0..9_000_u32).map(|at| at as u8 | 1).collect();
     let whole = folder.written(&[b"before", &long]);
     for from in [4_096, 8_192] {
@@ -97,7 +90,7 @@ fn pages_of_the_last_write_may_be_missing() {
 
 #[test]
 fn each_flipped_bit_before_the_last_block_is_found() {
-    let folder = Folder::new("flipped");
+    let folder = Folder::new();
     let whole = folder.written(&[b"first", b"second", b"third"]);
     let last = whole.len() - BLOCK_HEADER_BYTES - b"third".len();
     for bit in 0..last * 8 {
@@ -113,7 +106,7 @@ fn each_flipped_bit_before_the_last_block_is_found() {
 /// The second payload ends in zeros, as a torn write does.
 #[test]
 fn each_flipped_bit_in_the_last_block_is_found() {
-    let folder = Folder::new("last");
+    let folder = Folder::new();
     for payload in [b"second".to_vec(), [&b"second"[..], &[0; 24]].concat()] {
         let whole = folder.written(&[b"first", &payload]);
         let last = whole.len() - BLOCK_HEADER_BYTES - payload.len();
@@ -129,7 +122,7 @@ fn each_flipped_bit_in_the_last_block_is_found() {
 
 #[test]
 fn any_sector_of_the_last_write_may_be_missing() {
-    let folder = Folder::new("sectors");
+    let folder = Folder::new();
     // The sector boundary falls on each byte of the last block in turn.
     let payload = [7, 7, 7, 0, 1, 0];
     for last in 512 - BLOCK_HEADER_BYTES - payload.len() + 2..512 {
@@ -146,7 +139,7 @@ fn any_sector_of_the_last_write_may_be_missing() {
 
 #[test]
 fn a_new_file_of_zeros_is_begun_again() {
-    let folder = Folder::new("zeros");
+    let folder = Folder::new();
     for length in [1, 16, 90, 4_096] {
         std::fs::write(folder.file(), vec![0; length]).expect("it can be written");
         let (mut file, ..) = folder.open().expect("nothing was in it");
@@ -161,7 +154,7 @@ fn a_new_file_of_zeros_is_begun_again() {
 
 #[test]
 fn payloads_that_look_like_blocks_are_none() {
-    let folder = Folder::new("forged");
+    let folder = Folder::new();
     let inner = folder.written(&[b"inner"]);
     let whole = folder.written(&[b"before", &inner[FILE_HEADER_BYTES..], &inner]);
     std::fs::write(folder.file(), &whole[..whole.len() - 1]).expect("it can be written");
@@ -171,7 +164,7 @@ fn payloads_that_look_like_blocks_are_none() {
 
 #[test]
 fn an_incomplete_header_is_written_again() {
-    let folder = Folder::new("header");
+    let folder = Folder::new();
     let header = folder.written(&[]);
     for at in MAGIC.len()..FILE_HEADER_BYTES {
         let mut bytes = header.clone();
@@ -193,15 +186,17 @@ fn names_of_new_files_are_synced() {
         open_locked(&Path::new(&folder).join("new/log")).expect("it is made");
         return;
     }
-    let folder = Folder::new("names");
+    let folder = Folder::new();
     let mut valgrind = std::process::Command::new("valgrind");
     valgrind.args(["--tool=none", "--trace-syscalls=yes"]).arg(std::env::current_exe().expect("it runs"));
-    valgrind.args(["--ignored", "--exact", "block_file::tests::names_of_new_files_are_synced"]).env(FOLDER, &folder.0);
+    valgrind
+        .args(["--ignored", "--exact", "block_file::tests::names_of_new_files_are_synced"])
+        .env(FOLDER, folder.0.path());
     let ended = valgrind.output().expect("this test needs Valgrind");
     let said = String::from_utf8_lossy(&ended.stderr);
     let calls: Vec<&str> =
         said.lines().filter(|line| ["sys_openat", "sys_fsync"].iter().any(|call| line.contains(call))).collect();
-    for path in [folder.0.join("new"), folder.0.clone()] {
+    for path in [folder.0.path().join("new"), folder.0.path().to_path_buf()] {
         let opened = format!("({})", path.display());
         let is_synced = calls.windows(2).any(|two| two[0].contains(&opened) && two[1].contains("sys_fsync"));
         assert!(is_synced, "{}:\n{said}", path.display());

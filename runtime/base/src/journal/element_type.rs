@@ -76,7 +76,8 @@ mod tests {
 
     #[test]
     fn elements_of_another_type_are_refused() {
-        let folder = std::env::temp_dir().join(format!("suki-types-{}", std::process::id()));
+        let temporary = tempfile::tempdir().expect("a temporary directory");
+        let folder = temporary.path().join("data");
         let start = |element: &'static str| {
             let types = NewTypes::find(&PLAN, ME, &folder, &[element]).map_err(|error| error.to_string())?;
             let (journal, recovered) = Journal::open(&PLAN, ME, Some(&folder), false, &[]).expect("it is free");
@@ -95,6 +96,5 @@ mod tests {
         assert!(unread.contains("store-0-0-pairs.log: "), "{unread}");
         fs::remove_file(folder.join("store-0-pairs.log.type")).expect("it is there");
         assert!(start("(b, a)").is_ok() && start("(a, b)").is_err(), "without the file the next type counts");
-        fs::remove_dir_all(&folder).expect("it is ours");
     }
 }

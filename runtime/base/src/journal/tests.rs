@@ -19,17 +19,12 @@ static PLAN: Plan = Plan {
 static OTHER: Plan = Plan { hash: 2, ..PLAN };
 const PLACE: Place = Place { process: 0, member: 0, part: 0 };
 
-/// Opens the journal in the folder of this test.
-fn open(name: &str, plan: &'static Plan) -> Result<(Journal, Recovered), JournalError> {
-    Journal::open(plan, PLACE, Some(&folder(name)), false, &[])
+fn open(folder: &Path, plan: &'static Plan) -> Result<(Journal, Recovered), JournalError> {
+    Journal::open(plan, PLACE, Some(folder), false, &[])
 }
 
-fn folder(name: &str) -> PathBuf {
-    std::env::temp_dir().join(format!("suki-journal-{}-{name}", std::process::id()))
-}
-
-fn write(name: &str, values: &[u64]) {
-    let (mut journal, _) = open(name, &PLAN).expect("it opens");
+fn write(folder: &Path, values: &[u64]) {
+    let (mut journal, _) = open(folder, &PLAN).expect("it opens");
     for value in values {
         journal.append(0, value).expect("it is kept here");
     }
@@ -37,48 +32,48 @@ fn write(name: &str, values: &[u64]) {
     assert!(!journal.sync().expect("there is nothing more"));
 }
 
-fn file(name: &str) -> PathBuf {
-    folder(name).join("p-0-0-a.log")
+fn file(folder: &Path) -> PathBuf {
+    folder.join("p-0-0-a.log")
 }
 
 #[test]
 fn elements_come_back_over_several_starts() {
-    write("starts", &[1, 2]);
-    write("starts", &[3]);
-    let (_, recovered) = open("starts", &PLAN).expect("it opens");
+    let temporary = tempfile::tempdir().expect("a temporary directory");
+    let folder = &temporary.path().join("data");
+    write(folder, &[1, 2]);
+    write(folder, &[3]);
+    let (_, recovered) = open(folder, &PLAN).expect("it opens");
     assert_eq!(recovered.read::<u64>(0), Ok(vec![1, 2, 3]));
     assert_eq!(recovered.read::<u64>(1), Ok(vec![]));
     assert!(recovered.read::<(u64, u64)>(0).is_err(), "another type");
-    std::fs::remove_dir_all(folder("starts")).expect("it is there");
 }
 
 #[test]
 #[ignore = "slow: syncs many files"]
 fn a_torn_end_is_cut_off_wherever_it_is_torn() {
-    let folder = folder("torn");
     for (values, form) in [(vec![], "new"), (vec![1, 2, 3], "first")] {
-        std::fs::create_dir_all(&folder).expect("it can be made");
+        let temporary = tempfile::tempdir().expect("a temporary directory");
+        let folder = temporary.path();
         if form == "first" {
-            std::fs::write(file("torn"), in_first_form(&values)).expect("it can be written");
+            std::fs::write(file(folder), in_first_form(&values)).expect("it can be written");
         }
-        (1..=3).for_each(|value| write("torn", &[value]));
-        let whole = std::fs::read(file("torn")).expect("it is there");
+        (1..=3).for_each(|value| write(folder, &[value]));
+        let whole = std::fs::read(file(folder)).expect("it is there");
         let all: Vec<u64> = values.iter().copied().chain(1..=3).collect();
         let mut before = 0;
         for length in 0..whole.len() {
-            std::fs::write(file("torn"), &whole[..length]).expect("it can be written");
-            let (mut journal, recovered) = open("torn", &PLAN).expect("it opens");
+            std::fs::write(file(folder), &whole[..length]).expect("it can be written");
+            let (mut journal, recovered) = open(folder, &PLAN).expect("it opens");
             let found = recovered.read::<u64>(0).expect("they are numbers");
             assert!(found[..] == all[..found.len()] && found.len() >= before, "{length} bytes of the {form} form");
             before = found.len();
             journal.append(0, &9u64).expect("it is kept here");
             journal.sync().expect("it is written");
             drop(journal);
-            let (_, recovered) = open("torn", &PLAN).expect("it opens");
+            let (_, recovered) = open(folder, &PLAN).expect("it opens");
             assert_eq!(recovered.read::<u64>(0), Ok([found, vec![9]].concat()));
         }
         assert_eq!(before + 1, all.len(), "only what is torn is missing");
-        std::fs::remove_dir_all(&folder).expect("it is there");
     }
 }
 
@@ -91,97 +86,102 @@ fn in_first_form(values: &[u64]) -> Vec<u8> {
 
 #[test]
 fn logs_in_the_first_form_go_on() {
-    std::fs::create_dir_all(folder("first")).expect("it can be made");
+    let temporary = tempfile::tempdir().expect("a temporary directory");
+    let folder = temporary.path();
     // These are the first bytes of such a file.
     let checksum = [0xd9, 0xac, 0x87, 0x6f, 0xbb, 0x3a, 0x7b, 0xc7];
     assert_eq!(in_first_form(&[0])[16..], [&8_u32.to_le_bytes()[..], &checksum, &0_u64.to_le_bytes()].concat());
-    std::fs::write(file("first"), in_first_form(&[7, 8])).expect("it can be written");
-    write("first", &[9]);
-    assert_eq!(std::fs::read(file("first")).expect("it is there"), in_first_form(&[7, 8, 9]));
-    let (_, recovered) = open("first", &PLAN).expect("it opens");
+    std::fs::write(file(folder), in_first_form(&[7, 8])).expect("it can be written");
+    write(folder, &[9]);
+    assert_eq!(std::fs::read(file(folder)).expect("it is there"), in_first_form(&[7, 8, 9]));
+    let (_, recovered) = open(folder, &PLAN).expect("it opens");
     assert_eq!(recovered.read::<u64>(0), Ok(vec![7, 8, 9]));
-    std::fs::remove_dir_all(folder("first")).expect("it is there");
 }
 
 #[test]
 fn damage_before_the_end_is_an_error() {
-    write("damaged", &[1]);
-    write("damaged", &[2]);
-    let new = std::fs::read(file("damaged")).expect("it is there");
+    let temporary = tempfile::tempdir().expect("a temporary directory");
+    let folder = &temporary.path().join("data");
+    write(folder, &[1]);
+    write(folder, &[2]);
+    let new = std::fs::read(file(folder)).expect("it is there");
     for (form, whole) in [("new", new), ("first", in_first_form(&[1, 2, 3]))] {
         for (at, bit) in (16..whole.len() - 28).flat_map(|at| [(at, 1), (at, 0x80)]) {
             let mut bytes = whole.clone();
             bytes[at] ^= bit;
-            std::fs::write(file("damaged"), &bytes).expect("it can be written");
-            let error = open("damaged", &PLAN).expect_err("it is damaged");
+            std::fs::write(file(folder), &bytes).expect("it can be written");
+            let error = open(folder, &PLAN).expect_err("it is damaged");
             assert!(
                 error.to_string().contains("a record in the middle of the file is damaged: replace"),
                 "{form}, {at}: {error}"
             );
-            assert_eq!(std::fs::read(file("damaged")).expect("it is there"), bytes, "it is unchanged");
+            assert_eq!(std::fs::read(file(folder)).expect("it is there"), bytes, "it is unchanged");
         }
     }
-    std::fs::remove_dir_all(folder("damaged")).expect("it is there");
 }
 
 #[test]
 fn a_damaged_last_record_is_an_error() {
-    write("last", &[1]);
-    write("last", &[2]);
-    let new = std::fs::read(file("last")).expect("it is there");
+    let temporary = tempfile::tempdir().expect("a temporary directory");
+    let folder = &temporary.path().join("data");
+    write(folder, &[1]);
+    write(folder, &[2]);
+    let new = std::fs::read(file(folder)).expect("it is there");
     for whole in [new, in_first_form(&[1, 2, 3])] {
         for at in whole.len() - 20..whole.len() {
             let mut bytes = whole.clone();
             bytes[at] ^= 4;
-            std::fs::write(file("last"), &bytes).expect("it can be written");
-            let error = open("last", &PLAN).expect_err("it is damaged").to_string();
+            std::fs::write(file(folder), &bytes).expect("it can be written");
+            let error = open(folder, &PLAN).expect_err("it is damaged").to_string();
             assert!(error.contains(".log: the last record is damaged"), "{at}: {error}");
         }
     }
-    std::fs::remove_dir_all(folder("last")).expect("it is there");
 }
 
 /// All of it would look like one interrupted write.
 #[test]
 fn a_damaged_version_is_an_error() {
-    write("version", &[1]);
-    write("version", &[2]);
-    let bytes = [&first_form::MAGIC, &std::fs::read(file("version")).expect("it is there")[MAGIC.len()..]].concat();
-    std::fs::write(file("version"), &bytes).expect("it can be written");
-    assert!(matches!(open("version", &PLAN), Err(JournalError::Damaged { .. })));
-    assert_eq!(std::fs::read(file("version")).expect("it is there"), bytes, "it is unchanged");
-    std::fs::remove_dir_all(folder("version")).expect("it is there");
+    let temporary = tempfile::tempdir().expect("a temporary directory");
+    let folder = &temporary.path().join("data");
+    write(folder, &[1]);
+    write(folder, &[2]);
+    let bytes = [&first_form::MAGIC, &std::fs::read(file(folder)).expect("it is there")[MAGIC.len()..]].concat();
+    std::fs::write(file(folder), &bytes).expect("it can be written");
+    assert!(matches!(open(folder, &PLAN), Err(JournalError::Damaged { .. })));
+    assert_eq!(std::fs::read(file(folder)).expect("it is there"), bytes, "it is unchanged");
 }
 
 #[test]
 fn a_log_has_one_process_only() {
-    write("locked", &[1]);
-    let (mut journal, _) = open("locked", &PLAN).expect("it opens");
-    let error = open("locked", &PLAN).expect_err("it is in use");
+    let temporary = tempfile::tempdir().expect("a temporary directory");
+    let folder = &temporary.path().join("data");
+    write(folder, &[1]);
+    let (mut journal, _) = open(folder, &PLAN).expect("it opens");
+    let error = open(folder, &PLAN).expect_err("it is in use");
     assert!(matches!(error, JournalError::Locked { .. }), "{error}");
     journal.append(0, &2u64).expect("it is kept here");
     journal.sync().expect("it is written");
     let log = &PLAN.logs[0];
-    assert_eq!(read(&PLAN, PLACE, log, &folder("locked")).expect("it can be read meanwhile").len(), 2);
+    assert_eq!(read(&PLAN, PLACE, log, folder).expect("it can be read meanwhile").len(), 2);
     drop(journal);
-    open("locked", &PLAN).expect("it is free");
-    std::fs::remove_dir_all(folder("locked")).expect("it is there");
+    open(folder, &PLAN).expect("it is free");
 }
 
 #[test]
 fn another_plan_goes_on_with_a_log() {
-    write("plan", &[1]);
-    let (mut journal, recovered) = open("plan", &OTHER).expect("it opens");
+    let temporary = tempfile::tempdir().expect("a temporary directory");
+    let folder = &temporary.path().join("data");
+    write(folder, &[1]);
+    let (mut journal, recovered) = open(folder, &OTHER).expect("it opens");
     assert_eq!(recovered.read::<u64>(0), Ok(vec![1]));
     assert!(recovered.read::<(u64, String)>(0).is_err(), "elements of another type");
     journal.append(0, &2u64).expect("it is kept here");
     journal.sync().expect("it is written");
     drop(journal);
-    let (_, recovered) = open("plan", &PLAN).expect("it opens");
+    let (_, recovered) = open(folder, &PLAN).expect("it opens");
     assert_eq!(recovered.read::<u64>(0), Ok(vec![1, 2]));
-    std::fs::write(file("plan"), "something else, and long enough").expect("it can be written");
-    let error = open("plan", &PLAN).expect_err("it is not a log file");
+    std::fs::write(file(folder), "something else, and long enough").expect("it can be written");
+    let error = open(folder, &PLAN).expect_err("it is not a log file");
     assert!(error.to_string().ends_with("it is not a log file"), "{error}");
     assert!(matches!(Journal::open(&PLAN, PLACE, None, false, &[]), Err(JournalError::NoFolder)));
-    std::fs::remove_dir_all(folder("plan")).expect("it is there");
 }

@@ -152,12 +152,12 @@ fn a_large_value_passes_through_a_file_in_pieces() {
     }
     let rows: Vec<Row> =
         (0..40_000).map(|at| ("x".repeat(at % 151), [None, Some(None), Some(Some(1))][at % 3])).collect();
-    let path = std::env::temp_dir().join(format!("suki-msgpack-{}", std::process::id()));
+    let temporary = tempfile::tempdir().expect("a temporary directory");
+    let path = temporary.path().join("rows");
     let mut output = Output::new(Some(crate::disk::File::create(&path).expect("the file can be created")));
     encode_to(&Some(Uncounted(&rows)), &mut output).expect("the file can be written");
     assert!(output.buffer.len() < output.position() as usize / 2, "most of the value is in the file");
     output.into_file().expect("the file can be written");
     let mut file = std::fs::File::open(&path).expect("the file exists");
-    std::fs::remove_file(path).expect("the file exists");
     assert!(decode(&mut Input::new(&mut file)) == Ok(Some(rows)));
 }

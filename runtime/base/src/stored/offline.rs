@@ -143,27 +143,26 @@ mod tests {
     /// A copy of a running process can end anywhere, also within the header of a new file.
     #[test]
     fn a_log_of_any_length_is_closed_after_its_last_whole_block() {
-        let dir = std::env::temp_dir().join(format!("suki-close-log-{}", std::process::id()));
-        let (folder, head) =
-            (Folder::at(&dir), crate::stored::log_file::first_block(&Head::default()).expect("a head"));
-        let write = |number| {
-            let mut file = BlockFile::begin(&folder.turns(number), MAGIC, &mut head.clone()).expect("it is new");
-            let without_turns = file.length();
-            file.write(&mut [7; 2 * BLOCK_HEADER_BYTES]).expect("there is room");
-            [without_turns, file.length()]
-        };
         for missing in 0.. {
-            std::fs::create_dir_all(&dir).expect("a directory");
-            assert_eq!(state_files(&dir).expect("it is empty"), Vec::<PathBuf>::new());
+            let temporary = tempfile::tempdir().expect("a temporary directory");
+            let dir = temporary.path();
+            let (folder, head) =
+                (Folder::at(dir), crate::stored::log_file::first_block(&Head::default()).expect("a head"));
+            let write = |number| {
+                let mut file = BlockFile::begin(&folder.turns(number), MAGIC, &mut head.clone()).expect("it is new");
+                let without_turns = file.length();
+                file.write(&mut [7; 2 * BLOCK_HEADER_BYTES]).expect("there is room");
+                [without_turns, file.length()]
+            };
+            assert_eq!(state_files(dir).expect("it is empty"), Vec::<PathBuf>::new());
             let [_, [without_turns, whole]] = [0, 1].map(write);
             let file = File::new(&folder.turns(1), Access::Update).expect("it is there");
             file.set_len(whole - missing).expect("it is ours");
-            let closed = close_log(&dir).expect("it can be closed");
+            let closed = close_log(dir).expect("it can be closed");
             let last = if missing == 0 { 2 } else { 1 };
             assert_eq!(closed.snapshot, folder.state(last), "{missing} bytes are missing");
             assert_eq!(checksum(&closed.empty_log).expect("it is there").0, without_turns);
-            assert_eq!(state_files(&dir).expect("it is complete").len() as u64, last + 1);
-            std::fs::remove_dir_all(&dir).expect("it is ours");
+            assert_eq!(state_files(dir).expect("it is complete").len() as u64, last + 1);
             if missing == whole {
                 break;
             }

@@ -94,7 +94,8 @@ mod tests {
 
     #[test]
     fn executables_differ_by_build_id_or_else_by_any_byte() {
-        let path = std::env::temp_dir().join(format!("suki-fingerprint-{}", std::process::id()));
+        let temporary = tempfile::tempdir().expect("a temporary directory");
+        let path = temporary.path().join("executable");
         let of = |start: &[u8], changed: usize| {
             let mut bytes = [start, &[0; 20_000]].concat();
             bytes[changed] ^= 1;
@@ -105,6 +106,5 @@ mod tests {
         assert_ne!(of(BUILD_ID, 10), of(BUILD_ID, 11));
         assert_ne!(of(BUILD_ID, 20_000), of(BUILD_ID, 20_001));
         assert_ne!(of(b"", 10_000), of(b"", 10_001));
-        std::fs::remove_file(&path).expect("it is ours");
     }
 }

@@ -210,7 +210,8 @@ mod tests {
         answers::durable_turn(|| drop(write(TABLE, &(BASE + LAST))))?;
         answers::durable_turn(finish_all)?;
         // Sources read the real disk.
-        let copy = std::env::temp_dir().join(format!("suki-recovered-{}.parquet", std::process::id()));
+        let temporary = tempfile::tempdir().expect("a temporary directory");
+        let copy = temporary.path().join("recovered.parquet");
         let mut rows = Vec::new();
         for part in (1..20).filter_map(|number| disk::read(&file(Path::new(TABLE), number)).ok()) {
             std::fs::write(&copy, part)?;

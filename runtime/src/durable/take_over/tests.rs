@@ -12,7 +12,6 @@ use crate::wire::{decode, frame};
 use crate::{ClientId, Membership};
 use program::{Counter, SPLIT, Version, WHOLE};
 use std::collections::BTreeMap;
-use std::path::PathBuf;
 
 const CLIENT: ClientId = ClientId::new(7);
 const KEYS: u64 = 5;
@@ -64,7 +63,6 @@ struct Session {
 }
 
 struct World {
-    folder: PathBuf,
     processes: BTreeMap<String, Process>,
     /// The plan of the client.
     first: &'static Version,
@@ -85,7 +83,6 @@ impl World {
         let plan = &first.plan;
         let speaks = |place: &Place| [first.requests, first.replies].iter().any(|it| has_end(plan, *it, *place));
         let mut world = World {
-            folder: std::env::temp_dir().join(format!("suki-detour-{}-{}-{seed}", std::process::id(), plan.hash)),
             processes: plan.places().map(|place| (plan.name(place), Process::new(first, place))).collect(),
             first,
             sessions: plan.places().filter(speaks).map(|place| (place, Session::default())).collect(),
@@ -197,9 +194,9 @@ impl World {
             let process = self.processes.get_mut(&name).expect("it runs");
             if process.net.detour.barriers() > 0 && !std::mem::replace(&mut is_saved, true) {
                 // It is stopped and started while it holds messages back.
-                process.save(&self.folder);
-                *process = Process::load(process.version, process.net.cx.me, &self.folder);
-                std::fs::remove_dir_all(&self.folder).expect("it is ours");
+                let folder = tempfile::tempdir().expect("a temporary directory");
+                process.save(folder.path());
+                *process = Process::load(process.version, process.net.cx.me, folder.path());
             }
             process.net.detour.ask_for_stage(&mut process.net.cx, stage);
             self.pass(20);
@@ -211,18 +208,18 @@ impl World {
         let family = self.processes.iter().filter(|(_, process)| is_of(process.net.cx.plan, process.net.cx.me));
         let family: Vec<String> = family.map(|(name, _)| name.clone()).collect();
         self.drain(&family, false);
-        let (from, to) = (self.folder.join("from"), self.folder.join("to"));
+        let folder = tempfile::tempdir().expect("a temporary directory");
+        let (from, to) = (folder.path().join("from"), folder.path().join("to"));
         family.iter().for_each(|name| self.processes.remove(name).expect("it runs").save(&from));
         let origin = Origin { text: None, folder: from, renamed: Vec::new(), dropped: Vec::new(), family };
         assert_eq!(inspect(&new.plan, &Layout::NONE, false, &origin).expect("it can be read").restless, [""; 0]);
         for place in new.plan.places().filter(|place| is_of(&new.plan, *place)) {
-            let membership = Membership::read(&self.folder).expect("it is a folder");
+            let membership = Membership::read(folder.path()).expect("it is a folder");
             let options = Options { data: Some(to.clone()), ..Options::new(place.member, place.part, membership) };
             let node = Box::new(Counter::new(new, &new.plan.name(place)));
             take_over(&new.plan, place.process, &options, node, &origin).expect("it fits");
             self.processes.insert(new.plan.name(place), Process::load(new, place, &to));
         }
-        std::fs::remove_dir_all(&self.folder).expect("it is ours");
     }
 }
 

@@ -12,11 +12,11 @@ fn a_copy_must_fit_into_every_limit() {
         let machine = ("proc/meminfo", "MemTotal:  16000000 kB\nMemAvailable:  8000000 kB\n".to_string());
         let own = ("proc/self/status", "VmRSS:\t  999999 kB\nRssAnon:\t  102400 kB\n".to_string());
         for (path, text) in [machine, own].iter().chain(files) {
-            let path = root.0.join(path);
+            let path = root.0.path().join(path);
             std::fs::create_dir_all(path.parent().expect("it is in the root")).expect("the directory can be created");
             std::fs::write(path, text).expect("the file can be written");
         }
-        decision(&root.0)
+        decision(root.0.path())
     };
     let fits = |files: &[(&str, String)]| decide(files, fits_copy);
     let continues = |total_kib: u64, free_kib: u64| {
@@ -74,8 +74,9 @@ fn a_process_that_saves_itself_recovers_its_state_and_messages() {
             assert_eq!(running.state(), expect.state(), "seed {seed}");
         }
         settle_last(&mut running.node, &mut running.net).expect("the state can be saved");
-        let extent =
-            crate::folder::Folder::new(&struck.0.join("data"), "adder/0/0").extent().expect("the folder is intact");
+        let extent = crate::folder::Folder::new(&struck.0.path().join("data"), "adder/0/0")
+            .extent()
+            .expect("the folder is intact");
         assert!(extent.snapshot == Some(extent.last) && !struck.file("turns.0").exists(), "{extent:?}");
     }
     assert!(snapshots > 10, "{snapshots} snapshots");

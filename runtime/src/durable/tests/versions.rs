@@ -56,7 +56,7 @@ fn crashed(name: &str, plan: &'static Plan, head: impl Fn(&Head) -> Vec<u8>) -> 
 }
 
 fn inspected(plan: &Plan, folder: &Folder) -> Result<Inspection, ServeError> {
-    let folder = folder.0.join("data");
+    let folder = folder.0.path().join("data");
     inspect(plan, &crate::rejoin::Layout::NONE, false, &Origin { folder, ..Origin::default() })
 }
 
@@ -77,7 +77,7 @@ fn the_log_of_another_executable_is_never_extended() {
     let heads = [(first, "adder-0000000000000005"), (&other, "adder-0000000000000005-0000000000000001")];
     for (head, name) in heads {
         let (folder, state) = crashed(name, &PLAN, head);
-        let data = folder.0.join("data");
+        let data = folder.0.path().join("data");
         let [kept, unused] = [name, "adder-0000000000000004"].map(|name| data.join("programs").join(name));
         std::fs::create_dir(data.join("programs")).expect("it is new");
         [&kept, &unused].iter().for_each(|path| std::fs::write(path, "earlier").expect("it can be written"));

@@ -95,9 +95,9 @@ impl States {
 }
 
 /// Saves states, and opens the files.
-fn saved(name: &str, all: &mut [States]) -> Vec<Saved> {
-    let folder = std::env::temp_dir().join(format!("suki-loading-{}-{name}", std::process::id()));
-    std::fs::create_dir_all(&folder).expect("the folder for temporary files can be written");
+fn saved(all: &mut [States]) -> Vec<Saved> {
+    let temporary = tempfile::tempdir().expect("a temporary directory");
+    let folder = temporary.path();
     let file = |(at, states): (usize, &mut States)| {
         let path = folder.join(at.to_string());
         let mut writer = Writer::new(&path).expect("it can be written");
@@ -105,9 +105,7 @@ fn saved(name: &str, all: &mut [States]) -> Vec<Saved> {
         writer.finish().expect("it can be written");
         opened(&path)
     };
-    let files = all.iter_mut().enumerate().map(file).collect();
-    std::fs::remove_dir_all(&folder).expect("it is ours");
-    files
+    all.iter_mut().enumerate().map(file).collect()
 }
 
 fn opened(path: &Path) -> Saved {
@@ -129,8 +127,7 @@ fn states_are_divided_anew() {
     for parts in [1, 4, 3, 1] {
         let divided = (0..parts).map(|part| {
             let mut states = States::new(parts);
-            let mut loading =
-                Loading::take_over(saved(&format!("{parts}-{part}"), &mut all), part, &streams(&mut states));
+            let mut loading = Loading::take_over(saved(&mut all), part, &streams(&mut states));
             states.keep(&mut Parts::load(&mut loading)).expect("all of it fits");
             let taken = loading.into_taken();
             assert!(taken.iter().all(|taken| taken.outcome == Outcome::Same), "{taken:?}");
@@ -167,7 +164,8 @@ fn maps_are_divided_by_their_keys() {
             parts.table("prices", &mut self.0, |key| Share::of(key, of))
         }
     }
-    let path = std::env::temp_dir().join(format!("suki-maps-{}", std::process::id()));
+    let temporary = tempfile::tempdir().expect("a temporary directory");
+    let path = temporary.path().join("state");
     let mut all = Prices((0..100).map(|key| (key, key * 2)).collect());
     let mut writer = Writer::new(&path).expect("it can be written");
     all.keep(&mut Parts::save(&mut writer), 1).expect("it can be saved");
@@ -182,7 +180,6 @@ fn maps_are_divided_by_their_keys() {
         count += own.0.len();
     }
     assert_eq!(count, 100);
-    std::fs::remove_file(path).expect("it is there");
 }
 
 #[test]
@@ -191,7 +188,7 @@ fn a_stream_that_is_renamed_and_changed_goes_on() {
     let renamed = |names: &[(&str, &str)]| {
         let mut old = [States::new(1)];
         old[0].add(3);
-        let mut files = saved("renamed", &mut old);
+        let mut files = saved(&mut old);
         let names: Vec<_> = names.iter().map(|(old, new)| (old.to_string(), new.to_string())).collect();
         files[0].rename(&names).map_err(|error| error.to_string())?;
         let (mut loading, mut values) = (Loading::take_over(files, 0, &[&AMOUNTS]), Keyed::<u64, String>::new());
@@ -212,7 +209,7 @@ fn what_does_not_fit_is_refused_with_its_reason() {
     let mut old = [States::new(1)];
     old[0].add(3);
     let mut load = |stream: &'static Stream, keep: &dyn Fn(&mut Parts<'_>) -> Result<(), KeepError>| {
-        let mut loading = Loading::take_over(saved("refused", &mut old), 0, &[stream]);
+        let mut loading = Loading::take_over(saved(&mut old), 0, &[stream]);
         keep(&mut Parts::load(&mut loading)).expect("it goes on, to find all");
         let [taken] = &loading.into_taken()[..] else { panic!("there is one") };
         (taken.outcome, taken.why.clone())
@@ -245,7 +242,7 @@ fn both_joins_have_one_form() {
     let mut old = [States::new(1)];
     (0..4).for_each(|key| old[0].add(key));
     old[0].open.right(2, ());
-    let mut loading = Loading::take_over(saved("joins", &mut old), 0, &[&OPEN]);
+    let mut loading = Loading::take_over(saved(&mut old), 0, &[&OPEN]);
     let mut unique = UniqueJoin::<u64, u8, ()>::new();
     let parts = &mut Parts::load(&mut loading);
     parts.of(&OPEN);
@@ -297,7 +294,8 @@ fn an_unnamed_list_replaces_the_initial_one_once() {
         crate::keep_table!(parts, state, sums, |_: &u64| Share::All);
         Ok::<(), KeepError>(())
     };
-    let path = std::env::temp_dir().join(format!("suki-loading-{}-unnamed", std::process::id()));
+    let temporary = tempfile::tempdir().expect("a temporary directory");
+    let path = temporary.path().join("state");
     let mut writer = Writer::new(&path).expect("it can be written");
     unnamed(&mut Parts::save(&mut writer), &mut State { sums: vec![4, 5] }).expect("it can be saved");
     writer.finish().expect("it can be written");
@@ -309,5 +307,4 @@ fn an_unnamed_list_replaces_the_initial_one_once() {
         unnamed(parts, &mut state).expect("it fits");
         assert_eq!((state.sums, loading.refused()), (vec![4, 5], None));
     }
-    std::fs::remove_file(path).expect("it is ours");
 }

@@ -194,9 +194,9 @@ mod tests {
     use std::sync::atomic::{AtomicBool, Ordering};
 
     /// Creates a data directory with empty logs for `count` processes, and an empty directory beside it.
-    fn directories(test: &str, count: usize) -> (PathBuf, [PathBuf; 2], Vec<File>) {
-        let root = std::env::temp_dir().join(format!("suki-instant-{test}-{}", std::process::id()));
-        let [data, out] = ["data", "out"].map(|name| root.join(name));
+    fn directories(count: usize) -> (tempfile::TempDir, [PathBuf; 2], Vec<File>) {
+        let root = tempfile::tempdir().expect("a temporary directory");
+        let [data, out] = ["data", "out"].map(|name| root.path().join(name));
         let log = |number| {
             std::fs::create_dir_all(data.join(format!("p-{number}-0"))).expect("a directory");
             File::create(data.join(format!("p-{number}-0/turns.0"))).expect("a file")
@@ -209,7 +209,7 @@ mod tests {
     /// A thread appends one byte to each log in turn, so at any instant the lengths fall by at most one from the first to the last.
     #[test]
     fn lengths_are_those_of_one_instant() {
-        let (root, [data, _], logs) = directories("lengths", 8);
+        let (_root, [data, _], logs) = directories(8);
         let (source, is_over) = (DataDirectory(&data), AtomicBool::new(false));
         let mut found = Vec::new();
         std::thread::scope(|scope| {
@@ -226,7 +226,6 @@ mod tests {
             );
             is_over.store(true, Ordering::Relaxed);
         });
-        std::fs::remove_dir_all(root).expect("it is ours");
         assert!(found.first() < found.last(), "the logs must grow during the test");
         for lengths in found {
             assert!(lengths.is_sorted_by(|a, b| a >= b) && lengths[0] <= lengths[7] + 1, "{lengths:?}");
@@ -235,7 +234,7 @@ mod tests {
 
     #[test]
     fn a_copy_ends_at_the_instant_and_notices_a_replaced_end() {
-        let (root, [data, out], logs) = directories("end", 1);
+        let (_root, [data, out], logs) = directories(1);
         let (source, stop) = (DataDirectory(&data), StopSignal::default());
         let write = |text: &str| logs[0].write_all_at(text.as_bytes(), 0).expect("there is room");
         let open = || source.open_at_instant(&|_| true).expect("it can be read").expect("nothing changes");
@@ -247,6 +246,5 @@ mod tests {
         write("whole, next, later");
         assert!(!copy(&second, &out, &stop).expect("it can be written"));
         assert_eq!(entries(&out).expect("it is there"), Vec::<PathBuf>::new());
-        std::fs::remove_dir_all(root).expect("it is ours");
     }
 }

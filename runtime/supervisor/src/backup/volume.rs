@@ -100,10 +100,11 @@ mod tests {
 
     #[test]
     fn a_pause_locks_the_folder_and_yields_a_cut_only_if_nothing_has_changed() {
-        let data = std::env::temp_dir().join(format!("suki-volume-{}", std::process::id()));
+        let temporary = tempfile::tempdir().expect("a temporary directory");
+        let data = temporary.path();
         let dir = data.join("p-0-0");
         std::fs::create_dir_all(&dir).expect("a directory");
-        let volume = Volume::open(&data).expect("it is a directory");
+        let volume = Volume::open(data).expect("it is a directory");
         let during = |change: &dyn Fn()| {
             let pause = volume.pause();
             change();
@@ -121,6 +122,5 @@ mod tests {
         let contents = cut.entries().expect("it is open").remove(0).contents.expect("it is a file");
         assert_eq!(io::read_to_string(contents).expect("it is text"), "turn");
         assert!(during(&|| std::fs::write(dir.join("turns.1"), "").expect("a file")).is_none());
-        std::fs::remove_dir_all(data).expect("it is ours");
     }
 }

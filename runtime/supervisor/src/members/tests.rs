@@ -7,6 +7,7 @@ use serde_json::json;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use suki_runtime_base::rejoin::{Identity, MembersStatus, Obstacle, SlotStatus};
+use tempfile::TempDir;
 
 /// Returns a plan with `nodes`, which has a helper of two partitions, and a fixed cluster `front`.
 fn manifest(founders: Option<u32>, slots: u32) -> Manifest {
@@ -299,45 +300,43 @@ fn a_member_is_not_ready_while_an_observer_knows_only_its_predecessor() {
 }
 
 /// A data directory, which is removed on drop.
-struct Data(PathBuf);
+struct Data {
+    path: PathBuf,
+    _parent: TempDir,
+}
 
 impl Data {
-    fn new(name: &str) -> Data {
-        Data(std::env::temp_dir().join(format!("suki-members-{name}-{}", std::process::id())))
+    fn new() -> Data {
+        let parent = tempfile::tempdir().expect("a temporary directory");
+        Data { path: parent.path().join("data"), _parent: parent }
     }
 
     /// Opens it as a supervisor does, and returns the slots that are lost.
     fn open(&self) -> Vec<u32> {
         let clusters = Cluster::all(&manifest(Some(3), 7), true);
-        let mut record = folders::open_record(&self.0, "p", &clusters).expect("it can be read");
+        let mut record = folders::open_record(&self.path, "p", &clusters).expect("it can be read");
         for step in record.creations(&clusters) {
             let Action::Create(identity) = step.action else { unreachable!() };
-            folders::create(&self.0, step.cluster, step.slot, identity).expect("it can be written");
+            folders::create(&self.path, step.cluster, step.slot, identity).expect("it can be written");
             record.complete(step);
         }
-        folders::write_record(&self.0, &record).expect("it can be written");
+        folders::write_record(&self.path, &record).expect("it can be written");
         let slots = record.slots(&clusters[0]).into_iter();
         slots
-            .filter(|(at, slot)| folders::defect(&self.0, &clusters[0], *at, slot.id).is_some())
+            .filter(|(at, slot)| folders::defect(&self.path, &clusters[0], *at, slot.id).is_some())
             .map(|(at, _)| at)
             .collect()
     }
 
     fn remove(&self, name: &str) {
-        let path = self.0.join(name);
+        let path = self.path.join(name);
         std::fs::remove_dir_all(&path).or_else(|_| std::fs::remove_file(&path)).expect("it is there");
-    }
-}
-
-impl Drop for Data {
-    fn drop(&mut self) {
-        let _ = std::fs::remove_dir_all(&self.0);
     }
 }
 
 #[test]
 fn founders_are_created_only_once() {
-    let data = Data::new("once");
+    let data = Data::new();
     assert_eq!(data.open(), [0; 0]);
     data.remove("help-1-1");
     assert_eq!(data.open(), [1]);
@@ -345,7 +344,7 @@ fn founders_are_created_only_once() {
     assert_eq!(data.open(), [1], "a directory without a record may be that of a release");
     for slot in 0..3 {
         Cluster::all(&manifest(Some(3), 7), true)[0].processes(slot).iter().for_each(|name| {
-            folders::set_aside(&data.0, name).expect("it can be moved");
+            folders::set_aside(&data.path, name).expect("it can be moved");
         });
     }
     assert_eq!(data.open(), [0, 1, 2]);
@@ -353,12 +352,12 @@ fn founders_are_created_only_once() {
 
 #[test]
 fn an_interrupted_creation_keeps_the_folder_that_it_has_set_aside() {
-    let (data, cluster, identity) = (Data::new("again"), &Cluster::all(&manifest(Some(3), 7), true)[0], draw());
+    let (data, cluster, identity) = (Data::new(), &Cluster::all(&manifest(Some(3), 7), true)[0], draw());
     data.open();
-    (0..2).for_each(|_| folders::create(&data.0, cluster, 1, identity).expect("it can be written"));
+    (0..2).for_each(|_| folders::create(&data.path, cluster, 1, identity).expect("it can be written"));
     let read = |dir: PathBuf| Identity::read(&dir, "help/1/1").expect("it can be read");
     assert_eq!(
-        [read(data.0.clone()), read(data.0.join(folders::RETIRED))],
+        [read(data.path.clone()), read(data.path.join(folders::RETIRED))],
         [Some(identity), Some(Identity::founder())]
     );
     assert_eq!(data.open(), [1], "the record names another member");
@@ -366,18 +365,18 @@ fn an_interrupted_creation_keeps_the_folder_that_it_has_set_aside() {
 
 #[test]
 fn init_creates_no_founder_beside_a_process_that_has_run() {
-    let (data, one) = (Data::new("init"), [("nodes".to_string(), 1)]);
-    let init = |named, joins| folders::init(&data.0, &manifest(Some(3), 7), named, joins);
+    let (data, one) = (Data::new(), [("nodes".to_string(), 1)]);
+    let init = |named, joins| folders::init(&data.path, &manifest(Some(3), 7), named, joins);
     assert_eq!(init(&[], false).expect("it is new"), ["nodes/0", "nodes/1", "nodes/2"]);
     ["nodes-0-0", "nodes-1-0"]
         .iter()
-        .for_each(|name| std::fs::write(data.0.join(name).join("lock"), "").expect("a file"));
+        .for_each(|name| std::fs::write(data.path.join(name).join("lock"), "").expect("a file"));
     assert!(matches!(init(&one, true), Err(Error::Init { .. })), "it would destroy state");
     data.remove("nodes-1-0");
     assert!(matches!(init(&one, false), Err(Error::Init { .. })));
     assert_eq!(init(&one, true).expect("its folder is gone"), ["nodes/1"]);
-    let ids =
-        ["nodes/1/0", "help/1/0"].map(|name| Identity::read(&data.0, name).ok().flatten().map(|it| it.incarnation.id));
+    let ids = ["nodes/1/0", "help/1/0"]
+        .map(|name| Identity::read(&data.path, name).ok().flatten().map(|it| it.incarnation.id));
     assert!(ids[0] == ids[1] && ids[0] > Some(0), "{ids:?}");
 }
 
@@ -407,18 +406,18 @@ fn generations_rise_although_the_clock_is_set_back() {
 
 #[test]
 fn a_record_without_a_generation_takes_that_of_the_folders() {
-    let (data, clusters, ahead) = (Data::new("ahead"), Cluster::all(&manifest(Some(3), 7), true), draw_ahead());
-    folders::create(&data.0, &clusters[0], 1, ahead).expect("it can be written");
-    let record = folders::open_record(&data.0, "p", &clusters).expect("it can be read");
+    let (data, clusters, ahead) = (Data::new(), Cluster::all(&manifest(Some(3), 7), true), draw_ahead());
+    folders::create(&data.path, &clusters[0], 1, ahead).expect("it can be written");
+    let record = folders::open_record(&data.path, "p", &clusters).expect("it can be read");
     assert_eq!(record.generation, ahead.incarnation.generation);
 }
 
 #[test]
 fn members_that_join_by_hand_are_ordered_by_version_and_not_by_time() {
-    let data = Data::new("join");
+    let data = Data::new();
     let [later, earlier, repeated, last] = [2, 1, 1, u32::MAX].map(|version| {
-        folders::join(&data.0, &manifest(Some(3), 7), &[("nodes".into(), 1)], version).expect("it has not run");
-        Identity::read(&data.0, "nodes/1/0").ok().flatten().expect("it exists").incarnation
+        folders::join(&data.path, &manifest(Some(3), 7), &[("nodes".into(), 1)], version).expect("it has not run");
+        Identity::read(&data.path, "nodes/1/0").ok().flatten().expect("it exists").incarnation
     });
     assert!(draw_ahead().incarnation < earlier && earlier.generation + 100_000 < later.generation);
     assert!(repeated == earlier && last.generation < 1 << 53);

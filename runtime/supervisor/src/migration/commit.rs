@@ -227,8 +227,9 @@ mod tests {
         })
     }
 
-    fn made(name: &str) -> PathBuf {
-        let data = std::env::temp_dir().join(format!("suki-exchange-{name}-{}", std::process::id()));
+    fn made() -> (tempfile::TempDir, PathBuf) {
+        let temporary = tempfile::tempdir().expect("a temporary directory");
+        let data = temporary.path().to_path_buf();
         for folder in ["a", "b", "others", "next/a", "next/c"] {
             std::fs::create_dir_all(data.join(folder)).expect("it can be written");
         }
@@ -236,12 +237,12 @@ mod tests {
         {
             std::fs::write(data.join(file), "").expect("it can be written");
         }
-        data
+        (temporary, data)
     }
 
     #[test]
     fn a_commit_can_be_rolled_back() {
-        let data = made("back");
+        let (_temporary, data) = made();
         let plan = || crate::stored_plan(&data).expect("it can be read");
         crate::store_plan(&data, "old").and_then(|()| crate::store_plan(&staging(&data), "new")).expect("it is ours");
         commit(&data).expect("it can be changed");
@@ -254,13 +255,12 @@ mod tests {
         assert_eq!(plan().as_deref(), Some("old"));
         assert_eq!(states(&data), [vec!["a", "a.log", "b"], vec!["a", "c", "c.log"]]);
         assert!(data.join("others/file").exists() && !staging(&data).exists() && !data.join(MARKER).exists());
-        std::fs::remove_dir_all(&data).expect("it is ours");
     }
 
     #[test]
     fn the_rollback_copy_of_an_upgrade_stays_until_its_result_has_run() {
         for (has_run, before) in [(false, vec!["old"]), (true, vec!["a", "b"])] {
-            let data = made(&format!("unstarted-{has_run}"));
+            let (_temporary, data) = made();
             std::fs::remove_file(data.join("a.log")).expect("it is there");
             std::fs::create_dir_all(data.join("before/old")).expect("it can be written");
             for file in ["a/state.1", "b/state.1", "before/old/turns.3", if has_run { PROGRAMS } else { "other" }] {
@@ -270,25 +270,22 @@ mod tests {
             mark_unstarted(&data).expect("it can be written");
             commit_at_start(&data).expect("it can be changed");
             assert_eq!(states(&data), [vec!["a", "c", "c.log"], before]);
-            std::fs::remove_dir_all(&data).expect("it is ours");
         }
     }
 
     #[test]
     fn a_fault_domain_is_committed_also_after_an_interruption() {
         let expect = [vec!["a", "a.log", "b", "c", "c.log"], vec![]];
-        let data = made("family");
+        let (_temporary, data) = made();
         std::fs::create_dir_all(data.join("before/d")).expect("it can be written");
         commit_domain(&data, &["a".into()]).expect("it can be changed");
         assert_eq!(states(&data), expect);
         assert!(!data.join(BEFORE).exists(), "it does not fit the others any more");
-        std::fs::remove_dir_all(&data).expect("it is ours");
-        let data = made("interrupted");
+        let (_temporary, data) = made();
         std::fs::remove_file(data.join("a/turns.1")).expect("it is there");
         std::fs::write(data.join(MARKER), "family a").expect("it can be written");
         recover(&data).expect("it can be changed");
         assert_eq!(states(&data), expect);
-        std::fs::remove_dir_all(&data).expect("it is ours");
     }
 
     #[test]
@@ -298,7 +295,7 @@ mod tests {
             ("out", &[("a", "before/a")][..]),
             ("in", &[("a", "before/a"), ("b", "before/b"), ("a.log", "before/a.log"), ("next/c", "c")]),
         ] {
-            let data = made(word);
+            let (_temporary, data) = made();
             std::fs::create_dir_all(data.join(BEFORE)).expect("it can be written");
             for (from, to) in moved {
                 std::fs::rename(data.join(from), data.join(to)).expect("it is there");
@@ -306,7 +303,6 @@ mod tests {
             std::fs::write(data.join(MARKER), word).expect("it can be written");
             recover(&data).expect("it can be changed");
             assert_eq!(states(&data), [vec!["a", "c", "c.log"], vec!["a", "a.log", "b"]], "{word}");
-            std::fs::remove_dir_all(&data).expect("it is ours");
         }
     }
 }

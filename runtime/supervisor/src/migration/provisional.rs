@@ -67,11 +67,12 @@ mod tests {
 
     #[test]
     fn only_an_unconfirmed_commit_of_the_same_upgrade_is_reverted() {
-        let data = std::env::temp_dir().join(format!("suki-provisional-{}", std::process::id()));
+        let temporary = tempfile::tempdir().expect("a temporary directory");
+        let data = temporary.path();
         let read = |path: &str| std::fs::read_to_string(data.join(path)).unwrap_or_default();
         let stage = |text: &str, id: &str| {
-            write(&commit::staging(&data).join("store-0-0/turns.1"), text);
-            assert_eq!(close(&commit::staging(&data), id).expect("it can be marked"), 1);
+            write(&commit::staging(data).join("store-0-0/turns.1"), text);
+            assert_eq!(close(&commit::staging(data), id).expect("it can be marked"), 1);
         };
         // Each step runs twice, as it does when a connection breaks before the result arrives.
         let twice = |step: &dyn Fn() -> Result<()>| step().and_then(|()| step()).expect("it succeeds");
@@ -79,23 +80,22 @@ mod tests {
         write(&data.join("programs/store"), "old executable");
 
         stage("never installed", "a");
-        twice(&|| revert(&data, "a"));
-        twice(&|| install(&data));
+        twice(&|| revert(data, "a"));
+        twice(&|| install(data));
         assert_eq!(read("store-0-0/turns.1"), "old");
 
         stage("new", "b");
-        twice(&|| install(&data));
+        twice(&|| install(data));
         write(&data.join("programs/store"), "new executable");
-        twice(&|| revert(&data, "a"));
+        twice(&|| revert(data, "a"));
         assert_eq!([read("store-0-0/turns.1"), read("store-0-0/closed")], ["new", "b"]);
-        twice(&|| revert(&data, "b"));
+        twice(&|| revert(data, "b"));
         assert_eq!([read("store-0-0/turns.1"), read("programs/store")], ["old", "old executable"]);
 
         stage("confirmed", "c");
-        twice(&|| install(&data));
-        twice(&|| confirm(&data));
-        twice(&|| revert(&data, "c"));
+        twice(&|| install(data));
+        twice(&|| confirm(data));
+        twice(&|| revert(data, "c"));
         assert_eq!([read("store-0-0/turns.1"), read("store-0-0/closed")], ["confirmed", ""]);
-        std::fs::remove_dir_all(&data).expect("it is ours");
     }
 }

@@ -23,7 +23,8 @@ fn errors(name: &str) -> Vec<(usize, String)> {
     rustc.args(["--edition", "2024", "--emit", "metadata", "--error-format", "short", "--cap-lints", "allow"]);
     rustc.arg("-L").arg(format!("dependency={}", folder.display()));
     rustc.arg("--extern").arg(format!("suki={}", library(folder).display()));
-    rustc.arg("-o").arg(std::env::temp_dir().join(format!("suki-wrong-{}-{name}", std::process::id()))).arg(source);
+    let temporary = tempfile::tempdir().expect("a temporary directory");
+    rustc.arg("-o").arg(temporary.path().join(name)).arg(source);
     let output = rustc.output().expect("rustc runs");
     let text = String::from_utf8_lossy(&output.stderr).into_owned();
     let error = |line: &str| {

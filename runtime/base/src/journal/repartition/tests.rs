@@ -7,6 +7,7 @@ use crate::journal::Journal;
 use crate::wire::decode;
 use crate::{Log, Process, Role};
 use std::fs;
+use tempfile::TempDir;
 
 /// A plan whose log is at so many parts; at the home for 0.
 fn plan(parts: u32) -> Plan {
@@ -23,12 +24,16 @@ fn plan(parts: u32) -> Plan {
     }
 }
 
-struct Data(PathBuf);
+struct Data {
+    path: PathBuf,
+    _parent: TempDir,
+}
 
 impl Data {
     /// A folder in which a plan has written the numbers below 8.
-    fn written(name: &str, parts: u32) -> Data {
-        let data = Data(std::env::temp_dir().join(format!("suki-repartition-{}-{name}", std::process::id())));
+    fn written(parts: u32) -> Data {
+        let parent = tempfile::tempdir().expect("a temporary directory");
+        let data = Data { path: parent.path().join("data"), _parent: parent };
         for (part, (mut journal, _)) in (0..).zip(data.start(parts).expect("it is new")) {
             (0..8u32).filter(|n| n % parts.max(1) == part).for_each(|n| journal.append(0, &n).expect("it is here"));
             journal.sync().expect("it is written");
@@ -40,8 +45,8 @@ impl Data {
     fn process(&self, parts: u32, place: Place, shift: u32) -> Result<(Journal, Vec<u32>), JournalError> {
         let key = LogKey::new(0, "key", |element| Ok((decode::<u32>(element)? + shift) % parts));
         let (plan, keys) = (plan(parts), Vec::from_iter((place.process == 1).then_some(key)));
-        repartition(&plan, place, &self.0, &keys, &Logger::silent())?;
-        let (journal, found) = Journal::open(&plan, place, Some(&self.0), false, &keys)?;
+        repartition(&plan, place, &self.path, &keys, &Logger::silent())?;
+        let (journal, found) = Journal::open(&plan, place, Some(&self.path), false, &keys)?;
         Ok((journal, found.read(0).expect("they are numbers")))
     }
 
@@ -69,13 +74,7 @@ impl Data {
 
     fn file(&self, parts: u32, part: u32) -> PathBuf {
         let plan = plan(parts);
-        self.0.join(Names::new(&plan, 0, &plan.logs[0]).of(LogKey::new(0, "key", |_| Ok(0)).layout(&plan), part))
-    }
-}
-
-impl Drop for Data {
-    fn drop(&mut self) {
-        fs::remove_dir_all(&self.0).expect("it is ours");
+        self.path.join(Names::new(&plan, 0, &plan.logs[0]).of(LogKey::new(0, "key", |_| Ok(0)).layout(&plan), part))
     }
 }
 
@@ -85,7 +84,7 @@ const HALVES: &[&[u32]] = &[&[0, 2, 4, 6], &[1, 3, 5, 7]];
 
 #[test]
 fn a_log_follows_its_plans() {
-    let data = Data::written("plans", 0);
+    let data = Data::written(0);
     data.check(2, HALVES);
     data.check(2, HALVES);
     data.check(4, &[&[0, 4], &[1, 5], &[2, 6], &[3, 7]]);
@@ -96,14 +95,14 @@ fn a_log_follows_its_plans() {
 fn a_log_in_the_first_form_is_split() {
     use crate::journal::first_form;
     use crate::wire::{Codec, Wire};
-    let (data, mut bytes) = (Data::written("first", 0), first_form::MAGIC.to_vec());
+    let (data, mut bytes) = (Data::written(0), first_form::MAGIC.to_vec());
     bytes.resize(first_form::HEADER_BYTES, 0);
     for number in [9u32, 10, 11] {
         let mut element = Vec::new();
         Wire::encode(&number, &mut element).expect("it is a number");
         first_form::append(&mut bytes, &element);
     }
-    fs::write(data.0.join("p-0-0-a.log"), bytes).expect("it is ours");
+    fs::write(data.path.join("p-0-0-a.log"), bytes).expect("it is ours");
     data.check(2, &[&[10], &[9, 11]]);
 }
 
@@ -111,15 +110,15 @@ fn a_log_in_the_first_form_is_split() {
 fn a_crash_in_between_loses_nothing() {
     // Where the new files are, and whether the old one is still in its place.
     for (stage, has_old) in [(WRITING, true), (WRITTEN, true), (WRITTEN, false), (NEW, false)] {
-        let data = Data::written("crash", 0);
+        let data = Data::written(0);
         data.check(2, HALVES);
-        let work = data.0.join("p-0-a.parts");
+        let work = data.path.join("p-0-a.parts");
         fs::create_dir_all(work.join(stage)).expect("it is ours");
         for file in [data.file(2, 0), data.file(2, 1)] {
             fs::rename(&file, work.join(stage).join(file.file_name().expect("a file"))).expect("it is there");
         }
         if has_old {
-            fs::rename(work.join(BEFORE).join("p-0-0-a.log"), data.0.join("p-0-0-a.log")).expect("it is kept");
+            fs::rename(work.join(BEFORE).join("p-0-0-a.log"), data.path.join("p-0-0-a.log")).expect("it is kept");
         }
         data.check(4, &[&[0, 4], &[1, 5], &[2, 6], &[3, 7]]);
     }
@@ -127,7 +126,7 @@ fn a_crash_in_between_loses_nothing() {
 
 #[test]
 fn what_would_lose_elements_is_refused() {
-    let data = Data::written("refused", 2);
+    let data = Data::written(2);
     let running = data.start(2);
     data.refuses(3, "another process has locked it");
     drop(running);
@@ -140,7 +139,7 @@ fn what_would_lose_elements_is_refused() {
     fs::remove_file(data.file(5, 0)).expect("it is there");
 
     data.process(2, HOME, 0).expect("the home starts");
-    let aside = |part: u32| data.0.join(part.to_string());
+    let aside = |part: u32| data.path.join(part.to_string());
     for (part, expect) in [(1, "1-of-2.log: it is missing"), (0, "the previous plan partitioned this log")] {
         fs::rename(data.file(2, part), aside(part)).expect("it is there");
         data.refuses(0, expect);
@@ -151,7 +150,7 @@ fn what_would_lose_elements_is_refused() {
 
 #[test]
 fn processes_wait_until_all_files_are_taken() {
-    let data = &Data::written("wait", 0);
+    let data = &Data::written(0);
     std::thread::scope(|scope| {
         for place in [HOME, FIRST] {
             let started = scope.spawn(move || data.process(2, place, 0).expect("it starts"));
