@@ -10,11 +10,12 @@ use std::sync::LazyLock;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 const WORKLOAD: &str = include_str!("harness/workload.rs");
-const HARNESS_FILES: [(&str, &str); 5] = [
+const HARNESS_FILES: [(&str, &str); 6] = [
     ("lib.rs", include_str!("harness/lib.rs")),
     ("dataflow.rs", include_str!("harness/dataflow.rs")),
     ("random.rs", include_str!("harness/random.rs")),
     ("split.rs", include_str!("harness/split.rs")),
+    ("splitmix.rs", include_str!("harness/splitmix.rs")),
     ("stream.rs", include_str!("harness/stream.rs")),
 ];
 

@@ -1,5 +1,7 @@
-//! Random numbers that depend on a seed only: SplitMix64 (Steele, Lea, Flood: Fast Splittable Pseudorandom Number
-//! Generators, OOPSLA 2014).
+//! Random numbers that depend on a seed only.
+
+#[path = "../../../verification/semantics/src/splitmix.rs"]
+mod splitmix;
 
 pub struct Random(u64);
 
@@ -12,11 +14,7 @@ impl Random {
     }
 
     fn next(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9E37_79B9_7F4A_7C15);
-        let mut z = self.0;
-        z = (z ^ (z >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
-        z = (z ^ (z >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
-        z ^ (z >> 31)
+        splitmix::next(&mut self.0)
     }
 
     /// A number below `limit`, which is not 0.

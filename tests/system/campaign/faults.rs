@@ -2,20 +2,18 @@
 
 use super::processes::Processes;
 use super::proxies::Link;
+use suki_meaning::Seeded;
 
 /// Numbers by chance, the same for the same seed.
-pub struct Dice(u64);
+pub struct Dice(Seeded);
 
 impl Dice {
     pub fn new(seed: u64) -> Dice {
-        Dice(seed)
+        Dice(Seeded::new(seed))
     }
 
     pub fn below(&mut self, end: u64) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mixed = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        (mixed ^ (mixed >> 31)) % end
+        self.0.next_u64() % end
     }
 }
 

@@ -28,6 +28,7 @@ pub mod refine;
 mod run;
 mod scopes;
 mod shrink;
+mod splitmix;
 mod store;
 mod symmetry;
 mod trace;
