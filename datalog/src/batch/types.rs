@@ -1,6 +1,7 @@
 //! Type inference within one clause, by unification. An integer literal can have any numeric type, and is a `number` by default.
 
 use crate::syntax::{Program, Type};
+use petgraph::unionfind::UnionFind;
 
 /// A type variable.
 pub type Slot = usize;
@@ -49,7 +50,7 @@ impl Class {
 /// A union-find structure over type variables.
 #[derive(Default)]
 pub struct Types {
-    parents: Vec<Slot>,
+    sets: UnionFind<Slot>,
     /// The possible types of each root; never empty.
     classes: Vec<Class>,
     /// The variable of each record term, and those of its fields.
@@ -59,23 +60,19 @@ pub struct Types {
 impl Types {
     /// Adds a variable of some type in `class`.
     pub fn fresh(&mut self, class: Class) -> Slot {
-        self.parents.push(self.classes.len());
         self.classes.push(class);
-        self.classes.len() - 1
+        self.sets.new_set()
     }
 
     /// Adds a variable with the type of `other`.
     pub fn like(&mut self, other: Slot) -> Slot {
-        let slot = self.fresh(Class::ANY);
-        self.parents[slot] = self.root(other);
+        let slot = self.fresh(self.classes[self.root(other)]);
+        self.sets.union(other, slot);
         slot
     }
 
-    fn root(&self, mut slot: Slot) -> Slot {
-        while self.parents[slot] != slot {
-            slot = self.parents[slot];
-        }
-        slot
+    fn root(&self, slot: Slot) -> Slot {
+        self.sets.find(slot)
     }
 
     /// Gives two variables one type.
@@ -89,8 +86,8 @@ impl Types {
         if common.0 == 0 || common.1 != second.1.or(first.1) {
             return Err((first, second));
         }
-        self.parents[one.max(other)] = one.min(other);
-        self.classes[one.min(other)] = common;
+        self.sets.union(one, other);
+        self.classes[self.sets.find(one)] = common;
         Ok(())
     }
 
@@ -134,6 +131,6 @@ impl Types {
 
     /// Returns the type of each variable.
     pub fn solved(&self) -> Vec<Type> {
-        (0..self.parents.len()).map(|slot| self.classes[self.root(slot)].first()).collect()
+        (0..self.classes.len()).map(|slot| self.classes[self.root(slot)].first()).collect()
     }
 }
