@@ -4,10 +4,13 @@
 mod plans;
 #[path = "support/random.rs"]
 mod random;
+#[path = "../../tests/support/stopwatch.rs"]
+mod stopwatch;
 mod support;
 
 use random::Random;
-use std::time::{Duration, Instant};
+use std::time::Duration;
+use stopwatch::Stopwatch;
 use suki_ir::{OperatorId, Program};
 use suki_rewrites::{Certificate, Distribution, Instance, Key, Logical, Origin, Placement, Term};
 use support::Case;
@@ -111,7 +114,7 @@ fn random_damage_is_refused_or_harmless() {
             for _ in 0..=random.below(3) {
                 damage(&mut damaged.certificate, &mut random);
             }
-            let begin = Instant::now();
+            let begin = Stopwatch::start();
             match damaged.check() {
                 Err(_) => refused += 1,
                 Ok(_) => {
@@ -123,7 +126,7 @@ fn random_damage_is_refused_or_harmless() {
                     );
                 }
             }
-            assert!(begin.elapsed() < Duration::from_secs(20), "{name}, seed {seed} takes too long");
+            assert!(begin.spent() < Duration::from_secs(20), "{name}, seed {seed} takes too long");
         }
     }
     assert!(refused > accepted, "{refused} refused, {accepted} accepted");
@@ -132,7 +135,7 @@ fn random_damage_is_refused_or_harmless() {
 #[test]
 fn huge_certificates_are_refused_in_time() {
     let case = plans::push_down();
-    let begin = Instant::now();
+    let begin = Stopwatch::start();
     // A tower of unions that doubles at every level.
     let mut tower = case.clone();
     let mut below = 0;
@@ -153,7 +156,7 @@ fn huge_certificates_are_refused_in_time() {
         below = deep.term(Logical::Project { output: OperatorId(1) }, &[below]);
     }
     assert!(support::said(&deep.check().expect_err("too much")).contains("no rule instance uses it"));
-    assert!(begin.elapsed() < Duration::from_secs(60));
+    assert!(begin.spent() < Duration::from_secs(60));
 }
 
 #[test]

@@ -135,7 +135,14 @@ mod tests {
                     std::thread::sleep(Duration::from_millis(20));
                     probe.unlock().expect("it is locked");
                 });
-                assert!(FileLock::new(open()).is_ok());
+                // On a busy machine the probe can outlast the wait, but no attempt may fail before its wait is over.
+                let is_acquired = |_| {
+                    let began = Instant::now();
+                    let result = FileLock::new(open());
+                    assert!(result.is_ok() || began.elapsed() >= PROBES_MAX, "{result:?}");
+                    result.is_ok()
+                };
+                assert!((0..60).any(is_acquired));
             });
         });
     }

@@ -342,7 +342,9 @@ mod tests {
         rustix::net::listen(&host, 0).expect("it is ours");
         let at = host.local_addr().expect("it is bound");
         let waits = || std::net::TcpStream::connect_timeout(&at, Duration::from_millis(200));
-        let queue: Vec<_> = std::iter::from_fn(|| waits().ok()).collect();
+        // The first connection has room, so it needs no timeout that a busy machine could miss.
+        let mut queue = vec![std::net::TcpStream::connect(at).expect("the queue has room")];
+        queue.extend(std::iter::from_fn(|| waits().ok()));
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("it can be built");
         let address = Address::Tcp(at.to_string());
         // Timers fire in the order of their deadlines, however late this thread wakes.

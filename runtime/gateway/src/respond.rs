@@ -44,7 +44,7 @@ pub struct Router {
     routes: Routes,
     origins: Origins,
     pub(crate) proxy: Option<Proxy>,
-    uploads: Uploads,
+    pub(crate) uploads: Uploads,
     metrics: Metrics,
     monitor: Monitor,
     pub(crate) relay: Arc<Relay>,

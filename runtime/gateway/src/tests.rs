@@ -45,9 +45,13 @@ fn start_with(connections_max: usize, relay: Relay) -> (SocketAddr, Arc<Relay>) 
     start_behind(None, connections_max, relay)
 }
 
-/// Starts a gateway like [`start`], whose idle timeout does not expire during a test. A connection that ends therefore has another cause.
+/// Starts a gateway like [`start`], whose idle and upload timeouts do not expire during a test. A connection that ends therefore has
+/// another cause.
 fn start_patient(connections_max: usize) -> (SocketAddr, Arc<Relay>) {
-    start_changed(connections_max, Relay::among_others(None), |server| server.idle_timeout = Duration::from_secs(3_600))
+    start_changed(connections_max, Relay::among_others(None), |server| {
+        server.idle_timeout = Duration::from_secs(3_600);
+        server.router.uploads = crate::upload::Uploads::new(100_000, server.idle_timeout);
+    })
 }
 
 fn start_behind(proxy: Option<proxy::Proxy>, connections_max: usize, relay: Relay) -> (SocketAddr, Arc<Relay>) {

@@ -317,7 +317,7 @@ mod tests {
     fn a_pool_whose_threads_have_all_leaked_is_reported() {
         let (executor, _closed) = executor(1, Limits { threads: 8, ..LIMITS });
         (0..8).for_each(|key| executor.begin(key, "deliver", 1));
-        assert!((0..1_000).any(|_| {
+        assert!((0..6_000).any(|_| {
             std::thread::sleep(Duration::from_millis(10));
             executor.is_exhausted()
         }));

@@ -1,15 +1,19 @@
 //! Texts made to break the reader: they are refused, quickly, and without deep recursion.
 
+#[path = "../../../../tests/support/stopwatch.rs"]
+mod stopwatch;
+
 use super::PRELUDE;
 use crate::limits::{CHAIN_OPERATORS_MAX, TEXT_BYTES_MAX};
 use crate::{Code, parse};
-use std::time::{Duration, Instant};
+use std::time::Duration;
+use stopwatch::Stopwatch;
 
 /// Parses with a small stack around; all that a text is refused for must be a limit or plain syntax.
 fn refused(text: &str) {
-    let start = Instant::now();
+    let start = Stopwatch::start();
     let (program, diagnostics) = parse(text);
-    assert!(start.elapsed() < Duration::from_secs(20), "{:.60} took {:?}", text, start.elapsed());
+    assert!(start.spent() < Duration::from_secs(20), "{:.60} took {:?}", text, start.spent());
     if diagnostics.iter().any(|diagnostic| diagnostic.is_error()) {
         assert!(program.operators.is_empty());
         return;

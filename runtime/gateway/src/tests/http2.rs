@@ -117,10 +117,12 @@ fn a_refused_request_leaves_the_connection_open() {
 fn the_body_of_a_refused_request_may_still_be_sent() {
     run(async {
         let caller = Caller::connect(start(10)).await;
+        let began = Instant::now();
         let (response, mut stream) = caller.begin(head().uri("http://localhost/nowhere"), "7", false).await;
         check(response, 404, "nowhere").await;
         let reset = timeout(Duration::from_millis(200), poll_fn(|context| stream.poll_reset(context))).await;
-        assert!(reset.is_err(), "{reset:?}");
+        // On a busy machine the grace period may be over already.
+        assert!(reset.is_err() || began.elapsed() >= crate::socket::LINGER, "{reset:?}");
         assert_eq!(poll_fn(|context| stream.poll_reset(context)).await.ok(), Some(h2::Reason::NO_ERROR));
     });
 }

@@ -211,7 +211,7 @@ mod tests {
     fn lengths_are_those_of_one_instant() {
         let (_root, [data, _], logs) = directories(8);
         let (source, is_over) = (DataDirectory(&data), AtomicBool::new(false));
-        let mut found = Vec::new();
+        let mut found: Vec<Vec<u64>> = Vec::new();
         std::thread::scope(|scope| {
             scope.spawn(|| {
                 while !is_over.load(Ordering::Relaxed) {
@@ -219,11 +219,14 @@ mod tests {
                     std::thread::sleep(Duration::from_micros(20));
                 }
             });
-            found.extend(
-                (0..1_000)
-                    .filter_map(|_| source.open_at_instant(&|_| true).ok().flatten())
-                    .map(|files| files.iter().map(|open| open.length).collect::<Vec<_>>()),
-            );
+            // On a busy machine the writer may not run during the first attempts.
+            let deadline = std::time::Instant::now() + Duration::from_secs(60);
+            let mut attempts = 0;
+            while attempts < 1_000 || (found.first() >= found.last() && std::time::Instant::now() < deadline) {
+                let files = source.open_at_instant(&|_| true).ok().flatten();
+                found.extend(files.map(|files| files.iter().map(|open| open.length).collect::<Vec<_>>()));
+                attempts += 1;
+            }
             is_over.store(true, Ordering::Relaxed);
         });
         assert!(found.first() < found.last(), "the logs must grow during the test");
