@@ -165,21 +165,8 @@ fn a_member_with_a_disk_starts_only_on_its_state() {
     assert!(service.refusal(worker(0)).contains("its log is missing"));
 }
 
-/// Waiting for the stalled member would delay a request in every attempt, whereas a busy machine delays only some.
 #[test]
 fn a_stalled_member_does_not_stop_the_others_and_joins_again() {
-    let deadline = Instant::now() + Duration::from_secs(60);
-    loop {
-        let longest = longest_request_beside_a_stalled_member();
-        if longest < Duration::from_millis(1_500) {
-            break;
-        }
-        assert!(Instant::now() < deadline, "{longest:?}");
-    }
-}
-
-/// Stalls a member until its session ends, and checks that it joins again. Returns the longest latency of the other member.
-fn longest_request_beside_a_stalled_member() -> Duration {
     let service = Service::new(&DIRECT, Storage::None);
     let _all = [FRONT, worker(0), worker(1)].map(|place| service.start(place));
     let (_, before) = (service.joined(0), service.joined(1));
@@ -191,11 +178,11 @@ fn longest_request_beside_a_stalled_member() -> Duration {
         assert_eq!(client.ask(0, 0).0, 0);
         longest = longest.max(start.elapsed());
     }
+    assert!(longest < Duration::from_millis(1_500), "{longest:?}");
     service.lost(1);
     drop(gate);
     assert_eq!(service.joined(1), before);
     assert_eq!(client.ask(1, 3).1, 3);
-    longest
 }
 
 #[test]
