@@ -1,12 +1,13 @@
 //! Reads uses of flows: `f(x, leader, 3)` and `x.f::<u64>(leader, 3)`.
 
-use super::{Call, Given, Signature};
+use super::earlier::complete_multi_paxos;
+use super::{Call, Given};
 use crate::suggest::closest;
 use crate::text::cursor::{Cursor, Name};
-use crate::text::fragment::{self, Expression};
+use crate::text::fragment;
 use crate::text::lex::{Delimiter, Lexical, is_name};
 use crate::text::reader::Reader;
-use crate::{Code, Constant, Diagnostic, ElementType, LibraryModule};
+use crate::{Code, Diagnostic, ElementType, LibraryModule};
 
 impl Reader {
     /// Reads a use of the flow `name` behind that name; `at` operators of the chain stand before it. `None` when an
@@ -41,7 +42,7 @@ impl Reader {
         }
         let mut call = Call { flow, at, has_receiver: method, types, arguments, span: name.span.to(group.span) };
         let signature = &self.flows[flow];
-        add_proxy_share(&mut call, signature);
+        complete_multi_paxos(&mut call, signature);
         let found = call.arguments.len() + usize::from(method);
         if found != signature.parameters.len() {
             let (due, gets) = (count(signature.parameters.len(), "argument"), found.to_string());
@@ -121,18 +122,6 @@ impl Reader {
             .label(format!("expected {due}"))
             .note(signature.name.span, "declared here")
             .help(format!("write it as `{}{types}({})`", name.text, list(&signature.parameters)))
-    }
-}
-
-/// Completes a use of `multi_paxos` that omits `proxy_share`, which releases before 0.1.4 did not have. It affects only predicted rates.
-fn add_proxy_share(call: &mut Call, Signature { name, parameters, .. }: &Signature) {
-    let receivers = usize::from(call.has_receiver);
-    if name.text == "multi_paxos"
-        && receivers + call.arguments.len() + 1 == parameters.len()
-        && let Some(at) = parameters.iter().skip(receivers).position(|parameter| parameter.text == "proxy_share")
-    {
-        let quoted = Constant::from_canonical("0.0", call.span);
-        call.arguments.insert(at, Given::Constant(Expression { tree: syn::parse_quote!(0.0), quoted, offset: None }));
     }
 }
 

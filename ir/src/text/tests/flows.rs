@@ -441,3 +441,37 @@ fn multi_paxos_may_omit_its_proxy_share() {
     };
     assert_eq!(expanded("0.25"), expanded("0.25, 0.0"));
 }
+
+#[test]
+fn multi_paxos_accepts_the_signature_of_0_1_1() {
+    let expanded = |call: &str| {
+        let (program, diagnostics) = parse(&format!(
+            r#"use std::replicated; cluster nodes[3]; external clients;
+            struct Put {{ seq: u64, acked: u64, attempt: u64, value: u64 }}
+            fn lane(put: &Put) -> u64 {{ put.value }}
+            fn serve(state: &mut u64, put: Put) -> u64 {{ put.value + *state }}
+            flow outer<Request>(asked, #[rejoin] members, select) {{
+                let (replies, redirects) = {call};
+                (replies, redirects)
+            }}
+            let requests = clients.input::<(MemberId<nodes>, Put)>("requests").demux(nodes);
+            let (replies, redirects) = requests.outer::<Put>(nodes, lane);
+            clients.output("replies", replies); clients.output("redirects", redirects);"#
+        ));
+        assert!(!diagnostics.iter().any(crate::Diagnostic::is_error), "{diagnostics:?}");
+        program.to_string()
+    };
+    for order_of in ["lane", "select", "|put| put.value / 2"] {
+        let current = expanded(&format!(
+            "asked.multi_paxos::<Request, u64, u64, u64>(members, members, members, 0.0, 0.0, |all| all, |ordered_request| {{
+                let order_of: fn(&Request) -> u64 = {order_of};
+                let shard = order_of(ordered_request) % 32;
+                (0u64..).find(|key| suki_runtime::route::stable_hash(key, |key| *key) % 32 == shard).unwrap_or(0)
+            }}, |(shard, _)| *shard, serve, |_| false, |_, _| unreachable!())"
+        ));
+        assert!(current.contains("const SHARDS: u64 = 32;"), "the translation assumes 32 shards");
+        let rest = format!("members, members, members, |all| all, {order_of}, |(shard, _)| *shard, serve");
+        assert_eq!(expanded(&format!("asked.multi_paxos::<Request, u64, u64>({rest})")), current);
+        assert_eq!(expanded(&format!("multi_paxos::<Request, u64, u64>(asked, {rest})")), current);
+    }
+}
