@@ -349,7 +349,7 @@ mod tests {
         let address = Address::Tcp(at.to_string());
         // Timers fire in the order of their deadlines, however late this thread wakes.
         let limited = async { timeout(Duration::from_millis(2 * CONNECT_MS_MAX), connect(&address)).await };
-        let error = runtime.block_on(limited).expect("it gives up in time").expect_err("nobody answers");
+        let error = runtime.block_on(limited).expect("it gives up in time").expect_err("no peer answers");
         assert_eq!(error.kind(), io::ErrorKind::TimedOut);
         for _ in queue {
             host.accept().expect("it waits");

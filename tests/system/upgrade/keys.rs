@@ -66,7 +66,7 @@ fn money_is_conserved_while_partitions_are_killed_and_migrated() {
             let (debit, credit, amount) = (id * 7 / 3 % ACCOUNTS, id * 5 / 2 % ACCOUNTS, 1 + id % 9);
             let transfer = json!({"id": id, "debit": debit, "credit": credit, "amount": amount});
             let send = || {
-                let current = address.lock().expect("nobody panics").clone();
+                let current = address.lock().expect("no thread panics").clone();
                 post(&current, &transfer)
             };
             let mut reply = None;
@@ -86,7 +86,7 @@ fn money_is_conserved_while_partitions_are_killed_and_migrated() {
     };
     let start = |file: &PathBuf| {
         let service = Service::start("transfers", file, &data);
-        *address.lock().expect("nobody panics") = service.address.clone();
+        *address.lock().expect("no thread panics") = service.address.clone();
         service
     };
     let books = std::thread::scope(|scope| {
