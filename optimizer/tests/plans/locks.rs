@@ -71,6 +71,22 @@ fn a_step_is_not_locked_unless_its_element_lists_its_keys_and_may_be_overtaken()
 }
 
 #[test]
+fn locks_and_a_barrier_partition_two_scans_of_one_process() {
+    let fees = r#"
+        enum Event { Paid(ClientId, u64), Fee(u64) }
+        #[rate(0.0001)]
+        let fees = clients.input::<u64>("fees").send(bank).map(|(_, fee)| Event::Fee(fee));
+        let charged: (ClientId, u64) = paid.unordered().map(|(client, amount)| Event::Paid(client, amount)).union(fees).arrival_order()
+            .scan(|| 0u64, #[cost_ns(20_000)] |fee, event, out| match event {
+                Event::Fee(new) => *fee = new,
+                Event::Paid(client, amount) => out.push((client, amount ^ *fee)),
+            });
+        clients.output("out", charged.unordered());"#;
+    let outcome = planned(&bank(r#"clients.output("out", paid.unordered());"#, fees), false);
+    assert!(locks(&outcome) && suki_ir::barrier::has_barrier(&outcome.plan) && gain(&outcome) > 10.0, "{}", outcome.plan);
+}
+
+#[test]
 fn a_hot_key_limits_the_gain() {
     let [cold, hot] = [BANK, &bank("let paid", "#[hot_key(0.2)] let paid")].map(|text| gain(&planned(text, false)));
     assert!(hot < 5.0 && hot < cold / 2.0, "{hot}x with a hot key, and {cold}x without");
