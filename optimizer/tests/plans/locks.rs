@@ -83,7 +83,11 @@ fn locks_and_a_barrier_partition_two_scans_of_one_process() {
             });
         clients.output("out", charged.unordered());"#;
     let outcome = planned(&bank(r#"clients.output("out", paid.unordered());"#, fees), false);
-    assert!(locks(&outcome) && suki_ir::barrier::has_barrier(&outcome.plan) && gain(&outcome) > 10.0, "{}", outcome.plan);
+    assert!(
+        locks(&outcome) && suki_ir::barrier::has_barrier(&outcome.plan) && gain(&outcome) > 10.0,
+        "{}",
+        outcome.plan
+    );
 }
 
 #[test]

@@ -114,7 +114,8 @@ impl Args {
     /// A dry run or a base reads the cluster only if `--context` names one.
     pub(super) fn recall(&self, program: &str, ui: &Ui) -> Result<Self, Problem> {
         if (self.dry_run || self.kustomize.is_some()) && self.cluster.context.is_none() {
-            return Ok(self.clone());
+            // A base stores its own flags.
+            return self.merge(&[]).map(|(args, _)| args).map_err(Problem::could_not_run);
         }
         let name = Deployment::new(self.name.as_deref().unwrap_or(program), "").name;
         let kubectl = self.cluster.connect(&[])?;

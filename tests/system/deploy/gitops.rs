@@ -54,6 +54,16 @@ impl<'a> Repository<'a> {
         applied.lines().find(|name| name.starts_with("job")).expect("it has a Job").into()
     }
 
+    /// Applies the overlay, and waits until its Job has refused to stop the service for this `reason`.
+    fn assert_refused(&self, reason: &str) {
+        let job = self.apply();
+        wait_until(&job, || {
+            std::thread::sleep(POLL_INTERVAL);
+            let pods = self.0.kubectl(&["get", "pods", "-l", "app.kubernetes.io/component=rollout", "-o", "json"]);
+            pods.contains(&format!("without stopping it, because {reason}"))
+        });
+    }
+
     /// Applies the overlay, and waits until its Job has completed.
     #[track_caller]
     fn roll_out(&self) {
@@ -119,9 +129,7 @@ fn kubectl_alone_installs_and_upgrades_a_store_on_kubernetes() {
         // Without TLS, the new processes could not connect to the old ones.
         let before = uids();
         repository.write(&filtered, &["--context", "test", "--without-tls"]);
-        let job = repository.apply();
-        let state = || cluster.kubectl(&["get", "pods", "-l", "app.kubernetes.io/component=rollout", "-o", "json"]);
-        wait_until(&job, || (std::thread::sleep(POLL_INTERVAL), state().contains("without stopping it, because")).1);
+        repository.assert_refused("the use of TLS changes");
         assert_eq!(uids(), before);
         cluster.kubectl(&["delete", "pod", "gitops-nodes-0-0-0"]);
         wait_until("the pod waits", || {
@@ -150,11 +158,15 @@ fn a_service_in_rust_is_rolled_by_kubectl_and_administered_on_kubernetes() {
     let (cluster, program) = (Cluster::new("tally"), in_rust("suki-tally"));
     let (repository, flags) = (Repository::new(&cluster), ["--http", "--without-tls", "--plan", "source"]);
     let add = |amount: u32| post_to(&cluster.gateway(), "Tally/a/add", &json!({ "amount": amount }));
-    repository.write(&numbered(&program, "gitops", 0), &flags);
+    repository.write(&program, &flags);
     repository.roll_out();
     assert_eq!(add(5), Ok(json!(5)));
+    // All replicas of a service must run the same methods. Only the copy of its state shows that the executable differs.
     repository.write(&numbered(&program, "gitops", 1), &flags);
+    repository.assert_refused("the new code cannot run beside the old");
+    repository.write(&program, &[&flags[..], &["--env", "MARK=$(1)"]].concat());
     repository.roll_out();
+    assert_eq!(cluster.of_pods(".spec.containers[0].env[2].name"), ["MARK"; 3]);
     assert_eq!(add(2), Ok(json!(7)));
 
     let keys = cluster.suki_opt(&["admin", "keys", "--deployed", "tally", "--key", "a"]);
