@@ -16,6 +16,7 @@ mod planning;
 mod random;
 
 use campaign::{Campaign, Trial};
+use std::collections::BTreeSet;
 use std::path::Path;
 
 #[global_allocator]
@@ -71,10 +72,12 @@ fn long_campaign_of_equivalence() {
             next = seeds.end;
             campaign.run(seeds.map(Trial::of_seed).collect());
         }
-        let required = coverage::required().into_iter().filter(|it| coverage::is_transformation(it)).collect();
+        let required =
+            BTreeSet::from_iter(coverage::required().into_iter().filter(|it| coverage::is_transformation(it)));
+        // The search for rare features comes afterwards, because it can take longer than the programs themselves.
+        required.iter().for_each(|feature| println!("{:6} {feature}", campaign.features.get(feature).unwrap_or(&0)));
         let rare =
             campaign.cover(&required, (count / PROGRAMS_PER_USE) as usize, next..next + count * SEEDS_PER_PROGRAM);
-        required.iter().for_each(|feature| println!("{:6} {feature}", campaign.features.get(feature).unwrap_or(&0)));
         campaign.assert_no_failure();
         assert!(rare.is_empty(), "too few plans have {rare:?}: add a fragment to tests/equivalence/fragments");
     });
