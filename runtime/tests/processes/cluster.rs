@@ -5,6 +5,7 @@ use std::io::{self, Read, Write};
 use std::net::TcpStream;
 use std::os::unix::net::UnixStream;
 use std::path::Path;
+use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::Duration;
 use suki_runtime::wire::frame::{self, HEADER_BYTES};
@@ -15,12 +16,13 @@ use tempfile::TempDir;
 /// Nothing in these tests takes so long unless it is broken.
 pub const PATIENCE: Duration = Duration::from_secs(30);
 
-/// A folder of its own, gone at the end.
-pub struct Folder(TempDir);
+/// A temporary directory, which is deleted with the last of its clones.
+#[derive(Clone)]
+pub struct Folder(Arc<TempDir>);
 
 impl Folder {
     pub fn new() -> Folder {
-        Folder(tempfile::tempdir().expect("a temporary directory"))
+        Folder(tempfile::tempdir().expect("a temporary directory").into())
     }
 
     pub fn path(&self) -> &Path {
@@ -89,10 +91,10 @@ impl Cluster {
         node: impl FnOnce() -> N + Send + 'static,
     ) -> Running {
         let (plan, stop) = (self.plan, Stop::default());
-        let path = self.folder.path().to_path_buf();
+        let folder = self.folder.clone();
         let (tcp, asked) = (self.tcp, stop.clone());
         let thread = std::thread::spawn(move || {
-            let cluster = std::mem::ManuallyDrop::new(Cluster { plan, folder: Folder(path), tcp });
+            let cluster = Cluster { plan, folder, tcp };
             let mut options = cluster.options(place);
             options.stop = asked;
             change(&mut options);
