@@ -50,8 +50,13 @@ pub struct Base {
 impl Base {
     /// The variable in which the Job gets the settings.
     pub const VARIABLE: &str = "SUKI_BASE";
-    /// The file of the record with the version whose pods may start. If it is missing, all may.
+    /// The file of the record with a line `COMPONENT=VERSION` for the pods that may start. If it is missing, all may.
     pub const ADMITTED: &str = "admitted-v1";
+
+    /// Returns the version that the `text` of that file admits for a `component`.
+    pub(crate) fn admitted<'t>(text: &'t str, component: &str) -> &'t str {
+        text.lines().find_map(|line| line.strip_prefix(component)?.strip_prefix('=')).unwrap_or_default()
+    }
 
     /// Describes a version without optional settings.
     pub fn new(deployment: Deployment) -> Self {
@@ -192,8 +197,9 @@ pub(crate) fn auxiliary(main: &Value, name: &str, action: &[&str]) -> Value {
 
 /// Makes the pods of a StatefulSet or Deployment wait until `version` is admitted. No running pod stops before that.
 fn gate(object: &mut Value, version: &str) {
-    let main = container(object);
-    let mut gate = auxiliary(main, "admit", &["admit", "--upgrade", version]);
+    let (main, line) =
+        (container(object), format!("{}={version}", objects::component(object).as_str().unwrap_or_default()));
+    let mut gate = auxiliary(main, "admit", &["admit", "--upgrade", &line]);
     let mounts = main["volumeMounts"].as_array().into_iter().flatten();
     gate["volumeMounts"] = mounts.filter(|mount| mount["name"] == "addresses").cloned().collect();
     let all = &mut object["spec"]["template"]["spec"]["initContainers"];

@@ -250,14 +250,14 @@ impl Record {
         self.object["metadata"]["annotations"][FLAGS] = json!(json!(flags).to_string());
     }
 
-    /// Returns the version of the base whose pods may start, if a base has been applied since the last `deploy`.
-    pub fn admitted(&self) -> Option<&str> {
-        self.object["data"][Base::ADMITTED].as_str()
+    /// Returns the version of the base whose pods of this `component` may start, if a base has been applied since the last `deploy`.
+    pub fn admitted(&self, component: &str) -> Option<&str> {
+        Some(Base::admitted(self.object["data"][Base::ADMITTED].as_str()?, component))
     }
 
-    /// Lets only the pods of this version of a base start.
-    pub fn admit(&mut self, version: &str) {
-        self.object["data"][Base::ADMITTED] = json!(version);
+    /// Lets only processes and gateways of these versions of a base start.
+    pub fn admit(&mut self, processes: &str, gateways: &str) {
+        self.object["data"][Base::ADMITTED] = json!(format!("instance={processes}\ngateway={gateways}\n"));
     }
 
     /// Returns the version of the runtime in the executables, if it is known.

@@ -286,8 +286,9 @@ impl<'a> Rollout<'a> {
                 return Ok(Some(reason));
             }
             // If the migration failed, it would restore templates whose pods never start.
-            let is_refused =
-                |set: &Value| objects::version(set).is_some_and(|it| old.admitted().is_some_and(|own| own != it));
+            let is_refused = |set: &Value| {
+                objects::version(set).is_some_and(|it| old.admitted("instance").is_some_and(|own| own != it))
+            };
             if sets.iter().any(is_refused) {
                 let why = "the applied base has a version that does not run; first apply the previous base, or deploy the running version";
                 return Err(self.refusal("migrate", &self.deployment.name, why));

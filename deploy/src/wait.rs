@@ -82,7 +82,8 @@ impl Workloads {
     /// Returns the `sets` with the containers that their pods run. Those of a base may have a newer template.
     pub fn as_running(&self, mut sets: Vec<Value>) -> Vec<Value> {
         for set in sets.iter_mut().filter(|set| is_on_delete(set)) {
-            if let Some(pod) = self.pod(name_of(set)) {
+            // A pod that waits in its init container has never run.
+            if let Some(pod) = self.pod(name_of(set)).filter(|pod| pod["status"]["phase"] != "Pending") {
                 set["spec"]["template"]["spec"]["containers"] = pod["spec"]["containers"].clone();
             }
         }

@@ -162,18 +162,18 @@ fn wait() -> suki_supervisor::Result<()> {
     Ok(())
 }
 
-/// Waits until the record admits `version`, or belongs to `deploy`. Fails on a stop signal.
+/// Waits until the record has the line `version`, or belongs to `deploy`. Fails on a stop signal.
 fn wait_until_admitted(version: &str, ui: &Ui) -> suki_supervisor::Result<()> {
     let (stop, file, mut is_reported) =
         (StopSignal::listen()?, Path::new(MEMBER_RECORD).with_file_name(Base::ADMITTED), false);
     loop {
         match std::fs::read_to_string(&file) {
-            Ok(admitted) if admitted == version => return Ok(()),
+            Ok(admitted) if admitted.lines().any(|line| line == version) => return Ok(()),
             // While the node updates the record, a name can briefly lead nowhere.
             Err(_) if std::fs::symlink_metadata(&file).is_err() => return Ok(()),
             _ if std::mem::replace(&mut is_reported, true) => {}
             _ => ui.say(&format!(
-                "version {version} does not start until its rollout Job admits it; the log of that Job has the reason"
+                "{version} does not start until its rollout Job admits it; the log of that Job has the reason"
             )),
         }
         stop.check()?;

@@ -54,13 +54,13 @@ impl<'a> Rollout<'a> {
         self.adopt(old.as_ref())?;
         self.watch.begin_strictly()?;
         let mut target = self.target(&all.sets);
-        target.record.admit(&self.id);
+        target.record.admit(&self.id, &self.id);
         if let Some(mut old) = old {
             let members = old.manifest.has_rejoin().then(|| old.members.clone());
             self.unclaimed.set(members.clone());
-            if old.admitted().is_none() {
+            if old.admitted("instance").is_none() {
                 // `deploy` has made the running version. Until this write, any pod would pass its init container.
-                old.admit("");
+                old.admit("", "");
                 self.store(&old, old.upgrade.as_ref())?;
                 self.unclaimed.set(members);
             }
@@ -71,13 +71,22 @@ impl<'a> Rollout<'a> {
             self.provide_secrets()?;
             // The founders of an interrupted installation have never run, so all pods may be replaced together.
             let is_new = !self.unborn_founders().is_empty();
-            if old.admitted() != Some(&self.id) {
-                let mut record = if is_new { target.record.clone() } else { old };
-                record.admit(&self.id);
-                self.enter(if is_new { Phase::Finishing } else { Phase::Rolling }, &record)?;
-                refresh_pods(self.kubectl, &self.deployment);
+            let admit = |phase: Phase, record: &Record| {
+                self.enter(phase, record).inspect(|()| refresh_pods(self.kubectl, &self.deployment))
+            };
+            if is_new {
+                admit(Phase::Finishing, &target.record)?;
+                self.delete_outdated(&self.sets_in(self.new))?;
+            } else if [old.admitted("instance"), old.admitted("gateway")] == [Some(self.id.as_str()); 2] {
+                self.roll_pods()?;
+            } else {
+                // New gateways would refuse the old processes, so they come last.
+                let gateways = old.admitted("gateway").unwrap_or_default().to_string();
+                old.admit(&self.id, &gateways);
+                admit(Phase::Rolling, &old)?;
+                self.roll_pods()?;
+                admit(Phase::Finishing, &target.record)?;
             }
-            if is_new { self.delete_outdated(&self.sets_in(self.new)) } else { self.roll_pods() }?;
         } else {
             self.check_sets(&target, &all)?;
             self.provide_secrets()?;

@@ -125,6 +125,8 @@ fn kubectl_alone_installs_and_upgrades_a_store_on_kubernetes() {
         repository.roll_out();
         let images = cluster.of_pods(".spec.containers[0].image");
         assert!(images.iter().all(|image| second.contains(image) && !first.contains(image)), "{images:?}");
+        let restarts = cluster.kubectl(&["get", "pods", "-o", "jsonpath={..containerStatuses..restartCount}"]);
+        assert!(restarts.split(' ').all(|count| count == "0"), "{restarts}");
 
         // Without TLS, the new processes could not connect to the old ones.
         let before = uids();
