@@ -32,7 +32,8 @@ const BARRIERS: [(&str, Mark); 6] = [
 ];
 
 /// The transformations that a certificate does not name, each with a test for a plan.
-const SHAPES: [(&str, Shape); 4] = [
+const SHAPES: [(&str, Shape); 5] = [
+    ("rule lock-keys beside a barrier", |plan| suki_ir::locks::are_used(plan) && suki_ir::barrier::has_barrier(plan)),
     ("rule implement-scan with unique IDs", |plan| {
         let issues = |it: &Operator| it.op.closures().iter().any(|closure| closure.text().contains("UniqueIds"));
         let streams = suki_ir::check::infer(plan).0;
