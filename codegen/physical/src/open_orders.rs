@@ -7,7 +7,7 @@
 use crate::PhysicalPlan;
 use std::collections::{BTreeMap, BTreeSet};
 use suki_ir::barrier::{Role, roles};
-use suki_ir::delivery::{Delivery, keys_in_order};
+use suki_ir::delivery::Delivery;
 use suki_ir::{Kind, Op, OperatorId, Order};
 
 /// The treatment of *siblings*: the elements that result from one input of the process, or from one tick.
@@ -39,8 +39,7 @@ impl PhysicalPlan {
             return BTreeMap::new();
         }
         let (delivery, roles) = (Delivery::of(&self.program, &self.streams), roles(&self.program));
-        let keys_in_order = keys_in_order(&self.program, &self.streams);
-        let mut analysis = Analysis { plan: self, delivery, keys_in_order, found: BTreeMap::new() };
+        let mut analysis = Analysis { plan: self, delivery, found: BTreeMap::new() };
         for id in self.order().filter(|id| roles[id.index()] == Role::Ordinary && !self.is_external(self.at(*id))) {
             if let Some(open) = analysis.open_order(id) {
                 analysis.found.insert(id, open);
@@ -58,8 +57,6 @@ impl PhysicalPlan {
 struct Analysis<'a> {
     plan: &'a PhysicalPlan,
     delivery: Delivery,
-    /// Whether each stream carries the order of an `ordered_by`, which has reordered it as far as that allows.
-    keys_in_order: Vec<bool>,
     /// The results for the operators so far, which include all that are upstream.
     found: BTreeMap<OperatorId, OpenOrder>,
 }
@@ -94,8 +91,7 @@ impl Analysis<'_> {
             let is_observed = delayed.iter().any(|id| observes_order(plan.op(*id)));
             return is_observed.then_some(OpenOrder { siblings: Siblings::Separable, may_wait });
         }
-        let is_kept = |kept: &[bool]| kept[plan.input(id, 0).index()];
-        let is_open = input.order == Order::None && !is_kept(&self.delivery.by_sender) && !is_kept(&self.keys_in_order);
+        let is_open = input.order == Order::None && !self.delivery.by_sender[plan.input(id, 0).index()];
         // A log is replayed in order, even through a union.
         let is_replayed = || self.upstream(id).iter().any(|source| plan.op(*source).recovers().is_some());
         (is_open && !is_replayed() && !self.is_bypassed(id, &delayed)).then(|| {
