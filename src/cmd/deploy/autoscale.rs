@@ -8,6 +8,8 @@ use crate::cmd::read;
 use crate::cmd::request::FileRequest;
 use crate::problem::Problem;
 use crate::ui::Ui;
+use std::collections::BTreeSet;
+use std::path::PathBuf;
 use std::str::FromStr;
 use std::time::{Duration, Instant};
 use suki_deploy::autoscale::{Scaler, Size, initial_size, shrink_threshold};
@@ -46,9 +48,14 @@ impl FromStr for Limits {
 
 /// Plans all sizes, deploys one, and follows the load until a stop signal arrives.
 pub fn run(args: &Args, limits: Limits, stop: &StopSignal, ui: &Ui) -> Result<(), Problem> {
+    let settings = args.settings();
     let sizes = stop.interruptible(|| sizes(args, limits, ui))?;
     ui.say(&table(&sizes, args.cpu_percent));
     let deploy_size = |at: usize| {
+        if let Some((path, _)) = args.settings().symmetric_difference(&settings).next() {
+            let problem = Problem::failed(format!("{} has changed since autoscaling began", path.display()));
+            return Err(problem.help("undo that edit, or start the command again to deploy it"));
+        }
         let mut sized = args.clone();
         sized.search.max_machines = Some(sizes[at].budget);
         deploy(&sized, stop, ui)
@@ -75,6 +82,23 @@ pub fn run(args: &Args, limits: Limits, stop: &StopSignal, ui: &Ui) -> Result<()
     watched
 }
 
+impl Args {
+    /// Returns the files other than the program that each change of size reads, with their contents.
+    pub(super) fn settings(&self) -> BTreeSet<(PathBuf, Vec<u8>)> {
+        let paths = [self.patches.clone(), self.search.profile.clone(), self.search.target.as_ref().map(PathBuf::from)];
+        let (mut open, mut files) = (Vec::from_iter(paths.into_iter().flatten()), BTreeSet::new());
+        let mut seen = BTreeSet::new();
+        while let Some(path) = open.pop() {
+            if path.is_file() {
+                files.extend(std::fs::read(&path).map(|contents| (path, contents)));
+            } else if path.canonicalize().is_ok_and(|directory| seen.insert(directory)) {
+                open.extend(std::fs::read_dir(path).into_iter().flatten().flatten().map(|entry| entry.path()));
+            }
+        }
+        files
+    }
+}
+
 fn watch(
     mut scaler: Scaler,
     interval: Duration,
@@ -84,7 +108,8 @@ fn watch(
     ui: &Ui,
     deploy_size: impl Fn(usize) -> Result<(), Problem>,
 ) -> Result<(), Problem> {
-    let mut status = String::from("measuring the load");
+    let deployed_plan = || Deployed::find(kubectl, name).map(|deployed| deployed.manifest.hash);
+    let (mut status, mut own_plan) = (String::from("measuring the load"), deployed_plan()?);
     loop {
         let (live, next) = (ui.live(), Instant::now() + interval);
         // This loop never ends, so its status would fill a log.
@@ -107,6 +132,10 @@ fn watch(
                 continue;
             }
         };
+        if deployed.manifest.hash != own_plan {
+            let problem = Problem::failed(format!("cannot scale {name}: another command has deployed another version"));
+            return Err(problem.help("a change of size would revert it; start autoscaling again with that version"));
+        }
         let load = scaler.bottleneck_load(load);
         let wanted = scaler.observe(load, Instant::now());
         status = scaler.describe(load, wanted);
@@ -115,7 +144,10 @@ fn watch(
         drop(live);
         ui.say(&status);
         match deploy_size(wanted) {
-            Ok(()) => scaler.reset(Some(wanted)),
+            Ok(()) => {
+                scaler.reset(Some(wanted));
+                own_plan = deployed_plan()?;
+            }
             // Without a running service there is no load that could trigger another attempt.
             Err(problem) if stop.received().is_some() || is_unfinished(kubectl, name) => return Err(problem),
             Err(problem) => {

@@ -32,3 +32,15 @@ fn a_pinned_program_ignores_edits_of_its_files() {
         assert_eq!([edits(&args), edits(&pinned)], [[true; 2], [false; 2]], "{plan}");
     }
 }
+
+#[test]
+fn the_autoscaler_notices_edits_of_patches_and_of_the_target() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let path = |name: &str| dir.path().join(name).display().to_string();
+    std::fs::create_dir_all(path("patches/pods")).expect("a directory");
+    let args = Command::parse_from(["deploy", "a.ir", "--patches", &path("patches"), "--target", &path("t.toml")]).args;
+    for (name, is_read) in [("patches/pods/limits.yaml", true), ("t.toml", true), ("notes.txt", false)] {
+        let [before, after] = ["1", "2"].map(|text| std::fs::write(path(name), text).ok().map(|()| args.settings()));
+        assert_eq!(before != after, is_read, "{name}");
+    }
+}
