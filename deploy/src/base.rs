@@ -207,6 +207,9 @@ fn gate(object: &mut Value, version: &str) {
     object["metadata"]["annotations"][VERSION] = json!(version);
     if is_set(object) {
         object["spec"]["updateStrategy"] = json!({ "type": ON_DELETE });
+        // A version that lacks this process is refused, so the process must outlive its base.
+        object["metadata"]["annotations"]["argocd.argoproj.io/sync-options"] = json!("Prune=false");
+        object["metadata"]["annotations"]["kustomize.toolkit.fluxcd.io/prune"] = json!("disabled");
     } else {
         object["spec"]["strategy"] = json!({ "type": "RollingUpdate", "rollingUpdate": { "maxUnavailable": 0 } });
     }
@@ -242,13 +245,13 @@ mod tests {
 
     #[test]
     fn only_a_base_is_overwritten() {
-        let dir = std::env::temp_dir().join(format!("suki-base-{}", std::process::id()));
+        let parent = tempfile::tempdir().expect("a directory");
+        let dir = parent.path().join("base");
         assert!(Base::check_directory(&dir).is_ok());
         std::fs::create_dir_all(&dir).expect("a directory");
         for (text, is_allowed) in [("resources: []\n", false), (MARKER, true)] {
             std::fs::write(dir.join(KUSTOMIZATION), text).expect("a file");
             assert_eq!(Base::check_directory(&dir).is_ok(), is_allowed, "{text}");
         }
-        std::fs::remove_dir_all(&dir).expect("it is ours");
     }
 }

@@ -23,7 +23,7 @@ const RUNTIME: &str = "suki-opt/runtime";
 /// The annotation with the [`Upgrade`] as JSON. Its name has the version of that format.
 const UPGRADE: &str = "suki-opt/upgrade-v1";
 /// The annotation with the flags of `deploy`, as a JSON array of words. Its name has the version of that format.
-const FLAGS: &str = "suki-opt/flags-v1";
+pub const FLAGS: &str = "suki-opt/flags-v1";
 /// The annotations that belong to the record. Others, such as the autoscaler's, are left alone.
 const ANNOTATIONS: [&str; 4] = [PROGRAM, "suki-opt/plan", RUNTIME, FLAGS];
 /// The prefix of the keys that hold the files of the previous version, while pods read those of the new one.
@@ -245,7 +245,7 @@ impl Record {
         self.object["data"][SHARED_VOLUME] = json!(json!(volume).to_string());
     }
 
-    /// Records the flags for [`stored_flags`].
+    /// Records the flags for [`stored_flags`](crate::stored_flags).
     pub fn set_flags(&mut self, flags: &[String]) {
         self.object["metadata"]["annotations"][FLAGS] = json!(json!(flags).to_string());
     }
@@ -288,15 +288,6 @@ impl Record {
         record.object["data"] = files.into();
         record
     }
-}
-
-/// Returns the flags that the last rollout of the deployment `name` has [stored](crate::Rollout::set_flags), if any.
-///
-/// An annotation that is not a list of words is returned as one word, so that the caller rejects it like any invalid flag.
-pub fn stored_flags(kubectl: &Kubectl, name: &str) -> Result<Vec<String>> {
-    let configmap = kubectl.json(&["get", "configmap", name])?.unwrap_or_default();
-    let text = configmap["metadata"]["annotations"][FLAGS].as_str().unwrap_or("[]");
-    Ok(serde_json::from_str(text).unwrap_or_else(|_| vec![text.into()]))
 }
 
 /// Reads the members that belong to the `manifest` of a ConfigMap.

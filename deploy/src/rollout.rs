@@ -290,7 +290,8 @@ impl<'a> Rollout<'a> {
                 objects::version(set).is_some_and(|it| old.admitted("instance").is_some_and(|own| own != it))
             };
             if sets.iter().any(is_refused) {
-                let why = "the applied base has a version that does not run; first apply the previous base, or deploy the running version";
+                let why = "the applied base has a version that does not run; first apply the previous base, \
+                           deploy the running version, or stop the service with `undeploy`, which keeps its data";
                 return Err(self.refusal("migrate", &self.deployment.name, why));
             }
             self.note(&format!("stopping all processes to migrate the state, because {reason}"));

@@ -79,6 +79,14 @@ impl Workloads {
         self.set(set).zip(self.pod(set)).is_some_and(|(set, pod)| !has_template(set, pod) && !is_terminating(pod))
     }
 
+    /// Lists the StatefulSets that an unfinished rollout has reached: their pods have the current template, and an outdated pod is older.
+    pub fn replaced(&self) -> Vec<String> {
+        let created = |set: &str| self.pod(set)?["metadata"]["creationTimestamp"].as_str();
+        let (outdated, others): (Vec<_>, Vec<_>) = self.sets.iter().map(name_of).partition(|set| self.is_outdated(set));
+        let Some(oldest) = outdated.into_iter().filter_map(created).min() else { return Vec::new() };
+        others.into_iter().filter(|set| created(set) > Some(oldest)).map(Into::into).collect()
+    }
+
     /// Returns the `sets` with the containers that their pods run. Those of a base may have a newer template.
     pub fn as_running(&self, mut sets: Vec<Value>) -> Vec<Value> {
         for set in sets.iter_mut().filter(|set| is_on_delete(set)) {
@@ -180,10 +188,16 @@ impl<'a> Watch<'a> {
         Ok(())
     }
 
-    /// Begins like [`Watch::begin`], but never continues without a member that is down. An earlier attempt may have broken it.
+    /// Begins like [`Watch::begin`], but allows for an earlier attempt that has broken some pods.
+    ///
+    /// It never continues without a member that is down, and counts all restarts of the pods that have been [replaced](Workloads::replaced).
     pub fn begin_strictly(&mut self) -> Result<()> {
         self.begin()?;
         self.absence = Absence::never().into();
+        let all = self.settled_workloads()?;
+        for pod in all.replaced().iter().filter_map(|set| all.pod(set)) {
+            self.earlier.remove(&uid(pod));
+        }
         Ok(())
     }
 
@@ -450,6 +464,20 @@ mod tests {
             (json!({ "reason": reason, "message": "m" }), json!({ "exitCode": 137, "reason": "OOMKilled" }));
         let last = if restarts > 0 { json!({ "terminated": ended }) } else { json!({}) };
         json!({ "containerStatuses": [{ "restartCount": restarts, "state": { "waiting": waiting }, "lastState": last }] })
+    }
+
+    #[test]
+    fn only_current_pods_that_are_newer_than_an_outdated_one_count_as_replaced() {
+        let pod = |(name, revision, created)| {
+            let labels = json!({ "controller-revision-hash": revision });
+            json!({ "metadata": { "name": name, "labels": labels, "creationTimestamp": created } })
+        };
+        let replaced = |revision: &str| {
+            let set = |name| json!({ "metadata": { "name": name }, "status": { "updateRevision": revision } });
+            let pods = [("a-0", "second", "10:05"), ("b-0", "first", "10:00"), ("c-0", "first", "10:01")];
+            Workloads { sets: ["a", "b", "c"].map(set).into(), pods: pods.map(pod).into() }.replaced()
+        };
+        assert_eq!(["second", "first", "third"].map(replaced), [vec!["a"], vec![], vec![]]);
     }
 
     #[test]

@@ -35,7 +35,7 @@ pub struct Described {
     pub tls: bool,
     /// Whether it was built for speed.
     pub optimised: bool,
-    /// The version of its `suki` crate; the first releases do not report it.
+    /// The version of its `suki` crate; the first releases do not report it. A service adds `+` and the hash of its executable.
     #[serde(default)]
     pub runtime: Option<String>,
     /// Whether it runs as its plan says.

@@ -419,6 +419,11 @@ fn post(address: &str, body: &Value) -> Result<Value, String> {
 /// Sends a request to an input of a gateway, and returns the reply, or else the whole response. Retries connecting,
 /// and repeats a request that has timed out while it was held.
 fn post_to(address: &str, input: &str, body: &Value) -> Result<Value, String> {
+    post_with(address, input, "", body)
+}
+
+/// Sends a request like [`post_to`], with further header lines.
+fn post_with(address: &str, input: &str, headers: &str, body: &Value) -> Result<Value, String> {
     let (body, began) = (body.to_string(), Instant::now());
     loop {
         assert!(began.elapsed() < Duration::from_secs(1_800), "no gateway accepts the request");
@@ -426,7 +431,7 @@ fn post_to(address: &str, input: &str, body: &Value) -> Result<Value, String> {
             std::thread::sleep(Duration::from_millis(50));
             continue;
         };
-        let head = format!("POST /{input} HTTP/1.1\r\nHost: test\r\nConnection: close\r\nContent-Length:");
+        let head = format!("POST /{input} HTTP/1.1\r\nHost: test\r\n{headers}Connection: close\r\nContent-Length:");
         let sent = stream.write_all(format!("{head} {}\r\n\r\n{body}", body.len()).as_bytes());
         let mut response = String::new();
         sent.and_then(|()| stream.read_to_string(&mut response)).map_err(|error| error.to_string())?;

@@ -41,8 +41,15 @@ impl<'a> Rollout<'a> {
     ///
     /// If the service would have to stop, its processes remain as they are, and the inner error is the reason.
     pub fn follow(&mut self) -> Result<Result<(), String>> {
-        let (old, all) = (self.record()?, self.watch.workloads()?);
+        let (mut old, all) = (self.record()?, self.watch.workloads()?);
         self.check_kind(old.as_ref())?;
+        let members = old.as_ref().filter(|old| old.manifest.has_rejoin()).map(|old| old.members.clone());
+        if let Some(old) = old.as_mut().filter(|old| old.admitted("instance").is_none()) {
+            // `deploy` has made the running version. Until this write, any pod would pass its init container.
+            old.admit("", "");
+            self.unclaimed.set(members.clone());
+            self.store(old, old.upgrade.as_ref())?;
+        }
         match &old {
             Some(old) if old.upgrade.as_ref().is_some_and(Upgrade::is_migration) => old.check_finished()?,
             Some(_) => self.check_origin(old.as_ref())?,
@@ -56,14 +63,7 @@ impl<'a> Rollout<'a> {
         let mut target = self.target(&all.sets);
         target.record.admit(&self.id, &self.id);
         if let Some(mut old) = old {
-            let members = old.manifest.has_rejoin().then(|| old.members.clone());
-            self.unclaimed.set(members.clone());
-            if old.admitted("instance").is_none() {
-                // `deploy` has made the running version. Until this write, any pod would pass its init container.
-                old.admit("", "");
-                self.store(&old, old.upgrade.as_ref())?;
-                self.unclaimed.set(members);
-            }
+            self.unclaimed.set(members);
             if let Some(reason) = self.obstacle(&old, &target, &all)? {
                 return Ok(Err(reason));
             }
@@ -113,8 +113,20 @@ impl<'a> Rollout<'a> {
         if let Some(reason) = self.difference(old, target, &sets, has_new_code).reason_to_stop() {
             return Ok(Some(reason));
         }
-        let dry_run = if has_new_code { self.dry_run(old)? } else { None };
-        Ok(dry_run.filter(|it| it.needs_full_stop).map(|_| "the new code cannot run beside the old".into()))
+        if !has_new_code {
+            return Ok(None);
+        }
+        let was_admitted = [old.admitted("instance"), old.admitted("gateway")].contains(&Some(&self.id));
+        match self.dry_run(old)? {
+            Some(result) => Ok(result.needs_full_stop.then(|| "the new code cannot run beside the old".into())),
+            None if was_admitted => Ok(None),
+            // Otherwise the deletion of any pod would admit a version that an earlier attempt has refused.
+            None => {
+                let why =
+                    "its state cannot be checked; if a pod is down, apply the previous base, or use `suki-opt deploy`";
+                Err(self.refusal("roll out", &self.deployment.name, why))
+            }
+        }
     }
 
     /// Fails unless the base has a StatefulSet for each recorded member, and none is lost. No member can be replaced during a rollout.
@@ -148,7 +160,7 @@ impl<'a> Rollout<'a> {
 
     /// Replaces the fault domains that have outdated pods, including those that a patch outdates meanwhile.
     fn roll_pods(&self) -> Result<()> {
-        let mut replaced = Vec::new();
+        let mut replaced = self.watch.settled_workloads()?.replaced();
         loop {
             let is_outdated =
                 |processes: &[String], all: &Workloads| self.set_names(processes).iter().any(|it| all.is_outdated(it));
@@ -160,6 +172,9 @@ impl<'a> Rollout<'a> {
             };
             self.options.context.stop.check()?;
             let sets = self.set_names(&batch.processes);
+            if batch.is_ready {
+                self.watch.wait(&replaced, Restarts::Forbidden)?;
+            }
             self.note(&format!("replacing {}", batch.processes.join(", ")));
             self.replace(self.new, &batch, || {
                 self.delete_outdated(&sets)?;

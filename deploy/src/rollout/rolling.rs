@@ -22,7 +22,7 @@ const CLIENTS_TIMEOUT: Duration = Duration::from_secs(35);
 pub(super) struct Batch {
     pub processes: Vec<String>,
     /// Whether it is one ready fault domain, or else all those that are not ready.
-    is_ready: bool,
+    pub is_ready: bool,
 }
 
 /// The connections of a process.

@@ -114,8 +114,10 @@ impl Difference<'_> {
             return Some(describe(&json!(old.manifest), &json!(new)));
         } else if has_new_code && new.forms.is_empty() {
             "the new executables do not describe their messages"
-        } else if has_new_code && (old.runtime().is_none() || old.runtime() != self.runtime) {
+        } else if has_new_code && (old.runtime().is_none() || old.runtime().map(release) != self.runtime.map(release)) {
             "another version of suki-opt has built the running processes"
+        } else if has_new_code && old.runtime() != self.runtime {
+            "the executable of the service changes, and all replicas must run the same one"
         } else if pairs().any(|(old, new)| uses_tls(old) != uses_tls(new)) {
             "the use of TLS changes"
         } else if self.has_new_files || pairs().any(|(old, new)| container(old)["command"] != container(new)["command"])
@@ -132,6 +134,11 @@ impl Difference<'_> {
     }
 }
 
+/// Returns the version of a runtime without its build metadata, which identifies the executable of a Rust service.
+fn release(runtime: &str) -> &str {
+    runtime.split_once('+').map_or(runtime, |(release, _)| release)
+}
+
 /// Describes the first difference between two manifests, given as JSON, that are not [similar](Manifest::is_similar).
 fn describe(old: &Value, new: &Value) -> String {
     let lists = [
@@ -144,7 +151,7 @@ fn describe(old: &Value, new: &Value) -> String {
     ];
     let entries = |manifest: &Value, list: &str| manifest[list].as_array().cloned().unwrap_or_default();
     let found = lists.iter().find_map(|(list, noun)| describe_list(noun, &entries(old, list), &entries(new, list)));
-    found.unwrap_or_else(|| "a type in the messages changes".into())
+    found.unwrap_or_else(|| "a type in the messages changes, or a channel without a name moves".into())
 }
 
 fn describe_list(noun: &str, old: &[Value], new: &[Value]) -> Option<String> {
@@ -191,6 +198,9 @@ mod tests {
         check(json!([a, channel("b_demux", "u32", "")]), "the channel `b` is removed, and `b_demux` is added");
         check(json!([a, channel("b", "u64", "")]), "the channel `b` changes its `element` from `u32` to `u64`");
         check(json!([b, a]), "the channel `a` changes its position");
-        check(json!([a, channel("b", "u32", "x.ir:3")]), "a type in the messages changes");
+        check(
+            json!([a, channel("b", "u32", "x.ir:3")]),
+            "a type in the messages changes, or a channel without a name moves",
+        );
     }
 }

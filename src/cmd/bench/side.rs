@@ -118,14 +118,13 @@ mod tests {
 
     #[test]
     fn plans_of_an_earlier_run_are_not_written_over() {
-        let keep = std::env::temp_dir().join(format!("suki-keep-{}", std::process::id()));
-        let [each, turn] = ["plan-3-each", "plan-3-turn"].map(|name| keep.join(name));
+        let keep = tempfile::tempdir().expect("a directory");
+        let [each, turn] = ["plan-3-each", "plan-3-turn"].map(|name| keep.path().join(name));
         fs::create_dir_all(&each).expect("there is room");
         assert!(link("plan-3-each", &turn).is_ok());
         fs::write(turn.join("program"), "the same").expect("there is room");
         assert!(apart(&turn).is_ok() && apart(&each).is_ok());
         assert!(!turn.exists());
         assert_eq!(fs::read_to_string(each.join("program")).ok().as_deref(), Some("the same"));
-        let _ = fs::remove_dir_all(keep);
     }
 }

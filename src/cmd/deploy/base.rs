@@ -77,7 +77,7 @@ impl Args {
         drop(step);
         base.write(manifest, cluster.as_ref(), dir)?;
         ui.say(&format!(
-            "wrote a base with the image {}\n`kubectl apply -k {}` starts the rollout, and `kubectl wait job/{} --for=delete --timeout=20m` waits for it",
+            "wrote a base with the image {}\n`kubectl apply -k {}` starts the rollout, and `kubectl wait job/{} --for=condition=complete --timeout=20m` waits for it",
             image.name,
             quoted(dir),
             base.job_name()

@@ -7,7 +7,7 @@ use crate::Flow;
 use std::ffi::OsString;
 use std::os::unix::process::CommandExt;
 use suki_ir::{HASH_START, hash_text};
-use suki_runtime::log;
+use suki_runtime::{executable_fingerprint, log};
 
 /// Becomes a `suki-opt` that does what `verb` says, and says itself what is wrong. Returns only if there is none.
 pub(super) fn call(flow: &Flow, verb: &str, flags: &[String]) -> Failure {
@@ -59,12 +59,15 @@ pub(super) fn describe(flow: &Flow, mut arguments: Vec<String>) -> Result<(), Fa
     let (one, is_planned) = chosen_by(Kept::read, flow, &mut arguments)?;
     let (program, default_plan) = (one.program().to_string(), is_planned && Kept::is_default(flow)?);
     let forms = one.forms().iter().fold(HASH_START, |hash, form| hash_text(hash, &form.to_string()));
+    // The replicas of a service must run one executable, so another one counts as another runtime.
+    let build = flow.services.and_then(|_| executable_fingerprint()).map(|hash| format!("+{hash:016x}"));
+    let runtime = format!("{}{}", env!("CARGO_PKG_VERSION"), build.unwrap_or_default());
     let described = serde_json::json!({
         "name": flow.name, "plan": Kept::text(flow, &program), "program": program, "planned": is_planned,
         "hash": format!("{:016x}", one.plan().hash), "forms": format!("{forms:016x}"),
         "checker": one.annex().and_then(|annex| annex.stamp.as_ref()).map_or(0, |stamp| stamp.checker),
         "tls": cfg!(feature = "tls"), "optimised": !cfg!(debug_assertions),
-        "default_plan": default_plan, "scales_gateway": true, "runtime": env!("CARGO_PKG_VERSION"),
+        "default_plan": default_plan, "scales_gateway": true, "runtime": runtime,
     });
     log::product(&described.to_string());
     Ok(())

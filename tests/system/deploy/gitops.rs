@@ -1,7 +1,8 @@
 //! Services on the real cluster that `kubectl apply -k` installs and upgrades, and the commands that reach into their pods.
 
-use super::history::linearizable_during;
-use super::{Cluster, POLL_INTERVAL, changed_file, path_of, post, post_to};
+use super::history::{counter_in_store, linearizable_during};
+use super::replacement::until_answered;
+use super::{Cluster, POLL_INTERVAL, changed_file, path_of, post, post_to, post_with};
 use crate::support::runs::wait_until;
 use crate::support::{fresh, in_rust, numbered, root, scratch};
 use crate::upgrade::poison::SUMS;
@@ -56,11 +57,15 @@ impl<'a> Repository<'a> {
 
     /// Applies the overlay, and waits until its Job has refused to stop the service for this `reason`.
     fn assert_refused(&self, reason: &str) {
-        let job = self.apply();
-        wait_until(&job, || {
+        self.apply();
+        self.wait_for_failure(&format!("without stopping it, because {reason}"));
+    }
+
+    fn wait_for_failure(&self, message: &str) {
+        wait_until(message, || {
             std::thread::sleep(POLL_INTERVAL);
             let pods = self.0.kubectl(&["get", "pods", "-l", "app.kubernetes.io/component=rollout", "-o", "json"]);
-            pods.contains(&format!("without stopping it, because {reason}"))
+            pods.contains(message)
         });
     }
 
@@ -68,15 +73,7 @@ impl<'a> Repository<'a> {
     #[track_caller]
     fn roll_out(&self) {
         let job = self.apply();
-        let has =
-            |field: &str| self.0.kubectl(&["get", &job, "--ignore-not-found", "-o", &format!("jsonpath={{{field}}}")]);
-        for _ in 0..400 {
-            if has(".metadata.name").is_empty() {
-                return;
-            }
-            std::thread::sleep(POLL_INTERVAL);
-        }
-        panic!("{}{}", self.0.kubectl(&["get", "pods"]), self.0.kubectl(&["logs", &job]));
+        self.0.kubectl(&["wait", &job, "--for=condition=complete", "--timeout=10m"]);
     }
 }
 
@@ -93,13 +90,21 @@ impl Cluster {
             [".spec.serviceAccountName", ".spec.tolerations[0].key", ".spec.containers[0].resources.limits.memory"];
         assert_eq!(fields.map(|field| self.of_pods(field)), ["ours", "dedicated", "1Gi"].map(|value| [value; 3]));
     }
-}
 
-/// Returns the number of UDP datagrams that have reached the node, where only the cluster's DNS server listens for them.
-fn dns_queries() -> u64 {
-    let counters = std::fs::read_to_string("/proc/net/snmp").expect("it is Linux");
-    let line = counters.lines().rfind(|line| line.starts_with("Udp:")).expect("it counts datagrams");
-    line.split(' ').nth(1).and_then(|count| count.parse().ok()).expect("it is a number")
+    /// Returns the number of UDP datagrams that each gateway has sent. All of them are DNS queries.
+    fn dns_queries(&self) -> Vec<u64> {
+        let selector = "app.kubernetes.io/component=gateway";
+        let uids = self.kubectl(&["get", "pods", "-l", selector, "-o", "jsonpath={.items[*].metadata.uid}"]);
+        let sent_by = |uid: &str| {
+            let read = |process: &Path, file| std::fs::read_to_string(process.join(file)).ok();
+            let processes = std::fs::read_dir("/proc").ok()?.flatten().map(|entry| entry.path());
+            let mut own = processes.filter(|it| read(it, "cgroup").is_some_and(|groups| groups.contains(uid)));
+            let counters = own.find_map(|process| read(&process, "net/snmp"))?;
+            let mut rows = counters.lines().filter(|line| line.starts_with("Udp:")).map(str::split_whitespace);
+            rows.next()?.zip(rows.next()?).find(|(name, _)| *name == "OutDatagrams")?.1.parse().ok()
+        };
+        uids.split(' ').map(|uid| sent_by(uid).expect("the pod has a process on this host")).collect()
+    }
 }
 
 #[test]
@@ -108,20 +113,21 @@ fn kubectl_alone_installs_and_upgrades_a_store_on_kubernetes() {
     let (cluster, example) = (Cluster::new("gitops"), root().join("examples/store.ir"));
     let (repository, flags) = (Repository::new(&cluster), ["--http", "--plan", "source"]);
     let version = |changes: &[(&str, &str)]| changed_file(&example, "store-deployed", changes);
-    let at_start = dns_queries();
-    repository.write(&version(&[]), &flags);
+    let original = repository.write(&version(&[]), &flags);
     repository.roll_out();
     cluster.assert_patched();
 
-    let (before, seconds) = (dns_queries(), 20);
+    // The period is long enough for the queries of one rare attempt at all vacant slots.
+    let (before, seconds) = (cluster.dns_queries(), 60);
     std::thread::sleep(Duration::from_secs(seconds));
-    println!("{} DNS queries in {seconds} idle seconds", dns_queries() - before);
-    assert!(before > at_start && dns_queries() - before < seconds);
+    let idle = Vec::from_iter(cluster.dns_queries().iter().zip(&before).map(|(now, before)| now - before));
+    println!("the gateways sent {before:?} DNS queries to start, and {idle:?} in {seconds} idle seconds");
+    assert!(idle.len() == 2 && !before.contains(&0) && idle.iter().all(|queries| *queries < seconds));
 
     let filtered = version(&[(".demux(nodes);", ".demux(nodes).filter(|(_, request)| request.key.len() < 200);")]);
     let (first, uids) = (cluster.of_pods(".spec.containers[0].image"), || cluster.of_pods(".metadata.uid"));
     let second = repository.write(&filtered, &["--context", "test", "--no-stop"]);
-    linearizable_during(&cluster.gateway(), || {
+    linearizable_during(counter_in_store(cluster.gateway()), || {
         repository.roll_out();
         let images = cluster.of_pods(".spec.containers[0].image");
         assert!(images.iter().all(|image| second.contains(image) && !first.contains(image)), "{images:?}");
@@ -143,6 +149,11 @@ fn kubectl_alone_installs_and_upgrades_a_store_on_kubernetes() {
         std::thread::sleep(Duration::from_secs(10));
         assert_eq!(cluster.of_pods(".status.phase"), ["Pending", "Running", "Running"]);
 
+        // Other code needs a copy of the state, which the missing pod cannot provide.
+        std::fs::write(repository.1.join("base/objects.json"), &original).expect("a file");
+        repository.apply();
+        repository.wait_for_failure("its state cannot be checked");
+
         std::fs::write(repository.1.join("base/objects.json"), &second).expect("a file");
         repository.roll_out();
         assert_eq!(uids()[1..], before[1..]);
@@ -163,11 +174,18 @@ fn a_service_in_rust_is_rolled_by_kubectl_and_administered_on_kubernetes() {
     repository.write(&program, &flags);
     repository.roll_out();
     assert_eq!(add(5), Ok(json!(5)));
-    // All replicas of a service must run the same methods. Only the copy of its state shows that the executable differs.
-    repository.write(&numbered(&program, "gitops", 1), &flags);
-    repository.assert_refused("the new code cannot run beside the old");
-    repository.write(&program, &[&flags[..], &["--env", "MARK=$(1)"]].concat());
-    repository.roll_out();
+    let address = cluster.gateway();
+    let counter = |count: Option<u64>| {
+        let (method, body) = if count.is_some() { ("add", json!({ "amount": 1 })) } else { ("total", json!({})) };
+        let header = count.map(|count| format!("Idempotency-Key: {count}\r\n")).unwrap_or_default();
+        until_answered(|| post_with(&address, &format!("Tally/b/{method}"), &header, &body)).as_u64().expect("a number")
+    };
+    linearizable_during(counter, || {
+        repository.write(&numbered(&program, "gitops", 1), &flags);
+        repository.assert_refused("the executable of the service changes");
+        repository.write(&program, &[&flags[..], &["--env", "MARK=$(1)"]].concat());
+        repository.roll_out();
+    });
     assert_eq!(cluster.of_pods(".spec.containers[0].env[2].name"), ["MARK"; 3]);
     assert_eq!(add(2), Ok(json!(7)));
 

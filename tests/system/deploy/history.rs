@@ -1,6 +1,6 @@
-//! Concurrent clients of the store, and the check that their history is linearizable.
+//! Concurrent clients of a counter, and the check that their history is linearizable.
 //!
-//! One client counts up with `Replace(n - 1, n)`, which has no effect when it is repeated, and two others read. Each reply thus shows
+//! One client counts up, with a call that has no effect when it is repeated, and two others read. Each reply thus shows
 //! the counter at some moment of its call. For such a register, the history is linearizable if no value precedes its write, and no
 //! call shows a smaller value than one that had ended before it began.
 
@@ -28,8 +28,19 @@ fn violation(history: &[Call]) -> Option<&Call> {
     })
 }
 
-/// Records a history at the gateway `address` during `scenario`, and checks it. Returns the longest call.
-pub(super) fn linearizable_during(address: &str, scenario: impl FnOnce()) -> Duration {
+/// Returns a counter in the store behind the gateway `address`.
+pub(super) fn counter_in_store(address: String) -> impl Fn(Option<u64>) -> u64 + Sync {
+    move |count| {
+        let replace = |old: u64| json!({ "Replace": [(old > 0).then(|| old.to_string()), (old + 1).to_string()] });
+        let reply = call(&address, &json!({ "key": "counter", "op": count.map_or(json!("Read"), replace) }));
+        reply["value"].as_str().map_or(0, |text| text.parse().expect("it is a number"))
+    }
+}
+
+/// Records a history during `scenario`, and checks it. Returns the longest call.
+///
+/// `counter(None)` reads the counter. `counter(Some(n))` raises it from `n`, and returns its old or new value.
+pub(super) fn linearizable_during(counter: impl Fn(Option<u64>) -> u64 + Sync, scenario: impl FnOnce()) -> Duration {
     let is_over = AtomicBool::new(false);
     let client = |is_write: bool| {
         let mut history = Vec::new();
@@ -37,10 +48,7 @@ pub(super) fn linearizable_during(address: &str, scenario: impl FnOnce()) -> Dur
         let mut is_last = false;
         while !std::mem::replace(&mut is_last, is_over.load(SeqCst)) {
             let (began, count) = (Instant::now(), history.len() as u64);
-            let replace = json!({ "Replace": [(count > 0).then(|| count.to_string()), (count + 1).to_string()] });
-            let reply =
-                call(address, &json!({ "key": "counter", "op": if is_write { replace } else { json!("Read") } }));
-            let found = reply["value"].as_str().map_or(0, |text| text.parse().expect("it is a number"));
+            let found = counter(is_write.then_some(count));
             assert!(!is_write || [count, count + 1].contains(&found), "found {found} after writing {count}");
             history.push(Call {
                 began,

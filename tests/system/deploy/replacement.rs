@@ -14,9 +14,14 @@ use std::time::{Duration, Instant};
 
 /// Repeats a request until it has a reply.
 pub(super) fn call(address: &str, request: &Value) -> Value {
+    until_answered(|| post(address, request))
+}
+
+/// Repeats an idempotent request until it has a reply.
+pub(super) fn until_answered(request: impl Fn() -> Result<Value, String>) -> Value {
     let began = Instant::now();
     loop {
-        match post(address, request) {
+        match request() {
             Ok(reply) => return reply,
             Err(response) => assert!(began.elapsed() < Duration::from_secs(180), "{response}"),
         }

@@ -229,8 +229,9 @@ fn a_compatible_version_replaces_one_fault_domain_at_a_time() {
     // The client of the first fault domain needs a while to find its new pod.
     let mut queries = 0;
     cluster.cluster().intercept = Box::new(move |call, _| {
-        queries += usize::from(call.contains(FRONT) && call.ends_with("counters"));
-        let is_away = call.ends_with("counters") && (2..=3).contains(&queries);
+        let is_query = call.contains(FRONT) && call.ends_with("counters");
+        queries += usize::from(is_query);
+        let is_away = is_query && (2..=3).contains(&queries);
         is_away.then(|| Ok(json!({ "peers": [], "clients_connected": 0 }).to_string().into()))
     });
     assert!(!has_paused(&deploy(&cluster, &PLANNED_NEXT, &[])));

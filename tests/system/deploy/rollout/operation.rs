@@ -2,6 +2,7 @@
 
 use super::super::assert_fails;
 use super::*;
+use crate::support::{in_rust, numbered};
 use std::process::Child;
 use std::sync::mpsc::channel;
 
@@ -133,6 +134,31 @@ fn omitted_flags_remove_nothing_until_they_are_unset() {
 }
 
 #[test]
+fn gateways_and_variables_of_a_release_without_stored_flags_remain() {
+    let cluster = StandIn::new("inferred");
+    deploy(&cluster, &FIRST, &["--env", "PRICE=$(5)=$$", "--env", "EMPTY="]);
+    let before = Service::of(&cluster);
+    let forget = |record: &mut Value| record["metadata"]["annotations"]["suki-opt/flags-v1"].take();
+    assert!(cluster.cluster().find("configmap", "shop").map(forget).is_some_and(|flags| flags.is_string()));
+    let mut bare = cluster.command(&["deploy", path_of(&FIRST.0), "--load", "true", "--without-tls"]);
+    assert_fails(&run(bare.env("SUKI_PLAN", &FIRST.1)), 0, &["shop remembers: --env=EMPTY=.. --env=PRICE=.. --http"]);
+    assert_eq!(Service::of(&cluster), before);
+}
+
+#[test]
+fn a_stop_is_predicted_for_another_executable_of_a_service() {
+    let (cluster, program) = (StandIn::new("methods"), in_rust("suki-tally"));
+    let deploy = |program: &Path, flags: &[&str]| {
+        let words = ["deploy", path_of(program), "--name", "tally", "--load", "true", "--without-tls", "--no-stop"];
+        run(cluster.command(&words).args(["--plan", "source"]).args(flags))
+    };
+    assert_fails(&deploy(&program, &[]), 0, &[]);
+    let dry_run = ["--dry-run", "--context", "test", "--env", "A=1"];
+    assert_fails(&deploy(&program, &dry_run), 0, &["tally keeps running"]);
+    assert_fails(&deploy(&numbered(&program, "methods", 1), &dry_run), 1, &["the executable of the service changes"]);
+}
+
+#[test]
 fn a_stop_is_predicted_and_can_be_refused() {
     let cluster = running("predicted");
     let (before, dry_run) = (Service::of(&cluster), ["--dry-run", "--context", "test"]);
@@ -151,7 +177,11 @@ fn a_stop_is_predicted_and_can_be_refused() {
 #[test]
 fn adding_and_removing_a_filter_rolls_although_it_renames_a_channel() {
     let cluster = running("filtered");
-    assert_fails(&deploy(&cluster, &Version::new(8, false), &["--no-stop"]), 0, &["channel names `orders`"]);
+    assert_fails(
+        &deploy(&cluster, &Version::new(8, false), &["--no-stop"]),
+        0,
+        &["channel names `orders`, `orders_send`"],
+    );
     assert!(!deploy(&cluster, &FIRST, &["--no-stop"]).stderr.contains("channel names"));
 }
 
