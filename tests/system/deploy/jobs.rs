@@ -138,6 +138,11 @@ fn a_partitioned_job_writes_each_row_once_although_pods_are_deleted_on_kubernete
     assert_fails(&cluster.try_deploy(&program, &flags), 1, &["notes has failed", "notes.csv", "noon"]);
     cluster.kubectl(&["wait", "jobs", "--all", "--for=condition=Failed", "--timeout=2m"]);
     assert_fails(&cluster.suki_opt(&["status", "notes"]), 1, &["noon"]);
+    assert_fails(&cluster.try_deploy(&program, &flags), 2, &["append its rows to `late.csv` a second time"]);
+    if files.join("late.csv").exists() {
+        fs::rename(files.join("late.csv"), files.join("late.old")).expect("it is ours");
+    }
+    assert_eq!(cluster.suki_opt(&["undeploy", "notes"]).code, 0);
 
     let starts = || (0..END).step_by(1_000);
     write("notes.csv", &table(&mut starts().flat_map(|start| (start..start + 1_000).rev())));
