@@ -203,6 +203,12 @@ fn remove(kubectl: &Kubectl, deployment: &Deployment, is_job: bool, delete_data:
     crate::addons::remove(kubectl, deployment, delete_data)?;
     if delete_data {
         kubectl.delete_selected("persistentvolumeclaims,configmaps,secrets", selector)?;
+        // Only a base has these, and the role `edit` may not list the last two.
+        for kinds in ["networkpolicies,serviceaccounts", "rolebindings,roles"] {
+            if kubectl.list(kinds, selector).is_ok_and(|found| !found.is_empty()) {
+                kubectl.delete_selected(kinds, selector)?;
+            }
+        }
     }
     Ok(volumes)
 }

@@ -18,6 +18,9 @@ use suki_supervisor::members::Cluster;
 /// The fields that rollouts rely on, in an object and in its main container.
 const FIXED: [&str; 3] = ["/spec/selector", "/spec/serviceName", "/spec/updateStrategy"];
 const FIXED_IN_CONTAINER: [&str; 4] = ["name", "image", "command", "args"];
+/// The labels by which commands find objects, pods and volumes. Patches may only add to them.
+const LABELS: [&str; 3] =
+    ["/metadata/labels", "/spec/template/metadata/labels", "/spec/volumeClaimTemplates/0/metadata/labels"];
 
 /// The effect of a Kustomize component on each object of a deployment.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -151,6 +154,14 @@ impl Patches {
                 let field = path.rsplit('/').next().unwrap_or_default();
                 return Err(format!("they change the `{field}` of {id}, which only suki-opt may set"));
             }
+            for path in LABELS {
+                let mut labels = old.pointer(path).and_then(Value::as_object).into_iter().flatten();
+                if let Some((label, _)) =
+                    labels.find(|(key, value)| new.pointer(path).map(|all| &all[key]) != Some(value))
+                {
+                    return Err(format!("they change the label `{label}` of {id}, which only suki-opt may set"));
+                }
+            }
             changes.extend(Change::between(Some(old), Some(new)).map(|change| (id, change)));
         }
         Ok(Self(changes))
@@ -220,6 +231,14 @@ mod tests {
         let mut expected = set(json!([main, { "name": "proxy" }]), "data-7");
         expected["spec"]["volumeClaimTemplates"][0]["spec"]["class"] = json!("fast");
         assert_eq!(later, [expected]);
+    }
+
+    #[test]
+    fn patches_may_only_add_labels() {
+        let labelled = |labels: Value| json!({ "kind": "Service", "metadata": { "name": "a", "labels": labels } });
+        let is_allowed = |labels| Patches::between(&[labelled(json!({ "name": "a" }))], vec![labelled(labels)]).is_ok();
+        let patched = [json!({ "name": "a", "team": "b" }), json!({ "name": "b" }), json!({}), Value::Null];
+        assert_eq!(patched.map(is_allowed), [true, false, false, false]);
     }
 
     #[test]

@@ -76,8 +76,9 @@ impl Args {
         base.deliver(&image, loader, &scratch.path().join("image.tar"))?;
         drop(step);
         base.write(manifest, cluster.as_ref(), dir)?;
+        let namespace = base.deployment.namespace.as_ref().map(|name| format!(" -n {name}")).unwrap_or_default();
         ui.say(&format!(
-            "wrote a base with the image {}\n`kubectl apply -k {}` starts the rollout, and `kubectl wait job/{} --for=condition=complete --timeout=20m` waits for it",
+            "wrote a base with the image {}\n`kubectl apply -k {}` starts the rollout, and `kubectl wait{namespace} job/{} --for=condition=complete --timeout=20m` waits for it",
             image.name,
             quoted(dir),
             base.job_name()

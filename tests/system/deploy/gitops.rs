@@ -194,6 +194,8 @@ fn a_service_in_rust_is_rolled_by_kubectl_and_administered_on_kubernetes() {
     let refused = cluster.suki_opt(&["admin", "retry", "--deployed", "tally", "failed/7/42"]);
     assert!(refused.code == 1 && refused.stderr.contains("cannot retry failed/7/42"), "{refused:?}");
     assert_eq!(cluster.suki_opt(&["undeploy", "tally", "--delete-data"]).code, 0);
+    let kinds = "all,networkpolicies,serviceaccounts,rolebindings,roles";
+    assert_eq!(cluster.kubectl(&["get", kinds, "-l", "app.kubernetes.io/name=tally", "-o", "name"]), "");
 }
 
 #[test]
