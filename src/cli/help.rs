@@ -73,6 +73,7 @@ const TASKS: &[(&str, &[Entry])] = &[
     ("Deploy to Kubernetes", &[
         ("deploy", "Deploy or upgrade a program", &["examples/store.ir --http", "app.ir --dry-run"]),
         ("status", "Show the processes of a deployment", &["store"]),
+        ("admin", "Inspect or repair a deployed Rust service", &["overdue --deployed seats"]),
         ("undeploy", "Remove a deployment", &["store"]),
     ]),
     ("Editors and shells", &[
