@@ -1,8 +1,8 @@
 //! Attributes the CPU time of operators, messages and logs to the locations that spend it.
 
 use crate::alignment::aligned;
-use crate::op_cost::stated_ns;
 use crate::op_cost::{has_whole_key, whole_key_ns};
+use crate::op_cost::{lock_ns, stated_ns};
 use crate::role::{Role, Roles, lives_at};
 use crate::{
     Calls, Flush, IdleRoot, KeySpread, LogCost, MessageCalls, MessageCost, Peer, Rate, Rates, RoleLoad, Target,
@@ -120,12 +120,13 @@ impl Costs<'_> {
         for id in self.program.operator_ids() {
             let operator = self.program.operator(id);
             // The step of a `scan` with locks runs once for each event, not for each message.
-            let moved_ns = locked.iter().map(|wiring| {
+            let locks_ns = locked.iter().map(|wiring| {
                 let step_ns = stated_ns(self.target, &self.program.operator(wiring.scan).op);
                 step_ns * (f64::from(id == wiring.start) - f64::from(id == wiring.scan))
+                    + lock_ns(self.target) * f64::from(id == wiring.channel)
             });
             let op_ns = op_ns(self.target, self.flush, &operator.op)
-                + moved_ns.sum::<f64>()
+                + locks_ns.sum::<f64>()
                 + scopes::work_ns(self.target, &operator.op, &self.streams[id.index()]);
             let message = self.message(id);
             let charge = |what, (at, rate), each, is_replicated| Charge {

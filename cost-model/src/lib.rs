@@ -76,7 +76,7 @@ pub use latency::{OutputLatency, gateway_delay_ns, link_delay_ns};
 pub use load::{Bound, RoleLoad, Throughput, throughput};
 pub use memory::kept_bytes;
 pub use message::{LocalShare, MessageCost};
-pub use op_cost::{op_ns, stated_ns, whole_key_ns};
+pub use op_cost::{lock_ns, op_ns, stated_ns, whole_key_ns};
 pub use piggyback::piggyback;
 pub use profile::{Measured, Profile, ProfileError, operators_of_lets};
 pub use rate::{Rate, Rates, rates, rates_by};

@@ -29,6 +29,14 @@ pub fn stated_ns(target: &Target, op: &Op) -> f64 {
     target.factors().unwrap_or_default().closures * if waits { PROGRAM_ANSWER_NS } else { stated as f64 }
 }
 
+/// Returns the CPU time for one message of locks beyond its transport: listing its keys, and copying and storing its entries.
+#[doc(hidden)]
+pub fn lock_ns(target: &Target) -> f64 {
+    /// The price in lookups of a key, so that it follows the speed of the target. `TARGETS.md` has the measurement.
+    const LOOKUPS: f64 = 48.0;
+    target.factors().unwrap_or_default().operators * LOOKUPS * target.operators.hash_ns
+}
+
 /// Returns the CPU time for routing an element of `bytes` by the hash of all of it, for which the sender encodes it a second time.
 pub fn whole_key_ns(target: &Target, flush: Flush, bytes: f64) -> f64 {
     if bytes > SMALL_KEY_BYTES_MAX { edge(target, flush, Calls::default(), bytes, 1.0).send_ns } else { 0.0 }

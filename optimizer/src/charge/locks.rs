@@ -3,7 +3,7 @@
 use super::{Charge, Charges, Prices, SharedCalls};
 use crate::volume::Volumes;
 use egg::Id;
-use suki_cost_model::{LogCost, MessageCost, Peer, Rate, op_ns, stated_ns};
+use suki_cost_model::{LogCost, MessageCost, Peer, Rate, lock_ns, op_ns, stated_ns};
 use suki_ir::locks::Wiring;
 use suki_ir::{Fact, Op};
 use suki_rewrites::analyses::Encoded;
@@ -33,7 +33,9 @@ impl Charges {
         let (sent, bytes) = (Rate { total: sent, hottest: sent }, message_bytes(encoded, volumes, site.stream));
         let ns = |op: &Op| op_ns(target, flush, op);
         let stage_ns = ns(&Op::Unordered);
-        let work_ns = ns(&Op::Union) + ns(&Op::ArrivalOrder) + ns(scan) - stated_ns(target, scan) + 2.0 * stage_ns;
+        let work_ns = ns(&Op::Union) + ns(&Op::ArrivalOrder) + ns(scan) - stated_ns(target, scan)
+            + 2.0 * stage_ns
+            + lock_ns(target);
 
         let cost = MessageCost {
             target,

@@ -90,6 +90,14 @@ fn locks_and_a_barrier_partition_two_scans_of_one_process() {
     );
 }
 
+/// With locks, this program measures a fifth of its throughput as written.
+#[test]
+fn a_step_that_costs_less_than_its_locks_is_not_partitioned() {
+    let cheap = include_str!("../../../benches/services/transfers.ir");
+    let costly = cheap.replace("|ledger, event, out|", "#[cost_ns(5_000)] |ledger, event, out|");
+    assert_eq!([cheap, &costly].map(|text| locks(&planned(text, false))), [false, true]);
+}
+
 #[test]
 fn a_hot_key_limits_the_gain() {
     let [cold, hot] = [BANK, &bank("let paid", "#[hot_key(0.2)] let paid")].map(|text| gain(&planned(text, false)));
