@@ -6,52 +6,43 @@
 //!
 //! The partitions of a location fail together, and their channels lose nothing, so there is no commit protocol.
 
+mod encodings;
 mod keys;
+mod table;
 #[cfg(test)]
 mod tests;
 
-pub use keys::{Keys, Table};
+pub use encodings::Encodings;
+pub use keys::Keys;
+pub use table::Table;
 
 use crate::route::AnyKey;
 use crate::unique_ids::Reserved;
-use keys::encoded;
+use crate::wire::with_encoded;
+use encodings::TRANSPARENT;
+use keys::Key;
+use rustc_hash::FxHashMap;
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, VecDeque};
-
-/// The encoding of a key or a value.
-type Bytes = Vec<u8>;
-
-/// The copy of one entry of a table.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
-struct Entry {
-    table: u8,
-    key: Bytes,
-    /// `None` if the table has no such entry.
-    value: Option<Bytes>,
-}
-
-/// A locked key, with the entries that belong to it.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
-struct Held {
-    key: Bytes,
-    entries: Vec<Entry>,
-}
+use std::collections::VecDeque;
 
 /// An event on its way through its keys.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 struct Visit<E> {
     event: E,
-    held: Vec<Held>,
+    /// The number of keys that it has locked.
+    held: usize,
+    /// Its next key, and then the values of the locked entries. Their tables and keys follow from the event.
+    encodings: Encodings,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 enum Message<E> {
     /// An event as the program has routed it.
     Start(E),
-    /// An event with its next key, and the sender's [`Reserved::last`].
-    Visit(Bytes, Visit<E>, u64),
-    /// The entries of a key after a step, and the sender's [`Reserved::last`].
-    Release(Held, u64),
+    /// An event for its next key, and the sender's [`Reserved::last`].
+    Visit(Visit<E>, u64),
+    /// A locked key, followed by the table, key and new value of each of its entries; and the sender's [`Reserved::last`].
+    Release(Encodings, u64),
 }
 
 /// The input of a `scan` with locks, for events of the type `E`.
@@ -68,7 +59,7 @@ impl<E> KeyLockMessage<E> {
     pub fn route(&self) -> AnyKey {
         AnyKey::from_encoding(match &self.0 {
             Message::Start(_) => Vec::new(),
-            Message::Visit(key, ..) | Message::Release(Held { key, .. }, _) => key.clone(),
+            Message::Visit(Visit { encodings, .. }, _) | Message::Release(encodings, _) => encodings.first().to_vec(),
         })
     }
 }
@@ -100,12 +91,12 @@ pub struct KeyLocks<E> {
     /// The locked keys, which must not be issued as IDs either.
     locked: Reserved,
     /// The events that wait for each locked key, in the order of their arrival.
-    waiting: BTreeMap<Bytes, VecDeque<Visit<E>>>,
+    waiting: FxHashMap<Vec<u8>, VecDeque<Visit<E>>>,
 }
 
 impl<E> Default for KeyLocks<E> {
     fn default() -> Self {
-        Self { locked: Reserved::default(), waiting: BTreeMap::new() }
+        Self { locked: Reserved::default(), waiting: FxHashMap::default() }
     }
 }
 
@@ -123,10 +114,15 @@ impl<S, E, U> Program<'_, S, E, U> {
         self.out.push(KeyLockEffect::Message(KeyLockMessage(message)));
     }
 
-    /// Exchanges the value of `entry` with that in the table.
-    fn swap(&mut self, entry: &mut Entry) {
-        entry.value = (self.table)(self.state, entry.table).replace(&entry.key, entry.value.as_deref());
+    fn table(&mut self, number: u8) -> &mut dyn Table {
+        (self.table)(self.state, number)
     }
+}
+
+fn has_encoding(key: &impl Serialize, encoding: &[u8]) -> bool {
+    let mut is_equal = false;
+    with_encoded(key, |bytes| is_equal = bytes == encoding).expect(TRANSPARENT);
+    is_equal
 }
 
 impl<E> KeyLocks<E> {
@@ -148,63 +144,75 @@ impl<E> KeyLocks<E> {
         let program = &mut Program { state, out, step: &step, keys: &keys, table: &table };
         match message.0 {
             Message::Start(event) => {
-                let (all, visit) = (Keys::of(&event, &keys), |event| Visit { event, held: Vec::new() });
-                match all.get(0) {
-                    Some(first) if !encoded(&route(&event), |key| key == first) => {
-                        program.send(Message::Visit(first.to_vec(), visit(event), self.locked.last));
+                let all = Keys::of(&event, &keys);
+                match all.iter().next().map(Key::encoding) {
+                    Some(first) if !has_encoding(&route(&event), first) => {
+                        let visit = Visit { event, held: 0, encodings: Encodings::starting_with(first) };
+                        program.send(Message::Visit(visit, self.locked.last));
                     }
-                    _ => self.arrive(program, visit(event), &all),
+                    _ => self.arrive(program, Visit { event, held: 0, encodings: Encodings::default() }, &all),
                 }
             }
-            Message::Visit(_, visit, last) => {
+            Message::Visit(visit, last) => {
                 self.locked.last = self.locked.last.max(last);
                 let all = Keys::of(&visit.event, &keys);
                 self.arrive(program, visit, &all);
             }
-            Message::Release(held, last) => {
+            Message::Release(encodings, last) => {
                 self.locked.last = self.locked.last.max(last);
-                self.release(program, held);
+                self.release(program, &encodings);
             }
         }
     }
 
     /// Handles an event at the partition of its next key.
-    fn arrive<S, U>(&mut self, program: &mut Program<'_, S, E, U>, mut visit: Visit<E>, keys: &Keys) {
-        match (keys.get(visit.held.len()), keys.get(visit.held.len() + 1)) {
-            (Some(key), _) if self.locked.keys.contains(key) => {
-                self.waiting.entry(key.to_vec()).or_default().push_back(visit);
+    fn arrive<S, U>(&mut self, program: &mut Program<'_, S, E, U>, visit: Visit<E>, keys: &Keys) {
+        let mut remaining = keys.iter().skip(visit.held);
+        match (remaining.next(), remaining.next()) {
+            (Some(key), _) if self.locked.keys.contains(key.encoding()) => {
+                self.waiting.entry(key.encoding().to_vec()).or_default().push_back(visit);
             }
             (Some(key), Some(next)) => {
-                let copy = |(table, key): (u8, &[u8])| Entry {
-                    table,
-                    key: key.to_vec(),
-                    value: (program.table)(program.state, table).copy(key),
-                };
-                visit.held.push(Held { key: key.to_vec(), entries: keys.entries(key).map(copy).collect() });
-                self.locked.keys.insert(key.to_vec());
-                program.send(Message::Visit(next.to_vec(), visit, self.locked.last));
+                let mut encodings = Encodings::starting_with(next.encoding());
+                visit.encodings.iter().skip(1).for_each(|value| encodings.push_bytes(value));
+                key.entries().for_each(|(table, key)| program.table(table).copy(key, &mut encodings));
+                self.locked.keys.insert(key.encoding().to_vec());
+                program.send(Message::Visit(Visit { held: visit.held + 1, encodings, ..visit }, self.locked.last));
             }
-            _ => self.run(program, visit),
+            _ => self.run(program, visit, keys),
         }
     }
 
     /// Runs the step with the copies in the tables, and sends them back.
-    fn run<S, U>(&mut self, program: &mut Program<'_, S, E, U>, Visit { event, mut held }: Visit<E>) {
-        let mut results = Vec::new();
-        held.iter_mut().flat_map(|held| &mut held.entries).for_each(|entry| program.swap(entry));
-        self.locked.exclude_during(|| (program.step)(program.state, event, &mut results));
-        held.iter_mut().flat_map(|held| &mut held.entries).for_each(|entry| program.swap(entry));
-        held.into_iter().for_each(|held| program.send(Message::Release(held, self.locked.last)));
+    fn run<S, U>(&mut self, program: &mut Program<'_, S, E, U>, visit: Visit<E>, keys: &Keys) {
+        let held = || keys.iter().take(visit.held);
+        // A locked entry may belong to this very partition, and keeps its value until it is released.
+        let (mut displaced, mut results) = (Encodings::default(), Vec::new());
+        for ((table, key), value) in held().flat_map(Key::entries).zip(visit.encodings.iter().skip(1)) {
+            program.table(table).store(key, value, Some(&mut displaced));
+        }
+        self.locked.exclude_during(|| (program.step)(program.state, visit.event, &mut results));
+        let mut displaced = displaced.iter();
+        for lock in held() {
+            let mut release = Encodings::starting_with(lock.encoding());
+            for (table, key) in lock.entries() {
+                release.push_bytes(Some(&[table]));
+                release.push_bytes(Some(key));
+                program.table(table).store(key, displaced.next().flatten(), Some(&mut release));
+            }
+            program.send(Message::Release(release, self.locked.last));
+        }
         program.out.extend(results.into_iter().map(KeyLockEffect::Result));
     }
 
     /// Stores the entries of a key, and continues the events that wait for it until one of them locks it again.
-    fn release<S, U>(&mut self, program: &mut Program<'_, S, E, U>, Held { key, entries }: Held) {
-        for Entry { table, key, value } in entries {
-            (program.table)(program.state, table).store(&key, value.as_deref());
+    fn release<S, U>(&mut self, program: &mut Program<'_, S, E, U>, encodings: &Encodings) {
+        let mut rest = encodings.iter().skip(1);
+        while let (Some(Some(&[table])), Some(Some(key)), Some(value)) = (rest.next(), rest.next(), rest.next()) {
+            program.table(table).store(key, value, None);
         }
-        self.locked.keys.remove(&key);
-        let Some(mut waiting) = self.waiting.remove(&key) else { return };
+        self.locked.keys.remove(encodings.first());
+        let Some((key, mut waiting)) = self.waiting.remove_entry(encodings.first()) else { return };
         while !self.locked.keys.contains(&key) {
             let Some(visit) = waiting.pop_front() else { return };
             let keys = Keys::of(&visit.event, program.keys);

@@ -5,9 +5,9 @@
 
 use crate::route::{part_of, striped_part_of};
 use crate::wire::with_encoded;
+use rustc_hash::FxHashSet;
 use serde::{Deserialize, Serialize};
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeSet;
 
 /// The name by which serde knows [`UniqueIds`]. Guards and migrations recognize it.
 pub(crate) const NAME: &str = "suki::UniqueIds";
@@ -106,7 +106,7 @@ impl Drop for Entered {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Reserved {
     /// The encodings of the locked keys. Another step relies on their entries being absent.
-    pub keys: BTreeSet<Vec<u8>>,
+    pub keys: FxHashSet<Vec<u8>>,
     /// The largest ID that the partition has issued or heard of.
     pub last: u64,
 }
@@ -164,7 +164,7 @@ mod tests {
 
     #[test]
     fn locked_keys_and_the_ids_of_other_partitions_are_passed() {
-        let mut reserved = Reserved { keys: BTreeSet::new(), last: 10 };
+        let mut reserved = Reserved { keys: FxHashSet::default(), last: 10 };
         with_encoded(&12_u64, |key| reserved.keys.extend([key.to_vec()])).expect("numbers have an encoding");
         reserved.exclude_during(|| assert_eq!(issue(&mut UniqueIds(3), 2), [11, 13]));
         assert_eq!((reserved.last, reserved.keys.len()), (13, 1));

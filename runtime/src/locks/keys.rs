@@ -1,52 +1,62 @@
-//! The keys of an event and the entries of a table, as encodings. All tables share one space of keys.
+//! The keys of an event, as encodings. All tables share one space of keys.
 
-use crate::wire::{Codec, Wire, decode, with_encoded};
+use super::encodings::TRANSPARENT;
+use crate::wire::{Codec, Wire};
 use serde::Serialize;
-use serde::de::DeserializeOwned;
-use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
-use std::hash::{BuildHasher, Hash};
+use std::cmp::Ordering;
 use std::ops::Range;
 
-/// The reason why encoding and decoding cannot fail.
-const TRANSPARENT: &str = "the checker accepts locks only for types that survive encoding";
-
-/// Calls `read` with the encoding of `value`.
-pub(super) fn encoded<T: Serialize + ?Sized, R>(value: &T, read: impl FnOnce(&[u8]) -> R) -> R {
-    let mut result = None;
-    with_encoded(value, |bytes| result = Some(read(bytes))).ok().and(result).expect(TRANSPARENT)
-}
-
-fn bytes<T: Serialize>(value: T) -> Vec<u8> {
-    encoded(&value, <[u8]>::to_vec)
-}
-
-fn decoded<T: DeserializeOwned>(bytes: &[u8]) -> T {
-    decode(bytes).expect(TRANSPARENT)
-}
-
 /// The keys that an event must lock, and the entries that belong to each.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct Keys {
     /// The encodings, to which the ranges refer.
     bytes: Vec<u8>,
-    /// The distinct keys, in the order of their visits.
-    locks: Vec<Range<usize>>,
-    /// Each entry with its lock, its table and its own key.
-    entries: Vec<(Range<usize>, u8, Range<usize>)>,
+    /// The distinct accesses, in the order in which their keys are visited.
+    accesses: Vec<Access>,
+}
+
+#[derive(Debug)]
+struct Access {
+    lock: Range<usize>,
+    /// The table, and the entry's own key.
+    entry: Option<(u8, Range<usize>)>,
+}
+
+/// One of the distinct [`Keys`].
+#[derive(Clone, Copy)]
+pub(super) struct Key<'a> {
+    bytes: &'a [u8],
+    accesses: &'a [Access],
+}
+
+/// Compares two encodings by their lengths, and then as little-endian numbers.
+#[inline]
+fn compare(one: &[u8], other: &[u8]) -> Ordering {
+    match (one.try_into(), other.try_into()) {
+        (Ok(one), Ok(other)) => u64::from_le_bytes(one).cmp(&u64::from_le_bytes(other)),
+        _ => one.len().cmp(&other.len()).then_with(|| one.iter().rev().cmp(other.iter().rev())),
+    }
 }
 
 impl Keys {
-    /// Lists the keys of an event.
+    /// Lists the keys of an event. Every partition finds the same order, even if `list` iterates over a hash table.
     ///
     /// Small integers come last. Special accounts and the oldest IDs tend to be the hot keys, and the last key is never locked.
     pub(super) fn of<E>(event: &E, list: impl Fn(&E, &mut Keys)) -> Self {
-        let mut keys = Keys::default();
+        let mut keys = Keys { bytes: Vec::with_capacity(64), accesses: Vec::with_capacity(4) };
         list(event, &mut keys);
-        let Keys { bytes, locks, .. } = &mut keys;
-        let digits = |key: &Range<usize>| bytes[key.clone()].iter().rev();
-        locks.sort_by(|one, other| other.len().cmp(&one.len()).then_with(|| digits(other).cmp(digits(one))));
-        locks.dedup_by(|one, other| digits(one).eq(digits(other)));
+        keys.sort();
         keys
+    }
+
+    fn sort(&mut self) {
+        let Keys { bytes, accesses } = self;
+        let entry = |access: &Access| access.entry.clone().map(|(table, key)| (table, &bytes[key]));
+        let order = |one: &Access, other: &Access| {
+            compare(&bytes[other.lock.clone()], &bytes[one.lock.clone()]).then_with(|| entry(one).cmp(&entry(other)))
+        };
+        accesses.sort_unstable_by(order);
+        accesses.dedup_by(|one, other| order(one, other).is_eq());
     }
 
     fn add<K: Serialize + ?Sized>(&mut self, key: &K) -> Range<usize> {
@@ -57,81 +67,38 @@ impl Keys {
 
     /// Adds a key whose entries need no copy, because the event has no other key.
     pub fn lock<K: Serialize + ?Sized>(&mut self, key: &K) {
-        let key = self.add(key);
-        self.locks.push(key);
+        let lock = self.add(key);
+        self.accesses.push(Access { lock, entry: None });
     }
 
-    /// Adds the entry `entry` of the table with the number `table`, which belongs to the key `lock`.
+    /// Adds the entry `entry` of the table with the number `table`, which belongs to the key `lock` and to no other.
     pub fn entry<K: Serialize + ?Sized, L: Serialize + ?Sized>(&mut self, lock: &L, table: u8, entry: &K) {
-        let (lock, entry) = (self.add(lock), self.add(entry));
-        self.locks.push(lock.clone());
-        let is_same = |(_, other, key): &(_, u8, Range<usize>)| {
-            *other == table && self.bytes[key.clone()] == self.bytes[entry.clone()]
-        };
-        if !self.entries.iter().any(is_same) {
-            self.entries.push((lock, table, entry));
-        }
+        let access = Access { lock: self.add(lock), entry: Some((table, self.add(entry))) };
+        self.accesses.push(access);
     }
 
-    /// Returns the key of the visit at `position`.
-    pub(super) fn get(&self, position: usize) -> Option<&[u8]> {
-        self.locks.get(position).map(|key| &self.bytes[key.clone()])
-    }
-
-    /// Lists the table and the key of each entry that belongs to `lock`.
-    pub(super) fn entries(&self, lock: &[u8]) -> impl Iterator<Item = (u8, &[u8])> {
-        let own = self.entries.iter().filter(move |(key, ..)| self.bytes[key.clone()] == *lock);
-        own.map(|(_, table, key)| (*table, &self.bytes[key.clone()]))
+    /// Lists the keys in the order of their visits.
+    #[inline]
+    pub(super) fn iter(&self) -> impl Iterator<Item = Key<'_>> {
+        let bytes = &self.bytes[..];
+        self.accesses
+            .chunk_by(|one, other| compare(&bytes[one.lock.clone()], &bytes[other.lock.clone()]).is_eq())
+            .map(|accesses| Key { bytes, accesses })
     }
 }
 
-/// A map or set whose entries are read and written as encodings. A value of `None` means that there is no entry.
-pub trait Table {
-    /// Returns the value for `key`.
-    fn copy(&self, key: &[u8]) -> Option<Vec<u8>>;
-
-    /// Sets the value for `key`.
-    fn store(&mut self, key: &[u8], value: Option<&[u8]>);
-
-    /// Sets the value for `key`, and returns the previous one.
-    fn replace(&mut self, key: &[u8], value: Option<&[u8]>) -> Option<Vec<u8>> {
-        let previous = self.copy(key);
-        self.store(key, value);
-        previous
+impl<'a> Key<'a> {
+    #[inline]
+    pub(super) fn encoding(self) -> &'a [u8] {
+        &self.bytes[self.accesses[0].lock.clone()]
     }
-}
 
-macro_rules! tables {
-    ($([$($parameters:tt)*] $map:ty, $set:ty;)*) => {$(
-        impl<$($parameters)*, V: Serialize + DeserializeOwned> Table for $map {
-            fn copy(&self, key: &[u8]) -> Option<Vec<u8>> {
-                self.get(&decoded::<K>(key)).map(bytes)
-            }
-
-            fn store(&mut self, key: &[u8], value: Option<&[u8]>) {
-                match value {
-                    Some(value) => self.insert(decoded(key), decoded(value)),
-                    None => self.remove(&decoded::<K>(key)),
-                };
-            }
-        }
-
-        impl<$($parameters)*> Table for $set {
-            fn copy(&self, key: &[u8]) -> Option<Vec<u8>> {
-                self.contains(&decoded::<K>(key)).then(Vec::new)
-            }
-
-            fn store(&mut self, key: &[u8], value: Option<&[u8]>) {
-                match value {
-                    Some(_) => self.insert(decoded(key)),
-                    None => self.remove(&decoded::<K>(key)),
-                };
-            }
-        }
-    )*};
-}
-
-tables! {
-    [K: Ord + DeserializeOwned] BTreeMap<K, V>, BTreeSet<K>;
-    [K: Eq + Hash + DeserializeOwned, S: BuildHasher] HashMap<K, V, S>, HashSet<K, S>;
+    /// Lists the table and the key of each of its entries.
+    #[inline]
+    pub(super) fn entries(self) -> impl Iterator<Item = (u8, &'a [u8])> {
+        self.accesses
+            .iter()
+            .filter_map(|access| access.entry.clone())
+            .map(move |(table, key)| (table, &self.bytes[key]))
+    }
 }

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::route::part_of;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 const PARTS: u32 = 3;
 
@@ -69,6 +69,26 @@ fn steps_take_effect_in_the_order_in_which_they_run() {
 #[test]
 fn the_smallest_integer_is_visited_last() {
     let listed = Keys::of(&(256, 0, vec![7, 256]), keys);
-    let order = Vec::from_iter((0..).map_while(|position| crate::wire::decode::<u64>(listed.get(position)?).ok()));
+    let order = Vec::from_iter(listed.iter().map(|key| encodings::decoded::<u64>(key.encoding())));
     assert_eq!(order, [256, 7, 0]);
+}
+
+/// A visit has only the values of its entries, so all partitions must list these in one order.
+#[test]
+fn the_entries_of_a_key_have_one_order() {
+    for entries in [[(1, 5), (0, 6), (0, 4), (1, 5)], [(0, 4), (0, 6), (0, 6), (1, 5)]] {
+        let listed =
+            Keys::of(&entries, |all, keys| all.iter().for_each(|(table, key)| keys.entry::<u8, _>("a", *table, key)));
+        let keys = Vec::from_iter(listed.iter().map(|key| Vec::from_iter(key.entries())));
+        assert_eq!(keys, [[(0, &[4][..]), (0, &[6]), (1, &[5])]]);
+    }
+}
+
+#[test]
+fn an_empty_value_differs_from_a_missing_one_in_every_format() {
+    let (values, mut list) = ([Some(&[][..]), None, Some(&[255; 300])], Encodings::default());
+    values.into_iter().for_each(|value| list.push_bytes(value));
+    assert_eq!(Vec::from_iter(list.iter()), values);
+    assert_eq!(serde_json::from_value::<Encodings>(serde_json::json!(list)).unwrap(), list);
+    with_encoded(&list, |bytes| assert_eq!(encodings::decoded::<Encodings>(bytes), list)).unwrap();
 }
