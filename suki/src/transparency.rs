@@ -26,11 +26,12 @@ const MARKED: [&str; 3] =
 /// The module of the built-in lattices.
 const LATTICES: &str = "suki_runtime::lattice::";
 /// The crates whose types either have a complete encoding, or are hashers.
-const TRUSTED_CRATES: [&str; 9] = [
+const TRUSTED_CRATES: [&str; 10] = [
     "core",
     "alloc",
     "std",
     "suki",
+    "suki_connectors",
     "suki_runtime",
     "suki_runtime_base",
     "suki_runtime_client",
@@ -201,6 +202,7 @@ mod tests {
         let unknown = type_name::<Max<Foreign>>().replace(type_name::<Foreign>(), "shop::Cart");
         assert_eq!(omission(&unknown), Some(Omission::Unknown("shop::Cart".into())));
         assert_eq!(omission(type_name::<(Plain, Declared, suki_runtime::hashed::HashMap<u8, u8>)>()), None);
+        assert_eq!(omission("suki_connectors::table::CsvConnector"), None);
     }
 
     #[test]
