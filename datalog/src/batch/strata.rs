@@ -2,6 +2,8 @@
 
 use super::clause::{Clause, Goal};
 use crate::syntax::{Direction, Fault, Program, fault};
+use petgraph::graph::{DiGraph, NodeIndex};
+use petgraph::visit::{Dfs, Walker};
 use std::collections::BTreeSet;
 
 /// A strongly connected component of the dependency graph.
@@ -20,17 +22,14 @@ pub struct Stratum {
 /// Fails if a relation depends on itself through negation or an aggregate.
 pub fn strata(program: &Program, clauses: &[Clause]) -> Result<Vec<Stratum>, Fault> {
     let count = program.relations.len();
-    let mut reads = vec![BTreeSet::new(); count];
+    let mut graph = DiGraph::<(), ()>::new();
+    let nodes = Vec::from_iter((0..count).map(|_| graph.add_node(())));
     for clause in clauses {
-        reads[clause.relation].extend(clause.body.iter().flat_map(Goal::relations).map(|(relation, _)| relation));
+        let read = clause.body.iter().flat_map(Goal::relations);
+        graph.extend_with_edges(read.map(|(relation, _)| (nodes[clause.relation], nodes[relation])));
     }
-    let closure = |start: usize| {
-        let (mut seen, mut open) = (BTreeSet::from([start]), vec![start]);
-        while let Some(at) = open.pop() {
-            open.extend(reads[at].iter().filter(|next| seen.insert(**next)));
-        }
-        seen
-    };
+    let reads = |reader: usize, relation: usize| graph.contains_edge(nodes[reader], nodes[relation]);
+    let closure = |start: usize| Dfs::new(&graph, nodes[start]).iter(&graph).map(NodeIndex::index).collect();
     let reached: Vec<BTreeSet<usize>> = (0..count).map(closure).collect();
     for clause in clauses {
         for (read, construct) in clause.body.iter().flat_map(Goal::relations) {
@@ -48,10 +47,9 @@ pub fn strata(program: &Program, clauses: &[Clause]) -> Result<Vec<Stratum>, Fau
     let needed: BTreeSet<usize> = outputs.iter().flat_map(|output| &reached[*output]).copied().collect();
     let stratum = |first: usize| {
         let relations: Vec<usize> = reached[first].iter().copied().filter(|at| reached[*at].contains(&first)).collect();
-        let is_recursive = relations.len() > 1 || reads[first].contains(&first);
+        let is_recursive = relations.len() > 1 || reads(first, first);
         let is_exported = |at: &usize| {
-            outputs.contains(at)
-                || needed.iter().any(|reader| !relations.contains(reader) && reads[*reader].contains(at))
+            outputs.contains(at) || needed.iter().any(|reader| !relations.contains(reader) && reads(*reader, *at))
         };
         let exported = (relations[0] == first).then(|| relations.iter().copied().filter(is_exported).collect())?;
         Some(Stratum { relations, is_recursive, exported })
