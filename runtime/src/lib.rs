@@ -75,7 +75,9 @@ pub use serve::{install_panic_hook, run, run_embedded, serve, serve_compiled};
 #[doc(hidden)]
 pub use suki_runtime_base::faults;
 #[doc(hidden)]
-pub use suki_runtime_base::stored::{closure_text::is_same_closure, writer::executable_fingerprint};
+pub use suki_runtime_base::stored::{
+    closure_text::is_same_closure, log_file::PROGRAMS, writer::executable_fingerprint,
+};
 pub use suki_runtime_base::{
     Address, AddressError, Change, Channel, ClientId, CpuAccount, ExitReason, Flush, Hop, Incarnation, Instance,
     JournalError, Log, LogKey, MemberId, Membership, MembershipError, Options, Place, Plan, Process, ProcessArgs,

@@ -56,6 +56,13 @@ impl Ending {
         let is_finite = || suki_ir::scope::is_finite(program, &suki_ir::infer(program).0);
         (program.has_scopes() && !has_ports).then(|| if is_finite() { Ending::ByItself } else { Ending::OnSignal })
     }
+
+    /// Returns whether a checked program ends by itself or has a `whole`, so that no later epoch can start with another version.
+    #[doc(hidden)]
+    pub fn runs_once(program: &Program) -> bool {
+        program.scopes().any(|scope| program.tick_kind(scope) == suki_ir::TickKind::Whole)
+            || Self::of(program) == Some(Ending::ByItself)
+    }
 }
 
 /// The result of lowering.

@@ -16,7 +16,7 @@ use crate::problem::Problem;
 use crate::ui::Ui;
 use std::path::{Path, PathBuf};
 use suki_driver::CheckedPlan;
-use suki_ir::{Program, TickKind};
+use suki_ir::Program;
 use suki_supervisor::Ending;
 
 /// The way in which the processes will run.
@@ -110,9 +110,7 @@ impl Choice<'_> {
     ///
     /// Any other text is another version, to which a partly computed epoch or the result of a `whole` cannot be migrated.
     fn as_begun(&self, source: &Text, written: &Program, ui: &Ui) -> Result<Option<Program>, Problem> {
-        let has_whole = written.scopes().any(|scope| written.tick_kind(scope) == TickKind::Whole);
-        let runs_once = || has_whole || Ending::of(written) == Some(Ending::ByItself);
-        let Some(data) = self.data.filter(|_| runs_once()) else { return Ok(None) };
+        let Some(data) = self.data.filter(|_| Ending::runs_once(written)) else { return Ok(None) };
         let text = suki_supervisor::stored_plan(data)?;
         let begun = text.and_then(|text| stored::with_stored_library(&text, source, written));
         if begun.is_some() {

@@ -88,7 +88,7 @@ impl Kept {
     }
 
     /// Returns the program that was planned, and its plan; none if there is no file.
-    fn parse_file(path: &Path) -> Result<Option<(Program, Self)>, Failure> {
+    pub fn parse_file(path: &Path) -> Result<Option<(Program, Self)>, Failure> {
         match std::fs::read_to_string(path) {
             Ok(text) => Self::parse(path, &text).map(Some),
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
@@ -144,7 +144,7 @@ fn may_differ_in_library(planned: &Program, flow: &Flow) -> bool {
 
 /// Returns whether `planned` is the program `now`, except for its imports, missing constants, placeholders for captured values and
 /// `#[distinct]` attributes. Earlier releases lowered the same source in that way.
-fn differs_only_in_lowering(planned: &Program, now: &Program) -> bool {
+pub(super) fn differs_only_in_lowering(planned: &Program, now: &Program) -> bool {
     let bare = |program: &Program| {
         let mut bare = Program { items: Vec::new(), ..program.clone() };
         bare.operators.iter_mut().for_each(|operator| operator.op = unmarked(&operator.op));

@@ -2,6 +2,7 @@
 
 mod admin;
 mod application;
+mod begun;
 mod delegated;
 mod embedded;
 mod excerpt;
@@ -15,7 +16,7 @@ mod run;
 mod source;
 
 use crate::native::Executable;
-use crate::{Flow, Problems, Protocol, simulation};
+use crate::{Flow, Protocol, simulation};
 pub(crate) use application::{clients, published_name};
 pub use embedded::Embedded;
 pub(crate) use excerpt::shown;
@@ -66,12 +67,12 @@ impl Failure {
 /// }
 /// ```
 pub fn run<Places>(program: impl Protocol<Places>) -> ExitCode {
-    start(crate::build(program))
+    start(&|| crate::build(program))
 }
 
 /// What does not depend on the program's type.
-fn start(built: Result<Flow, Problems>) -> ExitCode {
-    let flow = match built {
+fn start(build: begun::Build<'_>) -> ExitCode {
+    let flow = match build() {
         Ok(flow) => flow,
         Err(problems) => {
             problems.0.iter().for_each(|problem| log::plain(&shown(problem)));
@@ -79,6 +80,7 @@ fn start(built: Result<Flow, Problems>) -> ExitCode {
         }
     };
     if let Some(role) = processes::role() {
+        let flow = begun::flow(&flow, build, std::env::var_os(source::PLAN).map(Into::into)).unwrap_or(flow);
         return processes::serve(&flow, &role).unwrap_or_else(failed);
     }
     let mut arguments: Vec<String> = std::env::args().skip(1).collect();
@@ -106,7 +108,7 @@ fn start(built: Result<Flow, Problems>) -> ExitCode {
             warn(&flow);
             plan::plan(&flow, &arguments)
         }
-        "run" => run::run(&flow, arguments),
+        "run" => run::run(&flow, build, arguments),
         "gateway" => return gateway::serve(&flow, arguments),
         "admin" if measure::has_flag(&arguments, &["--deployed"]) => Err(delegated::call(&flow, &verb, &arguments)),
         "admin" => admin::run(&flow, &arguments),

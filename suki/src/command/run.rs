@@ -1,5 +1,6 @@
 //! `run`: chooses the plan of a Rust program, and passes it to [`suki_supervisor::run`].
 
+use super::begun::{self, Build};
 use super::kept::Kept;
 use super::{Failure, as_written, chosen, delegated, measure, processes};
 use crate::Flow;
@@ -65,7 +66,7 @@ fn parse(arguments: Vec<String>) -> Result<(RunArgs, ArgMatches), Failure> {
 }
 
 /// Runs all processes on this machine.
-pub(super) fn run(flow: &Flow, arguments: Vec<String>) -> Result<(), Failure> {
+pub(super) fn run(flow: &Flow, build: Build<'_>, arguments: Vec<String>) -> Result<(), Failure> {
     let (args, matches) = parse(arguments)?;
     let ending = args.check_ending(Ending::of(&flow.program))?;
     if let Some(why) = ending.and_then(|_| suki_ir::scope::unclosed_windows(&flow.program)) {
@@ -75,7 +76,12 @@ pub(super) fn run(flow: &Flow, arguments: Vec<String>) -> Result<(), Failure> {
     if let Some(id) = workload_ids().into_iter().find(is_given).filter(|_| ending.is_some()) {
         return Err(Error::NoClients(format!("--{}", id.replace('_', "-"))).into());
     }
-    let (one, is_planned) = choose(flow, &args, ending)?;
+    let resumed = resume(flow, build, &args, ending)?;
+    let (flow, (one, is_planned)) = match &resumed {
+        Some((begun, true)) => (begun, (as_written(begun)?, false)),
+        Some((begun, false)) => (begun, choose(begun, &args, ending)?),
+        None => (flow, choose(flow, &args, ending)?),
+    };
     let flag = |name: &str| Some(format!("--{name}={}", matches.get_one::<String>(name)?));
     let driver_flags: Vec<String> = DRIVER_FLAGS.iter().filter_map(|(name, ..)| flag(name)).collect();
     if args.runs_workload() && ending.is_none() {
@@ -109,6 +115,21 @@ pub(super) fn run(flow: &Flow, arguments: Vec<String>) -> Result<(), Failure> {
         }
         Outcome::Driven { driven, .. } => measure::conclude(flow, is_planned, &driven),
     })
+}
+
+/// Returns the form in which an earlier release has begun the job, and whether it ignores its plan file.
+///
+/// A plan file for the current form asks for a migration instead.
+fn resume(
+    flow: &Flow,
+    build: Build<'_>,
+    args: &RunArgs,
+    ending: Option<Ending>,
+) -> Result<Option<(Flow, bool)>, Failure> {
+    let Some(data) = args.data.as_deref().filter(|_| ending.is_some()) else { return Ok(None) };
+    let Some(begun) = begun::flow(flow, build, begun::plan_files(data)) else { return Ok(None) };
+    let ignores_plan = args.which() == Some(Which::Source) || Kept::is_default(flow)?;
+    Ok((ignores_plan || Kept::read(&begun).is_ok()).then_some((begun, ignores_plan)))
 }
 
 /// Returns the program to run, and whether it is planned. This process becomes `suki-opt` instead if a service can use that.

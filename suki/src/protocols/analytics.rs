@@ -5,8 +5,19 @@
 
 use crate::prelude::*;
 use crate::{Batched, Location, Windows};
+use std::cell::Cell;
 
 include!("generated/analytics.rs");
+
+thread_local!(static HAS_EARLIER_FLOWS: Cell<bool> = const { Cell::new(false) });
+
+/// Builds a program with the [`sessions`] of release 0.1.3.
+pub(crate) fn with_earlier_flows<T>(build: impl FnOnce() -> T) -> T {
+    HAS_EARLIER_FLOWS.set(true);
+    let built = build();
+    HAS_EARLIER_FLOWS.set(false);
+    built
+}
 
 /// Groups `(key, time, value)` events into sessions, which end after `gap_ms` without an event of their key.
 ///
@@ -32,6 +43,10 @@ pub fn sessions<Key: crate::Key + Ord, Value: Data + Ord, W: Windows, L: Locatio
         .flat_map(|(key, all)| all.into_iter().map(move |events| (key.clone(), events)));
     let marked = merged.cross_singleton(pane.number())
         .map(|((key, events), now)| (events[events.len() - 1].0.saturating_add(gap_ms) <= *now, (key, events)));
+    if HAS_EARLIER_FLOWS.get() {
+        let open = define_open.is(marked.filter(|(is_over, _)| !*is_over).map(|(_, session)| session));
+        return marked.filter(|(is_over, _)| *is_over).map(|(_, session)| session);
+    }
     // The cycle carries only the last event of each open session, so a window's work does not grow with their length. The `scan`
     // stores the earlier events under the time of that one. Migrated state may carry more events, which it stores likewise.
     let open = define_open.is(marked.filter(|(is_over, _)| !*is_over)

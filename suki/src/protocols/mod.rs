@@ -27,6 +27,7 @@ use serde::{Serialize, de::DeserializeOwned};
 use std::fmt::Debug;
 use std::hash::Hash;
 
+pub(crate) use analytics::with_earlier_flows;
 pub use analytics::{float_key, float_sums, key_float, sessions, top, unix_ms};
 pub use backup::backed_up;
 pub use broadcast::{Placed, Post, ordered, reliable};

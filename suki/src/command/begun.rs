@@ -1,0 +1,86 @@
+//! Resumes a job in the form that an earlier release has given it.
+//!
+//! A release may change the text of an unchanged program: it adds imports, or corrects a flow of the library. Any other text is another
+//! version, to which a partly computed epoch or the result of a `whole` cannot be migrated.
+
+use super::kept::{Kept, differs_only_in_lowering};
+use crate::{Flow, Problems};
+use std::path::{Path, PathBuf};
+use suki_ir::Program;
+use suki_supervisor::Ending;
+
+/// A function that builds the program.
+pub(super) type Build<'a> = &'a dyn Fn() -> Result<Flow, Problems>;
+
+/// Lists the plan files of the executables that have written the data directory.
+pub(super) fn plan_files(data: &Path) -> impl Iterator<Item = PathBuf> {
+    let entries = std::fs::read_dir(data.join(suki_runtime::PROGRAMS)).into_iter().flatten().flatten();
+    entries.map(|entry| entry.path()).filter(|path| path.extension().is_some_and(|extension| extension == "plan"))
+}
+
+/// Returns `flow` with the text of the program in `plan_files`, if an update of this crate is its only change.
+pub(super) fn flow(flow: &Flow, build: Build<'_>, plan_files: impl IntoIterator<Item = PathBuf>) -> Option<Flow> {
+    if !Ending::runs_once(&flow.program) {
+        return None;
+    }
+    let stored = Vec::from_iter(plan_files.into_iter().filter_map(|path| Some(Kept::parse_file(&path).ok()??.0)));
+    if stored.contains(&flow.program) { None } else { stored.iter().find_map(|stored| rebuilt(stored, build)) }
+}
+
+fn rebuilt(stored: &Program, build: Build<'_>) -> Option<Flow> {
+    with_text(build().ok()?, stored).or_else(|| with_text(crate::protocols::with_earlier_flows(build).ok()?, stored))
+}
+
+fn with_text(mut flow: Flow, stored: &Program) -> Option<Flow> {
+    let pairs = || stored.operators.iter().zip(&flow.program.operators).map(|(old, new)| (&old.op, &new.op));
+    // Earlier releases confused closures with the same text, and such a job must not go on with wrong results.
+    let was_ambiguous = || pairs().any(|(old, new)| pairs().any(|other| other.0 == old && other.1 != new));
+    if !differs_only_in_lowering(stored, &flow.program) || was_ambiguous() {
+        return None;
+    }
+    flow.program.items.clone_from(&stored.items);
+    for (new, old) in flow.program.operators.iter_mut().zip(&stored.operators) {
+        new.op.clone_from(&old.op);
+    }
+    Some(flow)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::prelude::*;
+    use crate::protocols::sessions;
+
+    #[suki::process]
+    struct Worker;
+    #[suki::epoch(Worker, windows(10s))]
+    struct Pane;
+
+    #[suki::flow]
+    fn visits(worker: Worker, pane: Pane) {
+        let hits = worker.read_from::<(u64, u64, u64)>(suki::csv("hits.csv")).window(pane, |hit| hit.1);
+        let all = sessions(hits, pane, 30_000);
+        let _lengths = all.map(|visit| (visit.0, visit.1.len())).write_to(suki::csv("lengths"));
+    }
+
+    fn resumes(stored: &str) -> bool {
+        let (stored, problems) = suki_ir::parse(stored);
+        assert!(problems.is_empty(), "{problems:?}");
+        let flow = rebuilt(&stored, &|| crate::build(visits));
+        flow.inspect(|flow| assert_eq!(flow.program.to_string(), stored.to_string())).is_some()
+    }
+
+    #[test]
+    fn only_an_unchanged_job_gets_the_sessions_of_release_0_1_3() {
+        let stored = include_str!("begun/visits-0.1.3.txt");
+        assert!(resumes(stored));
+        assert!(!resumes(&stored.replace("30000", "40000")));
+        assert!(!resumes(&stored.replace("visit.0", "visit.0 + 1")));
+    }
+
+    #[test]
+    fn a_job_keeps_its_earlier_imports() {
+        let current = crate::build(visits).expect("it is valid").program;
+        assert!(resumes(&format!("use crate::helper;\n{current}")));
+    }
+}
