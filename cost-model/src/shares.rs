@@ -72,8 +72,11 @@ pub fn shares(
     let costs = Costs { program, streams, rates, target, flush, per_s, roles: &roles, connections, keys, durability };
     let costs = Costs { target: &with_turn_rate(&costs), ..costs };
     let mut shares = vec![Share::default(); program.operators.len()];
+    // The step of a `scan` with locks is charged at the operator that has the rate of its events.
+    let locked = suki_ir::locks::Wiring::all(program);
+    let owner = |id: OperatorId| locked.iter().find(|wiring| wiring.start == id).map_or(id, |wiring| wiring.scan);
     for charge in costs.charges().iter().filter(|charge| roles.role(charge.at).is_some()) {
-        let share = &mut shares[charge.operator.index()];
+        let share = &mut shares[owner(charge.operator).index()];
         let to = match charge.what {
             What::Work => &mut share.work_ns,
             What::Send => &mut share.send_ns,

@@ -120,6 +120,12 @@ fn the_page_names_unpriced_closures_once_and_says_how_to_print_the_plan() {
 }
 
 #[test]
+fn a_step_with_locks_is_named_as_the_costliest_operator() {
+    let page = plan("benches/mechanisms/locks.ir", "8", &[]).stdout;
+    assert!(page.contains("+ bank_") && page.contains("of its CPU is `scan("), "{page}");
+}
+
+#[test]
 fn only_an_unchanged_program_has_no_better_plan() {
     let says_so = |file| plan(file, "1", &[]).stdout.contains("no plan is better");
     assert_eq!(["examples/echo.ir", "benches/mechanisms/join_order.ir"].map(says_so), [true, false]);

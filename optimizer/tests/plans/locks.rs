@@ -90,7 +90,7 @@ fn locks_and_a_barrier_partition_two_scans_of_one_process() {
     );
 }
 
-/// With locks, this program measures a fifth of its throughput as written.
+/// With locks, this program measures half of its throughput as written.
 #[test]
 fn a_step_that_costs_less_than_its_locks_is_not_partitioned() {
     let cheap = include_str!("../../../benches/services/transfers.ir");

@@ -158,7 +158,7 @@ fn kubectl_alone_installs_and_upgrades_a_store_on_kubernetes() {
         repository.roll_out();
         assert_eq!(uids()[1..], before[1..]);
 
-        // `deploy` takes over with the same patches, and gives them to a new member too.
+        // `deploy` continues with the same patches, and gives them to a new member too.
         cluster.deploy(&filtered, &["--no-stop", "--patches", path_of(&repository.1.join("patches"))]);
         cluster.member("replace", &["nodes/1"]);
         cluster.assert_patched();
