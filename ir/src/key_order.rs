@@ -28,5 +28,7 @@ pub fn key(op: &Op) -> Option<&Closure> {
 /// Returns the `key_by` of an `ordered_by`, if `id` is its `values`.
 pub fn start(program: &Program, id: OperatorId) -> Option<OperatorId> {
     let operator = Some(program.operator(id)).filter(|operator| operator.op == Op::Values)?;
-    operator.inputs.first().copied().filter(|input| key(&program.operator(*input).op).is_some())
+    // The checks call this for malformed programs too.
+    let input = *operator.inputs.first()?;
+    key(&program.operators.get(input.index())?.op).map(|_| input)
 }
