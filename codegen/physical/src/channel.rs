@@ -164,9 +164,12 @@ impl PhysicalPlan {
     /// Returns by channel, including those of the [`schedule`](Self::schedule), whether a simulation must keep its order.
     pub fn fifo_channels(&self) -> Vec<bool> {
         let delivery = suki_ir::delivery::Delivery::of(&self.program, &self.streams);
+        let by_key = suki_ir::delivery::keys_in_order(&self.program, &self.streams);
+        // An output has no stream of its own that could carry the order of each key.
+        let shows_keys = |id| by_key[self.input(id, 0).index()] && self.program.shows_order(self.op(id));
         // A marker must stay behind the elements of its channel.
-        let channels =
-            self.topology.channels.iter().map(|it| self.has_runs(it.id) || delivery.is_fifo(&self.streams, it.id));
+        let is_fifo = |id| self.has_runs(id) || delivery.is_fifo(&self.streams, id) || shows_keys(id);
+        let channels = self.topology.channels.iter().map(|channel| is_fifo(channel.id));
         channels.chain(self.schedule.channels.iter().map(|_| true)).collect()
     }
 
@@ -190,5 +193,24 @@ impl PhysicalPlan {
             })
         };
         of(channel.id, true).chain(of(self.input(channel.id, 0), false)).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::PhysicalPlan;
+    use crate::tests::parse;
+
+    #[test]
+    fn a_simulation_keeps_the_order_of_each_key_up_to_the_client() {
+        let is_fifo = |workload: &str| {
+            let plan = PhysicalPlan::of(&parse(&format!(
+                r#"process p; external clients;
+                clients.output("out", clients.input::<u64>("in").send(p).arrival_order().ordered_by(|x| x.0)); {workload}"#
+            )));
+            let output = plan.topology.channels.iter().position(|channel| plan.is_external(channel.to));
+            plan.fifo_channels()[output.expect("it has an output")]
+        };
+        assert_eq!(["", r#"workload { observe("out", bag); }"#].map(is_fifo), [true, false]);
     }
 }
