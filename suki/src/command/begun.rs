@@ -18,6 +18,13 @@ pub(super) fn plan_files(data: &Path) -> impl Iterator<Item = PathBuf> {
     entries.map(|entry| entry.path()).filter(|path| path.extension().is_some_and(|extension| extension == "plan"))
 }
 
+/// Returns whether only other executables have written the data directory.
+pub(super) fn has_other_executable(data: &Path) -> bool {
+    let stored = Vec::from_iter(plan_files(data));
+    let is_among = |own: u64| stored.iter().any(|path| path.to_string_lossy().ends_with(&format!("-{own:016x}.plan")));
+    !stored.is_empty() && !suki_runtime::executable_fingerprint().is_none_or(is_among)
+}
+
 /// Returns `flow` with the text of the program in `plan_files`, if an update of this crate is its only change.
 pub(super) fn flow(flow: &Flow, build: Build<'_>, plan_files: impl IntoIterator<Item = PathBuf>) -> Option<Flow> {
     if !Ending::runs_once(&flow.program) {

@@ -14,6 +14,8 @@ use suki_supervisor::{Ending, Error, Flush, StopSignal};
 const ABOUT: &str =
     "Runs all processes on this machine: as a service, under the program's workload, or until its files end.";
 const PLAN: &str = "`source` ignores the stored plan; `optimised` ignores only the plan that --data keeps";
+const OTHER_EXECUTABLE: &str = "warning: another executable has begun this job. A changed function or constant applies only to the \
+    remaining input, even within an epoch; to start again, choose another --data";
 
 /// The defaults that differ from those of `suki-opt run`.
 const DEFAULTS: [(&str, &str); 3] = [("seconds", "3"), ("connections", "1"), ("outstanding", "32")];
@@ -75,6 +77,9 @@ pub(super) fn run(flow: &Flow, build: Build<'_>, arguments: Vec<String>) -> Resu
     let is_given = |id: &String| matches.value_source(id) == Some(ValueSource::CommandLine);
     if let Some(id) = workload_ids().into_iter().find(is_given).filter(|_| ending.is_some()) {
         return Err(Error::NoClients(format!("--{}", id.replace('_', "-"))).into());
+    }
+    if ending.is_some() && args.data.as_deref().is_some_and(begun::has_other_executable) {
+        log::plain(OTHER_EXECUTABLE);
     }
     let resumed = resume(flow, build, &args, ending)?;
     let (flow, (one, is_planned)) = match &resumed {

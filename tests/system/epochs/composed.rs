@@ -140,6 +140,7 @@ fn check_migrations(back_end: BackEnd, name: &str, commands: impl Fn(&Path, &Pat
     let finished = run(last.args(["--data", "state"]));
     assert!(finished.code == 0 && folder.join("state/before").exists(), "{finished:?}");
     assert!(!finished.stderr.contains("files of an earlier run"), "{finished:?}");
+    assert_eq!(finished.stderr.contains("another executable has begun"), name == "rebuilt", "{finished:?}");
     assert_eq!(published(&folder, &OUTPUTS), expected);
     left(&runs);
 }
