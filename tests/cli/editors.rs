@@ -22,6 +22,16 @@ fn is_operator(token: &&Token) -> bool {
     OPERATORS.contains(&token.scope.as_str())
 }
 
+/// Counts the operators that the parser creates for `tokens`, except for the `deal` of a `round_robin`.
+fn operators(tokens: &[Token]) -> usize {
+    let count = |token: &Token| match &*token.text {
+        "until" | "deal" => 0,
+        "in_order" => 4,
+        _ => 1,
+    };
+    tokens.iter().filter(is_operator).map(count).sum()
+}
+
 /// The grammar finds each operator that the parser finds, none within closures, and every bracket its end.
 #[test]
 #[ignore = "slow: highlights every example"]
@@ -37,11 +47,12 @@ fn examples_have_the_colours_that_the_parser_would_give() {
             let (tokens, open) = grammar.tokens(&text);
             assert_eq!(open, 0, "{}: something does not end", path.display());
             let (program, _) = parse(&text);
-            // A `round_robin` is two operators; an `until` belongs to the one before it. Those of protocols stand elsewhere.
+            // The operators of a flow have their spans in its expansions, after the text.
             let here = program.operators.iter().filter(|operator| operator.span.end as usize <= text.len());
             let written = here.filter(|operator| !matches!(operator.op, Op::Deal { .. })).count();
-            let found = tokens.iter().filter(is_operator).filter(|token| !["until", "deal"].contains(&&*token.text));
-            assert_eq!(found.count(), written, "{}", path.display());
+            let flows = text.split("\nflow ").skip(1).filter_map(|rest| rest.split_once("\n}\n"));
+            let in_flows = flows.map(|(flow, _)| operators(&grammar.tokens(&format!("flow {flow}\n}}\n")).0));
+            assert_eq!(operators(&tokens), written + in_flows.sum::<usize>(), "{}", path.display());
             let places: BTreeSet<&str> = program.locations.iter().map(|location| location.name.as_str()).collect();
             let named = tokens.iter().filter(|token| token.scope == "entity.name.type.location");
             assert_eq!(named.map(|token| token.text.as_str()).collect::<BTreeSet<_>>(), places, "{}", path.display());

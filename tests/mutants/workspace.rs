@@ -85,8 +85,8 @@ fn manifest() -> String {
         true => format!("members = {CRATES:?}\ndefault-members = {:?}\n", [&["."], &CRATES[..]].concat()),
         false => format!("{line}\n"),
     };
-    let inherited =
-        ["suki-driver", "suki-ir", "serde_json", "syn", "mimalloc"].map(|name| format!("{name}.workspace = true\n"));
+    let inherited = ["suki-driver", "suki-ir", "suki-subset", "serde_json", "syn", "mimalloc"]
+        .map(|name| format!("{name}.workspace = true\n"));
     format!(
         "{}[package]\nname = \"campaign\"\nedition.workspace = true\n\n\
          [[test]]\nname = \"differential\"\npath = {:?}\n\n[dependencies]\n{}{PROFILE}",

@@ -51,7 +51,10 @@ fn certificates_of_wrong_plans_are_refused() {
 #[test]
 fn explain_names_the_expression_outside_the_subset() {
     for (program, expected) in [
-        ("counter_helper", "`scan` in `ids`: `next` may change a value that all keys share\n    help: store the value"),
+        (
+            "counter_helper",
+            "`scan` in `ids`: `next` may change a value that all keys share\n    help: if it counts IDs",
+        ),
         ("cfg_let", "`#[cfg]` may change which code is compiled"),
         ("const_generic", "`fn window` is generic"),
         ("mut_self", "`self` may change after it is bound"),

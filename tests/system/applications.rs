@@ -41,7 +41,10 @@ impl Served {
     fn application(&self, example: &str, manifest: &str, main: &str) -> PathBuf {
         let generated = std::fs::read_dir(cache()).expect("programs are built there").flatten().map(|it| it.path());
         let client = format!("{example}-client");
+        // Other tests build changed programs of the same name.
+        let source = |folder: &Path| std::fs::read(folder.join(format!("{example}.ir"))).ok();
         let mut crates = generated
+            .filter(|folder| source(folder) == source(&root().join("examples")))
             .map(|folder| folder.join(&client))
             .filter(|path| path.is_dir() && path.display().to_string().contains(&format!("/{example}-source-")));
         let found = crates.next().expect("it is generated");
