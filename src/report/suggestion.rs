@@ -102,7 +102,7 @@ impl Suggestion {
 fn in_words(plan: &CheckedPlan, change: &Change) -> (String, String) {
     match change {
         Change::Machines { machines_max } => (
-            format!("{machines_max} machines instead of {}", plan.outcome().machines_max),
+            format!("a budget of {machines_max} machines instead of {}", plan.outcome().machines_max),
             format!("--max-machines {machines_max}"),
         ),
         Change::FlushTurn => ("one write per turn instead of one per message".into(), "--flush turn".into()),

@@ -7,14 +7,12 @@ use super::{Render, json};
 use crate::report::{Figures, Kind, Location, Report, words};
 use comfy_table::{Cell, CellAlignment, ColumnConstraint, Width};
 use std::fmt::Write;
-use suki_cost_model::{Bound, Flush, Gateway, Isolation, role_includes};
+use suki_cost_model::{Assumption, Bound, Flush, Gateway, Isolation, role_includes};
 use suki_driver::{CheckedPlan, ChosenRegion, RegionChoice};
 use suki_ir::LocationKind;
 use suki_ir::view::in_short;
 use suki_optimizer::{Goal, Objective, Stop};
 
-/// Characters of an assumption that is followed by the number of others.
-const ASSUMPTION_CHARACTERS_MAX: usize = 56;
 /// Characters of a reason, or of one line of advice.
 const REASON_CHARACTERS_MAX: usize = 88;
 /// Characters of an operator.
@@ -62,7 +60,7 @@ fn page(planned: &CheckedPlan, report: &Report, verbose: bool, paint: Paint) -> 
     });
     // The closing line, and the one before this section.
     let rows_max = LINES_MAX.saturating_sub(page.lines().count() + 2);
-    section(&mut page, &reasons(report, verbose, rows_max), plain);
+    section(&mut page, &reasons(planned, report, verbose, rows_max), plain);
     // On a full screen, an edit is a better next step than the commands in the closing line.
     if page.lines().count() < LINES_MAX || report.refused.as_ref().is_none_or(|step| step.lines.is_empty()) {
         let _ = writeln!(page, "{}", paint.faint(&closing(planned, report)));
@@ -220,6 +218,7 @@ fn after(location: &Location) -> [String; 4] {
     }
     let how = match location.key_names.as_slice() {
         [] if location.name != location.source && location.kind == Kind::Source => "in one process".to_string(),
+        [] if location.kind != Kind::Source && location.count == 1 => "decoupled, not partitioned".to_string(),
         [] => String::new(),
         keys => by(keys),
     };
@@ -279,7 +278,7 @@ fn network(figures: &Figures) -> String {
 
 /// Lists assumptions, regions and suggestions in at most `rows_max` rows, after all rule counts if `verbose` is set.
 /// The first assumption and the advice are never left out, and advice is never cut.
-fn reasons(report: &Report, verbose: bool, rows_max: usize) -> Table {
+fn reasons(planned: &CheckedPlan, report: &Report, verbose: bool, rows_max: usize) -> Table {
     let mut table = table();
     for (name, times) in words::uses(&report.rules).into_iter().filter(|_| verbose) {
         let times = Cell::new(grouped(times as u64)).set_alignment(CellAlignment::Right);
@@ -287,13 +286,9 @@ fn reasons(report: &Report, verbose: bool, rows_max: usize) -> Table {
     }
     let advice = advice(report);
     let rows_max = rows_max.saturating_sub(usize::from(!report.assumptions.is_empty()) + advice.len());
-    let last = regions(report).into_iter().chain(costliest(report)).take(rows_max);
-    if let Some(first) = report.assumptions.first() {
-        let text = match report.assumptions.len() - 1 {
-            0 => in_short(first, REASON_CHARACTERS_MAX),
-            more => format!("{} (and {more} more: --emit cost)", in_short(first, ASSUMPTION_CHARACTERS_MAX)),
-        };
-        table.add_row(["caveat", "", &text]);
+    let last = Vec::from_iter(regions(report).into_iter().chain(costliest(report)).take(rows_max));
+    for (name, line) in caveats(&planned.outcome().assumptions, rows_max - last.len()) {
+        table.add_row([name, "", &line]);
     }
     for (name, words) in last {
         table.add_row([name, "", &in_short(&words, REASON_CHARACTERS_MAX)]);
@@ -306,6 +301,35 @@ fn reasons(report: &Report, verbose: bool, rows_max: usize) -> Table {
         column.set_constraint(ColumnConstraint::LowerBoundary(Width::Fixed(12)));
     }
     table
+}
+
+/// Returns a row for the first assumption. Up to `spare` further rows name the unpriced closures, and complete that assumption.
+fn caveats(all: &[Assumption], spare: usize) -> Vec<(&'static str, String)> {
+    let Some((first, others)) = all.split_first() else { return Vec::new() };
+    let closures = others.iter().find(|other| other.lists_closures() && spare > 0);
+    let shown = usize::from(closures.is_some());
+    let more = match others.len() - shown {
+        0 => String::new(),
+        more => format!(" (and {more} more: --emit cost)"),
+    };
+    let mut lines = wrapped(&format!("{first}{more}"));
+    if lines.len() + shown > 1 + spare || first.lists_closures() {
+        lines = vec![first_clauses(&first.sentence, REASON_CHARACTERS_MAX - more.len()) + &more];
+    }
+    let closures = closures.map(|closures| ("caveat", first_clauses(&closures.sentence, REASON_CHARACTERS_MAX)));
+    labelled("caveat", lines).chain(closures).collect()
+}
+
+/// Shortens a text to `width` characters, after a comma or semicolon if it has one.
+fn first_clauses(text: &str, width: usize) -> String {
+    let ends = text.rmatch_indices(' ').map(|(at, _)| &text[..at]).filter(|start| start.ends_with([',', ';']));
+    let mut forms = std::iter::once(text.to_string()).chain(ends.map(|start| format!("{start} ..")));
+    forms.find(|form| form.chars().count() <= width).unwrap_or_else(|| in_short(text, width))
+}
+
+/// Returns rows for `lines`, of which only the first has the name.
+fn labelled(name: &'static str, lines: Vec<String>) -> impl Iterator<Item = (&'static str, String)> {
+    std::iter::once(name).chain(std::iter::repeat("")).zip(lines)
 }
 
 /// Where locations stand that name no region, with those together that have the same reason.
@@ -353,8 +377,7 @@ fn advice(report: &Report) -> Vec<(&'static str, String)> {
     let suggestion = report.refused.iter().map(|step| {
         ("suggestion", format!("a further {:.2}x with {}: {}", step.alternative.gain, step.how, step.words))
     });
-    let rows =
-        |(name, text): (&'static str, String)| std::iter::once(name).chain(std::iter::repeat("")).zip(wrapped(&text));
+    let rows = |(name, text): (&'static str, String)| labelled(name, wrapped(&text));
     // Source lines are not wrapped, so that they can be copied.
     let lines = report.refused.iter().flat_map(|step| &step.lines);
     let edits = lines.map(|it| {
@@ -391,6 +414,6 @@ fn closing(planned: &CheckedPlan, report: &Report) -> String {
     // What came over standard input has no name to give to another command.
     let name = if report.program.starts_with('<') { "FILE" } else { &report.program };
     // With a verdict, the plan is the program itself.
-    let start = if verdict.is_empty() { "the plan: --emit ir; " } else { verdict };
+    let start = if verdict.is_empty() { "print it: --emit ir; " } else { verdict };
     format!("{INDENT}{start}diagram: --emit html=p.html; details: suki-opt explain {name}")
 }

@@ -116,7 +116,14 @@ fn the_page_names_unpriced_closures_once_and_says_how_to_print_the_plan() {
     let page = plan("examples/voting.ir", "20", &[]).stdout;
     let caveat = page.lines().find(|line| line.starts_with("  caveat")).unwrap_or_default();
     assert!(caveat.contains("without #[cost_ns], priced at 0: ") && !caveat.contains("more:"), "{page}");
-    assert!(page.contains("the plan: --emit ir;"), "{page}");
+    assert!(page.contains("print it: --emit ir;"), "{page}");
+    assert!(caveat.ends_with("`, .."), "{page}");
+}
+
+#[test]
+fn another_assumption_does_not_hide_the_unpriced_closures() {
+    let page = plan("examples/token_ring.ir", "20", &[]).stdout;
+    assert!(page.contains("to one member;") && page.contains("priced at 0: ") && !page.contains("more:"), "{page}");
 }
 
 #[test]
