@@ -59,10 +59,10 @@ mix() {
   done
 }
 
-# Counts as `tests/system/instructions/requests.rs` does.
+# Counts the instructions in turns and in decoding. These methods are called through a trait object, so no profile inlines them.
 count() {
   build paxos
-  local functions=(--toggle-collect={'*Node>::turn',\*{quarantine,screening}::from_{peer,client}}) retried
+  local functions=(--toggle-collect='*Node>::'{turn,receive}) retried
   for ((pair = 0; pair < ${PAIRS:-3}; pair++)); do
     for side in old new; do
       for name in proposers.{0,1} {acceptors,replicas}.0; do
