@@ -9,14 +9,13 @@ use suki_codegen::{Source, compiled_annex};
 const HEAD: &str = "use suki::prelude::*;
     fn row(bytes: &[u8]) -> Box<dyn std::any::Any> { Box::new(suki_runtime::wire::decode::<Row>(bytes).unwrap()) }";
 /// Expressions of `.ir` programs, and their forms in Rust.
-const SPELLINGS: [(&str, &str); 7] = [
+const SPELLINGS: [(&str, &str); 6] = [
     ("MemberId<c", "MemberId<C"),
     ("(200ms)", "(Duration::from_millis(200))"),
     ("json_lines(", "suki::json_lines("),
-    ("workload { ", "clients."),
-    (", bag); }", ", View::Bag);"),
-    (", sequence); }", ", View::Sequence);"),
-    (", lattice); }", ", View::Lattice);"),
+    (", bag);", ", View::Bag);"),
+    (", sequence);", ", View::Sequence);"),
+    (", lattice);", ", View::Lattice);"),
 ];
 
 /// Compiles and plans `trials`.
@@ -81,7 +80,9 @@ fn declaration(line: &str) -> Option<(&str, String)> {
 }
 
 fn statement(line: &str) -> String {
-    let mut line = SPELLINGS.iter().fold(line.to_string(), |line, (ir, rust)| line.replace(ir, rust));
+    let clause = line.strip_prefix("workload { ").and_then(|rest| rest.strip_suffix(" }"));
+    let line = clause.map_or_else(|| line.to_string(), |clause| format!("clients.{clause}"));
+    let mut line = SPELLINGS.iter().fold(line, |line, (ir, rust)| line.replace(ir, rust));
     if let Some((binding, value)) = line.split_once(" = ")
         && let Some((name, element)) = binding.split_once(": ")
     {
