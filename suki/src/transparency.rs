@@ -25,7 +25,7 @@ const MARKED: [&str; 3] =
     ["suki_runtime_base::ids::MemberId", "suki_runtime_base::rejoin::change::Change", "core::marker::PhantomData"];
 /// The module of the built-in lattices.
 const LATTICES: &str = "suki_runtime::lattice::";
-/// The crates whose types either have a complete encoding, or are hashers.
+/// The crates whose types either encode all that a restart needs, or are hashers.
 const TRUSTED_CRATES: [&str; 10] = [
     "core",
     "alloc",

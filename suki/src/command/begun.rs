@@ -40,7 +40,7 @@ fn rebuilt(stored: &Program, build: Build<'_>) -> Option<Flow> {
 
 fn with_text(mut flow: Flow, stored: &Program) -> Option<Flow> {
     let pairs = || stored.operators.iter().zip(&flow.program.operators).map(|(old, new)| (&old.op, &new.op));
-    // Earlier releases confused closures with the same text, and such a job must not go on with wrong results.
+    // Earlier releases confused closures with the same text, and such a job must not continue with wrong results.
     let was_ambiguous = || pairs().any(|(old, new)| pairs().any(|other| other.0 == old && other.1 != new));
     if !differs_only_in_lowering(stored, &flow.program) || was_ambiguous() {
         return None;
