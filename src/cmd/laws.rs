@@ -16,12 +16,9 @@ const BEAT: Duration = Duration::from_millis(20);
 /// What breaks a law, in a program without errors. The first lattice that does is told.
 pub fn check(reading: &Reading) -> Result<(), Problem> {
     let Some(laws) = laws(&reading.program) else { return Ok(()) };
-    let folder = std::env::temp_dir().join(format!("suki-laws-{}", std::process::id()));
-    std::fs::create_dir_all(&folder).map_err(|error| cannot(&reason(&error)))?;
-    let printed = compile(&laws, &folder).and_then(|()| run(&folder));
-    // What is left there does no harm.
-    let _ = std::fs::remove_dir_all(&folder);
-    match printed?.lines().next() {
+    let folder = tempfile::TempDir::with_prefix("suki-laws-").map_err(|error| cannot(&reason(&error)))?;
+    compile(&laws, folder.path())?;
+    match run(folder.path())?.lines().next() {
         Some(line) => Err(broken(&laws, line, reading)),
         None => Ok(()),
     }
