@@ -16,7 +16,6 @@ mod domains;
 mod ids;
 mod order;
 
-#[doc(hidden)]
 pub use crate::deprecated::Means;
 pub use calls::SharedCalls;
 pub(crate) use channels::{Channels, Form};

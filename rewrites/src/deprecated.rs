@@ -32,8 +32,8 @@ moved! {
     spread => "moved to `analyses::spread`" { analyses::spread::* }
 }
 
+/// Earlier paths of the items that are now in [`crate::analyses`].
 // A deprecation would also warn at each import of the function `encode`.
-#[doc(hidden)]
 pub mod encode {
     pub use crate::analyses::encode::{encode, encode_with, encode_with_combiners, variables};
     pub use crate::analyses::{Constraints, Encoded, Rejection, opaque_hops, twins};

@@ -4,7 +4,7 @@
 //! elements of a turn and releases them in the same turn, so it has no state that a snapshot would have to save.
 //!
 //! A permutation is a function of the seed, the operator, the number of elements and the time of the turn. It consumes none of the
-//! [choices](crate::choices) of a run, and removing one event from a script changes no other turn. The time does not count in a process
+//! choices of a run, and removing one event from a script changes no other turn. The time does not count in a process
 //! that may replay its log, because the replay must repeat the order.
 
 use std::cell::Cell;
