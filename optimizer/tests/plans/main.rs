@@ -41,6 +41,10 @@ mod services;
 mod siblings;
 mod sizing;
 mod spellings;
+// The library has no test target, so the unit tests of this private module run here.
+#[allow(dead_code)]
+#[path = "../../src/optimize/numbering/stages.rs"]
+mod stages;
 mod tables;
 mod ticks;
 mod turns;
