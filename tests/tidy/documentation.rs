@@ -63,7 +63,7 @@ fn expand(word: &str) -> Vec<String> {
 fn quoted_paths_exist() {
     let (known, mut missing, mut count) = (paths(""), Vec::new(), 0);
     for (page, text) in pages() {
-        let is_for_contributors = ["ARCHITECTURE.md", "CONTRIBUTING.md"].contains(&page.as_str());
+        let is_for_contributors = ["ARCHITECTURE.md", "CONTRIBUTING.md", "tests/README.md"].contains(&page.as_str());
         for word in text.split(|c: char| c.is_whitespace() || "`\"'()[]:;#=".contains(c)) {
             let word = word.trim_end_matches(['.', ',']);
             let in_clone = word.strip_prefix("../suki-opt/");
