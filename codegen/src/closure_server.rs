@@ -40,10 +40,12 @@ fn main(plan: &Plan, workload: bool) -> String {
     });
     let (module, element, functions) = if workload {
         (
-            quote!(
+            quote! {
                 mod clauses;
-            ),
-            quote!(match clauses::request(i, seed) { #(#arms,)* }),
+
+                fn input(request: ::client::ClientInput) -> Result<(&'static str, Value), ValueError> { match request { #(#arms,)* } }
+            },
+            quote!(input(clauses::request(i, seed))),
             quote!(clauses::FUNCTIONS),
         )
     } else {

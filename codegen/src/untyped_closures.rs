@@ -15,8 +15,8 @@ use syn::visit_mut::VisitMut;
 
 /// The module `dynamic` with a table of all closures by name.
 pub(crate) fn module(plan: &Plan, functions: &[Function]) -> TokenStream {
-    let (imports, has_locks) = (plan.imports(), suki_ir::locks::are_used(plan.program));
-    let wrappers = functions.iter().map(|function| wrapper(function, &plan.forms, has_locks));
+    let imports = plan.imports();
+    let wrappers = functions.iter().map(|function| wrapper(function, &plan.forms));
     let rows = functions.iter().map(|function| {
         let (text, name) = (&function.name, print::ident(&function.name));
         quote!((#text, #name))
@@ -36,7 +36,7 @@ pub(crate) fn module(plan: &Plan, functions: &[Function]) -> TokenStream {
     }
 }
 
-fn wrapper(function: &Function, forms: &Forms, has_locks: bool) -> TokenStream {
+fn wrapper(function: &Function, forms: &Forms) -> TokenStream {
     let name = print::ident(&function.name);
     let own: Option<Type> = function.own_id().map(|family| syn::parse_quote!(MemberId<#family>));
     let types: Vec<&Type> = own.iter().chain(&function.parameters).collect();
@@ -68,9 +68,8 @@ fn wrapper(function: &Function, forms: &Forms, has_locks: bool) -> TokenStream {
             let written = forms.written(ty, &call);
             quote!(to_value(#written)?)
         }
-        // Locks route by encodings, and the interpreter must find the same partition for the key itself.
-        Returned::Key if has_locks => quote!(to_value(&suki_runtime::route::any_key(#call))?),
-        Returned::Key => quote!(to_value(&#call)?),
+        // The interpreter routes by the encoding of a key, as the processes do.
+        Returned::Key => quote!(to_value(&suki_runtime::route::any_key(#call))?),
     };
     quote! {
         fn #name(arguments: &mut [Value]) -> Result<Value, ValueError> {

@@ -8,7 +8,12 @@ use suki_runtime::client::workload::{Call, Meaning, Workload};
 use suki_runtime::value::{Dynamic, Value, ValueError, argument};
 
 /// The functions that the server offers beside the program's closures.
-pub const FUNCTIONS: &[(&str, Dynamic)] = &[("workload variants", variants), ("workload history", history)];
+pub const FUNCTIONS: &[(&str, Dynamic)] = &[
+    ("workload variants", variants),
+    ("workload history", history),
+    ("workload attempt", attempt),
+    ("workload reply", reply),
+];
 
 /// The seeds that draw only the numbers 0 and 1, so that requests share their keys.
 const NARROW_SEEDS: u64 = 32;
@@ -20,6 +25,43 @@ pub fn request(i: u64, seed: u64) -> ClientInput {
     let rng = Rng::new(seed, 0, i);
     let mut rng = if seed <= NARROW_SEEDS { rng.within(2) } else { rng.with_extremes(true) };
     Clients.request(&Call { i, acked: 0, attempt: 0, target: 0 }, &mut rng)
+}
+
+/// The seed of a random schedule, followed by the fields of a [`Call`].
+type Attempt = (u64, u64, u64, u64, u32);
+
+/// Draws a request of a random schedule. Half of the schedules have only small numbers, so that requests share their keys.
+fn scheduled((seed, i, acked, attempt, target): Attempt) -> ClientInput {
+    let rng = Rng::new(seed, 0, i);
+    let mut rng = match seed % 8 {
+        narrow @ 0..4 => rng.within([2, 2, 3, 8][narrow as usize]),
+        other => rng.with_extremes(other > 5),
+    };
+    Clients.request(&Call { i, acked, attempt, target: target % Clients.targets().max(1) }, &mut rng)
+}
+
+/// Takes an [`Attempt`], and returns its input, its element, and whether it expects an answer.
+fn attempt(arguments: &mut [Value]) -> Result<Value, ValueError> {
+    let request = scheduled(argument(arguments, 0)?);
+    let is_awaited = Clients.expects_answer(&request);
+    let (port, element) = crate::input(request)?;
+    Ok(Value::Sequence(vec![Value::Text(port.into()), element, Value::Bool(is_awaited)]))
+}
+
+/// Takes the channel and the element of an output, and the unanswered attempts of its client. Returns the number of the request that it
+/// answers, or the number and the member of a redirect, or an empty list.
+fn reply(arguments: &mut [Value]) -> Result<Value, ValueError> {
+    let (channel, waiting): (u16, Vec<Attempt>) = (argument(arguments, 0)?, argument(arguments, 2)?);
+    let reply = Clients.receive(channel, &crate::write(channel, &arguments[1])?);
+    let reply = reply.map_err(|error| ValueError::new(error.to_string()))?;
+    let numbers = match Clients.meaning(&reply) {
+        Meaning::Answer(_) => {
+            waiting.iter().filter(|it| Clients.answers(&scheduled(**it), &reply)).map(|it| it.1).take(1).collect()
+        }
+        Meaning::Redirect { i, member } => vec![i, member.into()],
+        Meaning::Notice => Vec::new(),
+    };
+    Ok(Value::Sequence(numbers.into_iter().map(|number| Value::Unsigned(number.into())).collect()))
 }
 
 /// Takes a number of requests, and returns the seeds of one or two variants of each.

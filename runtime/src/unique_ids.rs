@@ -18,6 +18,7 @@ const SKIPPED_MAX: u32 = 3;
 thread_local! {
     static PARTITION: Cell<Option<Partition>> = const { Cell::new(None) };
     static RESERVED: RefCell<Option<Reserved>> = const { RefCell::new(None) };
+    static DICTATED: RefCell<Option<Dictated>> = const { RefCell::new(None) };
     static SIMULATION_SEED: Cell<Option<u32>> = const { Cell::new(None) };
 }
 
@@ -48,6 +49,7 @@ impl UniqueIds {
     /// Panics if the numbers are used up.
     #[allow(clippy::should_implement_trait, reason = "it never ends, so an `Option` would only be unwrapped")]
     pub fn next(&mut self) -> u64 {
+        let largest = self.0;
         let skipped = SIMULATION_SEED.get().map_or(0, |seed| part_of(&(seed, self.0), SKIPPED_MAX + 1));
         let partition = PARTITION.get();
         self.0 = RESERVED.with_borrow_mut(|reserved| {
@@ -60,7 +62,13 @@ impl UniqueIds {
             reserved.iter_mut().for_each(|reserved| reserved.last = id);
             id
         });
-        self.0
+        DICTATED.with_borrow_mut(|dictated| {
+            let Some(Dictated { offered, issued }) = dictated else { return self.0 };
+            let id = offered.get(issued.len()).copied().filter(|id| *id != largest).unwrap_or(self.0);
+            issued.push(id);
+            self.0 = largest.max(id);
+            id
+        })
     }
 }
 
@@ -134,6 +142,22 @@ impl Reserved {
         let _lent = Lent(self);
         step();
     }
+}
+
+/// The IDs of one step that an interpreter has called.
+struct Dictated {
+    offered: Vec<u64>,
+    issued: Vec<u64>,
+}
+
+/// Runs a `step` whose sources issue the `offered` IDs before their own, and returns all that they have issued.
+///
+/// An interpreter thereby gives a program the IDs of its plan. A source refuses its largest ID so far, which would be a repetition.
+pub(crate) fn with_dictated<T>(offered: Vec<u64>, step: impl FnOnce() -> T) -> (T, Vec<u64>) {
+    DICTATED.set(Some(Dictated { offered, issued: Vec::new() }));
+    let result = std::panic::catch_unwind(std::panic::AssertUnwindSafe(step));
+    let issued = DICTATED.take().map(|it| it.issued).unwrap_or_default();
+    (result.unwrap_or_else(|panic| std::panic::resume_unwind(panic)), issued)
 }
 
 /// Makes this thread skip IDs as `seed` decides, so that a simulation finds programs that need consecutive ones.

@@ -29,6 +29,7 @@ mod man;
 mod member;
 mod migrate;
 mod new;
+mod panic_place;
 pub mod pareto;
 pub mod plan;
 mod pod;

@@ -11,7 +11,7 @@ use super::plan::as_text;
 use super::read::{self, Text};
 use super::request::FileRequest;
 use super::run::build::Profile;
-use super::{cache, generate};
+use super::{cache, generate, panic_place};
 use crate::args::Search;
 use crate::problem::Problem;
 use crate::ui::Ui;
@@ -22,7 +22,6 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Duration;
-use suki_driver::CheckedPlan;
 use suki_ir::{Op, Program};
 use suki_supervisor::{ChildProcess, Ending, RunDirectory, StopSignal, describe_exit};
 
@@ -144,11 +143,31 @@ pub struct Shown {
     /// The number of seeds whose linearizability could not be decided after a burst.
     #[serde(default)]
     pub undecided: u64,
+    /// The replies that clients have received at the level of elements.
+    #[serde(default)]
+    pub replies: Option<Replies>,
     /// What was wrong.
     pub violations: Vec<Violated>,
     /// What happened in the first seed, where that was asked for.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub trace: Vec<String>,
+}
+
+/// The replies of all seeds.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub struct Replies {
+    /// The elements of all outputs.
+    pub outputs: u64,
+    /// The elements that have answered a request.
+    pub answers: u64,
+}
+
+impl Report {
+    /// Returns whether a request was answered. Without an `answer` clause any output counts, and so do the files of a job.
+    pub fn has_results(&self) -> bool {
+        let count = |replies: Replies| if self.checks.has("answers") { replies.answers } else { replies.outputs };
+        self.checks.has("files") || self.shown.replies.is_some_and(|replies| count(replies) > 0)
+    }
 }
 
 /// A seed that fails.
@@ -192,32 +211,17 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     Err(Problem::failed(what).notes(wrong).help("`--seed S` repeats a seed, and `--trace` prints all of its events"))
 }
 
-/// A program that has been read and has passed [`check_program`], with the plan that was found for it.
-pub struct Planned<'a> {
-    /// The program's file.
-    pub file: &'a Path,
-    /// The program as written.
-    pub program: &'a Program,
-    /// The text of the program.
-    pub text: &'a Text,
-    /// The request that led to the plan.
-    pub request: &'a FileRequest,
-    /// The plan.
-    pub plan: &'a CheckedPlan,
-}
-
-/// Simulates a program and its plan, as `suki-opt simulate` does without further flags.
+/// Simulates the program in `file`, which has passed [`check_program`], and then its plan, as `suki-opt simulate` does by default.
 pub fn of_both(
-    planned: &Planned,
+    file: &Path,
+    [source, plan]: [(Program, Text); 2],
     search: &Search,
-    seeds: u64,
+    (first_seed, seeds): (u64, u64),
     build: Profile,
     ui: &Ui,
 ) -> Result<Vec<Report>, Problem> {
-    let (asked, file) = (StopSignal::listen()?, planned.file);
-    let optimised = asked.interruptible(|| as_text(planned.plan, planned.request.source(), "simulate", ui))?;
-    let both = [("source", (planned.program.clone(), planned.text.clone())), ("optimised", optimised)];
-    let checks = Checks::of(planned.program);
+    let (asked, checks) = (StopSignal::listen()?, Checks::of(&source.0));
+    let both = [("source", source), ("optimised", plan)];
     let plans = both.map(|(name, (program, text))| Plan {
         file,
         name,
@@ -228,7 +232,7 @@ pub fn of_both(
     });
     let (files, search) = (vec![file.to_path_buf()], search.clone());
     let (seed, faults, jobs) = (None, None, None);
-    let (plan, trace, first_seed, mutant) = (Which::Both, false, 0, 0);
+    let (plan, trace, mutant) = (Which::Both, false, 0);
     let (survives, bounded, set) = (Vec::new(), Vec::new(), Vec::new());
     let args = Args {
         files,
@@ -269,6 +273,13 @@ struct Plan<'a> {
     program: Program,
     /// The text whose lines generated code speaks of.
     text: Text,
+}
+
+impl Plan<'_> {
+    /// Returns the directory of the generated code.
+    fn workspace(&self) -> PathBuf {
+        cache::folder(self.file, &format!("{}-simulation", self.name), None)
+    }
 }
 
 /// Checks that a program can be simulated, and warns if no client would send anything.
@@ -331,7 +342,10 @@ fn each(
     for plan in plans {
         let program = read::stem(plan.file);
         let what = format!("simulating {program}, {}", plan.name);
-        let shown = ui.during(&what, || simulate(args, plan, &claims(args, plan), &folder, asked))?;
+        let mut shown = ui.during(&what, || simulate(args, plan, &claims(args, plan), &folder, asked))?;
+        for violated in shown.violations.iter_mut().filter(|it| it.oracle == "panic") {
+            violated.why = panic_place::relocate(&violated.why, &plan.workspace(), &plan.text);
+        }
         let failed = shown.violations.first().map(|violated| (plan.file, violated.oracle.clone()));
         let fails_like_source = failed.is_some() && failed == previous;
         previous = failed;
@@ -367,8 +381,8 @@ fn compile(args: &Args, plans: &[Plan<'_>], folder: &RunDirectory, asked: &StopS
     let there = cache::folder(&files[0], if files.len() == 1 { "simulation" } else { "simulations" }, None);
     let mut building = Building::start(there, false, asked, ui, |cache| {
         let (mut folders, mut profiles) = (Vec::new(), String::new());
-        for Plan { file, name, key, program, text, .. } in plans {
-            let folder = cache::folder(file, &format!("{name}-simulation"), None);
+        for plan @ Plan { name, key, program, text, .. } in plans {
+            let folder = plan.workspace();
             let mut files = generate::simulated(program, text, cache, ui)?;
             let mut crates = cache::share(cache, &mut files);
             cache::mark(&folder, &mut files);

@@ -1,42 +1,43 @@
 //! `suki-opt verify`: checks the certificate of a plan, the clauses of the workload, that the plan refines its source, and simulations
 //! of both. With `--source`, it checks only a stored certificate.
 
+mod bounds;
 mod certificate;
 mod clauses;
 mod closures;
+mod outcome;
 mod page;
 mod processes;
 mod refinement;
 mod report;
+mod schedules;
 mod server;
 mod verdict;
 
+use super::plan::{as_text, plan_text};
 use super::read::{self, Text};
 use super::request::FileRequest;
 use super::run::build::Profile;
 use super::simulate::{self, diagram};
-use super::{cache, generate};
 use crate::args::Search;
 use crate::problem::Problem;
 use crate::ui::Ui;
 use clauses::Clauses;
-use closures::OnRequest;
+use closures::Compiled;
+use outcome::Outcome;
 pub use processes::Generated;
-use report::SOURCE_IS_WRONG;
 pub use report::{Certificate, Refinement, Report};
-use server::Shared;
+use server::Server;
 use std::path::PathBuf;
 use suki_ir::dataflow::Dataflow;
-use suki_ir::{Clause, Kind, LocationKind, Op, OperatorId, Program};
-use suki_meaning::refine::run_diagram;
-use suki_meaning::{Bounds, Budget, InterpretError, Verdict};
+use suki_ir::{Clause, Kind, Op, OperatorId, Program};
+use suki_meaning::refine::{Violation, run_diagram};
+use suki_meaning::{InterpretError, Verdict};
 use suki_supervisor::Ending;
 use suki_verification::Checked;
 
-/// Clients, requests of all of them, and beats of each timer where generated code is compared with the program's meaning.
-const CLIENTS: usize = 3;
-const REQUESTS: usize = 24;
-const BEATS: u32 = 8;
+/// The most lines of the run before a panic.
+const RUN_LINES_MAX: usize = 200;
 /// The default of `--states`.
 const STATES: usize = 20_000;
 /// The number of operators above which the clauses get proportionally fewer states by default, because each state takes longer.
@@ -55,7 +56,7 @@ pub struct Args {
     #[arg(long, value_name = "FILE.ir", requires = "plan")]
     source: Option<PathBuf>,
 
-    /// Verify this plan instead of searching for one; it has no certificate, and is not simulated
+    /// Verify this plan, or any other form of the program, instead of searching for one; it has no certificate
     #[arg(long, value_name = "PLAN.ir")]
     plan: Option<PathBuf>,
 
@@ -72,12 +73,11 @@ pub struct Args {
     beats: u32,
 
     /// A process or member that may crash at any time, together with its helpers, or the location of the clients, of which any one may
-    /// crash; may be repeated
+    /// crash; may be repeated [default: none in the model checks, and any one in the random schedules]
     #[arg(long, value_name = "NAME|NAME[MEMBER]")]
     crash: Vec<String>,
 
-    /// Number of states that each model check explores; refinement then switches to random schedules [default: 20000, and fewer
-    /// for the clauses of a large program]
+    /// Number of states that each model check explores [default: 20000, and fewer for the clauses of a large program]
     #[arg(long, value_name = "N")]
     states: Option<usize>,
 
@@ -85,17 +85,21 @@ pub struct Args {
     #[arg(long, value_name = "N", hide = true, conflicts_with = "states")]
     budget: Option<usize>,
 
-    /// Number of random schedules
+    /// Number of random schedules, each with its own requests, timer events and faults
     #[arg(long, value_name = "N", default_value_t = 100)]
     schedules: usize,
 
-    /// Number of schedules on which the source's generated code is compared with the reference interpreter, turn by turn
+    /// Number of schedules on which the generated code of the source and of the plan is compared with the reference interpreter, turn by turn
     #[arg(long, value_name = "N", default_value_t = 20)]
     compare: u64,
 
     /// Number of simulation seeds for the source and the plan; 0 skips simulation
     #[arg(long, value_name = "N", default_value_t = 100)]
     seeds: u64,
+
+    /// The seed of all random choices; the same seed repeats a run
+    #[arg(long, value_name = "S", default_value_t = 0)]
+    seed: u64,
 
     /// Write a counterexample, if one is found, to this file as an SVG diagram
     #[arg(long, value_name = "FILE.svg")]
@@ -129,58 +133,73 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     }
     let request = FileRequest::of(source, &written, &args.search, ui)?;
     let program = if written.is_placed() { written.without_placement() } else { written.clone() };
-    let crashes = args.crash.iter().map(|who| crash(&program, who, args.requests));
-    let crashes = crashes.collect::<Result<Vec<_>, Problem>>()?.concat();
-    let (plan, certificate, found) = match &args.plan {
-        Some(path) => (read::usable(&read::source(path)?, "verify", ui)?, Certificate::Absent, None),
+    bounds::check_crashes(args, &program)?;
+    warn_of_undriven_inputs(&written, ui);
+    let (plan, certificate) = match &args.plan {
+        Some(path) => (supplied_plan(read::source(path)?, &program, ui)?, Certificate::Absent),
         None => {
             let found = request.plan()?;
             let Checked { instances, placements } = found.checked();
-            (found.program().clone(), Certificate::Accepted { instances, placements }, Some(found))
+            (as_text(&found, request.source(), "verify", ui)?, Certificate::Accepted { instances, placements })
         }
     };
-
-    warn_of_undriven_inputs(&written, ui);
-    let to_simulate = match &found {
-        None => Err("a plan from --plan is not simulated; pass its file to `suki-opt simulate --plan source`"),
-        Some(_) if args.seeds == 0 => Err("--seeds is 0"),
-        Some(plan) => {
-            simulate::check_program(&written, &text, &name, ui)?;
-            Ok(simulate::Planned { file: &args.file, program: &written, text: &text, request: &request, plan })
-        }
-    };
-
-    let (clauses, refinement, generated) =
-        interpret(args, &without_unused(program), &without_unused(plan), &text, crashes, ui)?;
-    let (simulation, simulation_skipped) = match to_simulate {
-        Err(why) => (None, Some(why)),
-        Ok(_) if clauses.violation.is_some() => (None, Some(SOURCE_IS_WRONG)),
-        Ok(_) if refinement.violation.is_some() => (None, Some("the plan does not refine the source")),
-        Ok(planned) => (Some(simulate::of_both(&planned, &args.search, args.seeds, args.build, ui)?), None),
-    };
-    let has_timers = written.operators.iter().any(|it| matches!(it.op, Op::Interval { .. } | Op::Random { .. }));
-    let report = Report {
+    if args.seeds > 0 {
+        simulate::check_program(&written, &text, &name, ui)?;
+    }
+    let mut report = Report {
         program: name.clone(),
+        seed: args.seed,
         certificate,
-        clauses,
-        refinement,
-        generated,
-        simulation,
-        simulation_skipped,
-        has_timers,
+        refinement: Refinement {
+            property: "the plan refines the source",
+            requests: if read::is_driven(&written) { args.requests } else { 0 },
+            beats: args.beats,
+            crashes: args.crash.clone(),
+            ..Refinement::default()
+        },
+        has_timers: written.operators.iter().any(|it| matches!(it.op, Op::Interval { .. } | Op::Random { .. })),
+        expects_answers: simulate::Checks::of(&written).has("answers"),
+        ..Report::default()
     };
+    interpret(args, (program, &text), (plan.0.clone(), &plan.1), &mut report, ui)?;
+    if report.failure().is_some() {
+        report.skip_remaining();
+    } else if args.seeds == 0 {
+        report.simulation_skipped = Some("--seeds is 0");
+    } else {
+        let both = [(written, text), plan];
+        report.simulation =
+            Some(simulate::of_both(&args.file, both, &args.search, (args.seed, args.seeds), args.build, ui)?);
+    }
     ui.show(&report)?;
     if let Some(failed) = report.failed_seed() {
         diagram::write(args.diagram.as_deref(), || failed.diagram())?;
     }
-    match report.wrong() {
-        Some(why) => Err(Problem::failed(format!("{name}: {why}"))),
-        None if !report.has_checked_behavior() => {
-            Err(Problem::failed(format!("cannot verify {name}: every check of its behavior was skipped"))
-                .help("the report gives the reasons; use `--requests`, `--compare` or `--seeds` above 0"))
-        }
-        None => Ok(()),
+    match report.outcome() {
+        Outcome::Passed(_) => Ok(()),
+        Outcome::Failed(why) => Err(Problem::failed(format!("{name}: {why}"))),
+        Outcome::Inconclusive(why) => Err(Problem::failed(format!("cannot verify {name}: {why}")).help(
+            "a pass needs a run of the plan with an answered request, and its certificate or a match in every schedule",
+        )),
     }
+}
+
+/// Reads a plan from `--plan`. It gets the workload of its `source`, so that it cannot weaken its own checks.
+fn supplied_plan(text: Text, source: &Program, ui: &Ui) -> Result<(Program, Text), Problem> {
+    let plan = read::usable(&text, "verify", ui)?;
+    super::connectors::refuse_ask(&plan, "verify", "its replies are not known here")?;
+    let input = |operator: &suki_ir::Operator| {
+        if let Op::Input { port, .. } = &operator.op { Some(port.clone()) } else { None }
+    };
+    let inputs: Vec<String> = plan.operators.iter().filter_map(input).collect();
+    if let Some(port) = source.operators.iter().filter_map(input).find(|port| !inputs.contains(port)) {
+        let problem = Problem::failed(format!("cannot verify {}: it has no input {port:?}", text.name));
+        return Err(problem.help("a plan needs the inputs and outputs of its source, with the same types"));
+    }
+    if plan.workload == source.workload {
+        return Ok((plan, text));
+    }
+    plan_text(&Program { workload: source.workload.clone(), ..plan }, text, "verify", ui)
 }
 
 /// Warns of each input that the workload leaves out, because no check covers the operators behind it.
@@ -196,55 +215,102 @@ fn warn_of_undriven_inputs(program: &Program, ui: &Ui) {
     }
 }
 
-/// Runs the checks that use the reference interpreter: the clauses, refinement, and the comparison with generated code.
+/// Runs the checks that use the reference interpreter, until one fails: the clauses, refinement, and the comparisons with generated code.
 fn interpret(
     args: &Args,
-    program: &Program,
-    plan: &Program,
-    text: &Text,
-    crashes: Vec<(String, u32)>,
+    (source, source_text): (Program, &Text),
+    (plan, plan_text): (Program, &Text),
+    report: &mut Report,
     ui: &Ui,
-) -> Result<(Clauses, Refinement, Generated), Problem> {
-    let server = Shared::start(&args.file, "closures", program, text, args.build, ui)?;
-    let mut closures = OnRequest::of(server.clone(), program, text, ui)?;
-    let bounds = bounds(args, program, crashes, &closures)?;
-    let (requests, states) = (bounds.inputs.len() as u32, args.budget.or(args.states));
-    let states_max = states.unwrap_or(STATES * SMALL_PROGRAM / program.operators.len().max(SMALL_PROGRAM));
-    let numbers = generate::numbers(program, text, &cache::root(), ui)?;
-    let failed = |trouble| troubled(&read::stem(&args.file), &trouble);
-    let clauses = ui
-        .during("checking the clauses of the workload", || {
-            clauses::check(program, &bounds, states_max, &numbers.0, &mut closures)
-        })
-        .map_err(failed)?;
-    if let Some(found) = &clauses.counterexample {
-        diagram::write(args.diagram.as_deref(), || run_diagram(&found.why, &found.run))?;
-        let refinement = Refinement::skipped(SOURCE_IS_WRONG.into(), requests, args.beats);
-        let generated = Generated::skipped(SOURCE_IS_WRONG.into());
-        return Ok((clauses, Refinement { crashes: args.crash.clone(), ..refinement }, generated));
-    }
-    if closures.lacks_any(plan) {
-        let (plan, text) = super::plan::plan_text(plan, text.clone(), "verify", ui)?;
-        let server = Shared::start(&args.file, "plan-closures", &plan, &text, args.build, ui)?;
-        closures.add_plan(server, &plan, &text, ui)?;
-    }
-    let budget = Budget { pairs_max: states.unwrap_or(STATES), schedules: args.schedules, ..Budget::default() };
-    let verdict = ui.during("checking that the plan refines the source", || {
-        refinement::check(program, plan, &bounds, budget, &mut closures)
-    });
-    let refinement = match &verdict {
-        Ok((verdict, sets)) => Refinement { sets: *sets, ..Refinement::of(verdict, requests, args.beats) },
-        // What a program defines in Rust may be beyond the interpreter, and simulations run it all the same.
-        Err(trouble) if trouble.needs_compiled_code() => Refinement::skipped(trouble.to_string(), requests, args.beats),
-        Err(trouble) => return Err(troubled(&read::stem(&args.file), trouble)),
+) -> Result<(), Problem> {
+    let source = &Server::start(&args.file, "source", without_unused(source), source_text, args.build, ui)?;
+    let states_max = args
+        .budget
+        .or(args.states)
+        .unwrap_or(STATES * SMALL_PROGRAM / source.program.operators.len().max(SMALL_PROGRAM));
+    let check = || clauses::check(source, &bounds::explored(args, source)?, states_max);
+    report.clauses = match ui.during("checking the clauses of the workload", check) {
+        Ok(found) => found,
+        Err(error) => Clauses { verdict: "violated", violation: Some(panicked(&error, report)?), ..Clauses::default() },
     };
-    if let Ok((Verdict::Violated(violation), _)) = &verdict {
-        diagram::write(args.diagram.as_deref(), || violation.diagram())?;
+    if let Some(found) = &report.clauses.counterexample {
+        diagram::write(args.diagram.as_deref(), || run_diagram(&found.why, &found.run))?;
     }
-    let bounds = comparison_bounds(program, &closures);
-    let generated =
-        processes::check(&server, program, numbers, &bounds, args.compare, &mut closures, ui).map_err(failed)?;
-    Ok((clauses, Refinement { crashes: args.crash.clone(), ..refinement }, generated))
+    if report.failure().is_some() {
+        return Ok(());
+    }
+
+    let plan = Some(without_unused(plan)).filter(|plan| *plan != source.program);
+    let plan = plan.map(|plan| Server::start(&args.file, "plan", plan, plan_text, args.build, ui)).transpose()?;
+    let plan = plan.as_ref().unwrap_or(source);
+    match refine(args, Compiled { source, plan }, report, ui) {
+        Ok(None) => {}
+        Ok(Some(violation)) => diagram::write(args.diagram.as_deref(), || violation.diagram())?,
+        Err(error) if error.needs_compiled_code() => report.refinement.skip(error.to_string()),
+        Err(error) => {
+            (report.refinement.verdict, report.refinement.violation) = ("violated", Some(panicked(&error, report)?))
+        }
+    }
+
+    let compare = |plan, server, report: &mut Report| {
+        processes::check(plan, server, source, args, ui).or_else(|error| {
+            panicked(&error, report).map(|run| Generated {
+                plan,
+                verdict: "different",
+                difference: Some(run),
+                ..Generated::default()
+            })
+        })
+    };
+    if report.failure().is_none() {
+        report.generated = compare("source", source, report)?;
+    }
+    if report.failure().is_none() {
+        report.generated_plan = compare("optimised", plan, report)?;
+    }
+    Ok(())
+}
+
+/// Explores the states of the plan, and then runs the random schedules. Returns the first violation.
+fn refine(
+    args: &Args,
+    compiled: Compiled,
+    report: &mut Report,
+    ui: &Ui,
+) -> Result<Option<Box<Violation>>, InterpretError> {
+    let bounds = bounds::explored(args, compiled.source)?;
+    let explore = || refinement::check(compiled, &bounds, args.budget.or(args.states).unwrap_or(STATES));
+    let (verdict, sets) = ui.during("checking that the plan refines the source", explore)?;
+    report.refinement.add_explored(&verdict, sets);
+    match verdict {
+        Verdict::Violated(violation) => return Ok(Some(violation)),
+        Verdict::Proven { pairs: 1 } if bounds.inputs.is_empty() => {
+            report.refinement.skip("there are no requests; it needs a workload and --requests above 0");
+            return Ok(None);
+        }
+        Verdict::Proven { .. } | Verdict::Sampled { .. } => {}
+    }
+    let bounds = bounds::scheduled(args, &compiled.source.program, &compiled.plan.program);
+    let replayed = ui.during("replaying random schedules of the plan", || {
+        schedules::check(compiled, &bounds, args.schedules, args.seed)
+    })?;
+    report.refinement.add_replayed(&replayed);
+    report.coverage = replayed.coverage.into();
+    Ok(replayed.violation)
+}
+
+/// Records a panic, and returns it as a counterexample. Any other error ends the command.
+fn panicked(error: &InterpretError, report: &mut Report) -> Result<String, Problem> {
+    if !error.is_panic() {
+        return Err(Problem::failed(format!("{} could not be interpreted: {error}", report.program)));
+    }
+    report.panic = Some(error.to_string());
+    let earlier = error.run().len().saturating_sub(RUN_LINES_MAX);
+    let mut lines = vec![error.to_string()];
+    lines.extend((!error.run().is_empty()).then(|| "the run:".into()));
+    lines.extend((earlier > 0).then(|| format!("  (earlier steps: {earlier})")));
+    lines.extend(error.run()[earlier..].iter().map(|line| format!("  {line}")));
+    Ok(lines.join("\n") + "\n")
 }
 
 /// Removes the streams on which no output or effect depends, because their closures are not compiled. Inputs stay, and so do the
@@ -266,70 +332,4 @@ fn without_unused(mut program: Program) -> Program {
         *input = OperatorId::new(kept.partition_point(|id| *id < *input));
     }
     suki_ir::canonicalize(program)
-}
-
-/// Returns the bounds under which generated code is compared with the interpreter: many requests, and a crash.
-fn comparison_bounds(program: &Program, closures: &OnRequest) -> Bounds {
-    let mut inputs = vec![Vec::new(); CLIENTS];
-    for i in 0..REQUESTS {
-        match closures.element(i as u64) {
-            Ok(element) => inputs[i % CLIENTS].push(element),
-            Err(_) => break,
-        }
-    }
-    let crashes: Vec<(String, u32)> = program
-        .locations
-        .iter()
-        .zip(program.location_ids())
-        .filter(|(location, _)| matches!(location.kind, LocationKind::Process | LocationKind::Cluster { .. }))
-        .flat_map(|(location, at)| (0..program.members(at)).map(|member| (location.name.clone(), member)))
-        .collect();
-    let randoms = vec![0, 1, 2, 3];
-    Bounds { inputs, beats_max: BEATS, randoms, crashes, crashes_max: 1, ..Bounds::default() }
-}
-
-/// What may happen from outside.
-fn bounds(
-    args: &Args,
-    program: &Program,
-    crashes: Vec<(String, u32)>,
-    closures: &OnRequest,
-) -> Result<Bounds, Problem> {
-    let mut inputs = Vec::new();
-    for i in 0..u64::from(args.requests) {
-        match closures.element(i) {
-            Ok(element) => inputs.push(vec![element]),
-            Err(_) if !read::is_driven(program) => break,
-            Err(trouble) => return Err(troubled("workload", &trouble)),
-        }
-    }
-    let crashes_max = u32::try_from(args.crash.len()).unwrap_or(u32::MAX);
-    let fused = args.search.colocate.iter().map(|group| group.0.clone()).collect();
-    Ok(Bounds { inputs, beats_max: args.beats, randoms: vec![0, 1], crashes, crashes_max, fused, ..Bounds::default() })
-}
-
-/// Parses `leader`, `acceptors[1]` or `clients`, and lists the members that it names. Each of the `requests` has its own client.
-fn crash(program: &Program, who: &str, requests: u32) -> Result<Vec<(String, u32)>, Problem> {
-    let (name, member) = match who.strip_suffix(']').and_then(|who| who.split_once('[')) {
-        Some((name, number)) => (name, number.parse().ok()),
-        None => (who, Some(0)),
-    };
-    let known = program.location_named(name).map(|at| (&program.location(at).kind, at));
-    match (known, member) {
-        (Some((LocationKind::Process | LocationKind::Cluster { .. }, at)), Some(member))
-            if member < program.members(at) =>
-        {
-            Ok(vec![(name.to_string(), member)])
-        }
-        (Some((LocationKind::External, _)), _) if name == who => {
-            Ok((0..requests).map(|client| (name.to_string(), client)).collect())
-        }
-        _ => Err(Problem::could_not_run(format!(
-            "--crash: `{who}` is not a process, a cluster member or the location of the clients"
-        ))),
-    }
-}
-
-fn troubled(name: &str, trouble: &InterpretError) -> Problem {
-    Problem::failed(format!("{name} could not be interpreted: {trouble}"))
 }

@@ -9,6 +9,7 @@ pub fn serve_pipes(
     element: impl Fn(u64, u64) -> Result<(&'static str, Value), ValueError>,
     processes: Processes,
 ) -> ExitCode {
+    std::panic::set_hook(Box::new(|panic| serve::PANIC.set(Some(panic.to_string()))));
     match serve(std::io::stdin().lock(), std::io::stdout().lock(), closures, element, processes) {
         Ok(()) => ExitCode::SUCCESS,
         Err(_) => ExitCode::FAILURE,

@@ -1,11 +1,13 @@
 //! A server for closures and processes: an interpreter in another process sends requests.
 //!
 //! Each frame is a length and so many bytes. A request begins with a number: the position of a closure, followed by its
-//! arguments as a sequence, or one of the constants below.
+//! arguments as a sequence, or one of the constants below. An answer begins with 0 for a value, 1 for an error, or 2 for a panic.
 
 use super::bytes::{get, get_u32, put, put_text, put_u32};
 use super::processes::{Processes, Running};
-use super::{Dynamic, Value, ValueError};
+use super::{Dynamic, Value, ValueError, argument, to_value};
+use crate::unique_ids::{Partition, with_dictated};
+use std::cell::Cell;
 use std::io::{self, Read, Write};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -17,8 +19,16 @@ const ELEMENT: u32 = u32::MAX - 1;
 const START: u32 = u32::MAX - 2;
 /// Runs a turn of one process.
 const TURN: u32 = u32::MAX - 3;
+/// Calls the step of a `scan`, and returns the IDs that it has issued. Its arguments are followed by the fields of a [`Partition`], the IDs
+/// to issue instead of its own, and the position of the closure.
+const STEP_WITH_IDS: u32 = u32::MAX - 4;
 /// Largest frame.
 const FRAME_BYTES_MAX: usize = 64 << 20;
+
+thread_local! {
+    /// The place and the message of the latest panic, if a hook records them.
+    pub(super) static PANIC: Cell<Option<String>> = const { Cell::new(None) };
+}
 
 /// Answers requests until the input ends.
 ///
@@ -47,12 +57,19 @@ pub fn serve(
         let mut answer = Vec::new();
         // A panic of a closure is an error of the program, and is reported to the client.
         let made = catch_unwind(AssertUnwindSafe(|| answered(&request, closures, &element, &mut running)));
-        match made.unwrap_or_else(|_| Err(ValueError::new("it panicked"))) {
-            Ok(value) => {
+        match made {
+            Ok(Ok(value)) => {
                 answer.push(0);
                 put(&value, &mut answer);
             }
-            Err(error) => {
+            Err(panic) => {
+                answer.push(2);
+                put_text(
+                    &PANIC.take().unwrap_or_else(|| format!("panicked: {}", crate::poison::message(&*panic))),
+                    &mut answer,
+                );
+            }
+            Ok(Err(error)) => {
                 answer.push(1);
                 put_text(&error.to_string(), &mut answer);
             }
@@ -95,9 +112,17 @@ fn answered(
         let (port, value) = element(i, seed)?;
         return Ok(Value::Sequence(vec![Value::Text(port.into()), value]));
     }
-    let (_, closure) =
-        closures.get(number as usize).ok_or_else(|| ValueError::new(format!("unknown closure {number}")))?;
-    let result = closure(&mut arguments)?;
+    let closure =
+        |number: u32| closures.get(number as usize).ok_or_else(|| ValueError::new(format!("unknown closure {number}")));
+    let result = if number == STEP_WITH_IDS {
+        let more = &arguments.split_off(arguments.len().saturating_sub(5));
+        let (is_striped, (_, step)) = (argument::<u8>(more, 2)? == 1, closure(argument(more, 4)?)?);
+        let _partition = Partition { part: argument(more, 0)?, parts: argument(more, 1)?, is_striped }.enter();
+        let (result, issued) = with_dictated(argument(more, 3)?, || step(&mut arguments));
+        result.and_then(|_| to_value(&issued))?
+    } else {
+        closure(number)?.1(&mut arguments)?
+    };
     Ok(Value::Sequence(vec![result, Value::Sequence(arguments)]))
 }
 
@@ -151,7 +176,7 @@ mod tests {
         let value = |frame: &[u8]| get(&mut &frame[1..]).expect("a value");
         let grown = Value::Sequence(vec![Value::Unit, Value::Sequence(vec![Value::Bool(true)])]);
         assert_eq!((frames[0][0], value(&frames[0])), (0, grown));
-        assert_eq!(frames[1][0], 1);
+        assert!(frames[1][0] == 2 && frames[1].ends_with(b"panicked: it does"), "{frames:?}");
         let names = ["grow", "fail"].map(|name| Value::Text(name.into())).to_vec();
         assert_eq!(value(&frames[2]), Value::Sequence(names));
     }

@@ -42,6 +42,11 @@ impl Checks {
         Self { checked, not_checked: not_checked.collect() }
     }
 
+    /// Returns whether the check with this name applies.
+    pub fn has(&self, check: &str) -> bool {
+        self.checked.iter().any(|name| name == check)
+    }
+
     /// In one line.
     pub fn line(&self) -> String {
         let checked = if self.checked.is_empty() { "nothing".to_string() } else { self.checked.join(", ") };

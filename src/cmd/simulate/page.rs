@@ -43,7 +43,10 @@ impl Report {
         let Report { program, plan, shown: Shown { seeds, steps, undecided, violations, .. }, .. } = self;
         let shown = match violations.first() {
             None if self.checks.checked.is_empty() => "nothing was checked".to_string(),
-            None if *undecided > 0 => format!("no violations, {} undecided after a burst", grouped(*undecided)),
+            None if self.shown.replies.is_some() && !self.has_results() => {
+                "inconclusive: no request was answered".to_string()
+            }
+            None if *undecided > 0 => format!("none failed, {} undecided after a burst", grouped(*undecided)),
             None => "no violations".to_string(),
             Some(violated) => format!("seed {}: {}", violated.seed, violated.oracle),
         };

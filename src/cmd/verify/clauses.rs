@@ -2,9 +2,10 @@
 //!
 //! The interpreter explores the source, and the closure server judges each history with the checks that the simulator uses.
 
-use super::closures::OnRequest;
+use super::closures::Compiled;
+use super::server::Server;
 use serde::Serialize;
-use suki_ir::{Clause, Op, OperatorId, Program};
+use suki_ir::Clause;
 use suki_meaning::{
     Bounds, Counterexample, EvalContext, Event, InterpretError, Outputs, Store, Value, check_histories,
 };
@@ -42,16 +43,9 @@ impl Clauses {
     }
 }
 
-/// Explores up to `states_max` states of `program`. It replaces the inputs of `bounds` by as many requests that conflict.
-///
-/// `channels` has the operator of each channel of the generated code.
-pub fn check(
-    program: &Program,
-    bounds: &Bounds,
-    states_max: usize,
-    channels: &[OperatorId],
-    closures: &mut OnRequest,
-) -> Result<Clauses, InterpretError> {
+/// Explores up to `states_max` states of the source. It replaces the inputs of `bounds` by as many requests that conflict.
+pub fn check(source: &Server, bounds: &Bounds, states_max: usize) -> Result<Clauses, InterpretError> {
+    let (program, closures) = (&source.program, &mut Compiled::of(source));
     let clauses = || program.workload.iter().flat_map(|workload| &workload.clauses);
     let has = |is: fn(&Clause) -> bool| clauses().any(is);
     let has_invariant = has(|clause| matches!(clause, Clause::Invariant { .. }));
@@ -64,19 +58,18 @@ pub fn check(
     if found.requests == 0 {
         return Ok(found.skip("there are no requests"));
     }
-    let sets = request_sets(&closures.server_function("workload variants")?(&[Value::number(found.requests.into())])?);
+    let sets = request_sets(&source.call("workload variants", &[Value::number(found.requests.into())])?);
     let mut cases = Vec::new();
     for seeds in &sets {
-        let inputs = (0..).zip(seeds).map(|(i, seed)| Ok(vec![closures.drawn(i, *seed)?]));
+        let inputs = (0..).zip(seeds).map(|(i, seed)| Ok(vec![source.request(i, *seed)?]));
         cases.push(Bounds { inputs: inputs.collect::<Result<_, InterpretError>>()?, ..bounds.clone() });
     }
-    let judge = closures.server_function("workload history")?;
     let is_redirect = |port: &String| clauses().any(|it| matches!(it, Clause::Redirect { port: of, .. } if of == port));
     let mut histories = 0;
     let mut specification = |set: usize, history: &[Event], store: &Store| -> Result<_, InterpretError> {
         histories += usize::from(matches!(history.last(), Some(Event::Out { port, .. }) if !is_redirect(port)));
-        let events = history.iter().filter_map(|event| encoded(event, &sets[set], program, channels, store));
-        Ok(match judge(&events.collect::<Vec<_>>())? {
+        let events = history.iter().filter_map(|event| encoded(event, &sets[set], source, store));
+        Ok(match source.call("workload history", &events.collect::<Vec<_>>())? {
             Value::Text(why) => Some(why),
             _ => None,
         })
@@ -104,13 +97,11 @@ fn request_sets(variants: &Value) -> Vec<Vec<u64>> {
 }
 
 /// Encodes an input or an output for the closure server.
-fn encoded(event: &Event, seeds: &[u64], program: &Program, channels: &[OperatorId], store: &Store) -> Option<Value> {
+fn encoded(event: &Event, seeds: &[u64], source: &Server, store: &Store) -> Option<Value> {
     let items = match event {
         Event::In { client, .. } => vec![Value::number((*client).into()), Value::number(seeds[*client as usize])],
         Event::Out { port, element } => {
-            let is_port =
-                |id: &OperatorId| matches!(&program.operator(*id).op, Op::Output { port: of, .. } if of == port);
-            let channel = channels.iter().position(is_port)? as u64;
+            let channel = source.output(port)?;
             let client = store.as_number(store.component(*element, 0));
             vec![Value::number(client), Value::number(channel), store.value(store.component(*element, 1))]
         }

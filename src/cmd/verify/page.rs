@@ -1,10 +1,13 @@
 //! What verifying has shown, on one screen.
 
 use super::clauses::Clauses;
+use super::outcome::Outcome;
+use super::schedules::Coverage;
 use super::{Certificate, Generated, Refinement, Report};
 use crate::cmd::simulate::Violated;
 use crate::ui::number::{count, grouped};
 use crate::ui::{Paint, Render, json};
+use serde::Serialize;
 use std::fmt::Write;
 
 /// The note that keeps a reader from taking refinement for the correctness of the protocol.
@@ -13,18 +16,20 @@ note: refinement means that the plan does only what the source may do, including
       `proven` holds only within the bounds above. A bug may need more --requests or --beats, or a --crash.
 ";
 
+/// The number of unused channels in one line.
+const NAMES_PER_LINE: usize = 6;
+
 impl Render for Report {
     fn page(&self, _: Paint) -> String {
-        let mut page = String::new();
-        let simulated = self.failed_seed().map(Violated::page);
-        for violation in [&self.clauses.violation, &self.refinement.violation, &simulated].into_iter().flatten() {
-            let _ = writeln!(page, "{violation}");
+        let mut page = format!("{}.\n", self.sentence());
+        if self.coverage.schedules > 0 {
+            let _ = writeln!(page, "  coverage     {}", coverage(&self.coverage, self.expects_answers, self.seed));
         }
-        let _ = writeln!(page, "{}", self.program);
         let _ = writeln!(page, "  certificate  {}", certificate(&self.certificate));
         let _ = writeln!(page, "  clauses      {}", clauses(&self.clauses, &self.refinement, self.has_timers));
         let _ = writeln!(page, "  refinement   {}", refinement(&self.refinement, self.has_timers));
-        let _ = writeln!(page, "  code         {}", generated(&self.generated));
+        let _ = writeln!(page, "  code         of the source {}", generated(&self.generated));
+        let _ = writeln!(page, "               of the plan {}", generated(&self.generated_plan));
         match &self.simulation {
             None => {
                 let _ = writeln!(page, "  simulation   skipped: {}", self.simulation_skipped.unwrap_or_default());
@@ -39,7 +44,11 @@ impl Render for Report {
                 }
             }
         }
-        if matches!(self.refinement.verdict, "proven" | "sampled") {
+        let simulated = self.failed_seed().map(Violated::page);
+        let violations = [&self.clauses.violation, &self.refinement.violation, &simulated].into_iter().flatten();
+        if let Some(violation) = violations.chain(self.code_difference()).next() {
+            let _ = write!(page, "\n{violation}");
+        } else if matches!(self.refinement.verdict, "proven" | "sampled") {
             page.push_str(SCOPE);
         }
         page
@@ -55,18 +64,64 @@ impl Render for Report {
             }
         };
         format!(
-            "{}: certificate {}; clauses of the source {}; refinement of the source by the plan {}; code of the source {}; {simulated}\n",
-            self.program,
+            "{}; certificate {}; clauses of the source {}; refinement of the source by the plan {}; code of the source {}; code of the plan {}; {simulated}\n",
+            self.sentence(),
             word(&self.certificate),
             self.clauses.verdict,
             self.refinement.verdict,
-            self.generated.verdict
+            self.generated.verdict,
+            self.generated_plan.verdict
         )
     }
 
     fn json(&self) -> String {
-        json::object(self)
+        #[derive(Serialize)]
+        struct Judged<'a> {
+            #[serde(flatten)]
+            outcome: Outcome,
+            #[serde(flatten)]
+            report: &'a Report,
+        }
+        json::object(&Judged { outcome: self.outcome(), report: self })
     }
+}
+
+impl Report {
+    /// States the verdict, without a full stop.
+    fn sentence(&self) -> String {
+        match self.outcome() {
+            Outcome::Passed(why) => format!("{} passed: {why}", self.program),
+            Outcome::Failed(why) => format!("{} failed: {why}", self.program),
+            Outcome::Inconclusive(why) => format!("{} is inconclusive: {why}", self.program),
+        }
+    }
+}
+
+fn coverage(found: &Coverage, expects_answers: bool, seed: u64) -> String {
+    let (requests, schedules) =
+        (count(found.requests, "request", "requests"), count(found.schedules, "schedule", "schedules"));
+    let mut lines = vec![if expects_answers {
+        let [answered, with_answer] = [found.answered, found.schedules_with_answer].map(|it| grouped(it as u64));
+        format!("the plan answered {answered} of {requests}, in {with_answer} of {schedules} from seed {seed}")
+    } else {
+        format!(
+            "the plan sent {} for {requests}, in {schedules} from seed {seed}",
+            count(found.outputs, "output", "outputs")
+        )
+    }];
+    let faults = [
+        count(found.retries, "retry", "retries"),
+        count(found.crashes, "crash", "crashes"),
+        count(found.lost, "lost message", "lost messages"),
+    ];
+    lines.push(faults.join(", "));
+    let unused: Vec<&str> =
+        found.channels.iter().filter(|(_, uses)| **uses == 0).map(|(name, _)| name.as_str()).collect();
+    if unused.is_empty() {
+        lines.push("every channel was used".into());
+    }
+    lines.extend(unused.chunks(NAMES_PER_LINE).map(|names| format!("never used: {}", names.join(", "))));
+    lines.join("\n               ")
 }
 
 fn word(certificate: &Certificate) -> &'static str {
@@ -89,12 +144,12 @@ fn certificate(certificate: &Certificate) -> String {
 
 fn generated(found: &Generated) -> String {
     if let Some(why) = &found.skipped {
-        return format!("not compared with the interpreter: {why}");
+        return format!("was not compared with the interpreter: {why}");
     }
     match &found.difference {
-        Some(difference) => format!("of the source differs from the interpreter: {difference}"),
+        Some(_) => "differs from the interpreter: see below".into(),
         None => format!(
-            "of the source, not the plan, matches the interpreter in {} schedules: {} turns, {} elements sent",
+            "matches the interpreter in {} schedules: {} turns, {} elements sent",
             grouped(found.schedules),
             grouped(found.turns as u64),
             grouped(found.letters as u64)
@@ -106,11 +161,14 @@ fn clauses(found: &Clauses, limits: &Refinement, has_timers: bool) -> String {
     if let Some(why) = &found.skipped {
         return format!("skipped: {why}");
     }
+    if found.checked.is_empty() {
+        return "of the source ended with a panic: see below".into();
+    }
     let (states, histories) = (count(found.states, "state", "states"), count(found.histories, "history", "histories"));
     let verdict = match found.verdict {
         "proven" => format!("proven: all {states} explored, with {histories}"),
         "sampled" => format!("sampled: the first {states}, with {histories}; no violations"),
-        _ => format!("violated after {states}: see above"),
+        _ => format!("violated after {states}: see below"),
     };
     let checked: Vec<String> = found.checked.iter().map(|clause| format!("`{clause}`")).collect();
     let bounds = bounds(found.requests, found.sets, limits, has_timers);
@@ -123,18 +181,16 @@ fn refinement(found: &Refinement, has_timers: bool) -> String {
     }
     let Refinement { requests, states, schedules, undecided, .. } = found;
     let states = count(*states, "state", "states");
-    let verdict = match found.verdict {
-        "proven" => format!("proven: all {states} explored"),
-        "sampled" if *schedules == 0 && *undecided > 0 => format!(
-            "sampled: no violations in the first {states}; none of {} schedules was decided within the limit on states",
-            grouped(*undecided as u64)
-        ),
-        "sampled" => format!(
-            "sampled: the first {states}, and {} of {} schedules to completion; no violations",
-            grouped(*schedules as u64),
-            grouped((*schedules + *undecided) as u64)
-        ),
-        _ => "violated: see above".to_string(),
+    let matched = format!(
+        "{} of {} random schedules matched",
+        grouped(*schedules as u64),
+        grouped((schedules + undecided) as u64)
+    );
+    let verdict = match (found.verdict, &found.limit) {
+        ("violated", _) => return "of the source by the plan is violated: see below".into(),
+        (_, Some(limit)) => format!("inconclusive: {matched}; {limit}"),
+        ("proven", None) => format!("proven: all {states} explored, and {matched}"),
+        _ => format!("sampled: the first {states} explored, and {matched}"),
     };
     let bounds = bounds(*requests, found.sets, found, has_timers);
     format!("of the source by the plan\n               {verdict}\n               {bounds}")
@@ -164,17 +220,17 @@ mod tests {
     fn the_verdict_is_separate_from_the_bounds() {
         let checked = vec!["invariant"];
         let found = Clauses { checked, verdict: "violated", sets: 8, requests: 3, states: 4296, ..Clauses::default() };
-        let text = clauses(&found, &Refinement::skipped(String::new(), 3, 1), false);
+        let text = clauses(&found, &Refinement::default(), false);
         let lines: Vec<&str> = text.lines().skip(1).map(str::trim).collect();
         assert_eq!(
             lines,
-            ["violated after 4,296 states: see above", "bounds: 3 requests in 8 combinations, no crashes"]
+            ["violated after 4,296 states: see below", "bounds: 3 requests in 8 combinations, no crashes"]
         );
     }
 
     #[test]
     fn bounds_name_timers_and_crashes() {
-        let limits = Refinement { crashes: vec!["leader".to_string()], ..Refinement::skipped(String::new(), 2, 1) };
+        let limits = Refinement { crashes: vec!["leader".to_string()], beats: 1, ..Refinement::default() };
         assert_eq!(bounds(2, 1, &limits, true), "bounds: 2 requests, 1 event per timer, crashes of leader");
     }
 }

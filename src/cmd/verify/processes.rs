@@ -1,12 +1,13 @@
 //! Generated processes that take turns on request, beside the reference meaning.
 
-use super::closures::OnRequest;
-use super::server::Shared;
+use super::closures::Compiled;
+use super::server::Server;
+use super::{Args, bounds};
 use crate::ui::Ui;
 use serde::Serialize;
-use suki_ir::{OperatorId, Program};
+use suki_ir::OperatorId;
 use suki_meaning::{
-    Arrivals, Bounds, Comparison as Compared, EvalContext as World, InterpretError as Trouble, Message as Letter,
+    Arrivals, Comparison as Compared, EvalContext as World, InterpretError as Trouble, Message as Letter,
     ProcessId as Place, Transducers, Value, compare,
 };
 
@@ -18,9 +19,9 @@ const TURN: u32 = u32::MAX - 3;
 const TURNS_MAX: usize = 400;
 
 /// Whether generated code does what the reference meaning does, turn by turn.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Default, Serialize)]
 pub struct Generated {
-    /// The program whose code is compared. It is always `source`: the code of the plan runs only in the simulation.
+    /// The program whose code is compared: `source` or `optimised`.
     pub plan: &'static str,
     /// `equal`, `different` or `skipped`.
     pub verdict: &'static str,
@@ -38,52 +39,33 @@ pub struct Generated {
 
 impl Generated {
     /// Returns the result of a comparison that did not take place.
-    pub fn skipped(why: String) -> Self {
-        Generated { verdict: "skipped", skipped: Some(why), ..Self::empty() }
-    }
-
-    fn empty() -> Self {
-        Generated {
-            plan: "source",
-            verdict: "equal",
-            skipped: None,
-            schedules: 0,
-            turns: 0,
-            letters: 0,
-            difference: None,
-        }
+    pub fn skipped(plan: &'static str, why: String) -> Self {
+        Generated { plan, verdict: "skipped", skipped: Some(why), ..Self::default() }
     }
 }
 
 /// Processes that a server runs.
-struct Processes {
-    server: Shared,
-    /// Operators by number: channels with the logs behind them.
-    channels: Vec<OperatorId>,
-    timers: Vec<OperatorId>,
-}
+struct Processes<'a>(&'a Server);
 
-/// Runs both under the schedules of so many seeds. `channels` and `timers` are the operators by their numbers in generated code.
-pub fn check(
-    server: &Shared,
-    program: &Program,
-    (channels, timers): (Vec<OperatorId>, Vec<OperatorId>),
-    bounds: &Bounds,
-    seeds: u64,
-    closures: &mut OnRequest,
-    ui: &Ui,
-) -> Result<Generated, Trouble> {
-    let skipped = |why| Ok(Generated::skipped(why));
-    if seeds == 0 {
+/// Compares the code of the program in `server`, which is called `plan`, under requests from the workload of `source`.
+pub fn check(plan: &'static str, server: &Server, source: &Server, args: &Args, ui: &Ui) -> Result<Generated, Trouble> {
+    let skipped = |why| Ok(Generated::skipped(plan, why));
+    if args.compare == 0 {
         return skipped("--compare is 0".into());
     }
-    let mut processes = Processes { server: server.clone(), channels, timers };
-    let mut world = World::new(closures);
-    let mut shown = Generated::empty();
+    let (program, mut closures) = (&server.program, Compiled::of(server));
+    let mut world = World::new(&mut closures);
+    let mut shown = Generated { plan, verdict: "equal", ..Generated::default() };
     let live = ui.live();
-    for seed in 0..seeds {
-        live.say(&format!("comparing the source's code with the interpreter: schedule {} of {seeds}", seed + 1));
-        let compared = compare(program, bounds, seed, TURNS_MAX, &mut processes, &mut world);
+    for number in 0..args.compare {
+        live.say(&format!(
+            "comparing the {plan} code with the interpreter: schedule {} of {}",
+            number + 1,
+            args.compare
+        ));
+        let seed = args.seed.wrapping_add(number);
+        let bounds = bounds::compared(program, source, seed)?;
+        let compared = compare(program, &bounds, seed, TURNS_MAX, &mut Processes(server), &mut world);
         let Compared { turns, letters, difference } = match compared {
             Ok(compared) => compared,
             Err(trouble) if trouble.needs_compiled_code() => return skipped(trouble.to_string()),
@@ -109,27 +91,27 @@ fn number(n: impl Into<u64>) -> Value {
     Value::number(n.into())
 }
 
-impl Processes {
+impl Processes<'_> {
     fn position(all: &[OperatorId], id: OperatorId) -> Value {
         let position = all.iter().position(|other| *other == id);
         position.map_or(Value::Unit, |position| Value::number(position as u64))
     }
 }
 
-impl Transducers for Processes {
+impl Transducers for Processes<'_> {
     fn has(&self, operator: OperatorId) -> bool {
-        self.channels.contains(&operator) || self.timers.contains(&operator)
+        self.0.channels.contains(&operator) || self.0.timers.contains(&operator)
     }
 
     fn start(&mut self, clients: u32) -> Result<(), Trouble> {
-        self.server.ask(START, &[number(clients)]).map(|_| ())
+        self.0.ask(START, &[number(clients)]).map(|_| ())
     }
 
     fn turn(&mut self, place: Place, arrivals: &Arrivals) -> Result<Vec<Letter>, Trouble> {
         let beats = arrivals.beats.iter();
-        let beats = beats.map(|(id, random)| Value::pair(Self::position(&self.timers, *id), number(*random)));
+        let beats = beats.map(|(id, random)| Value::pair(Self::position(&self.0.timers, *id), number(*random)));
         let letters = arrivals.letters.iter().map(|letter| {
-            let channel = Self::position(&self.channels, letter.operator);
+            let channel = Self::position(&self.0.channels, letter.operator);
             let (member, part) = letter.from;
             Value::Sequence(vec![channel, number(member), number(part), letter.element.clone()])
         });
@@ -140,11 +122,11 @@ impl Transducers for Processes {
             Value::Sequence(beats.collect()),
             Value::Sequence(letters.collect()),
         ];
-        let said = self.server.ask(TURN, &arguments)?;
+        let said = self.0.ask(TURN, &arguments)?;
         let small = |value: &Value| value.as_number().and_then(|n| u32::try_from(n).ok()).unwrap_or(u32::MAX);
         let letter = |said: &Value| {
             let [channel, member, part, element] = said.items() else { return Err(Trouble::new("malformed message")) };
-            let operator = self.channels.get(small(channel) as usize).copied();
+            let operator = self.0.channels.get(small(channel) as usize).copied();
             let operator = operator.ok_or_else(|| Trouble::new("unknown channel"))?;
             let (from, to) = ((place.member, place.part), (small(member), small(part)));
             Ok(Letter { operator, from, to, element: element.clone() })

@@ -2,9 +2,9 @@
 //!
 //! A wrong plan often needs requests to different inputs that concern the same key, and the first requests of a workload are seldom such.
 
-use super::closures::OnRequest;
+use super::closures::Compiled;
+use super::server::Server;
 use std::collections::{BTreeMap, BTreeSet};
-use suki_ir::Program;
 use suki_meaning::{Bounds, Budget, Choices, EvalContext, InterpretError, Seeded, Value, Verdict, refines};
 
 /// The seeds from which the candidates for a request are drawn. The first ones draw only small numbers, so that keys are shared.
@@ -17,23 +17,19 @@ const SETS_MAX: usize = 32;
 /// For each client, its one request with the input that it goes to.
 type Requests = Vec<Vec<(String, Value)>>;
 
-/// Checks that `plan` refines `source` under `bounds`, and then with other requests until the states of `budget` are spent.
+/// Checks that the plan refines the source under `bounds`, and then with other requests until `states_max` states are spent.
 ///
 /// Returns the verdict, and the number of request sets that it covers. A further set counts only if it is explored completely.
-pub fn check(
-    source: &Program,
-    plan: &Program,
-    bounds: &Bounds,
-    budget: Budget,
-    closures: &mut OnRequest,
-) -> Result<(Verdict, usize), InterpretError> {
+pub fn check(mut compiled: Compiled, bounds: &Bounds, states_max: usize) -> Result<(Verdict, usize), InterpretError> {
+    let (source, plan, closures) = (&compiled.source.program, &compiled.plan.program, &mut compiled);
+    let budget = Budget { pairs_max: states_max, schedules: 0, ..Budget::default() };
     let first = refines(source, plan, bounds, &budget, &mut EvalContext::new(closures))?;
     let Verdict::Proven { pairs: mut spent } = first else { return Ok((first, 1)) };
-    let sets = other_sets(&bounds.inputs, closures)?;
+    let sets = other_sets(&bounds.inputs, closures.source)?;
     let (context, mut covered) = (&mut EvalContext::new(closures), 1);
     for inputs in sets {
         let left = budget.pairs_max.saturating_sub(spent);
-        let budget = Budget { pairs_max: left, source_states_max: left, schedules: 0, ..budget };
+        let budget = Budget { pairs_max: left, source_states_max: left, ..budget };
         match refines(source, plan, &Bounds { inputs, ..bounds.clone() }, &budget, context)? {
             Verdict::Proven { pairs } => (spent, covered) = (spent + pairs, covered + 1),
             Verdict::Sampled { .. } => break,
@@ -44,11 +40,11 @@ pub fn check(
 }
 
 /// Draws distinct sets of as many requests as `first` has. Each set uses as many inputs as possible.
-fn other_sets(first: &Requests, closures: &OnRequest) -> Result<Vec<Requests>, InterpretError> {
+fn other_sets(first: &Requests, source: &Server) -> Result<Vec<Requests>, InterpretError> {
     let mut candidates = vec![BTreeMap::<String, Vec<Value>>::new(); first.len()];
     for (i, by_input) in (0..).zip(&mut candidates) {
         for seed in 1..=SEEDS {
-            let (input, element) = closures.drawn(i, seed)?;
+            let (input, element) = source.request(i, seed)?;
             let known = by_input.entry(input).or_default();
             if known.len() < CANDIDATES_MAX && !known.contains(&element) {
                 known.push(element);

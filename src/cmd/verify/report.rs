@@ -2,18 +2,23 @@
 
 use super::clauses::Clauses;
 use super::processes::Generated;
+use super::schedules::Coverage;
 use crate::cmd::simulate;
 use serde::Serialize;
 use suki_meaning::Verdict;
-
-/// The error for a violated clause, and the reason why the later checks are skipped.
-pub const SOURCE_IS_WRONG: &str = "the source violates its workload";
+use suki_meaning::refine::{Replayed, Violation};
 
 /// What was shown.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Default, Serialize)]
 pub struct Report {
     /// The program's name.
     pub program: String,
+    /// The value of `--seed`.
+    pub seed: u64,
+    /// The parts of the plan that the random schedules have reached.
+    pub coverage: Coverage,
+    /// The place and the message of a panic. The check that has found it has the run.
+    pub panic: Option<String>,
     /// What the independent checker says of the plan.
     pub certificate: Certificate,
     /// Whether the source satisfies the `linearizable` and `invariant` clauses of its workload. The timer events and crashes are those
@@ -23,6 +28,8 @@ pub struct Report {
     pub refinement: Refinement,
     /// Whether generated code does what the program means.
     pub generated: Generated,
+    /// Whether the generated code of the plan does what the plan means.
+    pub generated_plan: Generated,
     /// What simulations of source and plan have shown; none where they were left out.
     pub simulation: Option<Vec<simulate::Report>>,
     /// The reason why there are no simulations.
@@ -30,10 +37,13 @@ pub struct Report {
     /// Whether the source has a timer or a random source, to which `--beats` applies.
     #[serde(skip)]
     pub has_timers: bool,
+    /// Whether the workload has an `answer` clause. Otherwise any output counts as an answer.
+    #[serde(skip)]
+    pub expects_answers: bool,
 }
 
 /// A certificate.
-#[derive(Clone, Copy, Debug, Serialize)]
+#[derive(Clone, Copy, Debug, Default, Serialize)]
 #[serde(tag = "verdict", rename_all = "lowercase")]
 pub enum Certificate {
     /// It proves that the plan may replace the source.
@@ -44,15 +54,17 @@ pub enum Certificate {
         placements: usize,
     },
     /// The plan came without one.
+    #[default]
     Absent,
 }
 
 /// What a refinement check has come to.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Default, Serialize)]
 pub struct Refinement {
     /// The property that the verdict is about. It does not imply that the source is correct.
     pub property: &'static str,
-    /// `proven`: all that the plan does within the bounds was looked at; `sampled`: some of it; `violated`; `skipped`.
+    /// `proven`: all that the plan does within the bounds was looked at; `sampled`: some of it. Both imply that every schedule has
+    /// matched. Otherwise it is `inconclusive`, `violated` or `skipped`.
     pub verdict: &'static str,
     /// States of the plan that were looked at, each with what the source may be in by then.
     pub states: usize,
@@ -60,6 +72,8 @@ pub struct Refinement {
     pub schedules: usize,
     /// Schedules that were drawn besides, and of which that is not known.
     pub undecided: usize,
+    /// The limit that has left the schedules undecided.
+    pub limit: Option<String>,
     /// The number of request sets that the verdict covers.
     pub sets: usize,
     /// Elements that clients sent.
@@ -77,64 +91,56 @@ pub struct Refinement {
 }
 
 impl Refinement {
-    /// Nothing was looked at, for this reason.
-    pub fn skipped(why: String, requests: u32, beats: u32) -> Self {
-        Refinement {
-            property: "the plan refines the source",
-            verdict: "skipped",
-            states: 0,
-            schedules: 0,
-            undecided: 0,
-            sets: 0,
-            requests,
-            beats,
-            crashes: Vec::new(),
-            skipped: Some(why),
-            trace: Vec::new(),
-            violation: None,
+    /// Marks the check as skipped.
+    pub fn skip(&mut self, why: impl Into<String>) {
+        (self.verdict, self.skipped) = ("skipped", Some(why.into()));
+    }
+
+    /// Records the result of the model check, for a number of request `sets`.
+    pub fn add_explored(&mut self, verdict: &Verdict, sets: usize) {
+        (self.verdict, self.sets) = (verdict.name(), sets);
+        match verdict {
+            Verdict::Proven { pairs } | Verdict::Sampled { pairs, .. } => self.states = *pairs,
+            Verdict::Violated(violation) => self.add_violation(violation, ""),
         }
     }
 
-    /// Of a verdict under these bounds.
-    pub fn of(verdict: &Verdict, requests: u32, beats: u32) -> Self {
-        let none =
-            Refinement { verdict: verdict.name(), skipped: None, ..Self::skipped(String::new(), requests, beats) };
-        match verdict {
-            Verdict::Proven { pairs: 1 } if requests == 0 => {
-                Self::skipped("there are no requests; it needs a workload and --requests above 0".into(), 0, beats)
-            }
-            Verdict::Proven { pairs } => Refinement { states: *pairs, ..none },
-            Verdict::Sampled { pairs, schedules, undecided } => {
-                Refinement { states: *pairs, schedules: *schedules, undecided: *undecided, ..none }
-            }
-            Verdict::Violated(violation) => Refinement {
-                trace: violation.trace.iter().cloned().chain(violation.shown.clone()).collect(),
-                violation: Some(violation.to_string()),
-                ..none
-            },
+    /// Records the result of the random schedules.
+    pub fn add_replayed(&mut self, found: &Replayed) {
+        (self.schedules, self.undecided, self.limit) = (found.matched, found.undecided, found.limit.clone());
+        if let Some(violation) = &found.violation {
+            let note = "note: the source differs under the plan's choices and under similar ones; not all of its runs were tried\n";
+            self.add_violation(violation, if found.is_exhaustive { "" } else { note });
+        } else if found.undecided > 0 || found.matched == 0 && self.verdict != "proven" {
+            self.verdict = "inconclusive";
+            self.limit.get_or_insert("--schedules is 0".into());
         }
+    }
+
+    fn add_violation(&mut self, violation: &Violation, note: &str) {
+        self.trace = violation.trace.iter().cloned().chain(violation.shown.clone()).collect();
+        (self.verdict, self.violation) = ("violated", Some(format!("{violation}{note}")));
     }
 }
 
 impl Report {
-    /// Returns whether any check has run the program or its plan.
-    pub fn has_checked_behavior(&self) -> bool {
-        [&self.clauses.skipped, &self.refinement.skipped, &self.generated.skipped].contains(&&None)
-            || self.simulation.is_some()
+    /// Returns the first difference between generated code and the interpreter.
+    pub fn code_difference(&self) -> Option<&String> {
+        self.generated.difference.as_ref().or(self.generated_plan.difference.as_ref())
     }
 
-    /// What is wrong, if anything is.
-    pub fn wrong(&self) -> Option<&'static str> {
-        if self.clauses.violation.is_some() {
-            return Some(SOURCE_IS_WRONG);
+    /// Marks the checks that have no verdict as skipped, because an earlier one has failed.
+    pub fn skip_remaining(&mut self) {
+        let why = "an earlier check has failed";
+        if self.refinement.verdict.is_empty() {
+            self.refinement.skip(why);
         }
-        if self.refinement.violation.is_some() {
-            return Some("the plan has a behavior that the source does not have");
+        for (plan, code) in [("source", &mut self.generated), ("optimised", &mut self.generated_plan)] {
+            if code.verdict.is_empty() {
+                *code = Generated::skipped(plan, why.into());
+            }
         }
-        if self.generated.difference.is_some() {
-            return Some("the generated code differs from the reference interpreter");
-        }
-        self.failed_seed().map(|_| "a simulation found a violation")
+        self.simulation_skipped = Some(why);
     }
 
     /// Returns the first seed that has failed in a simulation.

@@ -3,37 +3,58 @@
 use crate::cmd::compile::Building;
 use crate::cmd::read::{self, Text};
 use crate::cmd::run::build::Profile;
-use crate::cmd::{cache, generate};
+use crate::cmd::{cache, generate, panic_place};
 use crate::problem::Problem;
 use crate::ui::Ui;
 use std::cell::RefCell;
-use std::io::{Read, Write};
-use std::path::Path;
+use std::collections::HashMap;
+use std::io::{BufReader, Read, Write};
+use std::path::{Path, PathBuf};
 use std::process::{ChildStdin, ChildStdout, Command, Stdio};
-use std::rc::Rc;
 use suki_codegen::CLOSURE_SERVER;
-use suki_ir::Program;
+use suki_ir::{Op, OperatorId, Program};
 use suki_meaning::{InterpretError, Value, bytes};
 use suki_supervisor::{ChildProcess, RunDirectory, StopSignal};
 
-/// The one process, for all that ask it.
-#[derive(Clone)]
-pub struct Shared(Rc<RefCell<Server>>);
+/// The request for the names of all functions.
+const NAMES: u32 = u32::MAX;
+/// The request for an element of the workload.
+const ELEMENT: u32 = u32::MAX - 1;
+/// The request for a step that may issue IDs.
+const STEP_WITH_IDS: u32 = u32::MAX - 4;
+/// The status of an answer that describes a panic.
+const PANICKED: u8 = 2;
 
-struct Server {
-    requests: ChildStdin,
-    answers: ChildStdout,
+/// A program with the process that runs its code.
+pub struct Server {
+    /// The program.
+    pub program: Program,
+    /// The operator of each channel of the generated code, followed by those of the logs.
+    pub channels: Vec<OperatorId>,
+    /// The operator of each timer of the generated code.
+    pub timers: Vec<OperatorId>,
+    /// Whether the program may issue `UniqueIds`.
+    pub has_ids: bool,
+    role: &'static str,
+    text: Text,
+    workspace: PathBuf,
+    /// The number of each function, by its name.
+    functions: HashMap<Value, u32>,
+    /// The names of each operator's closures.
+    closures: HashMap<OperatorId, Vec<String>>,
+    /// The errors of earlier panics, by their descriptions. Shrinking repeats a panic many times.
+    panics: RefCell<HashMap<String, InterpretError>>,
+    pipes: RefCell<(ChildStdin, BufReader<ChildStdout>)>,
     _process: ChildProcess,
     _folder: RunDirectory,
 }
 
-impl Shared {
-    /// Compiles what `program` needs, which was parsed from `source`, and starts it. The cache knows it as `which` of
-    /// `file`.
+impl Server {
+    /// Compiles and starts the server of `program`, which was parsed from `source`. Its `role` for `file` is `source` or `plan`.
     pub fn start(
         file: &Path,
-        which: &str,
-        program: &Program,
+        role: &'static str,
+        program: Program,
         source: &Text,
         profile: Profile,
         ui: &Ui,
@@ -41,9 +62,10 @@ impl Shared {
         let failed = |what: String| Problem::could_not_run(format!("closures: {what}"));
         let asked = StopSignal::listen()?;
         let folder = RunDirectory::new()?;
-        let there = cache::folder(file, which, None);
-        let building =
-            Building::start(there, true, &asked, ui, |cache| generate::closures(program, source, cache, ui))?;
+        let workspace = cache::folder(file, &format!("{role}-closures"), None);
+        let building = Building::start(workspace.clone(), true, &asked, ui, |cache| {
+            generate::closures(&program, source, cache, ui)
+        })?;
         folder.install(
             &building.build(&[source], profile, "the closure server: ", &asked, ui)?,
             &[CLOSURE_SERVER.to_string()],
@@ -58,7 +80,60 @@ impl Shared {
         let (Some(requests), Some(answers)) = (process.child.stdin.take(), process.child.stdout.take()) else {
             return Err(failed("cannot open pipes to the process".into()));
         };
-        Ok(Shared(Rc::new(RefCell::new(Server { requests, answers, _process: process, _folder: folder }))))
+        let (channels, timers) = generate::numbers(&program, source, &cache::root(), ui)?;
+        let server = Server {
+            channels,
+            timers,
+            has_ids: suki_ir::unique_ids::is_mentioned(&program),
+            role,
+            text: source.clone(),
+            workspace,
+            functions: HashMap::new(),
+            closures: generate::closure_names(&program, source, &cache::root(), ui)?.into_iter().collect(),
+            panics: RefCell::default(),
+            pipes: RefCell::new((requests, BufReader::new(answers))),
+            program,
+            _process: process,
+            _folder: folder,
+        };
+        let names = server.ask(NAMES, &[]).map_err(|error| failed(error.to_string()))?;
+        Ok(Server { functions: names.items().iter().cloned().zip(0..).collect(), ..server })
+    }
+
+    /// Returns the number of a closure of an operator.
+    pub fn closure(&self, id: OperatorId, position: usize) -> Option<u32> {
+        self.function(self.closures.get(&id)?.get(position)?)
+    }
+
+    fn function(&self, name: &str) -> Option<u32> {
+        self.functions.get(&Value::Text(name.into())).copied()
+    }
+
+    /// Returns the channel of an output.
+    pub fn output(&self, name: &str) -> Option<u64> {
+        let is_port =
+            |id: &OperatorId| matches!(&self.program.operator(*id).op, Op::Output { port, .. } if port == name);
+        self.channels.iter().position(is_port).map(|channel| channel as u64)
+    }
+
+    /// Calls a function that the server offers beside the closures.
+    pub fn call(&self, name: &str, arguments: &[Value]) -> Result<Value, InterpretError> {
+        let number =
+            self.function(name).ok_or_else(|| InterpretError::new(format!("closures: `{name}` is missing")))?;
+        self.ask(number, arguments)?.items().first().cloned().ok_or_else(|| InterpretError::new("closures: no result"))
+    }
+
+    /// Draws request `i` of the workload from `seed`, and returns it after the input that it goes to.
+    pub fn request(&self, i: u64, seed: u64) -> Result<(String, Value), InterpretError> {
+        match self.ask(ELEMENT, &[Value::number(i), Value::number(seed)])?.items() {
+            [Value::Text(port), element] => Ok((port.clone(), element.clone())),
+            _ => Err(InterpretError::new("expected a port and a value")),
+        }
+    }
+
+    /// Calls the step of a `scan` with the arguments of [`suki_meaning::Closures::with_ids`].
+    pub fn step_with_ids(&self, step: u32, arguments: &[Value]) -> Result<Value, InterpretError> {
+        self.ask(STEP_WITH_IDS, &[arguments, &[Value::number(step.into())]].concat())
     }
 
     /// Asks for what has this number, and waits for the answer.
@@ -69,15 +144,28 @@ impl Shared {
         bytes::put_u32(request.len(), &mut frame);
         frame.extend(request);
         let ended = |error: std::io::Error| InterpretError::new(format!("closures: {}", read::reason(&error)));
-        let mut server = self.0.borrow_mut();
-        server.requests.write_all(&frame).map_err(ended)?;
+        let (requests, answers) = &mut *self.pipes.borrow_mut();
+        requests.write_all(&frame).map_err(ended)?;
         let mut length = [0; 4];
-        server.answers.read_exact(&mut length).map_err(ended)?;
+        answers.read_exact(&mut length).map_err(ended)?;
         let mut answer = vec![0; u32::from_le_bytes(length) as usize];
-        server.answers.read_exact(&mut answer).map_err(ended)?;
+        answers.read_exact(&mut answer).map_err(ended)?;
         let Some((status, mut rest)) = answer.split_first() else {
             return Err(InterpretError::new("closures: empty response"));
         };
-        if *status == 0 { bytes::get(&mut rest) } else { Err(InterpretError::new(bytes::get_text(&mut rest)?)) }
+        let located = |panic: &String| {
+            InterpretError::panic(format!(
+                "the {} {}",
+                self.role,
+                panic_place::relocate(panic, &self.workspace, &self.text)
+            ))
+        };
+        match *status {
+            0 => bytes::get(&mut rest),
+            PANICKED => {
+                Err(self.panics.borrow_mut().entry(bytes::get_text(&mut rest)?).or_insert_with_key(located).clone())
+            }
+            _ => Err(InterpretError::new(bytes::get_text(&mut rest)?)),
+        }
     }
 }

@@ -1,5 +1,6 @@
 //! Closures as functions on values. Each call is made once and remembered.
 
+use crate::unique_ids::IdSupply;
 use crate::{InterpretError, Store, Value, ValueId};
 use rustc_hash::FxHashMap;
 use std::rc::Rc;
@@ -29,6 +30,21 @@ pub trait Closures {
     /// # Errors
     /// An argument has the wrong type, or the closure panics.
     fn call(&mut self, function: FunctionId, arguments: &mut [Value]) -> Result<Value, InterpretError>;
+
+    /// Returns the function with which generated code routes, if the interpreter is to use the same partitions.
+    ///
+    /// It takes the result of a routing closure, the number of partitions, and 1 if they are striped. It returns the partition.
+    fn router(&self) -> Option<FunctionId> {
+        None
+    }
+
+    /// Returns a variant of the `step` of a `scan` that controls `UniqueIds`, and returns the list of IDs that it has issued.
+    ///
+    /// It takes four more arguments: the partition, the number of partitions, 1 if they are striped, and a list of IDs to issue
+    /// instead of its own.
+    fn with_ids(&self, _step: FunctionId) -> Option<FunctionId> {
+        None
+    }
 }
 
 /// The result of a call, and the arguments after it.
@@ -45,6 +61,9 @@ pub struct EvalContext<'c> {
     /// All values.
     pub store: Store,
     closures: &'c mut dyn Closures,
+    pub(crate) ids: IdSupply,
+    /// The partition that is running an operator.
+    pub(crate) part: u32,
     /// By function and arguments.
     calls: FxHashMap<FunctionId, FxHashMap<Rc<[ValueId]>, CallResult>>,
 }
@@ -52,7 +71,13 @@ pub struct EvalContext<'c> {
 impl<'c> EvalContext<'c> {
     /// An empty context.
     pub fn new(closures: &'c mut dyn Closures) -> Self {
-        EvalContext { store: Store::default(), closures, calls: FxHashMap::default() }
+        EvalContext {
+            store: Store::default(),
+            closures,
+            ids: IdSupply::default(),
+            part: 0,
+            calls: FxHashMap::default(),
+        }
     }
 
     /// The provider of the closures.

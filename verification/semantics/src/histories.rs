@@ -7,7 +7,7 @@
 //! The number of delays is not limited, so a search that ends by itself has seen every state.
 
 use crate::collapse::States;
-use crate::refine::{LEGEND, Segment, TraceRecorder};
+use crate::refine::{LEGEND, Segment, TraceRecorder, panic};
 use crate::{Bounds, EvalContext, Event, InterpretError, Machine, Outputs, State, Step, Store, ValueId};
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::collections::VecDeque;
@@ -155,7 +155,9 @@ impl Search<'_, '_> {
                 let skipped = || moves[..position].iter().map(|(_, id)| id);
                 let older = delayed.iter().filter(|old| *old != id && skipped().all(|new| new != *old));
                 let delayed = older.chain(skipped()).cloned().collect();
-                let (next, events) = self.after(case, &state, chosen, context)?;
+                let (next, events) = self
+                    .after(case, &state, chosen, context)
+                    .map_err(|error| self.with_run(error, at, chosen, context))?;
                 let (state, depth, from) = (self.states.add(&next).0, depth + 1, Some((at, chosen.clone())));
                 match self.add(Node { case, state, history, depth, delayed, from }, events, &context.store)? {
                     Some(node) if depth % STEPS_PER_DELAY == 0 => later.push_back((node, 0)),
@@ -168,6 +170,15 @@ impl Search<'_, '_> {
             }
         }
         Ok(self.rejected.is_none())
+    }
+
+    /// Attaches the run to a panic in the `last` move after node `at`.
+    fn with_run(&self, error: InterpretError, at: usize, last: &Move, context: &mut EvalContext) -> InterpretError {
+        let path = std::iter::successors(Some((at, last.clone())), |(at, _)| self.nodes[*at].from.clone());
+        let mut steps: Vec<Step> =
+            path.filter_map(|(_, it)| if let Move::Step(step) = it { Some(step) } else { None }).collect();
+        steps.reverse();
+        panic::with_steps(error, &self.machines[self.nodes[at].case], &steps, context)
     }
 
     /// Lists the possible moves in the order in which the scheduler prefers them.

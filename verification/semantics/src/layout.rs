@@ -257,6 +257,13 @@ impl<'p> Layout<'p> {
             functions.push(known.map(|id| Function { id, asks }));
         }
         let first = self.program.operator(id).inputs.first().map(|input| &self.streams[input.index()]);
+        if let (Op::Scan { .. }, Some(&Ok(step))) = (op, functions.last())
+            && let Some(id) = context.closures().with_ids(step.id)
+        {
+            functions.push(Ok(Function { id, ..step }));
+        }
+        let keyed = first.is_some_and(|stream| stream.shape == Shape::Keyed);
+        let divided = op.target().or((!keyed).then(|| self.runs_at(id)));
         let running = match op {
             Op::Snapshot(_) if first.is_some_and(|stream| stream.shape.is_running()) => {
                 Some(Box::new(self.resolve(self.input(id, 0), context)))
@@ -270,13 +277,15 @@ impl<'p> Layout<'p> {
         ResolvedOperator {
             op: op.clone(),
             functions,
-            keyed: first.is_some_and(|stream| stream.shape == Shape::Keyed),
+            keyed,
             order: self.kept_order(id),
             running,
             joins_later: self.mode == SchedulingMode::Interleaved
                 && matches!(op, Op::Merge)
                 && self.is_for_snapshots(id),
             among,
+            partitions: divided
+                .map_or((1, false), |at| (self.program.parts(at), self.program.location(at).wishes.striped)),
             element: first.map_or(suki_ir::Ty::Unknown, |stream| stream.element.clone()),
         }
     }
@@ -374,7 +383,9 @@ impl<'p> Layout<'p> {
         in_order: bool,
     ) -> Result<(), InterpretError> {
         if self.channels.len() >= CHANNELS_MAX {
-            return Err(InterpretError::new(format!("more than {CHANNELS_MAX} channels between instances")));
+            return Err(InterpretError::needing_compiled_code(format!(
+                "more than {CHANNELS_MAX} channels between instances"
+            )));
         }
         let slot = self.slot();
         let lossy = position.is_none() && self.program.may_lose(&self.streams, id);

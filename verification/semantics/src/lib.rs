@@ -32,6 +32,7 @@ mod splitmix;
 mod store;
 mod symmetry;
 mod trace;
+mod unique_ids;
 mod value;
 
 pub use bounds::Bounds;

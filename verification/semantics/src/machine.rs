@@ -11,6 +11,7 @@ mod process;
 mod queue;
 mod siblings;
 mod start;
+mod steer;
 mod tick;
 
 use crate::layout::{ChannelIx, InstanceIx, Layout, Role, SchedulingMode};
@@ -102,8 +103,12 @@ pub(crate) struct Decision {
 }
 
 /// A part of a step, for traces.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum StepEvent {
+    /// An operator that chooses the order of its inputs takes an element.
+    Decided { id: OperatorId, position: usize, instance: InstanceIx, element: ValueId },
+    /// That element has left the state of the operator unchanged.
+    Ignored,
     /// An element of a queue is taken.
     Take { channel: ChannelIx, element: ValueId },
     /// An element of a queue is lost.
@@ -124,6 +129,8 @@ pub struct Machine<'p> {
     reachability: Reachability,
     symmetry: Symmetry,
     bounds: Bounds,
+    /// The crashes of the bounds that can occur.
+    victims: Vec<usize>,
     outputs: Outputs,
     /// Whether partial-order reduction is used: steps that commute with all others are taken first.
     reduces: bool,
@@ -183,7 +190,8 @@ impl<'p> Machine<'p> {
             SchedulingMode::Interleaved => (Reachability::of(&layout), Symmetry::of(&layout, &bounds)),
             SchedulingMode::Turns => (Reachability::none(&layout), Symmetry::default()),
         };
-        Ok(Machine { layout, reachability, symmetry, bounds, outputs, reduces: true })
+        let victims = (0..bounds.crashes.len()).collect();
+        Ok(Machine { layout, reachability, symmetry, bounds, victims, outputs, reduces: true })
     }
 
     /// The same machine without partial-order and symmetry reduction.
@@ -206,15 +214,9 @@ impl<'p> Machine<'p> {
     /// # Errors
     /// Those of closures.
     pub fn start(&self, context: &mut EvalContext) -> Result<(State, Vec<Event>), InterpretError> {
-        let done = self.started(false, context)?;
-        Ok((done.state, done.events))
-    }
-
-    fn started(&self, is_logged: bool, context: &mut EvalContext) -> Result<StepResult, InterpretError> {
         let mut executor = StepExecutor::new(self, self.initial_state(context)?, context);
-        executor.step_events = is_logged.then(Vec::new);
         executor.start(None);
-        executor.finish()
+        executor.finish().map(|done| (done.state, done.events))
     }
 
     /// The state before the first elements.
@@ -291,32 +293,8 @@ impl<'p> Machine<'p> {
         Ok((done.state, done.events))
     }
 
-    /// Like `after`, with all parts of the step; without a step, those of the start.
-    pub(crate) fn after_logged(
-        &self,
-        before: Option<(&State, &Step)>,
-        context: &mut EvalContext,
-    ) -> Result<(State, Vec<StepEvent>), InterpretError> {
-        let Some((state, step)) = before else {
-            let done = self.started(true, context)?;
-            return Ok((done.state, done.step_events));
-        };
-        let mut executor = StepExecutor::new(self, state.clone(), context);
-        executor.step_events = Some(Vec::new());
-        let done = Self::execute(executor, step)?;
-        Ok((done.state, done.step_events))
-    }
-
     fn execute(mut executor: StepExecutor, step: &Step) -> Result<StepResult, InterpretError> {
-        match step {
-            Step::Send { client } => executor.send(*client as usize)?,
-            Step::Take { channel, position } => executor.take_from(*channel, *position)?,
-            Step::Tick { tick, instance } => executor.tick(*tick, *instance)?,
-            Step::Beat { timer, choice } => executor.fire_timer(*timer, *choice)?,
-            Step::Crash { who } => executor.crash(*who),
-            Step::Restart { who } => executor.restart(*who)?,
-            Step::Lose { channel, position } => executor.lose(*channel, *position),
-        }
+        executor.begin(step)?;
         executor.finish()
     }
 
@@ -443,7 +421,10 @@ impl<'p> Machine<'p> {
         let ends = [self.layout.channels[channel].from, self.layout.channels[channel].to];
         let is_affected_now = |instance: &InstanceIx| {
             let crashed_by = &self.layout.instances[*instance].crashed_by;
-            crashed_by.iter().any(|who| self.may_crash(state, context) || self.is_crashed(state, *who, context))
+            crashed_by
+                .iter()
+                .filter(|who| self.victims.contains(who))
+                .any(|who| self.may_crash(state, context) || self.is_crashed(state, *who, context))
         };
         !ends.iter().any(is_affected_now)
     }

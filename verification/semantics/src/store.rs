@@ -247,6 +247,26 @@ impl Store {
         }
     }
 
+    /// Returns whether one value may be a selection of the fields of the other, because its leaves are a subsequence.
+    pub(crate) fn are_similar(&self, a: ValueId, b: ValueId) -> bool {
+        let mut both = [a, b].map(|id| self.leaves(id));
+        both.sort_by_key(Vec::len);
+        let mut longer = both[1].iter();
+        both[0].iter().all(|leaf| longer.any(|other| other == leaf))
+    }
+
+    /// Lists the leaves of a value, and the names of its variants.
+    fn leaves(&self, id: ValueId) -> Vec<Result<ValueId, &str>> {
+        match &self.nodes[id.0 as usize] {
+            Node::Leaf(_) => vec![Ok(id)],
+            Node::Some(inner) | Node::Marked(_, inner) => self.leaves(*inner),
+            Node::Variant(_, name, inner) => [vec![Err(&**name)], self.leaves(*inner)].concat(),
+            Node::List(items) | Node::Map(items) | Node::Record(_, items) => {
+                items.iter().flat_map(|it| self.leaves(*it)).collect()
+            }
+        }
+    }
+
     /// Interns a value.
     pub fn keep(&mut self, value: &Value) -> ValueId {
         let node = match value {

@@ -8,7 +8,7 @@ use crate::limits::{PROCESS_STEP_COST, SEEDS_PER_PROCESS_SEED, SEEDS_PER_TURN};
 use crate::oracle::{Oracle, Violation};
 use crate::processes::{self, Companions, Deployment, Requests};
 use crate::program::SimulatedProgram;
-use crate::report::{FailedSeed, Findings, Report};
+use crate::report::{FailedSeed, Findings, Replies, Report};
 use crate::script::{self, Ending, Replay, Script};
 use crate::shrink::{FailingRun, shrink};
 use crate::simulation::{RunRecord, Setting, simulate};
@@ -174,9 +174,10 @@ pub(crate) fn run_levels(flags: &Flags, deployment: &Deployment<'_>, [elements, 
     let whole =
         |flags: &Flags| run_campaign(flags, PROCESS_STEP_COST, |kind| can_occur(kind, Level::Processes), processes);
     if deployment.level == Level::Processes {
-        return whole(flags);
+        return Findings { replies: None, ..whole(flags) };
     }
-    let Findings { mut report, undecided } = run_campaign(flags, 1, |kind| can_occur(kind, Level::Elements), elements);
+    let Findings { mut report, undecided, replies } =
+        run_campaign(flags, 1, |kind| can_occur(kind, Level::Elements), elements);
     if deployment.level == Level::Both && report.violations.is_empty() {
         let more =
             whole(&Flags { seeds: flags.seeds.div_ceil(SEEDS_PER_PROCESS_SEED), trace: false, ..flags.clone() }).report;
@@ -184,7 +185,7 @@ pub(crate) fn run_levels(flags: &Flags, deployment: &Deployment<'_>, [elements, 
         (report.steps, report.violations) = (report.steps + more.steps, more.violations);
         report.violations.iter_mut().for_each(|failed| failed.why.push_str(" (at the level of processes)"));
     }
-    Findings { report, undecided }
+    Findings { report, undecided, replies }
 }
 
 /// Simulates one seed.
@@ -200,7 +201,7 @@ fn run_campaign(flags: &Flags, step_cost: u64, can_occur: impl Fn(FaultKind) -> 
             scope.spawn(|| run_seeds(run, flags.first_seed, &shared, &fault_counts));
         }
     });
-    let Progress { failed, findings: Findings { mut report, undecided }, .. } =
+    let Progress { failed, findings: Findings { mut report, undecided, replies }, .. } =
         shared.into_inner().unwrap_or_else(|poisoned| poisoned.into_inner());
     let fault_counts = fault_counts.into_inner().unwrap_or_else(|poisoned| poisoned.into_inner());
     let kinds = FaultKind::ALL.into_iter().filter(|kind| can_occur(*kind));
@@ -214,7 +215,7 @@ fn run_campaign(flags: &Flags, step_cost: u64, can_occur: impl Fn(FaultKind) -> 
     };
     // The caller's thread may have an async runtime, within which no other can run.
     std::thread::scope(|scope| drop(scope.spawn(explain)));
-    Findings { report, undecided }
+    Findings { report, undecided, replies }
 }
 
 /// Returns the message of the last panic in a simulated program on this thread.
@@ -255,6 +256,7 @@ struct FirstFailure {
 
 fn run_seeds(run: Run<'_>, first_seed: u64, shared: &Mutex<Progress>, fault_counts: &Mutex<FaultCounts>) {
     let (mut seeds, mut steps, mut undecided, mut all) = (0, 0, 0, FaultCounts::default());
+    let mut replies = Replies::default();
     loop {
         let (from, to) = {
             let mut shared = lock(shared);
@@ -269,6 +271,7 @@ fn run_seeds(run: Run<'_>, first_seed: u64, shared: &Mutex<Progress>, fault_coun
             let done = attempt(run, RunRecord::new(Choices::of_seed(seed), Trace::default()));
             (seeds, steps) = (seeds + 1, steps + done.record.steps);
             undecided += u64::from(done.record.is_undecided);
+            replies.add(done.record.replies);
             all.add(&done.record.fault_counts);
             if let Err(violation) = done.ended {
                 let failing = FailingRun { choices: done.record.choices.into_taken(), steps: done.record.steps };
@@ -286,6 +289,7 @@ fn run_seeds(run: Run<'_>, first_seed: u64, shared: &Mutex<Progress>, fault_coun
     shared.findings.report.seeds += seeds;
     shared.findings.report.steps += steps;
     shared.findings.undecided += undecided;
+    shared.findings.replies.get_or_insert_default().add(replies);
     lock(fault_counts).add(&all);
 }
 

@@ -26,6 +26,25 @@ pub(crate) struct Findings {
     pub report: Report,
     /// The number of seeds whose linearizability could not be decided after a burst.
     pub undecided: u64,
+    /// The replies at the level of elements, if that was simulated.
+    pub replies: Option<Replies>,
+}
+
+/// The numbers of elements that clients have received.
+#[derive(Clone, Copy, Debug, Default, Serialize)]
+pub struct Replies {
+    /// The elements of all outputs.
+    pub outputs: u64,
+    /// The elements that have answered a request.
+    pub answers: u64,
+}
+
+impl Replies {
+    /// Adds the replies of other runs.
+    pub fn add(&mut self, other: Replies) {
+        self.outputs += other.outputs;
+        self.answers += other.answers;
+    }
 }
 
 impl Findings {

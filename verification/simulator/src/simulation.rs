@@ -101,6 +101,8 @@ pub struct RunRecord {
     pub fault_counts: FaultCounts,
     /// Whether a burst has left the linearizability of the history undecided.
     pub is_undecided: bool,
+    /// The replies at the level of elements.
+    pub replies: crate::report::Replies,
     /// The script that the run follows. Only the level of elements has scripts.
     pub replay: Option<Replay>,
     /// The actions so far, while they are recorded.
@@ -112,8 +114,8 @@ pub struct RunRecord {
 impl RunRecord {
     /// Creates the record of a run that has not begun.
     pub fn new(choices: Choices, trace: Trace) -> Self {
-        let (steps, fault_counts, is_undecided, replay, recording, recorded) = Default::default();
-        RunRecord { choices, trace, steps, fault_counts, is_undecided, replay, recording, recorded }
+        let (steps, fault_counts, is_undecided, replies, replay, recording, recorded) = Default::default();
+        RunRecord { choices, trace, steps, fault_counts, is_undecided, replies, replay, recording, recorded }
     }
 
     /// Creates the record of a run that follows a script.

@@ -126,18 +126,27 @@ fn side_by_side(
     let mut state = machine.initial_turn_state(context)?;
     generated.start(u32::try_from(bounds.inputs.len().max(1)).unwrap_or(u32::MAX))?;
     let mut comparison = Comparison::default();
+    let mut turns = Vec::new();
     while comparison.turns < turns_max {
         let Some(next) = schedule.next(state, choices, context)? else { break };
         let arrivals = Arrivals {
             letters: next.messages.iter().map(|sent| message(machine, sent, context)).collect(),
             beats: next.beats,
         };
-        let (after, sent) = machine.take_turn(next.state, &next.instances, &next.arrived, next.is_first, context)?;
+        turns.push((next.place, arrivals));
+        let (place, arrivals) = (next.place, &turns[comparison.turns].1);
+        let with_run = |error: InterpretError| {
+            let busy = (1..).zip(&turns).filter(|(_, (_, arrivals))| *arrivals != Arrivals::default());
+            let text: String =
+                busy.map(|(number, (place, arrivals))| described(program, number, *place, arrivals)).collect();
+            error.with_run(text.lines().map(String::from).collect())
+        };
+        let (after, sent) =
+            machine.take_turn(next.state, &next.instances, &next.arrived, next.is_first, context).map_err(with_run)?;
         state = after;
         let visible: Vec<&Sent> = sent.iter().filter(|sent| generated.has(sent.id) && !schedule.stays(sent)).collect();
         let reference = visible.into_iter().map(|sent| message(machine, sent, context)).collect();
-        let place = next.place;
-        let mut generated_messages = generated.turn(place, &arrivals)?;
+        let mut generated_messages = generated.turn(place, arrivals).map_err(with_run)?;
         // The runtime drops the messages for vacant slots.
         generated_messages.retain(|message| {
             let to = program.operator(message.operator).op.target();
@@ -147,17 +156,20 @@ fn side_by_side(
         comparison.turns += 1;
         comparison.letters += reference.len();
         if reference != generated_messages {
-            let turn = format!("turn {} at {}, with the inputs:\n{}", comparison.turns, name(program, place), {
-                let beats =
-                    arrivals.beats.iter().map(|(id, number)| format!("{} {number}\n", program.operator(*id).op.name()));
-                beats.collect::<String>() + &written(program, &arrivals.letters)
-            });
+            let turn = described(program, comparison.turns, place, arrivals);
             let (reference, generated) = (written(program, &reference), written(program, &generated_messages));
             comparison.difference = Some(Difference { turn, reference, generated });
             break;
         }
     }
     Ok(comparison)
+}
+
+/// Describes a turn by its process and its arrivals.
+fn described(program: &Program, number: usize, place: ProcessId, arrivals: &Arrivals) -> String {
+    let beats = arrivals.beats.iter().map(|(id, number)| format!("  {} {number}\n", program.operator(*id).op.name()));
+    let inputs = beats.collect::<String>() + &written(program, &arrivals.letters);
+    format!("turn {number} at {}, with the inputs:\n{inputs}", name(program, place))
 }
 
 /// Converts an element to the form that both sides use.

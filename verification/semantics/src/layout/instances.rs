@@ -54,7 +54,7 @@ pub(super) fn instances(
         for member in 0..members {
             for part in 0..program.parts(location) {
                 if instances.len() >= INSTANCES_MAX {
-                    return Err(InterpretError::new(format!(
+                    return Err(InterpretError::needing_compiled_code(format!(
                         "more than {INSTANCES_MAX} instances: use smaller clusters"
                     )));
                 }

@@ -42,7 +42,9 @@ impl StepExecutor<'_, '_, '_> {
     /// Returns whether the order of two elements matters in `states`. The program may never reach these orders, so a closure that fails
     /// shows no conflict.
     fn conflict(&mut self, observer: &Observer, scans: &[OperatorId], states: ValueId, [x, y]: [ValueId; 2]) -> bool {
+        let ids = std::mem::take(&mut self.context.ids);
         let [one, other] = [[x, y], [y, x]].map(|elements| self.outcome(observer, scans, states, elements));
+        self.context.ids = ids;
         let (Ok((one, [x_first, y_second])), Ok((other, [y_first, x_second]))) = (one, other) else { return false };
         x_first != x_second || y_first != y_second || self.machine.layout.observers.compares_states && one != other
     }

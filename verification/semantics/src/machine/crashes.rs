@@ -23,7 +23,7 @@ impl Machine<'_> {
     }
 
     /// The members that may restart now.
-    pub(super) fn restarts<'a>(
+    pub(crate) fn restarts<'a>(
         &'a self,
         state: &'a State,
         context: &'a EvalContext,

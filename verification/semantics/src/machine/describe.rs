@@ -35,7 +35,7 @@ impl Machine<'_> {
                 };
                 alone(instance, format!("timer{number}"))
             }
-            StepEvent::Output { .. } | StepEvent::Observed(_) => None,
+            StepEvent::Decided { .. } | StepEvent::Ignored | StepEvent::Output { .. } | StepEvent::Observed(_) => None,
         }
     }
 
@@ -111,7 +111,7 @@ impl Machine<'_> {
     }
 
     /// The name of the stream that an operator belongs to, or that of the operator.
-    fn stream_name(&self, id: OperatorId) -> String {
+    pub(crate) fn stream_name(&self, id: OperatorId) -> String {
         let operators = self.layout.program.operators.iter().skip(id.index());
         let named = operators.clone().take(32).find_map(|operator| operator.name.clone());
         match self.layout.op(id) {

@@ -1,6 +1,6 @@
 //! Executes one step: pushes elements through operators until all of them are in queues.
 
-use super::{Decision, Machine, State, StepEvent};
+use super::{Decision, Machine, State, Step, StepEvent};
 use crate::layout::{Channel, ChannelIx, InstanceIx, ObserverIx, SchedulingMode};
 use crate::limits::PUSHES_MAX;
 use crate::op::{self, Evaluator, addresses};
@@ -82,8 +82,22 @@ impl<'m, 'w, 'c> StepExecutor<'m, 'w, 'c> {
         }
     }
 
-    /// Empties the queues that lead to no decider, and returns the result.
-    pub fn finish(mut self) -> Result<StepResult, InterpretError> {
+    /// Performs the first part of a step.
+    pub fn begin(&mut self, step: &Step) -> Result<(), InterpretError> {
+        match step {
+            Step::Send { client } => self.send(*client as usize)?,
+            Step::Take { channel, position } => self.take_from(*channel, *position)?,
+            Step::Tick { tick, instance } => self.tick(*tick, *instance)?,
+            Step::Beat { timer, choice } => self.fire_timer(*timer, *choice)?,
+            Step::Crash { who } => self.crash(*who),
+            Step::Restart { who } => self.restart(*who)?,
+            Step::Lose { channel, position } => self.lose(*channel, *position),
+        }
+        Ok(())
+    }
+
+    /// Empties the queues that lead to no decider.
+    pub fn complete(&mut self) -> Result<(), InterpretError> {
         self.run()?;
         self.continue_start()?;
         while !self.has_diverged()
@@ -96,6 +110,12 @@ impl<'m, 'w, 'c> StepExecutor<'m, 'w, 'c> {
             self.update_locks();
             self.machine.symmetry.canonical(&mut self.state, &mut self.context.store);
         }
+        Ok(())
+    }
+
+    /// Completes the step, and returns its result.
+    pub fn finish(mut self) -> Result<StepResult, InterpretError> {
+        self.complete()?;
         let (decisions, step_events) = (self.decisions.unwrap_or_default(), self.step_events.unwrap_or_default());
         Ok(StepResult { state: self.state, events: self.events, decisions, step_events })
     }
@@ -241,6 +261,7 @@ impl<'m, 'w, 'c> StepExecutor<'m, 'w, 'c> {
 
     pub fn evaluator(&mut self, id: OperatorId, instance: InstanceIx) -> Evaluator<'_, 'c> {
         let me = self.context.store.number(self.machine.layout.instances[instance].member.into());
+        self.context.part = self.machine.layout.instances[instance].part;
         Evaluator { context: self.context, operator: &self.machine.layout.operators[id.index()], me }
     }
 
@@ -345,6 +366,9 @@ impl<'m, 'w, 'c> StepExecutor<'m, 'w, 'c> {
         x: ValueId,
     ) -> Result<(), InterpretError> {
         let layout = &self.machine.layout;
+        if layout.decides(id) {
+            self.log_event(StepEvent::Decided { id, position, instance, element: x });
+        }
         match layout.op(id).kind() {
             Kind::Hop | Kind::Move => return self.leave(id, instance, x),
             Kind::Sink if self.sent.is_some() => return self.reply(id, instance, x),
@@ -378,6 +402,9 @@ impl<'m, 'w, 'c> StepExecutor<'m, 'w, 'c> {
             let is_another = evaluator.operator.running.is_some() || layout.mode == SchedulingMode::Turns;
             Ok((op::outside(evaluator, slot, position, x)?, is_another || *slot != before))
         })?;
+        if !grows && matches!(layout.op(id), Op::Join { .. } | Op::Quorum { .. }) {
+            self.log_event(StepEvent::Ignored);
+        }
         if let Op::Snapshot(tick) = layout.op(id)
             && let Some(slot) = layout.due.get(&(*tick, instance)).filter(|_| grows)
         {

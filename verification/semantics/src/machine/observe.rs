@@ -171,7 +171,7 @@ impl Machine<'_> {
     }
 
     /// Returns the client to which an output sends an element, if that client exists.
-    pub(super) fn receiver(&self, output: OperatorId, x: ValueId, store: &Store) -> Option<InstanceIx> {
+    pub(crate) fn receiver(&self, output: OperatorId, x: ValueId, store: &Store) -> Option<InstanceIx> {
         let Op::Output { to, .. } = self.layout.op(output) else { return None };
         let client = usize::try_from(store.as_number(store.component(x, 0))).ok()?;
         self.layout.at[to.index()].get(client).copied()

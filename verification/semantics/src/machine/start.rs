@@ -11,7 +11,7 @@ use suki_ir::{Kind, Op, OperatorId};
 
 impl Machine<'_> {
     /// Whether some instances are in their start phase.
-    pub(super) fn is_starting(&self, state: &State) -> bool {
+    pub(crate) fn is_starting(&self, state: &State) -> bool {
         self.layout.starting.is_some_and(|slot| state.0[slot] != Store::EMPTY)
     }
 

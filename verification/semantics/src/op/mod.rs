@@ -63,6 +63,8 @@ pub(crate) struct ResolvedOperator {
     pub joins_later: bool,
     /// For a `deal`: the number of members.
     pub among: u32,
+    /// The number of partitions to which it sends, or else among which its state is divided, and whether they are striped.
+    pub partitions: (u32, bool),
     /// The element type of its first argument.
     pub element: Ty,
 }
@@ -84,6 +86,12 @@ impl Evaluator<'_, '_> {
         }
         let called = self.context.call(function.id, &[&[self.me], arguments].concat())?;
         Ok(CallResult { result: called.result, arguments: called.arguments[1..].into() })
+    }
+
+    /// Returns [`ResolvedOperator::partitions`] as the arguments of a function.
+    fn partitions(&mut self) -> [ValueId; 2] {
+        let (count, is_striped) = self.operator.partitions;
+        [count.into(), is_striped.into()].map(|number| self.context.store.number(number))
     }
 
     /// The result of calling the closure at `position`.

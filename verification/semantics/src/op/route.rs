@@ -41,7 +41,15 @@ pub(crate) fn addresses(
         _ if evaluator.operator.functions.is_empty() => Some(0),
         _ => {
             let key = evaluator.result(0, &[arrived])?;
-            Some(u32::try_from(evaluator.context.store.spread(key) % u64::from(parts.max(1))).unwrap_or(0))
+            let hash = match evaluator.context.closures().router() {
+                Some(router) => {
+                    let [count, is_striped] = evaluator.partitions();
+                    let part = evaluator.context.call(router, &[key, count, is_striped])?.result;
+                    evaluator.context.store.as_number(part)
+                }
+                None => evaluator.context.store.spread(key),
+            };
+            Some(u32::try_from(hash % u64::from(parts.max(1))).unwrap_or(0))
         }
     };
     Ok((to, part, arrived))

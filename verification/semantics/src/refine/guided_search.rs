@@ -5,7 +5,7 @@
 
 use super::Budget;
 use crate::machine::{Decision, StepResult};
-use crate::{Choices, EvalContext, Event, InterpretError, Machine, Seeded, State, Step};
+use crate::{EvalContext, Event, InterpretError, Machine, State, Step};
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::collections::VecDeque;
 use std::rc::Rc;
@@ -80,28 +80,6 @@ impl GuidedSearch<'_, '_> {
                 next.push(self.after(&plan_state, &step, context)?);
             }
         }
-    }
-
-    /// Whether the source can match the plan under this schedule, to its end.
-    pub fn can_follow(
-        &self,
-        budget: &Budget,
-        schedule: usize,
-        context: &mut EvalContext,
-    ) -> Result<bool, InterpretError> {
-        let mut choices = Seeded::new(budget.seed.wrapping_add(schedule as u64));
-        let mut plan_state = self.start(context)?;
-        for _ in 0..budget.steps_max {
-            if !self.has_match(&plan_state, context) {
-                return Ok(false);
-            }
-            let possible = self.plan.steps(&plan_state.state, context);
-            if possible.is_empty() {
-                return Ok(true);
-            }
-            plan_state = self.after(&plan_state, &possible[choices.choose(possible.len())], context)?;
-        }
-        Ok(false)
     }
 
     fn start(&self, context: &mut EvalContext) -> Result<PlanState, InterpretError> {

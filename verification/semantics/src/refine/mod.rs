@@ -6,7 +6,8 @@
 
 mod diagram;
 mod guided_search;
-mod sample;
+pub(crate) mod panic;
+mod replay;
 mod search;
 mod side_by_side;
 mod source_states;
@@ -15,6 +16,7 @@ mod violation;
 mod witness;
 
 pub use diagram::run_diagram;
+pub use replay::{Attempt, Coverage, Replayed, Reply, Workload, replay};
 pub(crate) use side_by_side::LEGEND;
 pub(crate) use trace_recorder::TraceRecorder;
 pub use trace_recorder::{Line, Segment};
@@ -44,7 +46,7 @@ pub struct Budget {
     pub pairs_max: usize,
     /// States of the source.
     pub source_states_max: usize,
-    /// Random schedules, if the full search exceeds the budget.
+    /// Random schedules.
     pub schedules: usize,
     /// Steps of each schedule.
     pub steps_max: usize,
@@ -108,8 +110,21 @@ fn allowed(source: &Program, plan: &Program, wished: &[Vec<String>]) -> Vec<Vec<
     names(plan, AffinityKind::Fuse).into_iter().filter(within).collect()
 }
 
-/// Checks whether `plan` refines `source` under `bounds`: by a full search if the budget allows it, else by random
-/// schedules.
+/// Creates the machines of a source and of its plan.
+fn machines<'p>(
+    source: &'p Program,
+    plan: &'p Program,
+    bounds: &Bounds,
+    context: &mut EvalContext,
+) -> Result<[Machine<'p>; 2], InterpretError> {
+    let source_bounds = Bounds { fused: allowed(source, plan, &bounds.fused), ..bounds.clone() };
+    let source = Machine::in_role(source, source_bounds, Role::SourceOf(plan), context)?;
+    let plan_bounds = Bounds { views: source.views(), ..bounds.clone() };
+    Ok([source, Machine::in_role(plan, plan_bounds, Role::Plan, context)?])
+}
+
+/// Checks whether `plan` refines `source` under `bounds`: by a full search as far as the budget allows, and then by the [`replay`] of
+/// random schedules.
 ///
 /// # Errors
 /// One of the programs cannot be interpreted.
@@ -120,16 +135,33 @@ pub fn refines(
     budget: &Budget,
     context: &mut EvalContext,
 ) -> Result<Verdict, InterpretError> {
-    let is_partitioned = plan.location_ids().any(|at| plan.parts(at) > 1);
-    if is_partitioned && suki_ir::unique_ids::is_mentioned(plan) {
-        return Err(InterpretError::needing_compiled_code(
-            "the model check does not cover partitions that issue `UniqueIds`",
-        ));
-    }
-    let source_bounds = Bounds { fused: allowed(source, plan, &bounds.fused), ..bounds.clone() };
-    let mut source = Machine::in_role(source, source_bounds, Role::SourceOf(plan), context)?;
-    let plan_bounds = Bounds { views: source.views(), ..bounds.clone() };
-    let mut plan = Machine::in_role(plan, plan_bounds, Role::Plan, context)?;
+    // The full search cannot offer the plan's IDs to the source.
+    let explored = if suki_ir::unique_ids::is_mentioned(source) && source != plan {
+        Verdict::Sampled { pairs: 0, schedules: 0, undecided: 0 }
+    } else {
+        match explore(machines(source, plan, bounds, context)?, budget, context) {
+            Err(error) if error.is_panic() => {
+                let both = machines(source, plan, bounds, context)?.map(Machine::with_names);
+                let states_max = budget.source_states_max.max(budget.pairs_max);
+                return Err(both.iter().find_map(|it| panic::shortest(it, states_max, context)).unwrap_or(error));
+            }
+            other => other?,
+        }
+    };
+    let (Verdict::Proven { pairs } | Verdict::Sampled { pairs, .. }) = explored else { return Ok(explored) };
+    Ok(match replay(source, plan, bounds, None, budget, context)? {
+        Replayed { violation: Some(violation), .. } => Verdict::Violated(violation),
+        _ if matches!(explored, Verdict::Proven { .. }) => explored,
+        Replayed { matched, undecided, .. } => Verdict::Sampled { pairs, schedules: matched, undecided },
+    })
+}
+
+/// Explores the states of the plan as far as the budget allows.
+fn explore(
+    [mut source, mut plan]: [Machine; 2],
+    budget: &Budget,
+    context: &mut EvalContext,
+) -> Result<Verdict, InterpretError> {
     let mut found = searched(&source, &plan, budget, context)?;
     if !matches!(found, SearchResult::All { .. }) && (source.is_symmetric() || plan.is_symmetric()) {
         // Violations and schedules refer to members, so they need a search without symmetry reduction.
@@ -153,7 +185,7 @@ pub fn refines(
             if result.is_complete {
                 return Ok(Verdict::Proven { pairs: result.pairs });
             }
-            sample::sample(&guided_search, budget, pairs.max(result.pairs), context)
+            Ok(Verdict::Sampled { pairs: pairs.max(result.pairs), schedules: 0, undecided: 0 })
         }
     }
 }

@@ -7,6 +7,8 @@ use std::fmt;
 const SIDE_MAX: usize = 58;
 /// Lines for an internal step; longer descriptions are cut off.
 const UNSEEN_LINES_MAX: usize = 2;
+/// Internal steps before one observation; earlier ones are only counted.
+const STEPS_MAX: usize = 24;
 /// Alternatives of the source that are listed.
 const INSTEAD_MAX: usize = 6;
 
@@ -81,7 +83,10 @@ fn wrapped_segment(segment: &Segment) -> WrappedSegment {
         lines
     };
     let seen = segment.seen.as_ref().map_or("(nothing more)", |line| &line.what);
-    WrappedSegment { before: segment.before.iter().flat_map(internal).collect(), seen: wrapped(seen, "    ") }
+    let earlier = segment.before.len().saturating_sub(STEPS_MAX);
+    let omitted = (earlier > 0).then(|| format!("  (earlier steps: {earlier})"));
+    let before = omitted.into_iter().chain(segment.before[earlier..].iter().flat_map(internal)).collect();
+    WrappedSegment { before, seen: wrapped(seen, "    ") }
 }
 
 /// Wraps text to less than `SIDE_MAX` columns, at spaces if possible.

@@ -58,16 +58,22 @@ pub(crate) struct TraceRecorder<'m, 'p> {
 
 impl<'m, 'p> TraceRecorder<'m, 'p> {
     pub fn new(machine: &'m Machine<'p>, context: &mut EvalContext) -> Result<Self, InterpretError> {
-        let (state, events) = machine.after_logged(None, context)?;
-        let (segments, before, pending, trace) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+        let mut events = Vec::new();
+        let state = machine.log_step(None, &mut events, context)?;
+        Ok(TraceRecorder { state, ..Self::of_events(machine, events, context) })
+    }
+
+    /// Records a run that has ended. It has no state from which to take further steps.
+    pub fn of_events(machine: &'m Machine<'p>, events: Vec<StepEvent>, context: &EvalContext) -> Self {
+        let (state, (segments, before, pending, trace)) = (State(Box::default()), Default::default());
         let mut recorder = TraceRecorder { machine, state, segments, before, lines_taken: 0, pending, trace };
         recorder.record(events, context);
-        Ok(recorder)
+        recorder
     }
 
     pub fn step(&mut self, step: &Step, context: &mut EvalContext) -> Result<(), InterpretError> {
-        let (state, events) = self.machine.after_logged(Some((&self.state, step)), context)?;
-        self.state = state;
+        let mut events = Vec::new();
+        self.state = self.machine.log_step(Some((&self.state, step)), &mut events, context)?;
         self.record(events, context);
         Ok(())
     }
@@ -83,6 +89,8 @@ impl<'m, 'p> TraceRecorder<'m, 'p> {
                 }
                 StepEvent::Observed(event) => self.show(event, context),
                 StepEvent::Take { .. }
+                | StepEvent::Decided { .. }
+                | StepEvent::Ignored
                 | StepEvent::Lose { .. }
                 | StepEvent::Tick { .. }
                 | StepEvent::TimerFired { .. } => {}

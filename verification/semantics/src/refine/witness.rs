@@ -140,7 +140,7 @@ impl SourceStates<'_, '_> {
 }
 
 /// Whether both events are outputs of one port to one client.
-fn is_beside(event: &Event, other: &Event, context: &EvalContext) -> bool {
+pub(super) fn is_beside(event: &Event, other: &Event, context: &EvalContext) -> bool {
     match (event, other) {
         (Event::Out { port, element }, Event::Out { port: other_port, element: other }) => {
             let client = |element| context.store.component(element, 0);

@@ -1,0 +1,96 @@
+//! The random schedules of the refinement check, whose clients follow the source's workload.
+
+use super::closures::Compiled;
+use super::server::Server;
+use crate::cmd::read;
+use serde::Serialize;
+use std::collections::BTreeMap;
+use suki_ir::Clause;
+use suki_meaning::refine::{self, Attempt, Replayed, Reply, Workload};
+use suki_meaning::{Bounds, Budget, EvalContext, InterpretError, Value};
+
+/// The most steps of the plan in one schedule.
+const STEPS_MAX: usize = 50_000;
+/// The most states of the source that are searched for one schedule, beside those of the plan's own decisions.
+const STATES_MAX: usize = 20_000;
+
+/// The parts of the plan that the schedules have reached; tools rely on its fields.
+#[derive(Clone, Debug, Default, Serialize)]
+pub struct Coverage {
+    /// The schedules that were run.
+    pub schedules: usize,
+    /// The requests, without their retries.
+    pub requests: usize,
+    /// The requests that were answered.
+    pub answered: usize,
+    /// The schedules in which a request was answered.
+    pub schedules_with_answer: usize,
+    /// The elements that clients have received.
+    pub outputs: usize,
+    /// The times that a request was sent again.
+    pub retries: usize,
+    /// The crashes.
+    pub crashes: usize,
+    /// The lost messages.
+    pub lost: usize,
+    /// For each channel and output, the schedules in which it has delivered an element.
+    pub channels: BTreeMap<String, usize>,
+}
+
+impl From<refine::Coverage> for Coverage {
+    fn from(found: refine::Coverage) -> Self {
+        let refine::Coverage {
+            schedules,
+            requests,
+            answered,
+            schedules_with_answer,
+            outputs,
+            retries,
+            crashes,
+            lost,
+            channels,
+            ..
+        } = found;
+        Coverage { schedules, requests, answered, schedules_with_answer, outputs, retries, crashes, lost, channels }
+    }
+}
+
+/// Runs a number of `schedules` with the clients and crashes of `bounds`.
+pub fn check(mut compiled: Compiled, bounds: &Bounds, schedules: usize, seed: u64) -> Result<Replayed, InterpretError> {
+    let Compiled { source, plan } = compiled;
+    let budget = Budget { source_states_max: STATES_MAX, schedules, steps_max: STEPS_MAX, seed, ..Budget::default() };
+    let mut clients = Clients(source);
+    let workload = read::is_driven(&source.program).then_some(&mut clients as &mut dyn Workload);
+    refine::replay(&source.program, &plan.program, bounds, workload, &budget, &mut EvalContext::new(&mut compiled))
+}
+
+struct Clients<'a>(&'a Server);
+
+fn encoded(it: &Attempt) -> Value {
+    Value::Sequence([it.seed, it.i, it.acked, it.attempt, it.target.into()].map(Value::number).into())
+}
+
+impl Workload for Clients<'_> {
+    fn request(&mut self, attempt: &Attempt) -> Result<((String, Value), bool), InterpretError> {
+        match self.0.call("workload attempt", &[encoded(attempt)])?.items() {
+            [Value::Text(port), element, Value::Bool(is_awaited)] => Ok(((port.clone(), element.clone()), *is_awaited)),
+            _ => Err(InterpretError::new("closures: expected a request")),
+        }
+    }
+
+    fn reply(&mut self, port: &str, element: Value, waiting: &[Attempt]) -> Option<Reply> {
+        let arguments =
+            [Value::number(self.0.output(port)?), element, Value::Sequence(waiting.iter().map(encoded).collect())];
+        // An element that the source's clients cannot read answers nothing, and the comparison reports it.
+        match self.0.call("workload reply", &arguments).ok()?.items() {
+            [i] => Some(Reply::Answer(i.as_number()?)),
+            [i, member] => Some(Reply::Redirect(i.as_number()?, member.as_number()? as u32)),
+            _ => None,
+        }
+    }
+
+    fn retries(&self) -> bool {
+        let mut clauses = self.0.program.workload.iter().flat_map(|workload| &workload.clauses);
+        clauses.any(|clause| matches!(clause, Clause::RetryAfter { .. }))
+    }
+}
