@@ -1,5 +1,8 @@
 //! `suki-opt verify`: what it says of a plan that is right, and of one that is wrong.
 
+mod mutants;
+mod schedules;
+
 use crate::support::runs::cache;
 use crate::support::{Run, check_golden, command, copy_executable, progress, root, run, scratch, without_compiler};
 use serde_json::Value;
@@ -37,8 +40,10 @@ fn the_report_names_the_property_and_the_program_of_each_check() {
     for words in [
         "refinement   of the source by the plan\n               proven: all",
         "bounds: 2 requests in ",
-        "code         of the source, not the plan, matches",
-        "simulation   skipped: a plan from --plan is not simulated",
+        "voting passed: the source matched every run of the plan.\n  coverage     the plan answered ",
+        "code         of the source matches",
+        "of the plan matches",
+        "voting, optimised: 5 seeds",
         "clauses      skipped: the workload has no `linearizable` or `invariant` clause",
         "`proven` holds only within the bounds above",
     ] {
@@ -49,7 +54,7 @@ fn the_report_names_the_property_and_the_program_of_each_check() {
 #[test]
 fn skipping_every_check_of_behavior_fails() {
     let run = verify(&["--message-format", "json", "--requests", "0", "--compare", "0", "examples/voting.ir"]);
-    assert!(run.code == 1 && run.stderr.contains("every check of its behavior was skipped"), "{run:?}");
+    assert!(run.code == 1 && run.stderr.contains("the plan was not run"), "{run:?}");
     let report: Value = serde_json::from_str(&run.stdout).expect("one object");
     assert_eq!(
         ["clauses", "refinement", "generated"].map(|check| report[check]["verdict"].as_str()),
@@ -177,7 +182,7 @@ fn paxos_is_planned_verified_and_measured() {
 
     let run = verify(&["--states", "300", "--schedules", "2", "--compare", "1", "examples/paxos.ir"]);
     assert_eq!(run.code, 0, "{}", run.stderr);
-    let sampled = "sampled: the first 300 states, and 2 of 2 schedules to completion";
+    let sampled = "sampled: the first 300 states explored, and 2 of 2 random schedules matched";
     assert!(run.stdout.contains("bounds: 2 requests, 1 event per timer, no crashes"), "{}", run.stdout);
     assert!(run.stdout.contains(sampled), "{}", run.stdout);
 
@@ -251,24 +256,8 @@ fn a_lattice_of_the_program_leaves_refinement_out() {
     let said =
         ["accepted", "skipped: merging `Tally`", "not compared with the interpreter: merging `Tally`", "3 seeds"];
     said.iter().for_each(|words| assert!(run.stdout.contains(words), "`{words}`: {}", run.stdout));
-}
-
-/// Turn by turn, generated processes send, log and answer what the interpreter does.
-#[test]
-#[ignore = "slow: builds every example"]
-fn generated_code_of_every_example_does_what_it_means() {
-    let entries = std::fs::read_dir(root().join("examples")).expect("it is there").flatten();
-    let files = entries.map(|entry| entry.path().display().to_string()).filter(|path| path.ends_with(".ir"));
-    let files: Vec<String> = files.collect();
-    assert!(files.len() >= 14, "{files:?}");
-    for name in &files {
-        let run = verify(&["--message-format", "json", "--states", "1", "--schedules", "1", "--compare", "20", name]);
-        assert_eq!(run.code, 0, "{name}: {}", run.stderr);
-        let report: Value = serde_json::from_str(&run.stdout).expect("one object");
-        let shown = &report["generated"];
-        assert_eq!((&shown["verdict"], &shown["schedules"]), (&"equal".into(), &20.into()), "{name}: {report}");
-        assert!(shown["letters"].as_u64() > Some(200), "{name}: {shown}");
-    }
+    let uncertified = verify(&["--seeds", "3", "--plan", &file, &file]);
+    assert!(uncertified.code == 1 && uncertified.stdout.starts_with("own_lattice is inconclusive"), "{uncertified:?}");
 }
 
 /// Two votes of three are taken for all.
@@ -291,7 +280,7 @@ fn a_wrong_plan_is_found_out() {
         "examples/voting.ir",
     ]);
     assert_eq!(run.code, 1, "{}", run.stdout);
-    let (told, _) = run.stdout.split_once("\nvoting\n").expect("the report is behind the violation");
+    let (_, told) = run.stdout.split_once("\n\n").expect("the violation follows the report");
     check_golden("tests/golden/voting.violation", told);
     let drawn = std::fs::read_to_string(&diagram).expect("it is written");
     check_golden("book/src/violation.svg", &drawn);

@@ -33,7 +33,7 @@ pub struct Server {
     pub channels: Vec<OperatorId>,
     /// The operator of each timer of the generated code.
     pub timers: Vec<OperatorId>,
-    /// Whether the program may issue `UniqueIds`.
+    /// Whether steps may depend on their partition, as those with `UniqueIds` or locks do.
     pub has_ids: bool,
     role: &'static str,
     text: Text,
@@ -84,7 +84,7 @@ impl Server {
         let server = Server {
             channels,
             timers,
-            has_ids: suki_ir::unique_ids::is_mentioned(&program),
+            has_ids: suki_ir::unique_ids::is_mentioned(&program) || suki_ir::locks::are_used(&program),
             role,
             text: source.clone(),
             workspace,

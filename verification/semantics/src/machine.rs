@@ -22,7 +22,7 @@ use crate::{Bounds, EvalContext, Event, InterpretError, Store, ValueId};
 use execute::StepExecutor;
 pub(crate) use execute::{Sent, StepResult};
 pub(crate) use process::Arrived;
-use suki_ir::{Op, OperatorId, Program, TickId};
+use suki_ir::{Op, OperatorId, Order, Program, TickId};
 
 /// When an observer sees an output.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -300,7 +300,7 @@ impl<'p> Machine<'p> {
 
     /// Internal steps, with the group of deciders that they belong to.
     fn internal(&self, state: &State, context: &EvalContext) -> Vec<(Option<GroupIx>, Step)> {
-        let mut steps = Vec::new();
+        let (mut steps, mut blocked) = (Vec::new(), Vec::new());
         for (ix, channel) in self.layout.channels.iter().enumerate() {
             let list = state.0[channel.slot];
             if list == Store::EMPTY || !self.may_take(state, channel, &context.store) {
@@ -311,11 +311,21 @@ impl<'p> Machine<'p> {
             for position in channel.next_positions(&items, &context.store) {
                 if self.admits(state, ix, position, &context.store) {
                     steps.push((group, Step::Take { channel: ix, position }));
+                } else if channel.position.is_some() {
+                    blocked.push((channel.to, (group, Step::Take { channel: ix, position })));
                 }
             }
             if channel.lossy || (channel.position.is_none() && self.is_down(state, channel.from, context)) {
                 let lost = channel.lost_positions(&items, &context.store);
                 steps.extend(lost.into_iter().map(|position| (group, Step::Lose { channel: ix, position })));
+            }
+        }
+        // Observers in a row can wait for one another's siblings. A process never stops for that, so the first one continues.
+        for (instance, step) in blocked {
+            let is_local =
+                |ix: ChannelIx| self.layout.channels[ix].position.is_some() && self.layout.channels[ix].to == instance;
+            if !steps.iter().any(|(_, step)| matches!(step, Step::Take { channel, .. } if is_local(*channel))) {
+                steps.push(step);
             }
         }
         for (number, domain) in self.layout.ticks.iter().enumerate().filter(|_| !self.is_starting(state)) {
@@ -419,6 +429,12 @@ impl<'p> Machine<'p> {
             return false;
         }
         let ends = [self.layout.channels[channel].from, self.layout.channels[channel].to];
+        // The partitions of a wrong plan can overtake one another in a stream that counts as ordered.
+        let is_partition = |end: &InstanceIx| self.layout.program.parts(self.layout.instances[*end].location) > 1;
+        let input = &self.layout.streams[self.layout.input(self.layout.channels[channel].id, 0).index()];
+        if self.layout.is_plan && input.order != Order::None && ends.iter().any(is_partition) {
+            return false;
+        }
         let is_affected_now = |instance: &InstanceIx| {
             let crashed_by = &self.layout.instances[*instance].crashed_by;
             crashed_by

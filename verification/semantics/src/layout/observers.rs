@@ -194,7 +194,7 @@ impl Layout<'_> {
 }
 
 /// Returns the operators `open`, and all to which `next` leads from them.
-pub(super) fn reached(mut open: Vec<OperatorId>, next: impl Fn(OperatorId) -> Vec<OperatorId>) -> Vec<OperatorId> {
+pub(crate) fn reached(mut open: Vec<OperatorId>, next: impl Fn(OperatorId) -> Vec<OperatorId>) -> Vec<OperatorId> {
     let mut found = FxHashSet::default();
     while let Some(id) = open.pop() {
         if found.insert(id) {

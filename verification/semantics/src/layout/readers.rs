@@ -104,7 +104,9 @@ fn is_direct(program: &Program, consumers: &[Vec<OperatorId>], known: &mut [Opti
     let operator = program.operator(id);
     let all =
         |known: &mut [Option<bool>]| operator.inputs.iter().all(|input| is_direct(program, consumers, known, *input));
+    // The keys of an `ordered_by` may overtake one another, which the queue before it does not allow.
     let direct = consumers[id.index()].len() == 1
+        && suki_ir::key_order::start(program, id).is_none()
         && match operator.op.kind() {
             Kind::Hop | Kind::Move => true,
             Kind::Source => matches!(operator.op, Op::Interval { .. } | Op::Random { .. }),

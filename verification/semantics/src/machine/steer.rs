@@ -77,7 +77,8 @@ impl Machine<'_> {
     /// Returns the first [`StepEvent::Decided`] of a step, without calling the closures behind it.
     pub(crate) fn first_decision(&self, state: &State, step: &Step, context: &mut EvalContext) -> Option<StepEvent> {
         let mut executor = StepExecutor::new(self, state.clone(), context);
-        (executor.decisions, executor.expected, executor.step_events) = (Some(Vec::new()), Some(&[][..]), Some(Vec::new()));
+        (executor.decisions, executor.expected, executor.step_events) =
+            (Some(Vec::new()), Some(&[][..]), Some(Vec::new()));
         // A closure that fails here fails again when the step is taken.
         let events = Self::execute(executor, step).ok()?.step_events;
         events.into_iter().find(|event| matches!(event, StepEvent::Decided { .. }))

@@ -6,6 +6,7 @@
 use super::moves::{Guide, UsedHints};
 use super::pair::Pair;
 use super::phase::{Observation, Phase};
+use super::plan_run::ENDLESS_STEPS;
 use crate::machine::StepEvent;
 use crate::refine::{RunStep, panic};
 use crate::unique_ids::{IdSupply, Issue};
@@ -36,6 +37,8 @@ type Move = (Step, usize);
 struct Node {
     state: Rc<State>,
     position: Position,
+    /// The steps since the last observation, if the plan is endless. They distinguish the rounds of a cycle.
+    idle: usize,
     used: UsedHints,
     offered: Vec<Issue>,
     /// The previous node, and the step from there.
@@ -52,7 +55,7 @@ pub(super) struct Follower<'a, 'p> {
     phases: &'a [Phase],
     guides: Vec<Guide<'a>>,
     nodes: Vec<Node>,
-    seen: FxHashSet<(Rc<State>, Position)>,
+    seen: FxHashSet<(Rc<State>, Position, usize)>,
     /// Whether a run is abandoned as soon as it has an output that the plan lacks. Without that, a [`Mismatch`] shows this output.
     prunes: bool,
     /// The number of moves that were tried.
@@ -69,7 +72,7 @@ impl<'a, 'p> Follower<'a, 'p> {
     pub fn search(&mut self, work_max: usize, context: &mut EvalContext) -> Result<Option<Mismatch>, InterpretError> {
         let (position, used, from, events, moves) = Default::default();
         let (state, offered) = (Rc::new(State(Box::default())), self.phases[0].issued.clone());
-        let mut first = Node { state, position, used, offered, from, events, moves };
+        let mut first = Node { state, position, idle: 0, used, offered, from, events, moves };
         self.execute(&mut first, None, 0, context)?;
         self.observe(&mut first, context)?;
         self.nodes.push(first);
@@ -109,7 +112,8 @@ impl<'a, 'p> Follower<'a, 'p> {
             let Node { state, position, used, offered, .. } = &self.nodes[at];
             let (state, used, offered, from) = (state.clone(), used.clone(), offered.clone(), Some((at, step.clone())));
             let position = (position.0, position.1 + usize::from(matches!(step, Step::Crash { .. })));
-            let mut node = Node { state, position, used, offered, from, events: Vec::new(), moves: Vec::new() };
+            let idle = self.nodes[at].idle + usize::from(self.pair.is_endless);
+            let mut node = Node { state, position, idle, used, offered, from, events: Vec::new(), moves: Vec::new() };
             self.execute(&mut node, Some(&step), skipped, context)?;
             let parent = &mut self.nodes[at];
             if node.offered.len() < parent.offered.len() && skipped + 1 < parent.offered.len() {
@@ -119,7 +123,7 @@ impl<'a, 'p> Follower<'a, 'p> {
             if node.events.is_empty() || self.prunes && self.has_extra_output(&node, context) {
                 continue;
             }
-            if !self.seen.insert((node.state.clone(), node.position)) {
+            if !self.seen.insert((node.state.clone(), node.position, node.idle)) {
                 break;
             }
             self.observe(&mut node, context)?;
@@ -165,12 +169,13 @@ impl<'a, 'p> Follower<'a, 'p> {
                         node.events.push(StepEvent::Observed(event.clone()));
                     }
                 }
-                node.position.1 += 1;
+                (node.position.1, node.idle) = (node.position.1 + 1, 0);
             }
             let moves =
                 self.guides[node.position.0].moves(&node.state, node.position.1, &node.used, self.pair, context);
-            let is_quiet = moves.is_empty() && self.pair.source.machine.has_shown_all(&node.state, context);
-            if node.position.1 < phase.observations.len() || phase.is_settled && !is_quiet {
+            let has_ended = if phase.is_settled { moves.is_empty() } else { node.idle >= ENDLESS_STEPS };
+            let is_done = has_ended && self.pair.source.machine.has_shown_all(&node.state, context);
+            if node.position.1 < phase.observations.len() || !is_done {
                 node.moves = moves.into_iter().rev().map(|step| (step, 0)).collect();
                 break;
             }

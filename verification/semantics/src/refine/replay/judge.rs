@@ -51,6 +51,8 @@ struct Judge<'a, 'p, 'c> {
     victims: Vec<usize>,
     /// The steps of both programs so far.
     work: usize,
+    /// Whether the source has matched all observations of a run without an end, but does not continue like the plan.
+    is_unfinished: bool,
 }
 
 /// Judges the latest run of the plan.
@@ -60,11 +62,11 @@ pub(super) fn judge(
     budget: &Budget,
     context: &mut EvalContext,
 ) -> Result<Judgement, InterpretError> {
-    let mut judge = Judge { pair, context, budget, victims: run.victims.clone(), work: 0 };
+    let mut judge = Judge { pair, context, budget, victims: run.victims.clone(), work: 0, is_unfinished: false };
     let states_max = budget.source_states_max;
     let Some(first) = judge.failure(&run, states_max, true)? else {
-        let limit = format!("the plan was not quiescent after {} steps", budget.steps_max);
-        return Ok(if run.is_over() { Judgement::Undecided(limit) } else { Judgement::Matched });
+        let limit = format!("the plan was not quiescent after {} steps", run.steps);
+        return Ok(if judge.is_unfinished { Judgement::Undecided(limit) } else { Judgement::Matched });
     };
     let script = judge.shrink(run, first)?;
     let run = judge.run(&script);
@@ -101,7 +103,14 @@ impl Judge<'_, '_, '_> {
                 result
             }
         };
+        let is_open_end = |(phase, observed): (usize, usize)| {
+            !run.phases[phase].is_settled && observed == run.phases[phase].observations.len()
+        };
         match result {
+            Ok(Some(found)) if is_open_end(found.position) => {
+                self.is_unfinished = true;
+                Ok(None)
+            }
             Err(error) if error.is_panic() => Ok(Some(Failure::Panic(error))),
             other => other.map(|mismatch| mismatch.map(Failure::Mismatch)),
         }

@@ -104,14 +104,15 @@ pub fn replay(
     let (pair, mut seeds) = (&mut Pair::new(source, plan, bounds, context)?, Seeded::new(budget.seed));
     let channels = channel_names(pair);
     found.coverage.channels = channels.values().map(|name| (name.clone(), 0)).collect();
-    for _ in 0..budget.schedules {
-        let clients = clients::Clients::new(
-            bounds,
-            workload.as_deref_mut().map(|it| it as _),
-            seeds.next_u64(),
-            &mut found.coverage,
-        );
+    while found.coverage.schedules < budget.schedules {
+        let mut coverage = found.coverage.clone();
+        let clients =
+            clients::Clients::new(bounds, workload.as_deref_mut().map(|it| it as _), seeds.next_u64(), &mut coverage);
         let run = schedule::draw(pair, clients, bounds, seeds.next_u64(), budget.steps_max, context)?;
+        if run.steps >= budget.steps_max && !std::mem::replace(&mut pair.is_endless, true) {
+            continue;
+        }
+        found.coverage = coverage;
         found.coverage.add(&run, pair, &channels);
         match judge::judge(pair, run, budget, context)? {
             Judgement::Matched => found.matched += 1,

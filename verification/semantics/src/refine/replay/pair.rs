@@ -1,6 +1,6 @@
 //! A source and its plan, with common names for their members, their clocks and the operators that make choices.
 
-use crate::layout::{ChannelIx, InstanceIx, Layout};
+use crate::layout::{ChannelIx, InstanceIx, Layout, reached};
 use crate::machine::StepEvent;
 use crate::refine::machines;
 use crate::{Bounds, EvalContext, InterpretError, Machine, Store, ValueId};
@@ -31,6 +31,8 @@ pub(super) struct Label {
     place: String,
     /// A text that distinguishes operators of one kind and place. It is `None` if the other program has no exact counterpart.
     pub detail: Option<String>,
+    /// The kinds of the operators before it at its location, which distinguish equal details. It is `None` if the plan has changed them.
+    upstream: Option<Vec<&'static str>>,
 }
 
 /// One of the two programs.
@@ -62,6 +64,8 @@ pub(super) struct Pair<'p> {
     pub source_members: usize,
     /// Whether both programs declare the same types, functions and constants.
     pub has_same_items: bool,
+    /// Whether the plan sends messages in a cycle without ever becoming quiescent, so that only prefixes of its runs can be compared.
+    pub is_endless: bool,
     /// The first decision of a step of the source, by the first part of that step.
     pub decisions: FxHashMap<StepEvent, Choice>,
 }
@@ -84,15 +88,12 @@ impl<'p> Pair<'p> {
         let has_same_items = source.items == plan.items;
         let both =
             machines(source, plan, &Bounds { beats_max: 0, ..bounds.clone() }, context)?.map(Machine::with_names);
-        let described = both.each_ref().map(|machine| describe(&machine.layout));
+        let mut described = both.each_ref().map(|machine| describe(&machine.layout));
+        generalize(&mut described, |label| label.upstream = None);
+        generalize(&mut described, |label| label.detail = None);
         let (mut labels, mut members) = (Vec::new(), Vec::new());
         let mut side = |machine: Machine<'p>, own: &[Option<Label>]| {
-            let mut number = |label: &Label| {
-                let counts = described.each_ref().map(|all| all.iter().flatten().filter(|it| *it == label).count());
-                let detail = label.detail.clone().filter(|_| counts[0] == counts[1]);
-                intern(&mut labels, Label { detail, ..label.clone() })
-            };
-            let labels = own.iter().map(|label| label.as_ref().map(&mut number)).collect();
+            let labels = own.iter().map(|label| label.clone().map(|label| intern(&mut labels, label))).collect();
             let program = machine.layout.program;
             let names = machine
                 .layout
@@ -106,7 +107,16 @@ impl<'p> Pair<'p> {
         let (mut source, mut plan) = (side(source, &described[0]), side(plan, &described[1]));
         let clocks = connect_clocks([&mut source, &mut plan]);
         let source_members = source.members.iter().max().map_or(0, |last| last + 1);
-        Ok(Pair { source, plan, labels, clocks, source_members, has_same_items, decisions: FxHashMap::default() })
+        Ok(Pair {
+            source,
+            plan,
+            labels,
+            clocks,
+            source_members,
+            has_same_items,
+            is_endless: false,
+            decisions: FxHashMap::default(),
+        })
     }
 
     /// Returns whether the decisions of the plan determine all those of the source.
@@ -118,6 +128,17 @@ impl<'p> Pair<'p> {
             labels.map(|label| (label.kind, &label.place)).collect()
         });
         source == plan && !suki_ir::locks::are_used(self.plan.machine.layout.program)
+    }
+}
+
+/// Removes a part of each label that the two programs do not have equally often.
+fn generalize(both: &mut [Vec<Option<Label>>; 2], remove: fn(&mut Label)) {
+    let before = both.clone();
+    for label in both.iter_mut().flatten().flatten() {
+        let [source, plan] = before.each_ref().map(|all| all.iter().flatten().filter(|it| *it == label).count());
+        if source != plan {
+            remove(label);
+        }
     }
 }
 
@@ -171,13 +192,22 @@ fn describe(layout: &Layout) -> Vec<Option<Label>> {
             }
             _ => return None,
         };
-        Some(Label { kind, place, detail: Some(detail) })
+        Some(Label { kind, place, detail: Some(detail), upstream: Some(upstream(layout, id)) })
     };
-    let ticks = program
-        .ticks
-        .iter()
-        .map(|tick| Some(Label { kind: "tick", place: tick.name.clone(), detail: Some(String::new()) }));
+    let ticks = program.ticks.iter().map(|tick| {
+        Some(Label { kind: "tick", place: tick.name.clone(), detail: Some(String::new()), upstream: None })
+    });
     program.operator_ids().map(operator).chain(ticks).collect()
+}
+
+/// Lists the kinds of the operators from which elements reach `id` within its fault domain, except for those that plans add.
+fn upstream(layout: &Layout, id: OperatorId) -> Vec<&'static str> {
+    let inputs = |id: OperatorId| layout.program.operator(id).inputs.clone();
+    let before = reached(inputs(id), |id| if layout.op(id).kind() == Kind::Hop { Vec::new() } else { inputs(id) });
+    let ops = before.into_iter().map(|id| layout.op(id)).filter(|op| op.kind() != Kind::Move && **op != Op::Unordered);
+    let mut kinds: Vec<_> = ops.map(Op::name).collect();
+    kinds.sort_unstable();
+    kinds
 }
 
 /// The kind of the network operators.

@@ -33,7 +33,7 @@ pub(super) struct Phase {
     /// The senders and receivers of the lossy channels that have lost a message.
     pub lossy_links: Vec<(MemberIx, MemberIx)>,
     pub issued: Vec<Issue>,
-    /// Whether the plan has become quiescent before the limit on steps.
+    /// Whether the plan has become quiescent. Only the last phase can end otherwise.
     pub is_settled: bool,
     /// The number of the run's actions up to the end of the phase.
     pub actions: usize,

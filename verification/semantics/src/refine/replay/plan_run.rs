@@ -9,6 +9,9 @@ use crate::{EvalContext, InterpretError, State, Step};
 use std::rc::Rc;
 use suki_ir::Fact;
 
+/// The steps of one round of an [endless](Pair::is_endless) plan. The source must continue for as long after the last observation.
+pub(super) const ENDLESS_STEPS: usize = 64;
+
 /// A run of the plan. The machines of the pair hold its inputs, so only the latest run can be replayed.
 pub(super) struct PlanRun {
     pub state: State,
@@ -43,10 +46,19 @@ impl PlanRun {
         self.error.is_some() || self.steps >= self.steps_max
     }
 
+    /// Returns the number of steps at which a round that begins now ends, even if the plan is not quiescent.
+    pub fn end_of_round(&self, pair: &Pair) -> usize {
+        if pair.is_endless { self.steps + ENDLESS_STEPS } else { usize::MAX }
+    }
+
+    fn is_quiescent(&self, pair: &Pair, context: &EvalContext) -> bool {
+        self.possible(pair, &[], context).is_empty()
+    }
+
     /// Lets the plan become quiescent, and ends the last phase.
     pub fn finish(mut self, pair: &Pair, context: &mut EvalContext) -> Self {
         self.drain(pair, &[], context);
-        if self.is_over() {
+        if self.is_over() || !self.is_quiescent(pair, context) {
             self.end_phase(false);
         }
         self
@@ -116,6 +128,7 @@ impl PlanRun {
             Action::Crash(who) => self.external(pair, Step::Crash { who: *who }, context),
             Action::Restart(who) => {
                 if !pair.source.machine.layout.recovers[*who]
+                    || !self.is_quiescent(pair, context)
                     || pair.plan.machine.restarts(&self.state, context).all(|it| it != *who)
                 {
                     return;
@@ -138,9 +151,10 @@ impl PlanRun {
     }
 
     fn drain(&mut self, pair: &Pair, paused: &[InstanceIx], context: &mut EvalContext) {
-        while self.take_first(pair, paused, context) {}
+        let end = self.end_of_round(pair);
+        while self.steps < end && self.take_first(pair, paused, context) {}
         let is_new = self.phases.is_empty() || !self.recorder.is_empty();
-        if is_new && !self.is_over() && (paused.is_empty() || self.possible(pair, &[], context).is_empty()) {
+        if is_new && !self.is_over() && self.is_quiescent(pair, context) {
             self.end_phase(true);
         }
     }

@@ -168,13 +168,14 @@ impl Scheduler<'_, '_> {
     ) -> Result<(), InterpretError> {
         // The mean number of steps before the next event from outside, and before the next crash.
         let (event_steps, crash_steps) = ([1, 2, 8][self.random.choose(3)], 4 << self.random.choose(4));
+        let end = self.run.end_of_round(self.pair);
         while !self.run.is_over() {
             for event in &self.run.events[std::mem::replace(&mut self.seen, self.run.events.len())..] {
                 if let StepEvent::Observed(event) = event {
                     self.clients.receive(event, round, &context.store);
                 }
             }
-            let steps = self.run.possible(self.pair, &paused, context);
+            let steps = if self.run.steps < end { self.run.possible(self.pair, &paused, context) } else { Vec::new() };
             let outside = events.len() + usize::from(self.clients.is_due(round));
             let may_crash = steps.is_empty() && outside == 0 || self.random.choose(crash_steps) == 0;
             if let Some(who) = victims.pop_if(|_| may_crash) {

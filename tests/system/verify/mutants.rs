@@ -1,0 +1,157 @@
+//! Mutates the golden plans of the examples, and requires that `verify` refutes nine in ten of a seeded sample with its defaults.
+//!
+//! The examples on `std::replicated` are left out, because each of their mutants takes a minute to build.
+
+use super::verify;
+use crate::support::{root, scratch};
+use serde_json::Value;
+use std::collections::BTreeSet;
+use suki_ir::{Closure, Kind, Op, Operator, OperatorId, Program, Span};
+use suki_meaning::{Choices, Seeded};
+
+const EXAMPLES: [&str; 14] = [
+    "cart",
+    "echo",
+    "gossip_membership",
+    "kvs",
+    "lock_service",
+    "multipaxos",
+    "primary_backup",
+    "reliable_broadcast",
+    "token_ring",
+    "total_order",
+    "transitive_closure",
+    "two_pc",
+    "voting",
+    "word_count",
+];
+const MUTANTS: usize = 100;
+/// The edits of functions and closures.
+const EDITS: [[&str; 2]; 8] = [
+    [" += 1", " += 2"],
+    [" + 1", " + 2"],
+    [" == ", " != "],
+    [" < ", " >= "],
+    [" > ", " <= "],
+    [" >= ", " < "],
+    [".is_some()", ".is_none()"],
+    [".wrapping_add(", ".wrapping_sub("],
+];
+
+struct Mutant {
+    example: &'static str,
+    what: String,
+    text: String,
+}
+
+fn closure(text: &str) -> Closure {
+    Closure::from_canonical(text, Span::NONE)
+}
+
+/// Returns whether the elements of a stream reach a `wanted` operator without passing one that `stops` them.
+fn reaches(plan: &Program, id: OperatorId, wanted: fn(&Op) -> bool, stops: fn(&Op) -> bool) -> bool {
+    let readers = plan.consumers();
+    let (mut seen, mut open) = (BTreeSet::new(), readers[id.index()].clone());
+    while let Some(id) = open.pop() {
+        if !stops(&plan.operator(id).op) && seen.insert(id) {
+            open.extend(&readers[id.index()]);
+        }
+    }
+    seen.into_iter().any(|id| wanted(&plan.operator(id).op))
+}
+
+/// Returns the plan in which the readers of a stream get it through `op`.
+fn followed_by(plan: &Program, id: OperatorId, op: Op) -> String {
+    let (mut plan, added) = (plan.clone(), OperatorId::new(plan.operators.len()));
+    plan.operators
+        .iter_mut()
+        .flat_map(|it| &mut it.inputs)
+        .filter(|input| **input == id)
+        .for_each(|input| *input = added);
+    plan.operators.push(Operator { name: Some("mutated".into()), ..Operator::new(op, vec![id]) });
+    suki_ir::canonicalize(plan).to_string()
+}
+
+/// Adds the mutants of one plan to the lists for keys, dropped streams, doubled streams, quorums and edits.
+///
+/// Two kinds are equivalent by construction, and are not generated: another key for stateless work, and copies that are always removed.
+fn mutate(example: &'static str, kinds: &mut [Vec<Mutant>; 5]) {
+    let text = std::fs::read_to_string(root().join(format!("tests/golden/{example}.plan.ir"))).expect("it is there");
+    let plan = suki_ir::parse(&text).0;
+    let line = |offset: usize| text[..offset].matches('\n').count() + 1;
+    let mut add = |kind: usize, what: String, text: String| kinds[kind].push(Mutant { example, what, text });
+    for (id, operator) in plan.operator_ids().zip(&plan.operators) {
+        let place = format!("`{}` in line {}", operator.op.name(), line(operator.span.end as usize));
+        let has_state = |op: &Op| matches!(op, Op::Scan { .. } | Op::Join { .. } | Op::Quorum { .. } | Op::Unique);
+        let is_routed = operator.op.target().is_some_and(|to| plan.parts(to) > 1) && !operator.op.closures().is_empty();
+        if is_routed && reaches(&plan, id, has_state, |op| op.target().is_some()) {
+            let mut changed = plan.clone();
+            *changed.operators[id.index()].op.closures_mut()[0] = closure("|x| (x.clone(), 1u8)");
+            add(0, format!("another key for {place}"), changed.to_string());
+        }
+        if operator.name.is_some() && operator.op.kind() != Kind::Sink {
+            add(1, format!("drop {place}"), followed_by(&plan, id, Op::Filter(closure("|_| false"))));
+            let removes_copies = |op: &Op| {
+                matches!(op, Op::Unique | Op::Quorum { .. } | Op::Merge)
+                    || op.closures().iter().any(|it| it.has_attribute("idempotent"))
+            };
+            if reaches(&plan, id, |op| op.kind() == Kind::Sink, removes_copies) {
+                add(2, format!("double {place}"), followed_by(&plan, id, Op::FlatMap(closure("|x| [x.clone(), x]"))));
+            }
+        }
+        if let Op::Quorum { key, members, .. } = &operator.op {
+            let (before, rest) = text.split_at(key.span().end as usize);
+            add(
+                3,
+                format!("lower {place}"),
+                format!("{before}, {}{}", members - 1, &rest[rest.find(')').expect("the call ends")..]),
+            );
+        }
+    }
+    let code = &text[..text.find("\nworkload {").expect("every example has a workload")];
+    for [old, new] in EDITS {
+        for (at, _) in code.match_indices(old) {
+            let start = code[..at].rsplit('\n').next().unwrap_or_default();
+            if !start.starts_with("cluster ") && !start.contains("//") {
+                add(
+                    4,
+                    format!("`{old}` becomes `{new}` in line {}", line(at)),
+                    format!("{}{new}{}", &text[..at], &text[at + old.len()..]),
+                );
+            }
+        }
+    }
+}
+
+/// Draws valid mutants from each kind in turn.
+fn sample() -> Vec<Mutant> {
+    let (mut kinds, mut random, mut drawn) = (Default::default(), Seeded::new(1), Vec::new());
+    EXAMPLES.into_iter().for_each(|example| mutate(example, &mut kinds));
+    for kind in (0..kinds.len()).cycle().take(10 * MUTANTS) {
+        let left: &mut Vec<Mutant> = &mut kinds[kind];
+        if drawn.len() < MUTANTS && !left.is_empty() {
+            let mutant = left.swap_remove(random.choose(left.len()));
+            let (plan, diagnostics) = suki_ir::parse(&mutant.text);
+            drawn.extend((!diagnostics.iter().chain(&suki_ir::check(&plan)).any(|it| it.is_error())).then_some(mutant));
+        }
+    }
+    drawn.sort_by_key(|mutant| mutant.example);
+    drawn
+}
+
+#[test]
+#[ignore = "slow: builds a hundred plans"]
+fn nine_in_ten_mutants_of_plans_are_refuted() {
+    let (mutants, mut refuted) = (sample(), 0);
+    assert_eq!(mutants.len(), MUTANTS);
+    for Mutant { example, what, text } in mutants {
+        let plan = scratch("mutant.ir", text).display().to_string();
+        let run =
+            verify(&["--message-format=json", "--seeds", "100", "--plan", &plan, &format!("examples/{example}.ir")]);
+        // A mutant without a report, such as one that does not compile, is not refuted.
+        let report: Value = serde_json::from_str(&run.stdout).unwrap_or_default();
+        println!("{example}, {what}: {}: {}", report["verdict"], report["summary"].as_str().unwrap_or(&run.stderr));
+        refuted += usize::from(report["verdict"] == "failed" && run.code == 1);
+    }
+    assert!(10 * refuted >= 9 * MUTANTS, "{refuted} of {MUTANTS} mutants were refuted");
+}
