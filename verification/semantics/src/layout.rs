@@ -129,6 +129,8 @@ pub(crate) struct Layout<'p> {
     pub recovers: Vec<bool>,
     /// The crashes so far, as positions in the bounds' list. Behind its end: members that have restarted.
     pub crashed: SlotIx,
+    /// In a source: the senders whose elements were lost ahead of their crash. It is not quiescent until they have crashed.
+    pub doomed: Option<SlotIx>,
     /// If the program has a `source_iter`: the instances that are in their start phase.
     pub starting: Option<SlotIx>,
     /// By operator: whether it chooses when it takes elements.
@@ -203,6 +205,7 @@ impl<'p> Layout<'p> {
             inputs: FxHashMap::default(),
             outputs: Vec::new(),
             crashed: 0,
+            doomed: None,
             starting: None,
             decides,
             len: 1,
@@ -214,6 +217,7 @@ impl<'p> Layout<'p> {
         if is_free && program.operators.iter().any(|operator| matches!(operator.op, Op::SourceIter { .. })) {
             layout.starting = Some(layout.slot());
         }
+        layout.doomed = matches!(role, Role::SourceOf(_)).then(|| layout.slot());
         layout.sent = (0..clients).map(|_| layout.slot()).collect();
         for id in program.operator_ids() {
             layout.place(id, &views)?;

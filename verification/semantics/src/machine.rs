@@ -131,6 +131,8 @@ pub struct Machine<'p> {
     bounds: Bounds,
     /// The crashes of the bounds that can occur.
     victims: Vec<usize>,
+    /// Whether a caller follows single runs, and cannot abandon one in which siblings block one another.
+    is_steered: bool,
     outputs: Outputs,
     /// Whether partial-order reduction is used: steps that commute with all others are taken first.
     reduces: bool,
@@ -191,7 +193,7 @@ impl<'p> Machine<'p> {
             SchedulingMode::Turns => (Reachability::none(&layout), Symmetry::default()),
         };
         let victims = (0..bounds.crashes.len()).collect();
-        Ok(Machine { layout, reachability, symmetry, bounds, victims, outputs, reduces: true })
+        Ok(Machine { layout, reachability, symmetry, bounds, victims, is_steered: false, outputs, reduces: true })
     }
 
     /// The same machine without partial-order and symmetry reduction.
@@ -276,7 +278,11 @@ impl<'p> Machine<'p> {
 
     /// Whether the next step needs a client, a timer or a fault.
     pub fn is_quiet(&self, state: &State, context: &EvalContext) -> bool {
-        self.internal(state, context).is_empty()
+        // Elements that only wait for the siblings of others show a schedule that no process has.
+        let is_empty = |slot: usize| state.0[slot] == Store::EMPTY;
+        self.layout.channels.iter().all(|channel| is_empty(channel.slot))
+            && self.layout.doomed.is_none_or(is_empty)
+            && self.internal(state, context).is_empty()
     }
 
     /// Takes a step; returns the new state and the observable events.
@@ -311,23 +317,18 @@ impl<'p> Machine<'p> {
             for position in channel.next_positions(&items, &context.store) {
                 if self.admits(state, ix, position, &context.store) {
                     steps.push((group, Step::Take { channel: ix, position }));
-                } else if channel.position.is_some() {
+                } else if self.is_steered && channel.position.is_some() {
                     blocked.push((channel.to, (group, Step::Take { channel: ix, position })));
                 }
             }
             if channel.lossy || (channel.position.is_none() && self.is_down(state, channel.from, context)) {
                 let lost = channel.lost_positions(&items, &context.store);
                 steps.extend(lost.into_iter().map(|position| (group, Step::Lose { channel: ix, position })));
+            } else if self.may_leave_gaps(state, channel, context) {
+                steps.extend((0..items.len() - 1).map(|position| (group, Step::Lose { channel: ix, position })));
             }
         }
-        // Observers in a row can wait for one another's siblings. A process never stops for that, so the first one continues.
-        for (instance, step) in blocked {
-            let is_local =
-                |ix: ChannelIx| self.layout.channels[ix].position.is_some() && self.layout.channels[ix].to == instance;
-            if !steps.iter().any(|(_, step)| matches!(step, Step::Take { channel, .. } if is_local(*channel))) {
-                steps.push(step);
-            }
-        }
+        self.release(blocked, &mut steps);
         for (number, domain) in self.layout.ticks.iter().enumerate().filter(|_| !self.is_starting(state)) {
             let (tick, at) = (TickId::new(number), self.layout.program.ticks[number].at);
             for instance in &self.layout.at[at.index()] {
@@ -429,6 +430,9 @@ impl<'p> Machine<'p> {
             return false;
         }
         let ends = [self.layout.channels[channel].from, self.layout.channels[channel].to];
+        if self.is_steered && self.layout.is_plan && self.has_queued_siblings(state, ends[1], &context.store) {
+            return false;
+        }
         // The partitions of a wrong plan can overtake one another in a stream that counts as ordered.
         let is_partition = |end: &InstanceIx| self.layout.program.parts(self.layout.instances[*end].location) > 1;
         let input = &self.layout.streams[self.layout.input(self.layout.channels[channel].id, 0).index()];

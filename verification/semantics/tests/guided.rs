@@ -142,3 +142,16 @@ fn an_endless_plan_matches_only_an_endless_source() {
     let found = replayed("let out = x.unordered();", ring);
     assert!(found.violation.is_none() && found.limit.is_some_and(|limit| limit.contains("not quiescent")));
 }
+
+#[test]
+fn a_relay_that_crashes_may_have_forwarded_only_a_later_key() {
+    let [source, plan] = [("", "b"), ("helper h of b[2];", "h, |key| *key")].map(|(helper, relay)| {
+        program(&format!(
+            "process a; process b; external clients; {helper} let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1);
+            clients.output(\"out\", x.send({relay}).send(a).key_by(|key| *key).{SUMS}.values().map(|x| (0, x)));"
+        ))
+    });
+    let bounds = Bounds { crashes: vec![("b".into(), 0)], crashes_max: 1, ..numbers("in", &[1, 2]) };
+    let verdict = refines(&source, &plan, &bounds, &Budget::default(), &mut EvalContext::new(&mut native_closures()));
+    assert!(matches!(verdict, Ok(Verdict::Proven { .. })), "{verdict:?}");
+}

@@ -3,7 +3,7 @@
 use super::{Reader, SchedulingMode};
 use suki_ir::barrier::{is_announcement, rank};
 use suki_ir::delivery::Delivery;
-use suki_ir::{Kind, Op, OperatorId, Program, Shape, Stream};
+use suki_ir::{Kind, Op, OperatorId, Order, Program, Shape, Stream};
 
 /// Whether an operator chooses when it takes elements.
 pub(super) fn decides(op: &Op) -> bool {
@@ -34,6 +34,13 @@ pub(super) fn readers(
     let mut direct = vec![None; program.operators.len()];
     for id in program.operator_ids().filter(|id| waits_for_disk(program, decides, *id)) {
         direct[id.index()] = Some(consumers[id.index()].len() == 1);
+    }
+    // The queue before an `unordered()` may keep an order that its readers must not rely on.
+    for id in program.operator_ids().filter(|id| program.operator(*id).op == Op::Unordered) {
+        let input = program.operator(id).inputs[0].index();
+        if streams[input].order != Order::None || delivery.by_sender[input] || keys_in_order.contains(&true) {
+            direct[id.index()] = Some(false);
+        }
     }
     let announced = announced(program, &consumers);
     let mut readers = Vec::new();

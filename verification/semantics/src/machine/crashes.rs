@@ -1,14 +1,26 @@
 //! Which members and clients have crashed, and which may crash or restart next.
 
+use super::execute::StepExecutor;
 use super::{Machine, State};
-use crate::layout::InstanceIx;
+use crate::layout::{Channel, InstanceIx};
 use crate::{EvalContext, Store};
-use suki_ir::LocationKind;
+use suki_ir::{LocationKind, Order};
 
 impl Machine<'_> {
     pub(super) fn may_crash(&self, state: &State, context: &EvalContext) -> bool {
         let crashed = context.store.items(state.0[self.layout.crashed]).len();
         !self.bounds.crashes.is_empty() && crashed < self.bounds.crashes_max as usize
+    }
+
+    /// Returns whether a source may lose an element of a channel already before its sender crashes, and deliver later ones.
+    ///
+    /// The order of each sender guarantees no prefix, because a plan may send each key on a channel of its own.
+    pub(super) fn may_leave_gaps(&self, state: &State, channel: &Channel, context: &EvalContext) -> bool {
+        let has_gaps =
+            channel.position.is_none() && channel.has_lanes && !channel.has_key_lanes && channel.order == Order::PerKey;
+        has_gaps
+            && self.layout.doomed.is_some()
+            && self.crashes(state, context).any(|who| self.is_affected(channel.from, who))
     }
 
     /// The members that may crash now.
@@ -60,5 +72,18 @@ impl Machine<'_> {
         let clients = program.location_ids().filter(|at| program.location(*at).kind == LocationKind::External);
         clients.flat_map(|at| &self.layout.at[at.index()]).any(|client| self.is_down(state, *client, context))
             && self.is_quiet(state, context)
+    }
+}
+
+impl StepExecutor<'_, '_, '_> {
+    /// Adds the `sender` of a lost element to the instances that must crash, and removes those that have crashed.
+    pub(super) fn update_doomed(&mut self, sender: Option<InstanceIx>) {
+        let Some(slot) = self.machine.layout.doomed else { return };
+        let added = sender.map(|sender| self.context.store.number(sender as u64));
+        let all =
+            added.and_then(|it| self.context.store.set_with(self.state.0[slot], it)).unwrap_or(self.state.0[slot]);
+        let mut all = self.context.store.items(all).to_vec();
+        all.retain(|it| !self.machine.is_down(&self.state, self.context.store.as_number(*it) as usize, self.context));
+        self.state.0[slot] = self.context.store.list(&all);
     }
 }

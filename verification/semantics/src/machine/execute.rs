@@ -183,6 +183,7 @@ impl<'m, 'w, 'c> StepExecutor<'m, 'w, 'c> {
         let number = self.context.store.number(who as u64);
         let crashed = self.context.store.set_with(self.state.0[layout.crashed], number);
         self.state.0[layout.crashed] = crashed.unwrap_or(self.state.0[layout.crashed]);
+        self.update_doomed(None);
         let kept = layout.slots.iter().map(|((_, instance), slot)| (*instance, *slot));
         let due = layout.due.iter().map(|((_, instance), slot)| (*instance, *slot));
         let timers = layout.timers.iter().map(|(_, instance, slot)| (*instance, *slot));
@@ -218,6 +219,7 @@ impl<'m, 'w, 'c> StepExecutor<'m, 'w, 'c> {
     pub fn lose(&mut self, channel: ChannelIx, position: usize) {
         let (.., element) = self.remove(channel, position);
         self.log_event(StepEvent::Lose { channel, element });
+        self.update_doomed(Some(&self.machine.layout.channels[channel]).filter(|it| !it.lossy).map(|it| it.from));
     }
 
     /// Takes an element from a queue. It changes nothing if the element conflicts with siblings at a partitioned `scan`.

@@ -1,7 +1,7 @@
 //! Keeps [siblings](crate::origin) together: maintains the lock of each observer, and decides which steps it allows.
 
 use super::execute::StepExecutor;
-use super::{Machine, State};
+use super::{Machine, State, Step};
 use crate::layout::{ChannelIx, InstanceIx, MarkedSlot, Observer, ObserverIx, Rule};
 use crate::origin::Origin;
 use crate::{Store, ValueId};
@@ -48,6 +48,47 @@ impl Machine<'_> {
                 }
             }
         })
+    }
+
+    /// Returns whether siblings wait in the queues of an instance.
+    pub(super) fn has_queued_siblings(&self, state: &State, instance: InstanceIx, store: &Store) -> bool {
+        let observers = self.layout.observers.all.iter().filter(|observer| observer.instance == instance);
+        let mut lists =
+            observers.flat_map(|observer| &observer.queues).map(|ix| state.0[self.layout.channels[*ix].slot]);
+        lists.any(|list| list != Store::EMPTY && store.items(list).iter().any(|item| store.unmarked(*item).0.is_some()))
+    }
+
+    /// Removes the steps with which an instance would take new input before it has handled its waiting siblings, as no process does.
+    /// Elements that have arrived before the siblings go first.
+    pub(crate) fn finish_siblings_first(&self, state: &State, steps: &mut Vec<Step>, store: &Store) {
+        let priority = |step: &Step| match *step {
+            Step::Take { channel, position } if self.layout.channels[channel].position.is_some() => {
+                let item = store.component(state.0[self.layout.channels[channel].slot], position);
+                u8::from(store.unmarked(item).0.is_some())
+            }
+            _ => 2,
+        };
+        let mut best = vec![2; self.layout.instances.len()];
+        for (actor, priority) in steps.iter().filter_map(|step| Some((self.actor(step)?, priority(step)))) {
+            best[actor] = best[actor].min(priority);
+        }
+        for (instance, best) in best.iter_mut().enumerate() {
+            if *best < 2 && !self.has_queued_siblings(state, instance, store) {
+                *best = 2;
+            }
+        }
+        steps.retain(|step| self.actor(step).is_none_or(|actor| priority(step) <= best[actor]));
+    }
+
+    /// Adds the first `blocked` step of each instance whose observers all wait for one another's siblings.
+    pub(super) fn release<T>(&self, blocked: Vec<(InstanceIx, (T, Step))>, steps: &mut Vec<(T, Step)>) {
+        for (instance, step) in blocked {
+            let is_local =
+                |ix: ChannelIx| self.layout.channels[ix].position.is_some() && self.layout.channels[ix].to == instance;
+            if !steps.iter().any(|(_, step)| matches!(step, Step::Take { channel, .. } if is_local(*channel))) {
+                steps.push(step);
+            }
+        }
     }
 
     /// Lists the pairs of a lock entry and a waiting sibling between which an item of a queue would come.

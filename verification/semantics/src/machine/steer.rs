@@ -10,7 +10,7 @@ impl Machine<'_> {
     pub(crate) fn reset(&mut self, victims: &[usize]) {
         self.bounds.inputs.iter_mut().for_each(Vec::clear);
         self.bounds.crashes_max = victims.len() as u32;
-        self.victims = victims.to_vec();
+        (self.victims, self.is_steered) = (victims.to_vec(), true);
     }
 
     /// Appends an element to those that a client sends.

@@ -104,7 +104,8 @@ impl Judge<'_, '_, '_> {
             }
         };
         let is_open_end = |(phase, observed): (usize, usize)| {
-            !run.phases[phase].is_settled && observed == run.phases[phase].observations.len()
+            let is_output = matches!(run.phases[phase].observations.get(observed), Some((Observation::Output(_), _)));
+            !run.phases[phase].is_settled && !is_output
         };
         match result {
             Ok(Some(found)) if is_open_end(found.position) => {

@@ -2,7 +2,7 @@
 
 use super::pair::{Choice, HOP, Pair};
 use super::phase::{Observation, Phase};
-use crate::layout::{ChannelIx, InstanceIx};
+use crate::layout::{Channel, ChannelIx, InstanceIx};
 use crate::machine::StepEvent;
 use crate::{EvalContext, State, Step, Store};
 use rustc_hash::FxHashMap;
@@ -17,7 +17,7 @@ enum Rank {
     Unhinted,
     /// The position of its hint, and of the hint for its delivery.
     Hinted(usize, usize),
-    /// A tick without a hint, which collects whatever is left.
+    /// A step without a hint that can wait, such as a tick that collects whatever is left.
     Late,
     /// The plan has done something else.
     Contrary,
@@ -45,8 +45,8 @@ pub(super) struct Guide<'r> {
     positions: FxHashMap<Choice, Vec<usize>>,
     /// The instances of the source that crash in this phase.
     doomed: Vec<InstanceIx>,
-    /// The queues that can lose elements in more states than [`crate::Machine::steps`] has.
-    fragile: Vec<ChannelIx>,
+    /// The queues before their disks, whose elements the crash may lose.
+    writes: Vec<ChannelIx>,
     /// Whether the results of an operator depend on the order of its input although it is no decider.
     has_hidden_order: bool,
 }
@@ -59,17 +59,11 @@ impl<'r> Guide<'r> {
         let crashes =
             |instance: &InstanceIx| phase.crashes().any(|who| layout.instances[*instance].crashed_by.contains(&who));
         let doomed: Vec<InstanceIx> = (0..layout.instances.len()).filter(crashes).collect();
-        // Members and clients guarantee no prefix, so an element may be lost although a later one arrives before their crash. A write to
-        // disk that is in progress may be lost too.
-        let is_fragile = |ix: &ChannelIx| {
-            let queue = &layout.channels[*ix];
-            let has_gaps = queue.position.is_none() && queue.has_lanes && !queue.has_key_lanes;
-            doomed.contains(&queue.from) && (has_gaps || layout.disks.contains_key(&(queue.id, queue.to)))
-        };
-        let fragile = (0..layout.channels.len()).filter(is_fragile).collect();
+        let is_write = |queue: &Channel| doomed.contains(&queue.to) && layout.disks.contains_key(&(queue.id, queue.to));
+        let writes = (0..layout.channels.len()).filter(|ix| is_write(&layout.channels[*ix])).collect();
         let has_hidden_order =
             layout.operators.iter().any(|it| matches!(it.op, Op::Merge | Op::Deal { .. }) && !it.joins_later);
-        Guide { phase, positions, doomed, fragile, has_hidden_order }
+        Guide { phase, positions, doomed, writes, has_hidden_order }
     }
 
     /// Returns the first unused hint that fits a choice of the source.
@@ -133,8 +127,8 @@ impl<'r> Guide<'r> {
         {
             return vec![step.clone()];
         }
-        for ix in &self.fragile {
-            if channels[*ix].position.is_some() == machine.is_down(state, channels[*ix].from, context) {
+        for ix in &self.writes {
+            if machine.is_down(state, channels[*ix].from, context) {
                 steps.extend(machine.losses(state, *ix, &context.store));
             }
         }
@@ -185,6 +179,7 @@ impl<'r> Guide<'r> {
         match self.hint(decision, used, pair, &context.store) {
             Some(decided) => Rank::Hinted(decided, hint.unwrap_or(usize::MAX)),
             None if is_doomed => Rank::Contrary,
+            None if pair.is_endless => Rank::Late,
             None => Rank::Unhinted,
         }
     }

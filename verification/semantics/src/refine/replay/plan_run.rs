@@ -78,6 +78,7 @@ impl PlanRun {
                 && layout.program.operator(queue.id).facts.contains(&Fact::Lossy)
         };
         let mut steps = machine.own_steps(&self.state, context);
+        machine.finish_siblings_first(&self.state, &mut steps, &context.store);
         steps.retain(|step| match *step {
             _ if machine.actor(step).is_some_and(|actor| paused.contains(&actor)) => false,
             Step::Take { channel, .. } => !is_cut(channel),
