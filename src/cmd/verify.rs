@@ -179,7 +179,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
         Outcome::Passed(_) => Ok(()),
         Outcome::Failed(why) => Err(Problem::failed(format!("{name}: {why}"))),
         Outcome::Inconclusive(why) => Err(Problem::failed(format!("cannot verify {name}: {why}")).help(
-            "a pass needs a run of the plan with an answered request, and its certificate or a match in every schedule",
+            if report.refinement.undecided > 0 { "raise --states to search longer, or name the members that may fail with --crash" } else { "keep --requests, --schedules and --seeds above 0, and check that the workload's requests can be answered" },
         )),
     }
 }
@@ -285,16 +285,21 @@ fn refine(
     match verdict {
         Verdict::Violated(violation) => return Ok(Some(violation)),
         Verdict::Proven { pairs: 1 } if bounds.inputs.is_empty() => {
-            report.refinement.skip("there are no requests; it needs a workload and --requests above 0");
+            report.refinement.skip(if args.requests == 0 { "--requests is 0" } else { "no workload sends requests" });
             return Ok(None);
         }
         Verdict::Proven { .. } | Verdict::Sampled { .. } => {}
     }
     let bounds = bounds::scheduled(args, &compiled.source.program, &compiled.plan.program);
-    let replayed = ui.during("replaying random schedules of the plan", || {
-        schedules::check(compiled, &bounds, args.schedules, args.seed)
-    })?;
+    let replayed = ui.during("replaying random schedules of the plan", || schedules::check(compiled, &bounds, args))?;
     report.refinement.add_replayed(&replayed);
+    if let Some(text) =
+        report.refinement.violation.as_mut().filter(|_| compiled.source.has_ids && !compiled.plan.has_ids)
+    {
+        text.push_str(
+            "note: the plan has no `UniqueIds`, so it is compared with a source that issues 1, 2, 3 and so on\n",
+        );
+    }
     report.coverage = replayed.coverage.into();
     Ok(replayed.violation)
 }

@@ -53,7 +53,11 @@ impl Report {
             (self.clauses.violation.is_some(), "the source violates its workload"),
             (self.refinement.violation.is_some(), "the plan has a behavior that the source does not have"),
             (self.code_difference().is_some(), "the generated code differs from the reference interpreter"),
-            (self.failed_seed().is_some(), "a simulation found a violation"),
+            (
+                self.simulation.iter().flatten().next().is_some_and(|it| !it.shown.violations.is_empty()),
+                "the simulation of the source found a violation",
+            ),
+            (self.failed_seed().is_some(), "the simulation of the plan found a violation"),
         ];
         failures.into_iter().find_map(|(is_found, why)| is_found.then_some(why))
     }

@@ -149,9 +149,9 @@ fn generated(found: &Generated) -> String {
     match &found.difference {
         Some(_) => "differs from the interpreter: see below".into(),
         None => format!(
-            "matches the interpreter in {} schedules: {} turns, {} elements sent",
-            grouped(found.schedules),
-            grouped(found.turns as u64),
+            "matches the interpreter in {}: {}, {} elements sent",
+            count(found.schedules as usize, "schedule", "schedules"),
+            count(found.turns, "turn", "turns"),
             grouped(found.letters as u64)
         ),
     }
@@ -189,6 +189,9 @@ fn refinement(found: &Refinement, has_timers: bool) -> String {
     let verdict = match (found.verdict, &found.limit) {
         ("violated", _) => return "of the source by the plan is violated: see below".into(),
         (_, Some(limit)) => format!("inconclusive: {matched}; {limit}"),
+        _ if found.states == 0 => {
+            return format!("of the source by the plan\n               sampled: {matched}; no model check was run");
+        }
         ("proven", None) => format!("proven: all {states} explored, and {matched}"),
         _ => format!("sampled: the first {states} explored, and {matched}"),
     };

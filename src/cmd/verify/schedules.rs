@@ -2,6 +2,7 @@
 
 use super::closures::Compiled;
 use super::server::Server;
+use super::{Args, STATES};
 use crate::cmd::read;
 use serde::Serialize;
 use std::collections::BTreeMap;
@@ -11,8 +12,6 @@ use suki_meaning::{Bounds, Budget, EvalContext, InterpretError, Value};
 
 /// The most steps of the plan in one schedule.
 const STEPS_MAX: usize = 50_000;
-/// The most states of the source that are searched for one schedule, beside those of the plan's own decisions.
-const STATES_MAX: usize = 20_000;
 
 /// The parts of the plan that the schedules have reached; tools rely on its fields.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -55,10 +54,17 @@ impl From<refine::Coverage> for Coverage {
     }
 }
 
-/// Runs a number of `schedules` with the clients and crashes of `bounds`.
-pub fn check(mut compiled: Compiled, bounds: &Bounds, schedules: usize, seed: u64) -> Result<Replayed, InterpretError> {
+/// Runs the schedules with the clients and crashes of `bounds`.
+pub fn check(mut compiled: Compiled, bounds: &Bounds, args: &Args) -> Result<Replayed, InterpretError> {
     let Compiled { source, plan } = compiled;
-    let budget = Budget { source_states_max: STATES_MAX, schedules, steps_max: STEPS_MAX, seed, ..Budget::default() };
+    let Args { schedules, seed, states, .. } = *args;
+    let budget = Budget {
+        source_states_max: states.unwrap_or(0).max(STATES),
+        schedules,
+        steps_max: STEPS_MAX,
+        seed,
+        ..Budget::default()
+    };
     let mut clients = Clients(source);
     let workload = read::is_driven(&source.program).then_some(&mut clients as &mut dyn Workload);
     refine::replay(&source.program, &plan.program, bounds, workload, &budget, &mut EvalContext::new(&mut compiled))

@@ -155,3 +155,22 @@ fn a_relay_that_crashes_may_have_forwarded_only_a_later_key() {
     let verdict = refines(&source, &plan, &bounds, &Budget::default(), &mut EvalContext::new(&mut native_closures()));
     assert!(matches!(verdict, Ok(Verdict::Proven { .. })), "{verdict:?}");
 }
+
+#[test]
+fn an_outage_shows_a_quorum_that_survives_too_much() {
+    let quorum =
+        |count: u32| format!("#[lossy] let sent = x.broadcast(m); let out = sent.send(b).quorum(|key| *key, {count});");
+    check_matches(&quorum(2), &quorum(2));
+    check_refuted(&quorum(2), &quorum(1), 1);
+}
+
+#[test]
+fn a_plan_must_recover_what_it_has_acknowledged() {
+    let source =
+        "let logged = x.persist_to(\"log\"); let out = logged.union(a.recover::<u64>(\"log\").map(|x| x + 10));";
+    check_matches(source, source);
+    for plan in [&source.replace("logged.union", "x.union"), "let out = x.unordered();"] {
+        let violation = replayed(source, plan).violation.expect(plan);
+        assert!(violation.trace.contains(&"restart a[0]".into()), "{violation}");
+    }
+}

@@ -35,7 +35,7 @@ impl Machine<'_> {
     }
 
     /// The members that may restart now.
-    pub(crate) fn restarts<'a>(
+    pub(super) fn restarts<'a>(
         &'a self,
         state: &'a State,
         context: &'a EvalContext,
@@ -49,7 +49,7 @@ impl Machine<'_> {
         self.is_crashed(state, self.bounds.crashes.len() + who, context)
     }
 
-    pub(super) fn is_crashed(&self, state: &State, who: usize, context: &EvalContext) -> bool {
+    pub(crate) fn is_crashed(&self, state: &State, who: usize, context: &EvalContext) -> bool {
         let crashed = context.store.items(state.0[self.layout.crashed]);
         crashed.iter().any(|number| context.store.as_number(*number) == who as u64)
     }

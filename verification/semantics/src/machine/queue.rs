@@ -62,6 +62,7 @@ impl Channel {
             // A plan may send each key on a channel of its own.
             Order::PerKey if self.has_lanes => (0..items.len()).collect(),
             Order::None => self.next_positions(items, store),
+            _ if self.lossy => (0..items.len()).collect(),
             Order::PerKey | Order::Total => vec![items.len() - 1],
         }
     }

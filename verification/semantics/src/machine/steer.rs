@@ -37,14 +37,20 @@ impl Machine<'_> {
         queue.opened(store.component(state.0[queue.slot], position), store).1
     }
 
-    /// Lists the steps that would lose an element of a queue.
-    pub(crate) fn losses(&self, state: &State, channel: ChannelIx, store: &Store) -> Vec<Step> {
-        let queue = &self.layout.channels[channel];
-        if state.0[queue.slot] == Store::EMPTY {
-            return Vec::new();
+    /// Lists the steps that lose a write to disk which was in progress when its process crashed.
+    pub(crate) fn lost_writes(&self, state: &State, context: &EvalContext) -> Vec<Step> {
+        let mut steps = Vec::new();
+        for (channel, queue) in self.layout.channels.iter().enumerate().take_while(|_| !self.layout.disks.is_empty()) {
+            let list = state.0[queue.slot];
+            if list != Store::EMPTY
+                && self.layout.disks.contains_key(&(queue.id, queue.to))
+                && self.is_down(state, queue.to, context)
+            {
+                let positions = queue.lost_positions(&context.store.items(list), &context.store);
+                steps.extend(positions.into_iter().map(|position| Step::Lose { channel, position }));
+            }
         }
-        let positions = queue.lost_positions(&store.items(state.0[queue.slot]), store);
-        positions.into_iter().map(|position| Step::Lose { channel, position }).collect()
+        steps
     }
 
     /// Returns the first part of an internal step or a timer event. Unlike the step, it identifies its element in other states too.

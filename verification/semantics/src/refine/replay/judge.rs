@@ -5,9 +5,10 @@ use super::pair::Pair;
 use super::phase::Observation;
 use super::plan_run::PlanRun;
 use super::script::Action;
+use crate::machine::StepEvent;
 use crate::refine::witness::is_beside;
 use crate::refine::{Budget, TraceRecorder, Violation, ViolationKind, panic};
-use crate::{EvalContext, InterpretError};
+use crate::{EvalContext, Event, InterpretError};
 
 /// The steps of both programs that shrinking one run may take.
 const SHRINK_WORK_MAX: usize = 150_000;
@@ -68,13 +69,14 @@ pub(super) fn judge(
         let limit = format!("the plan was not quiescent after {} steps", run.steps);
         return Ok(if judge.is_unfinished { Judgement::Undecided(limit) } else { Judgement::Matched });
     };
+    let limit = judge.limit(&run, &first);
     let script = judge.shrink(run, first)?;
     let run = judge.run(&script);
     let found = match judge.failure(&run, states_max, true)? {
         Some(Failure::Panic(error)) => return Err(error),
         Some(Failure::Mismatch(found)) if found.is_exhaustive || judge.pair.decide_alike() => found,
         _ => {
-            return Ok(Judgement::Undecided(format!("no matching run was found in {states_max} states of the source")));
+            return Ok(Judgement::Undecided(limit));
         }
     };
     let is_exhaustive = found.is_exhaustive;
@@ -187,6 +189,26 @@ impl Judge<'_, '_, '_> {
         };
         *best = (needed(run, &failure), failure);
         Ok(true)
+    }
+
+    /// Describes a search that has reached its limit: the first event without a match, and the faults before it.
+    fn limit(&self, run: &PlanRun, failure: &Failure) -> String {
+        let mut text = format!("the search gave up after {} states of the source", self.budget.source_states_max);
+        if let Failure::Mismatch(Mismatch { position: (phase, observed), events, .. }) = failure {
+            text += &match run.phases[*phase].observations.get(*observed) {
+                Some((Observation::Output(event), _)) => format!(", at `{}`", event.short_line(&self.context.store)),
+                _ => ", where the plan produces no more output".into(),
+            };
+            for event in events {
+                if let StepEvent::Observed(fault @ (Event::Crash { .. } | Event::Restart { .. })) = event {
+                    text += &format!(", after `{}`", fault.line(&self.context.store));
+                }
+            }
+            if run.phases[..=*phase].iter().any(|phase| !phase.lossy_links.is_empty()) {
+                text += ", after lost messages";
+            }
+        }
+        text
     }
 
     /// Describes both runs up to their first difference.

@@ -2,7 +2,8 @@
 //!
 //! A run consists of *phases*, each of which ends when the plan is quiescent. In each phase, the source gets the same requests, timer
 //! events and crashes, and must produce the same outputs before it is quiescent too. It may lose messages of a `#[lossy]` channel only in
-//! a phase in which the plan has lost some, because a silent plan would otherwise match a source that loses everything.
+//! a phase in which the plan has lost some, because a silent plan would otherwise match a source that loses everything. An outage of a
+//! channel that both programs have affects both.
 //!
 //! The plan's decisions are only *hints*, which order the search for such a run. A match is therefore always a run of the source.
 //!
@@ -121,14 +122,14 @@ pub fn replay(
             }
             Judgement::Undecided(limit) => {
                 found.undecided += 1;
-                found.limit.get_or_insert(limit);
+                found.limit.get_or_insert(format!("in schedule {}, {limit}", found.coverage.schedules));
             }
         }
         if found.undecided == UNDECIDED_MAX {
             break;
         }
     }
-    Ok(Replayed { undecided: budget.schedules - found.matched, ..found })
+    Ok(found)
 }
 
 /// Gives each channel and output of the plan a distinct name.

@@ -2,7 +2,7 @@
 
 use super::pair::{Choice, HOP, Pair};
 use super::phase::{Observation, Phase};
-use crate::layout::{Channel, ChannelIx, InstanceIx};
+use crate::layout::{ChannelIx, InstanceIx};
 use crate::machine::StepEvent;
 use crate::{EvalContext, State, Step, Store};
 use rustc_hash::FxHashMap;
@@ -45,8 +45,8 @@ pub(super) struct Guide<'r> {
     positions: FxHashMap<Choice, Vec<usize>>,
     /// The instances of the source that crash in this phase.
     doomed: Vec<InstanceIx>,
-    /// The queues before their disks, whose elements the crash may lose.
-    writes: Vec<ChannelIx>,
+    /// The queues that deliver nothing, because they share an outage with the plan.
+    cut: Vec<ChannelIx>,
     /// Whether the results of an operator depend on the order of its input although it is no decider.
     has_hidden_order: bool,
 }
@@ -59,11 +59,10 @@ impl<'r> Guide<'r> {
         let crashes =
             |instance: &InstanceIx| phase.crashes().any(|who| layout.instances[*instance].crashed_by.contains(&who));
         let doomed: Vec<InstanceIx> = (0..layout.instances.len()).filter(crashes).collect();
-        let is_write = |queue: &Channel| doomed.contains(&queue.to) && layout.disks.contains_key(&(queue.id, queue.to));
-        let writes = (0..layout.channels.len()).filter(|ix| is_write(&layout.channels[*ix])).collect();
+        let cut = if phase.cut.is_empty() { Vec::new() } else { pair.cut_channels(&phase.cut) };
         let has_hidden_order =
             layout.operators.iter().any(|it| matches!(it.op, Op::Merge | Op::Deal { .. }) && !it.joins_later);
-        Guide { phase, positions, doomed, writes, has_hidden_order }
+        Guide { phase, positions, doomed, cut, has_hidden_order }
     }
 
     /// Returns the first unused hint that fits a choice of the source.
@@ -115,7 +114,11 @@ impl<'r> Guide<'r> {
             self.doomed.contains(&channels[ix].from) || channels[ix].lossy && !self.phase.lossy_links.is_empty()
         };
         let mut steps = machine.own_steps(state, context);
-        steps.retain(|step| !matches!(step, Step::Lose { channel, .. } if !may_lose(*channel)));
+        steps.retain(|step| match step {
+            Step::Take { channel, .. } => !self.cut.contains(channel),
+            Step::Lose { channel, .. } => may_lose(*channel) || self.cut.contains(channel),
+            _ => true,
+        });
         // Such a delivery must take place, and commutes with all other steps.
         let is_forced = |ix: ChannelIx| {
             !(machine.leads_to_decider(ix)
@@ -127,11 +130,7 @@ impl<'r> Guide<'r> {
         {
             return vec![step.clone()];
         }
-        for ix in &self.writes {
-            if machine.is_down(state, channels[*ix].from, context) {
-                steps.extend(machine.losses(state, *ix, &context.store));
-            }
-        }
+        steps.extend(machine.lost_writes(state, context));
         let mut ranked = Vec::new();
         if let [(Observation::External(crash @ Step::Crash { .. }), _), later @ ..] =
             &self.phase.observations[observed..]

@@ -6,7 +6,7 @@ use crate::refine::machines;
 use crate::{Bounds, EvalContext, InterpretError, Machine, Store, ValueId};
 use rustc_hash::FxHashMap;
 use std::collections::BTreeSet;
-use suki_ir::{Kind, LocationKind, Op, OperatorId, Program};
+use suki_ir::{Fact, Kind, LocationKind, Op, OperatorId, Program};
 
 /// The number of a process, cluster member or client, which includes its helpers. Those of the source come first.
 pub(super) type MemberIx = usize;
@@ -119,6 +119,19 @@ impl<'p> Pair<'p> {
         })
     }
 
+    /// Lists the queues of the source on these `links` that are lossy, and that the plan has too.
+    pub fn cut_channels(&self, links: &[(MemberIx, MemberIx)]) -> Vec<ChannelIx> {
+        let cut = |side: &Side| -> Vec<_> {
+            let all = side.machine.layout.channels.iter().enumerate();
+            let cut = all.filter(|(ix, _)| links.contains(&side.link(*ix)) && side.is_lossy(*ix));
+            cut.filter_map(|(ix, queue)| Some((ix, side.labels[queue.id.index()]?))).collect()
+        };
+        let of_plan = cut(&self.plan);
+        let is_shared =
+            |label: usize| self.labels[label].detail.is_some() && of_plan.iter().any(|(_, other)| *other == label);
+        cut(&self.source).into_iter().filter(|(_, label)| is_shared(*label)).map(|(ix, _)| ix).collect()
+    }
+
     /// Returns whether the decisions of the plan determine all those of the source.
     pub fn decide_alike(&self) -> bool {
         let [source, plan] = [&self.source, &self.plan].map(|side| -> BTreeSet<_> {
@@ -217,6 +230,13 @@ impl Side<'_> {
     /// Returns whether one of the operators or ticks has this label.
     pub fn has(&self, label: usize) -> bool {
         self.labels.contains(&Some(label))
+    }
+
+    /// Returns whether a schedule may lose the messages of a queue although their sender is alive. That excludes the channels of a
+    /// `#[rejoin]` member, because the interpreter would not report the loss to the program.
+    pub fn is_lossy(&self, channel: ChannelIx) -> bool {
+        let queue = &self.machine.layout.channels[channel];
+        queue.lossy && self.machine.layout.program.operator(queue.id).facts.contains(&Fact::Lossy)
     }
 
     /// Returns the sender and the receiver of a queue.

@@ -32,6 +32,8 @@ pub(super) struct Phase {
     pub hints: Vec<Choice>,
     /// The senders and receivers of the lossy channels that have lost a message.
     pub lossy_links: Vec<(MemberIx, MemberIx)>,
+    /// The links whose lossy channels have delivered nothing, because of an outage.
+    pub cut: Vec<(MemberIx, MemberIx)>,
     pub issued: Vec<Issue>,
     /// Whether the plan has become quiescent. Only the last phase can end otherwise.
     pub is_settled: bool,

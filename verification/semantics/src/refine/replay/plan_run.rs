@@ -7,7 +7,6 @@ use crate::layout::InstanceIx;
 use crate::machine::StepEvent;
 use crate::{EvalContext, InterpretError, State, Step};
 use std::rc::Rc;
-use suki_ir::Fact;
 
 /// The steps of one round of an [endless](Pair::is_endless) plan. The source must continue for as long after the last observation.
 pub(super) const ENDLESS_STEPS: usize = 64;
@@ -59,7 +58,7 @@ impl PlanRun {
     pub fn finish(mut self, pair: &Pair, context: &mut EvalContext) -> Self {
         self.drain(pair, &[], context);
         if self.is_over() || !self.is_quiescent(pair, context) {
-            self.end_phase(false);
+            self.end_phase(pair, false);
         }
         self
     }
@@ -69,25 +68,27 @@ impl PlanRun {
         if self.is_over() {
             return Vec::new();
         }
-        let (machine, layout) = (&pair.plan.machine, &pair.plan.machine.layout);
-        // A channel of a `#[rejoin]` member is never cut, because the interpreter would not report the loss to the program.
-        let is_cut = |channel: usize| {
-            let queue = &layout.channels[channel];
-            queue.lossy
-                && self.cut.contains(&pair.plan.link(channel))
-                && layout.program.operator(queue.id).facts.contains(&Fact::Lossy)
-        };
+        let machine = &pair.plan.machine;
         let mut steps = machine.own_steps(&self.state, context);
         machine.finish_siblings_first(&self.state, &mut steps, &context.store);
+        steps.extend(machine.lost_writes(&self.state, context));
         steps.retain(|step| match *step {
             _ if machine.actor(step).is_some_and(|actor| paused.contains(&actor)) => false,
-            Step::Take { channel, .. } => !is_cut(channel),
-            Step::Lose { channel, .. } => {
-                is_cut(channel) || machine.is_down(&self.state, layout.channels[channel].from, context)
-            }
+            Step::Take { channel, .. } => !self.is_cut(pair, channel),
+            Step::Lose { channel, .. } => pair.plan.is_lossy(channel) || !self.is_stray_loss(pair, step, context),
             _ => true,
         });
         steps
+    }
+
+    fn is_cut(&self, pair: &Pair, channel: usize) -> bool {
+        self.cut.contains(&pair.plan.link(channel)) && pair.plan.is_lossy(channel)
+    }
+
+    /// Returns whether a step loses a message without an outage or a crash.
+    pub fn is_stray_loss(&self, pair: &Pair, step: &Step, context: &EvalContext) -> bool {
+        let (machine, Step::Lose { channel, .. }) = (&pair.plan.machine, step) else { return false };
+        !self.is_cut(pair, *channel) && !machine.is_down(&self.state, machine.layout.channels[*channel].from, context)
     }
 
     /// Takes one of the [possible](Self::possible) steps.
@@ -130,7 +131,7 @@ impl PlanRun {
             Action::Restart(who) => {
                 if !pair.source.machine.layout.recovers[*who]
                     || !self.is_quiescent(pair, context)
-                    || pair.plan.machine.restarts(&self.state, context).all(|it| it != *who)
+                    || !pair.plan.machine.is_crashed(&self.state, *who, context)
                 {
                     return;
                 }
@@ -147,7 +148,8 @@ impl PlanRun {
 
     /// Takes the first possible step, and returns whether there was one.
     fn take_first(&mut self, pair: &Pair, paused: &[InstanceIx], context: &mut EvalContext) -> bool {
-        let first = self.possible(pair, paused, context).into_iter().next();
+        let first =
+            self.possible(pair, paused, context).into_iter().find(|step| !self.is_stray_loss(pair, step, context));
         first.inspect(|step| self.execute(pair, Some(step), context)).is_some()
     }
 
@@ -156,13 +158,15 @@ impl PlanRun {
         while self.steps < end && self.take_first(pair, paused, context) {}
         let is_new = self.phases.is_empty() || !self.recorder.is_empty();
         if is_new && !self.is_over() && self.is_quiescent(pair, context) {
-            self.end_phase(true);
+            self.end_phase(pair, true);
         }
     }
 
-    fn end_phase(&mut self, is_settled: bool) {
+    fn end_phase(&mut self, pair: &Pair, is_settled: bool) {
         let phase = std::mem::take(&mut self.recorder).finish();
-        self.phases.push(Phase { is_settled, actions: self.script.len(), events: self.events.len(), ..phase });
+        // The outage of an endless plan may begin within a phase.
+        let cut = if pair.is_endless { Vec::new() } else { self.cut.to_vec() };
+        self.phases.push(Phase { is_settled, cut, actions: self.script.len(), events: self.events.len(), ..phase });
     }
 
     fn execute(&mut self, pair: &Pair, step: Option<&Step>, context: &mut EvalContext) {

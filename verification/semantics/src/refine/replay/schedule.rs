@@ -31,11 +31,13 @@ struct Faults {
     victims: Vec<usize>,
     paused: Rc<[InstanceIx]>,
     cut: Rc<[(MemberIx, MemberIx)]>,
+    /// Whether every lossy channel loses single messages.
+    loses_some: bool,
     rounds: Range<usize>,
 }
 
 impl Faults {
-    /// Draws crashes for a third of the schedules, and a pause or an outage for another third.
+    /// Draws crashes for a third of the schedules, and a pause or an outage for another third. Most others lose single messages.
     fn draw(pair: &Pair, bounds: &Bounds, first_round: usize, random: &mut Seeded) -> Self {
         let (plan, layout) = (&pair.plan, &pair.plan.machine.layout);
         let mut faults = Faults {
@@ -47,25 +49,27 @@ impl Faults {
             layout.channels.iter().find(|channel| is_client(pair, channel.from) && !is_client(pair, channel.to));
         let entry = entry.map(|channel| channel.to).filter(|_| random.choose(2) == 0);
         let member = entry.map_or(random.choose(pair.source_members), |instance| plan.members[instance]);
-        let mut lossy: Vec<_> =
-            (0..layout.channels.len()).filter(|ix| layout.channels[*ix].lossy).map(|ix| plan.link(ix)).collect();
-        lossy.retain(|(from, to)| *from == member || *to == member);
-        match random.choose(6) {
-            0 | 1 if !bounds.crashes.is_empty() => {
+        let lossy: Vec<usize> = (0..layout.channels.len()).filter(|ix| plan.is_lossy(*ix)).collect();
+        let own: Vec<usize> =
+            lossy.iter().copied().filter(|ix| plan.link(*ix).0 == member || plan.link(*ix).1 == member).collect();
+        match random.choose(9) {
+            0..3 if !bounds.crashes.is_empty() => {
                 let preferred = entry.and_then(|instance| layout.instances[instance].crashed_by.first().copied());
                 let drawn = std::iter::repeat_with(|| random.choose(bounds.crashes.len()));
                 faults.victims = preferred.into_iter().chain(drawn).take(bounds.crashes_max as usize).collect();
                 faults.victims.sort_unstable();
                 faults.victims.dedup();
             }
-            2 if !lossy.is_empty() => {
-                let (direction, spared) = (random.choose(3), random.choose(pair.source_members));
-                lossy.retain(|(from, to)| {
-                    [*from == member, *to == member, true][direction] && *from != spared && *to != spared
-                });
-                faults.cut = lossy.into();
+            3 | 4 if !own.is_empty() => {
+                // A quorum that is too small shows when a member reaches only one of its peers.
+                let (one, kind) = (own[random.choose(own.len())], random.choose(4));
+                let cut = own.iter().filter(|ix| kind == 0 || layout.channels[**ix].id == layout.channels[one].id);
+                let links: Vec<_> = cut.map(|ix| plan.link(*ix)).collect();
+                let has_spare = kind > 0 && links.iter().any(|link| *link != plan.link(one));
+                faults.cut = links.into_iter().filter(|link| !has_spare || *link != plan.link(one)).collect();
             }
-            2 | 3 => {
+            6 | 7 if !lossy.is_empty() => faults.loses_some = true,
+            3..6 => {
                 let is_whole = random.choose(3) > 0;
                 let instances = (0..plan.members.len()).filter(|instance| plan.members[*instance] == member);
                 faults.paused = instances.filter(|_| is_whole || random.choose(2) == 0).collect();
@@ -90,6 +94,8 @@ struct Scheduler<'a, 'p> {
     speeds: Vec<usize>,
     /// The number of events that the clients have seen.
     seen: usize,
+    /// Whether single messages are lost in this round.
+    loses_some: bool,
 }
 
 /// Runs the plan under the schedule of a seed.
@@ -112,11 +118,12 @@ pub(super) fn draw<'a>(
     let (layout, spread) = (&pair.plan.machine.layout, random.choose(4));
     let speeds =
         (0..layout.channels.len() + layout.instances.len()).map(|_| 64 >> (spread * random.choose(3))).collect();
-    let recovers = faults.victims.iter().any(|who| layout.recovers[*who]);
+    let recovers = faults.victims.iter().any(|who| pair.source.machine.layout.recovers[*who]);
     let restart = faults.rounds.end.min(faults.rounds.start + DOWN_ROUNDS_MAX);
     let mut idle_rounds = random.choose(3);
     let run = PlanRun::start(pair, &faults.victims, steps_max, context);
-    let (mut scheduler, mut last_round) = (Scheduler { pair, clients, run, random, speeds, seen: 0 }, 0);
+    let (mut scheduler, mut last_round) =
+        (Scheduler { pair, clients, run, random, speeds, seen: 0, loses_some: false }, 0);
     for round in 0.. {
         let mut actions = Vec::new();
         if round == faults.rounds.start && !faults.cut.is_empty() {
@@ -139,6 +146,7 @@ pub(super) fn draw<'a>(
             last_round = round + WAITING_ROUNDS_MAX;
         }
         let victims = if round == faults.rounds.start { faults.victims.clone() } else { Vec::new() };
+        scheduler.loses_some = faults.loses_some && faults.rounds.contains(&round);
         scheduler.round(round, actions, victims, paused, context)?;
         let is_busy = scheduler.clients.has_unsent()
             || scheduler.clients.is_waiting() && round < last_round
@@ -175,7 +183,10 @@ impl Scheduler<'_, '_> {
                     self.clients.receive(event, round, &context.store);
                 }
             }
-            let steps = if self.run.steps < end { self.run.possible(self.pair, &paused, context) } else { Vec::new() };
+            let mut steps =
+                if self.run.steps < end { self.run.possible(self.pair, &paused, context) } else { Vec::new() };
+            let may_lose = self.loses_some && self.random.choose(2) == 0;
+            steps.retain(|step| may_lose || !self.run.is_stray_loss(self.pair, step, context));
             let outside = events.len() + usize::from(self.clients.is_due(round));
             let may_crash = steps.is_empty() && outside == 0 || self.random.choose(crash_steps) == 0;
             if let Some(who) = victims.pop_if(|_| may_crash) {

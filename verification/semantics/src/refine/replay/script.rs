@@ -21,6 +21,6 @@ pub(super) enum Action {
     Cut(Rc<[(MemberIx, MemberIx)]>),
     /// The member at this position in the bounds crashes.
     Crash(usize),
-    /// The plan becomes quiescent, and then a crashed member restarts.
+    /// The plan becomes quiescent, and then a crashed member restarts if it recovers in the source.
     Restart(usize),
 }
