@@ -1,5 +1,7 @@
 //! The invariants of ARCHITECTURE.md, as far as the text of the sources shows them.
 
+#[path = "tidy/closure_text.rs"]
+mod closure_text;
 #[path = "tidy/defaults.rs"]
 mod defaults;
 #[path = "tidy/documentation.rs"]

@@ -77,7 +77,7 @@ pub(crate) fn function_names(plan: &Plan, id: OperatorId) -> Vec<String> {
 
 /// Whether the closure uses `self_id()`; the member is then its first argument.
 pub(crate) fn uses_self_id(closure: &Closure) -> bool {
-    closure.text().contains("self_id")
+    closure.mentions("self_id")
 }
 
 fn functions_of<'a>(plan: &'a Plan<'_>, id: OperatorId) -> Vec<Function<'a>> {

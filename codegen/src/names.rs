@@ -1,7 +1,7 @@
 //! Names in generated code, from the names of the program.
 
 pub(crate) use suki_calls::identifier;
-use suki_ir::{Op, Operator, OperatorId, Program, locks};
+use suki_ir::{Op, Operator, OperatorId, Program};
 use suki_physical::Process;
 
 /// Names of streams that fields and crates of generated code cannot have.
@@ -64,7 +64,7 @@ pub(crate) fn channel_name(program: &Program, names: &Names, id: OperatorId) -> 
             0 => name,
             same => format!("{name}_{}", same + 1),
         },
-        None if matches!(&program.operator(id).op, Op::Send { key: Some(key), .. } if key.text() == locks::ROUTE) => {
+        None if program.operator(id).op.idiom() == Some(suki_ir::Idiom::LockChannel) => {
             format!("{}{}", names.get(id), suki_runtime_base::control::quarantine::LOCKS_SUFFIX)
         }
         None if count(&program.operators, names.get(id)) > 0 => names.part(id, program.operator(id).op.name()),

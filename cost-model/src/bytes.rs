@@ -139,8 +139,8 @@ fn only_variant(vocabulary: &Vocabulary, op: &Op, ty: &Ty) -> Option<Size> {
 /// Returns the size of the one variant that a `filter` selects with `matches!`.
 fn selected_variant(vocabulary: &Vocabulary, op: &Op, ty: &Ty) -> Option<Size> {
     let Op::Filter(closure) = op else { return None };
-    let body = closure.text().splitn(3, '|').nth(2)?.trim_start();
-    variant_named(vocabulary, body, ty).filter(|_| body.starts_with("matches!(") && !body.contains("||"))
+    let is_match = matches!(&*closure.parsed()?.body, syn::Expr::Macro(call) if call.mac.path.is_ident("matches"));
+    is_match.then(|| variant_named(vocabulary, closure.text(), ty))?
 }
 
 fn variant_named(vocabulary: &Vocabulary, text: &str, ty: &Ty) -> Option<Size> {

@@ -238,7 +238,9 @@ fn has_compound_key(element: &Ty) -> bool {
 
 /// Returns whether `op` picks the partition by the client in an element `(ClientId, ..)`, with the key that plans use for it.
 fn is_routed_by_client(op: &Op, element: &Ty) -> bool {
-    is_of_client(element) && op.target().is_some() && op.closures().iter().any(|key| key.text() == "|x| x.0.clone()")
+    is_of_client(element)
+        && op.target().is_some()
+        && op.closures().iter().any(|key| key.cloned_field().is_some_and(|path| path == ["0"]))
 }
 
 /// Returns whether a channel that routes by the closure `key` spreads elements evenly, whatever keys they contain. It must route by

@@ -44,7 +44,7 @@ pub fn whole_key_ns(target: &Target, flush: Flush, bytes: f64) -> f64 {
 
 /// Returns whether `op` routes each element by the hash of the whole element.
 pub(crate) fn has_whole_key(op: &Op) -> bool {
-    op.target().is_some() && op.closures().iter().any(|key| key.text() == "|x| x.clone()")
+    op.target().is_some() && op.closures().iter().any(|key| key.cloned_field().is_some_and(|path| path.is_empty()))
 }
 
 /// Returns the price of the operator itself, which covers trivial closures.

@@ -15,8 +15,8 @@ const SORT_SHARE: f64 = 4.0;
 /// the bottleneck.
 pub fn work_ns(target: &Target, op: &Op, result: &Stream) -> f64 {
     match op {
-        Op::Read { source: connector, .. } | Op::Write(connector) => {
-            let is_text = ["|| lines(", "|| stdout("].iter().any(|start| connector.text().contains(start));
+        Op::Read { .. } | Op::Write(_) => {
+            let is_text = matches!(suki_ir::connectors::constructor(op), Some("lines" | "stdout"));
             if is_text { LINE_NS } else { ROW_NS }
         }
         _ if is_keyed_aggregate(op, result) && result.scope.is_some() => {

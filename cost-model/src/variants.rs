@@ -39,8 +39,7 @@ fn input_before_exchange(program: &Program, id: OperatorId) -> Option<OperatorId
 pub(crate) fn selected_variants(op: &Op) -> Option<Vec<String>> {
     let (Op::Filter(closure) | Op::FilterMap(closure) | Op::FlatMap(closure)) = op else { return None };
     let mut variants = Vec::new();
-    // Most closures name no variant, and need not be parsed.
-    let closure = closure.text().contains("::").then(|| closure.parsed())??;
+    let closure = closure.parsed()?;
     for pattern in passing_patterns(&closure.body)? {
         variants.extend(variants_of(&pattern)?);
     }

@@ -116,6 +116,19 @@ pub(crate) fn appended_sink(op: &Op) -> Option<(&str, &str)> {
     framed(f.text(), APPEND).filter(|(_, connector)| leading_function(connector).is_some())
 }
 
+/// Returns the expression that makes the connector of an [`Op::Read`] or [`Op::Write`].
+#[doc(hidden)]
+pub fn expression(op: &Op) -> Option<&str> {
+    let (Op::Read { source: connector, .. } | Op::Write(connector)) = op else { return None };
+    Some(connector.text().split_once("|| ")?.1)
+}
+
+/// Returns the function with which that [`expression`] begins, such as `csv`.
+#[doc(hidden)]
+pub fn constructor(op: &Op) -> Option<&'static str> {
+    leading_function(expression(op)?)
+}
+
 /// Returns whether `op` is a `write_to`, in either of its forms.
 pub fn is_write(op: &Op) -> bool {
     matches!(op, Op::Write(_)) || appended_sink(op).is_some()
@@ -282,7 +295,7 @@ pub(crate) fn is_connector(ty: &str) -> bool {
 pub fn calls_program(op: &Op) -> bool {
     let closures = op.closures();
     let has = |text: &str| closures.iter().any(|closure| closure.text().contains(text));
-    has("program(") && (has(").call") || has(".step::<"))
+    closures.iter().any(|closure| closure.mentions(PROGRAM)) && (has(").call") || has(".step::<"))
 }
 
 /// How the text calls an operator that may have been written as another.

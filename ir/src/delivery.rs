@@ -6,8 +6,11 @@
 
 mod bundle;
 
-use crate::op::{Matters, ResultOrder};
-use crate::{Kind, LocationKind, Op, OperatorId, Order, Program, Stream, combiner, key_order, packing};
+#[doc(inline)]
+pub use crate::guarantees::collects_sequences;
+use crate::guarantees::{self, Guarantees};
+use crate::op::Matters;
+use crate::{Kind, Op, OperatorId, Order, Program, Stream, key_order};
 pub use bundle::Bundle;
 use std::collections::BTreeSet;
 
@@ -46,8 +49,8 @@ impl Delivery {
 
     /// Analyzes a program in which the `waived` operators do not depend on the order of each sender.
     pub fn without(program: &Program, streams: &[Stream], waived: impl Fn(OperatorId) -> bool) -> Self {
-        let graph = Graph { program, streams, readers: program.consumers() };
-        let mut by_sender = graph.senders_in_order();
+        let graph = Graph::of(program, streams);
+        let mut by_sender = Vec::from_iter(program.operator_ids().map(|id| graph.guarantees[id].by_sender));
         let bundles = bundle::bundles(&graph, &by_sender);
         let read = program.operator_ids().filter(|id| graph.reads_order(*id) && !waived(*id));
         let read = read.filter_map(|id| graph.first(id));
@@ -82,34 +85,43 @@ impl Delivery {
     }
 }
 
-/// Returns whether `channel` is a `send` or `gather` by which each of several partitions sends a sequence, outside scopes.
-///
-/// The result has no order as a whole, but each partition counts as a sender.
-pub fn collects_sequences(program: &Program, streams: &[Stream], channel: OperatorId) -> bool {
-    let operator = program.operator(channel);
-    matches!(operator.op, Op::Send { .. } | Op::Gather { .. })
-        && streams[channel.index()].order == Order::None
-        && operator.inputs.iter().map(|input| &streams[input.index()]).any(|sent| {
-            sent.order == Order::Total && sent.scope.is_none() && !sent.shape.is_running() && program.parts(sent.at) > 1
-        })
-}
-
 /// Returns for each operator whether its stream carries the order of an [`ordered_by`](key_order) to an operator that can observe it.
 #[doc(hidden)]
 pub fn keys_in_order(program: &Program, streams: &[Stream]) -> Vec<bool> {
     match program.operators.iter().any(|operator| key_order::key(&operator.op).is_some()) {
-        true => Graph { program, streams, readers: program.consumers() }.keys_in_order(),
+        true => Graph::of(program, streams).keys_in_order(),
         false => vec![false; streams.len()],
     }
+}
+
+/// Returns whether `id` is an output whose clients may rely on its order, as a whole or for each key.
+#[doc(hidden)]
+pub fn is_ordered_output(program: &Program, streams: &[Stream], id: OperatorId) -> bool {
+    let (op @ Op::Output { .. }, [input]) = (&program.operator(id).op, &program.operator(id).inputs[..]) else {
+        return false;
+    };
+    program.shows_order(op)
+        && (streams[input.index()].order != Order::None || keys_in_order(program, streams)[input.index()])
 }
 
 struct Graph<'a> {
     program: &'a Program,
     streams: &'a [Stream],
     readers: Vec<Vec<OperatorId>>,
+    guarantees: Guarantees,
 }
 
-impl Graph<'_> {
+impl<'a> Graph<'a> {
+    fn of(program: &'a Program, streams: &'a [Stream]) -> Self {
+        // Orders do not depend on the number of a closure's results.
+        Self {
+            program,
+            streams,
+            readers: program.consumers(),
+            guarantees: Guarantees::of(program, streams, &|_| false),
+        }
+    }
+
     fn op(&self, id: OperatorId) -> &Op {
         &self.program.operator(id).op
     }
@@ -129,44 +141,13 @@ impl Graph<'_> {
 
     /// Whether an operator outside ticks handles the elements of its only input one by one, and keeps their order.
     fn keeps_order(&self, id: OperatorId) -> bool {
-        let known = self.op(id).properties();
-        self.streams[id.index()].group().or(self.streams[id.index()].scope).is_none()
-            && match known.kind {
-                Kind::Stateless => known.order != ResultOrder::None,
-                Kind::Effect | Kind::Hop | Kind::Move | Kind::Aggregate => true,
-                Kind::Source | Kind::Sink | Kind::Keyed | Kind::Ordered | Kind::Boundary | Kind::InTick => false,
-            }
-    }
-
-    /// By operator: whether its stream has no order, but comes from senders that each have one.
-    fn senders_in_order(&self) -> Vec<bool> {
-        let is_first = |id: &OperatorId| {
-            let from_cluster = |input: OperatorId| {
-                let family = self.program.family(self.streams[input.index()].at);
-                matches!(self.program.location(family).kind, LocationKind::Cluster { .. }) && self.is_ordered(input)
-            };
-            matches!(self.op(*id), Op::Input { .. })
-                || self.streams[id.index()].order == Order::None
-                    && [combiner::is_exit, packing::is_exit].iter().any(|is| is(self.program, self.streams, *id))
-                || self.op(*id).kind() == Kind::Hop && self.first(*id).is_some_and(from_cluster)
-                || collects_sequences(self.program, self.streams, *id)
-        };
-        let mut found = vec![false; self.streams.len()];
-        let mut open: Vec<OperatorId> = self.program.operator_ids().filter(is_first).collect();
-        while let Some(id) = open.pop() {
-            if !std::mem::replace(&mut found[id.index()], true) {
-                open.extend(self.readers[id.index()].iter().filter(|reader| self.keeps_order(**reader)));
-            }
-        }
-        found
+        guarantees::keeps_order(self.op(id), &self.streams[id.index()])
     }
 
     /// See [`keys_in_order`]. A network operator observes the order, because a crash leaves a prefix.
     fn keys_in_order(&self) -> Vec<bool> {
-        let starts = self.program.operator_ids().filter(|id| key_order::start(self.program, *id).is_some());
         let readers = |id: OperatorId| self.readers[id.index()].iter().copied();
-        let passes = |id: &OperatorId| self.keeps_order(*id) || *self.op(*id) == Op::Union;
-        let carrying = reached(starts, |id| readers(id).filter(passes));
+        let carrying = BTreeSet::from_iter(self.program.operator_ids().filter(|id| self.guarantees[*id].by_key));
         let observes = |id: OperatorId| match self.op(id) {
             op @ Op::Output { .. } => self.program.shows_order(op),
             op => matches!(op, Op::ArrivalOrder | Op::Batch(_) | Op::Snapshot(_)),

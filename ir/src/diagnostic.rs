@@ -319,7 +319,7 @@ codes! {
     RejoinQuorum = "S0100", Error;
     /// State or an effect at a lazy location that cannot be restored from a prefix of the log.
     LazyState = "S0101", Error;
-    /// Clients of a `#[rejoin]` cluster that do not retry.
+    /// Clients of a `#[rejoin]` cluster that do not retry, or retries that a `#[unique]` input does not declare.
     NoRetries = "S0102", Warning;
     /// A flow that takes the founders of a cluster for all its members.
     CountsFounders = "S0103", Warning;

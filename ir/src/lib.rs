@@ -12,7 +12,8 @@
 //! | [`text`], [`json`] | syntax | data |
 //! | [`mod@check`] | analysis | data |
 //! | [`combiner`], [`packing`] | the names and closures of ticks that only plans have | data |
-//! | [`delivery`] | the order of each sender, and streams that stay in step | data |
+//! | `idiom` | the classes of operators that stand for a feature, such as `ask` | data |
+//! | `guarantees`, [`delivery`] | the order that each stream has and what a crash leaves of it; the part that its readers need | data |
 //! | [`membership`], [`durability`] | members that come and go, and the streams that a lazy location logs | data |
 //! | [`scope`] | epochs and loops: their entries and participants, and whether a program ends | data |
 //! | [`dataflow`] | what is needed to run it | data, analysis |
@@ -37,9 +38,12 @@ mod diagnostic;
 pub mod durability;
 mod explain;
 mod fact;
+#[doc(hidden)]
+pub mod guarantees;
 mod hash;
 mod hop_facts;
 mod id;
+mod idiom;
 pub mod json;
 #[doc(hidden)]
 pub mod key_order;
@@ -77,6 +81,8 @@ pub use explain::{Page, explain};
 pub use fact::Fact;
 pub use hash::{HASH_START, hash_text};
 pub use id::{LocationId, OperatorId, TickId};
+#[doc(hidden)]
+pub use idiom::Idiom;
 pub use library::{LIBRARY, LibraryModule};
 pub use location::{Affinity, AffinityKind, Location, LocationKind, Wishes, member_region};
 pub use op::{Kind, Op};

@@ -8,9 +8,7 @@
 //!
 //! The state of that `scan` is the program's state with the runtime's `KeyLocks`, and its closures contain the program's.
 
-use crate::delivery::Delivery;
-use crate::{Closure, LocationKind, Op, Operator, OperatorId, Order, Program, Span, Stream};
-use std::collections::BTreeSet;
+use crate::{Closure, Op, Operator, OperatorId, Program, Span};
 use syn::spanned::Spanned;
 
 /// The names of the runtime's types that these operators use.
@@ -20,7 +18,7 @@ pub const START: &str = "|event| KeyLockMessage::start(event)";
 /// The closure of the `filter_map` that selects the messages for other partitions.
 pub const MESSAGES: &str = "|effect| effect.into_message()";
 /// The key of the `send` for these messages.
-pub const ROUTE: &str = "|message| message.route()";
+pub const ROUTE: &str = crate::idiom::LOCK_ROUTE;
 /// The closure of the `filter_map` that selects the program's results.
 pub const RESULTS: &str = "|effect| effect.into_result()";
 
@@ -159,34 +157,6 @@ impl Wiring {
         }
         Some(locked)
     }
-}
-
-/// Returns whether the readers of `order`, an `arrival_order`, may get its elements in any order, and one by one.
-///
-/// An event that waits for a lock is overtaken by later ones. Its input must therefore have no order, not even for each sender or key,
-/// and no two events may result from one element. A process that can lose messages or state within its fault domain could keep a lock
-/// forever, and a cluster member has no channel to itself.
-pub fn may_overtake(program: &Program, streams: &[Stream], order: OperatorId) -> bool {
-    let (operator, at) = (program.operator(order), streams[order.index()].at);
-    let (Op::ArrivalOrder, [input]) = (&operator.op, &operator.inputs[..]) else { return false };
-    let (mut seen, mut open) = (BTreeSet::new(), vec![*input]);
-    while let Some(id) = open.pop() {
-        match &program.operator(id).op {
-            Op::Unordered => {}
-            _ if !seen.insert(id) => return false,
-            Op::Send { .. } | Op::Broadcast { .. } | Op::Demux { .. } => {}
-            Op::Union | Op::Map(_) | Op::Filter(_) | Op::FilterMap(_) | Op::Inspect(_) => {
-                open.extend(&program.operator(id).inputs);
-            }
-            _ => return false,
-        }
-    }
-    let recovers = |operator: &Operator| operator.op.recovers().is_some_and(|(_, of)| of == at);
-    let location = program.location(at);
-    let has_order =
-        streams[input.index()].order != Order::None || Delivery::of(program, streams).by_sender[input.index()];
-    let may_lose = location.wishes.lazy || location.wishes.rejoin || program.operators.iter().any(recovers);
-    location.kind == LocationKind::Process && !(has_order || may_lose || program.has_scopes())
 }
 
 #[cfg(test)]

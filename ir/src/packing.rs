@@ -2,7 +2,7 @@
 //!
 //! Only plans have such ticks. They consist of ordinary operators, which the back ends recognize by the names and closures defined here.
 
-use crate::{Closure, Op, OperatorId, Program, Stream};
+use crate::{Closure, Idiom, Op, OperatorId, Program, Stream};
 
 /// The start of the name of such a tick.
 pub const TICK_PREFIX: &str = "packing_";
@@ -23,16 +23,9 @@ pub(crate) fn is_exit(program: &Program, streams: &[Stream], id: OperatorId) -> 
 pub fn routing_key(plan: &Program, unpack: OperatorId) -> Option<&Closure> {
     let before = |id: &OperatorId| plan.operator(*id).inputs.first().copied();
     let chain = std::iter::successors(Some(unpack), before).take(6).map(|id| &plan.operator(id).op);
-    let [
-        Op::FlatMap(unpack),
-        Op::Exchange { key: route, .. },
-        Op::AllTicks,
-        Op::Entries,
-        Op::Fold { step, .. },
-        Op::KeyBy(key),
-    ] = Vec::from_iter(chain)[..]
-    else {
+    let [unpack, route, Op::AllTicks, Op::Entries, pack, Op::KeyBy(key)] = Vec::from_iter(chain)[..] else {
         return None;
     };
-    ([unpack, route, step].map(Closure::text) == [UNPACK_PAIR, ROUTE, PUSH]).then_some(key)
+    ([unpack, route, pack].map(Op::idiom) == [Idiom::UnpackPair, Idiom::RoutePair, Idiom::Pack("")].map(Some))
+        .then_some(key)
 }

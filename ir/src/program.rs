@@ -158,6 +158,15 @@ impl Program {
         !clauses.into_iter().any(hides)
     }
 
+    /// Returns whether `id` is an input whose requests the workload sends again if they get no answer.
+    #[doc(hidden)]
+    pub fn is_retried(&self, id: OperatorId) -> bool {
+        let Op::Input { port, .. } = &self.operator(id).op else { return false };
+        let clauses = || self.workload.iter().flat_map(|workload| &workload.clauses);
+        clauses().any(|clause| matches!(clause, Clause::RetryAfter { .. }))
+            && clauses().any(|clause| matches!(clause, Clause::Answer { input, .. } if input == port))
+    }
+
     /// The operator `id`.
     pub fn operator(&self, id: OperatorId) -> &Operator {
         &self.operators[id.index()]

@@ -38,6 +38,7 @@ use suki_cost_model::{Estimate, Flush, Profile, Rates, Target, estimate_by, pigg
 use suki_ir::{Affinity, AffinityKind, Diagnostic, Fact, LocationId, OperatorId, Program, Span};
 use suki_rewrites::analyses::combiner::{Combiners, RATE_MIN, Scope};
 use suki_rewrites::analyses::encode::encode_with_combiners;
+use suki_rewrites::analyses::hoist_stages;
 use suki_rewrites::language::condition::Conditions;
 use suki_rewrites::limits::NODES_MAX;
 use suki_rewrites::rules::Rule;
@@ -193,9 +194,11 @@ fn optimize_with(
         check(&mut outcome).map_err(as_written_is_refused)?;
         return Ok((outcome, Vec::new()));
     }
+    let hoisted = hoist_stages(program, &streams).and_then(|it| Some((well_formed(&it, &inference).ok()?, it)));
+    let (streams, program) = hoisted.as_ref().map_or((&streams, program), |(streams, program)| (streams, program));
     let conditions = purpose.conditions();
     let mut fusions = fusions(program, goal, conditions)?;
-    let rates = inference.read(program, |items, _| rates_by(program, &streams, items, profile));
+    let rates = inference.read(program, |items, _| rates_by(program, streams, items, profile));
     let colocated = fusions.concat();
     let fusable = fusions::without_declared_keys(program, &fusions);
     // Advice encodes the program again for each lifted condition, and the analysis of a large `scan` is slow.
@@ -204,10 +207,10 @@ fn optimize_with(
         // The merges that compiled programs can use are also those that overflow only where the source does.
         let keeps_closures = goal.keeps_closures || goal.checks_overflow;
         let scope = Scope { keeps_closures, with_keys: true, is_busy: &|id| rates.of(id).total >= RATE_MIN };
-        let combiners = Combiners::of((program, &streams), (scope, conditions), &|it| {
+        let combiners = Combiners::of((program, streams), (scope, conditions), &|it| {
             traffic::partial_rates(it, &rates, &before, target)
         });
-        let mut encoded = encode_with_combiners(program, &streams, conditions, combiners);
+        let mut encoded = encode_with_combiners(program, streams, conditions, combiners);
         (encoded.keeps_closures, encoded.has_gateway) = (goal.keeps_closures, target.has_gateway());
         encoded.checks_overflow = goal.checks_overflow;
         (encoded.colocated, encoded.fusable) = (colocated.clone(), fusable.clone());
@@ -220,7 +223,7 @@ fn optimize_with(
     let machines_max = machines_max(program, goal, target);
     // Only fusion removes hops, so without it no plan makes fewer turns than the source.
     let prices = &match colocated.is_empty() {
-        true => target.with_turns_of(program, &streams, &rates, goal.flush),
+        true => target.with_turns_of(program, streams, &rates, goal.flush),
         false => target.clone(),
     };
     let mut planner =

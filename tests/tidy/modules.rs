@@ -10,7 +10,7 @@ const MODULES_OF_IR: [(&str, &[&str]); 11] = [
     // Messages quote expressions as they are printed.
     ("check", &["text", "locks"]),
     ("delivery", &[]),
-    ("locks", &["text", "delivery"]),
+    ("locks", &["text"]),
     ("dataflow", &["check", "delivery"]),
     ("state", &["text"]),
     ("projection", &["check"]),

@@ -5,8 +5,9 @@ use super::{forbid, root, sources, sources_of};
 use std::collections::BTreeSet;
 
 /// Where no default may decide by the operator.
-const ASKED: [&str; 10] = [
+const ASKED: [&str; 11] = [
     "ir/src/op.rs",
+    "ir/src/guarantees",
     "ir/src/check",
     "verification/src",
     "rewrites/src/analyses/dependency.rs",
@@ -36,7 +37,6 @@ const SOUND_DEFAULTS: [(&str, &[&str]); 3] = [
             "ir/src/check/expect.rs::monotone",
             "ir/src/check/fact.rs::at_least_once",
             "ir/src/check/hint.rs::step_has_attribute",
-            "ir/src/check/key.rs::from",
             "ir/src/check/log.rs::check",
             "ir/src/check/observation.rs::check",
             "ir/src/check/order.rs::is_late_in_file",
@@ -116,7 +116,9 @@ const SOUND_DEFAULTS: [(&str, &[&str]); 3] = [
         &[
             "rewrites/src/analyses/ticks/split.rs::has_observable_input_order",
             "verification/src/conditions/groups.rs::heard_in_order",
+            "ir/src/check/closure/copies.rs::may_disclose_input",
             "ir/src/check/closure/mod.rs::stage_type",
+            "verification/src/conditions/delivery/claims.rs::has_one_result",
             "ir/src/check/element.rs::told_by_readers",
             "ir/src/check/scope.rs::applies",
             "ir/src/check/scope.rs::operator",

@@ -11,7 +11,7 @@ use crate::kernel::terms::{TermId, Terms};
 use crate::limits;
 use crate::promises::Compared;
 use crate::refusal::{Refusal, Side, Site};
-use crate::{barrier, combiner, locks, packing, scopes, ticks, well_formed};
+use crate::{barrier, combiner, hoisting, locks, packing, scopes, ticks, well_formed};
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::borrow::Cow;
 use suki_ir::check::{Memo, Vocabulary, parsed_items};
@@ -150,8 +150,11 @@ fn verdict_around_scopes(
             (plan, certificate) = (Cow::Owned(plain.plan), Cow::Owned(plain.certificate));
         }
     }
-    let (checked, equated) = verdict_without_packing(source, &plan, &certificate, permissions)
+    let hoisted = hoisting::apply(source, &plan, &certificate);
+    let (source, changed) = hoisted.as_ref().map_or((source, &[][..]), |(source, orders)| (source, orders));
+    let (checked, mut equated) = verdict_without_packing(source, &plan, &certificate, permissions)
         .map_err(|refusals| renumbered(refusals, &ids))?;
+    equated.retain(|(_, original)| !changed.contains(original));
     // Locks wrap the events and the results of their `scan` in messages.
     let unwrapped = |id: OperatorId| match wirings.iter().find(|it| [it.order, it.scan].contains(&id)) {
         Some(wiring) => (id == wiring.scan).then_some(wiring.results),
@@ -309,6 +312,7 @@ fn check_equivalence(
     // Totality depends on types, which mean nothing for the terms of a refused certificate.
     if refusals.is_empty() {
         refusals.extend(compared.check_panics(subset));
+        refusals.extend(compared.check_disclosure());
     }
     Ok((twins, compared.equated()))
 }

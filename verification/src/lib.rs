@@ -20,6 +20,7 @@ mod check;
 mod combiner;
 mod conditions;
 mod encode;
+mod hoisting;
 mod kernel;
 pub mod limits;
 mod locks;

@@ -14,7 +14,7 @@ pub fn accepts_idempotency_key(program: &Program, port: &str) -> bool {
         Op::Input { port: name, element, .. } if name == port => {
             let part = syn::parse_str(element.text()).ok().map(|element| Part::of(program, port, &element));
             part.as_ref().and_then(numbered_struct).is_some_and(|request| is_logged(program, &request))
-                && reaches_sequencer(program, id)
+                && reaches_stored_keys(program, id)
         }
         _ => false,
     })
@@ -49,16 +49,38 @@ fn is_logged(program: &Program, request: &str) -> bool {
         && has_struct(&[("era", "u64"), ("keyed", "IdempotencyTable<")])
 }
 
-fn reaches_sequencer(program: &Program, input: OperatorId) -> bool {
+/// Returns whether `input` leads to a `scan` whose state has the runtime's table of keys.
+fn reaches_stored_keys(program: &Program, input: OperatorId) -> bool {
+    let holders = holders(program, "IdempotencyTable");
     let (readers, mut open, mut seen) = (program.consumers(), vec![input], BTreeSet::new());
     while let Some(id) = open.pop() {
         match &program.operator(id).op {
-            Op::Scan { step, .. } if step.text().contains("sequencer.step(") => return true,
+            Op::Scan { init, step } if holders.iter().any(|it| init.mentions(it) || step.mentions(it)) => return true,
             _ if seen.insert(id) => open.extend(&readers[id.index()]),
             _ => {}
         }
     }
     false
+}
+
+/// Returns the name `ty`, those of the types that contain it, and those of the functions that return one of them.
+fn holders(program: &Program, ty: &str) -> BTreeSet<String> {
+    let definition = |item: &syn::Item| match item {
+        syn::Item::Struct(item) => Some((item.ident.to_string(), item.fields.to_token_stream().to_string())),
+        syn::Item::Enum(item) => Some((item.ident.to_string(), item.variants.to_token_stream().to_string())),
+        syn::Item::Type(item) => Some((item.ident.to_string(), item.ty.to_token_stream().to_string())),
+        syn::Item::Fn(item) => Some((item.sig.ident.to_string(), item.sig.output.to_token_stream().to_string())),
+        _ => None,
+    };
+    let definitions = Vec::from_iter(items(program).iter().filter_map(definition));
+    let (mut found, mut open) = (BTreeSet::new(), vec![ty]);
+    while let Some(inner) = open.pop() {
+        let has = |types: &str| types.split(|it: char| !it.is_alphanumeric() && it != '_').any(|name| name == inner);
+        if found.insert(inner.to_string()) {
+            open.extend(definitions.iter().filter(|(_, types)| has(types)).map(|(name, _)| name.as_str()));
+        }
+    }
+    found
 }
 
 #[cfg(test)]
@@ -88,6 +110,8 @@ mod tests {
             accepts_idempotency_key(&program, port)
         };
         assert!(accepts(PROGRAM, "adds"));
+        let copied = suki_ir::parse(PROGRAM).0.to_string();
+        assert!(copied.contains("|sequencer, ") && accepts(&copied.replace("sequencer", "leader_state"), "adds"));
         assert!(!accepts(PROGRAM, "other") && !accepts(PROGRAM, "sums"));
         assert!(!accepts(&PROGRAM.replace("seq: i, acked,", "seq: i, acked: 0,"), "adds"));
     }

@@ -164,11 +164,9 @@ impl PhysicalPlan {
     /// Returns by channel, including those of the [`schedule`](Self::schedule), whether a simulation must keep its order.
     pub fn fifo_channels(&self) -> Vec<bool> {
         let delivery = suki_ir::delivery::Delivery::of(&self.program, &self.streams);
-        let by_key = suki_ir::delivery::keys_in_order(&self.program, &self.streams);
-        // An output has no stream of its own that could carry the order of each key.
-        let shows_keys = |id| by_key[self.input(id, 0).index()] && self.program.shows_order(self.op(id));
+        let is_ordered_output = |id| suki_ir::delivery::is_ordered_output(&self.program, &self.streams, id);
         // A marker must stay behind the elements of its channel.
-        let is_fifo = |id| self.has_runs(id) || delivery.is_fifo(&self.streams, id) || shows_keys(id);
+        let is_fifo = |id| self.has_runs(id) || delivery.is_fifo(&self.streams, id) || is_ordered_output(id);
         let channels = self.topology.channels.iter().map(|channel| is_fifo(channel.id));
         channels.chain(self.schedule.channels.iter().map(|_| true)).collect()
     }

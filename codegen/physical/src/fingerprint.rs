@@ -7,7 +7,7 @@ use crate::{Channel, PhysicalPlan};
 use proc_macro2::TokenStream;
 use quote::ToTokens;
 use std::collections::BTreeMap;
-use suki_ir::locks::{self, LockedScan, Wiring};
+use suki_ir::locks::{LockedScan, Wiring};
 use suki_ir::state::{Items, hash_tokens, types_and_constants};
 use suki_ir::{HASH_START, LocationId, Op, OperatorId, hash_text};
 
@@ -112,7 +112,7 @@ impl Native {
 ///
 /// These messages contain encoded entries, and their position in the list of an event's keys. Their own type shows neither.
 fn locks(plan: &PhysicalPlan, channel: &Channel) -> Option<TokenStream> {
-    channel.key().filter(|key| key.text() == locks::ROUTE)?;
+    plan.op(channel.id).idiom().filter(|idiom| *idiom == suki_ir::Idiom::LockChannel)?;
     let wiring = Wiring::all(&plan.program).into_iter().find(|wiring| wiring.channel == channel.id)?;
     let LockedScan { init, step, keys, tables, .. } = LockedScan::of(plan.op(wiring.scan))?;
     let mut tokens = TokenStream::from_iter([init, keys, tables].map(|it| it.closure().into_token_stream()));
@@ -133,6 +133,7 @@ fn types(plan: &PhysicalPlan) -> TokenStream {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use suki_ir::locks;
 
     /// Returns the fingerprint of the channel of a scan with locks, after a change of its text.
     fn of_locks(from: &str, to: &str) -> Option<u64> {

@@ -7,7 +7,7 @@ use suki_ir::barrier::{self, Role};
 use suki_ir::combiner::{is_exit, partial_of};
 use suki_ir::delivery::collects_sequences;
 use suki_ir::state::Meanings;
-use suki_ir::{LocationKind, Op, Operator, OperatorId, Program, Stream};
+use suki_ir::{Idiom, LocationKind, Op, Operator, OperatorId, Program, Stream};
 
 /// Returns the semantic hashes of a program or plan, whose operators yield `streams`.
 pub fn meanings(program: &Program, streams: &[Stream]) -> Meanings {
@@ -59,22 +59,20 @@ fn interleaved_channel(program: &Program, streams: &[Stream], id: OperatorId) ->
 fn unpacked_results(program: &Program, id: OperatorId) -> Option<OperatorId> {
     // The path is `arrival_order`, `batch`, `fold`, `flat_map`, `all_ticks`, `gather`.
     let op = |steps: usize| before(program, id, steps).map(|id| &program.operator(id).op);
-    let is_packed = matches!(op(0)?, Op::FlatMap(unpack) if unpack.text() == "|packed| packed")
+    let is_packed = op(0)?.idiom()? == Idiom::Unpack("")
         && matches!(op(1)?, Op::Gather { .. })
-        && matches!(op(4)?, Op::Fold { step, .. } if step.text() == "|packed, partial| packed.push(partial)");
+        && op(4)?.idiom()? == Idiom::Pack("");
     before(program, id, 7).filter(|_| is_packed)
 }
 
 /// Returns the stream that `id` restores, if it unpacks one of several streams of rare events that share a channel.
 fn unpacked_events(program: &Program, streams: &[Stream], id: OperatorId) -> Option<OperatorId> {
     let before = |id: OperatorId, steps: usize| before(program, id, steps);
-    let Op::FlatMap(unpack) = &program.operator(id).op else { return None };
-    let packs = format!("|packed, partial| {}.push(partial)", unpack.text().strip_prefix("|packed| ")?);
+    let Idiom::Unpack(field) = program.operator(id).op.idiom()? else { return None };
     // The path is `arrival_order`, `batch`, `fold`, .., `reduce`, `all_ticks`, `arrival_order`, `replicate`.
     let channel = before(id, 1).filter(|channel| barrier::is_announcement(program, *channel))?;
     let tick = streams[before(channel, 3)?.index()].clock;
-    let is_packing =
-        |id: &OperatorId| matches!(&program.operator(*id).op, Op::Fold { step, .. } if step.text() == packs);
+    let is_packing = |id: &OperatorId| program.operator(*id).op.idiom() == Some(Idiom::Pack(field));
     before(program.operator_ids().filter(is_packing).find(|id| streams[id.index()].clock == tick)?, 3)
 }
 

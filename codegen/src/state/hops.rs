@@ -97,7 +97,7 @@ fn stages(plan: &Plan, id: OperatorId) -> Vec<OperatorId> {
             input = unmoved(plan.program, plan.input(input, 0));
         }
         let (Op::Map(f) | Op::Filter(f) | Op::FilterMap(f)) = plan.op(input) else { return None };
-        (!uses_self_id(f) && !f.text().contains(SELF_INCARNATION) && !borrows(plan.types.element(plan.input(input, 0))))
+        (!uses_self_id(f) && !f.mentions(SELF_INCARNATION) && !borrows(plan.types.element(plan.input(input, 0))))
             .then_some(input)
     };
     let mut stages: Vec<OperatorId> = std::iter::successors(before(&id), before).take(STAGES_MAX).collect();
@@ -111,8 +111,7 @@ fn shows_order(plan: &Plan, id: OperatorId) -> bool {
     let mut clauses = plan.program.workload.iter().flat_map(|workload| &workload.clauses);
     let is_per_key =
         clauses.any(|clause| matches!(clause, Clause::Observe { port: of, view: View::PerKey } if of == port));
-    let is_by_key = || suki_ir::delivery::keys_in_order(plan.program, &plan.streams)[plan.input(id, 0).index()];
-    is_per_key || (plan.is_ordered(plan.input(id, 0)) || is_by_key()) && plan.program.shows_order(plan.op(id))
+    is_per_key || suki_ir::delivery::is_ordered_output(plan.program, &plan.streams, id)
 }
 
 #[cfg(test)]

@@ -268,8 +268,7 @@ impl Transducer<'_> {
 
 /// Returns whether a closure has the form `|x| x.clone()`.
 fn clones_argument(closure: &Closure) -> bool {
-    let parts = closure.text().strip_prefix('|').and_then(|rest| rest.strip_suffix(".clone()")?.split_once("| "));
-    parts.is_some_and(|(parameter, receiver)| parameter == receiver && syn::parse_str::<Ident>(parameter).is_ok())
+    closure.cloned_field().is_some_and(|path| path.is_empty())
 }
 
 /// Whether an operator moves elements out of a tick.

@@ -44,7 +44,7 @@ impl<'a> Statements<'a> {
             text.push(span, &format!("let {name}: {ty} ="));
         }
         // Beside the closures, not around them: rustc infers the parameters only of closures that are arguments.
-        let asks = operator.op.closures().into_iter().find(|closure| closure.text().contains("self_id"));
+        let asks = operator.op.closures().into_iter().find(|closure| closure.mentions("self_id"));
         if let Some(closure) = asks {
             let family = self.program.family(self.streams[at].at);
             let member = &self.program.location(family).name;

@@ -8,7 +8,6 @@ use super::place::{Clock, Place};
 use super::vocabulary::Vocabulary;
 use super::{element, growth, place};
 use crate::{Code, Diagnostic, Kind, LocationKind, Op, Operator, OperatorId, Program, Ty};
-use std::cell::OnceCell;
 use std::collections::HashSet;
 
 /// Operators that the search for a cycle looks at.
@@ -21,20 +20,6 @@ pub(super) struct Known<'a> {
     pub places: &'a [Place],
     pub types: &'a [Ty],
     pub keys: &'a Keys,
-    /// The keys that rule out copies, computed for the first quorum that needs them.
-    exact_keys: OnceCell<Keys>,
-}
-
-impl<'a> Known<'a> {
-    pub fn new(
-        graph: &'a Graph,
-        vocabulary: &'a Vocabulary,
-        places: &'a [Place],
-        types: &'a [Ty],
-        keys: &'a Keys,
-    ) -> Self {
-        Known { graph, vocabulary, places, types, keys, exact_keys: OnceCell::new() }
-    }
 }
 
 /// Warns of operators whose state only grows, unless the name of their `let` begins with `_`.
@@ -72,6 +57,11 @@ pub(super) fn is_inside(places: &[Place], id: OperatorId) -> bool {
 fn join(graph: &Graph, keys: &Keys, id: OperatorId) -> Option<Diagnostic> {
     let repeating = graph.inputs(id).find(|side| !keys.are_unique(*side, "0"))?;
     let side = graph.describe(repeating);
+    let (cause, fix) = if keys.has_retries(repeating) {
+        (format!("clients may retry the elements of {side}"), "remove the retries with `.unique()`")
+    } else {
+        (format!("the keys of {side} are not declared unique"), "declare `#[unique(..)]` where the key originates")
+    };
     Some(
         Diagnostic::new(
             Code::Unbounded,
@@ -79,10 +69,8 @@ fn join(graph: &Graph, keys: &Keys, id: OperatorId) -> Option<Diagnostic> {
             format!("`join` grows without bound: {side} may repeat a key"),
         )
         .label("retains every element")
-        .note(graph.span(repeating), format!("the keys of {side} are not declared unique"))
-        .help(
-            "declare `#[unique(..)]` or `#[fd(.. -> ..)]` where the key originates, or add `.until(watermark, |key| ..)`",
-        ),
+        .note(graph.span(repeating), cause)
+        .help(format!("{fix}, or add `.until(watermark, |key| ..)`")),
     )
 }
 
@@ -96,16 +84,15 @@ fn cross_product(graph: &Graph, id: OperatorId) -> Diagnostic {
 /// Whether the operator is a quorum that may free a key once all members have voted for it. A second round of votes would emit
 /// the key again, so there must be none, or no reader may notice it.
 fn quorum_frees(known: &Known, id: OperatorId) -> bool {
-    let Known { graph, vocabulary, places, types, .. } = known;
+    let Known { graph, vocabulary, keys, types, .. } = known;
     let Op::Quorum { key, members: wanted, .. } = &graph.op(id).op else { return false };
     let Some(votes) = graph.input(id, 0) else { return false };
     let Some((_, LocationKind::Cluster { members, .. })) = graph.sender(&types[votes.index()]) else { return false };
-    let exact = || known.exact_keys.get_or_init(|| Keys::without_copies(graph, vocabulary, places, types));
-    wanted >= members && (exact().votes_once(vocabulary, types, votes, key) || ignores_copies(known, exact(), id))
+    wanted >= members && (keys.votes_once(vocabulary, types, votes, key) || ignores_copies(known, id))
 }
 
 /// Whether all elements of a stream end in joins that free their pairs: a copy finds its partner gone.
-fn ignores_copies(Known { graph, places, .. }: &Known, keys: &Keys, id: OperatorId) -> bool {
+fn ignores_copies(Known { graph, places, keys, .. }: &Known, id: OperatorId) -> bool {
     let passes = |id: OperatorId| {
         let op = &graph.op(id).op;
         matches!(op.kind(), Kind::Stateless | Kind::Move) && *op != Op::Union
@@ -219,6 +206,6 @@ fn by_operator(program: &Program, is: impl Fn(&Known, OperatorId) -> bool) -> Ve
     let broken = vec![false; places.len()];
     let (types, _) = element::elements(&graph, &vocabulary, &mut Memo::default(), &places, &broken);
     let keys = Keys::of(&graph, &vocabulary, &places, &types);
-    let known = Known::new(&graph, &vocabulary, &places, &types, &keys);
+    let known = Known { graph: &graph, vocabulary: &vocabulary, places: &places, types: &types, keys: &keys };
     program.operator_ids().map(|id| is(&known, id)).collect()
 }

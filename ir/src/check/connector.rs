@@ -41,7 +41,7 @@ pub(super) fn lines(program: &Program, types: &[Ty]) -> Vec<Diagnostic> {
     let wrong = |(operator, ty): (&Operator, &Ty)| {
         let op = &operator.op;
         let connector = match op {
-            Op::Read { source, .. } | Op::Write(source) => source.text().split_once("|| ")?.1,
+            Op::Read { .. } | Op::Write(_) => crate::connectors::expression(op)?,
             _ => polled_file(op).map(|(_, file, _)| file).or(appended_sink(op).map(|(_, sink)| sink))?,
         };
         (leading_function(connector)? == LINES && !ty.peeled().agrees(&Ty::path("String"))).then(|| {

@@ -10,6 +10,7 @@ use crate::{Code, Diagnostic, Fact, Kind, Op, OperatorId, Ty};
 pub(super) fn check(graph: &Graph, vocabulary: &Vocabulary, types: &[Ty]) -> Vec<Diagnostic> {
     let mut diagnostics = Vec::new();
     for id in graph.program.operator_ids() {
+        diagnostics.extend(undeclared_retries(graph, id));
         for fact in &graph.op(id).facts {
             match fact {
                 Fact::Fd { determinant, dependent } => {
@@ -94,6 +95,19 @@ fn at_least_once(graph: &Graph, id: OperatorId) -> Option<Diagnostic> {
             .label("expected an input, or the network operator that follows it")
             .help("put it on `let x = clients.input::<T>(\"port\").send(..);`"),
     )
+}
+
+/// Warns of a `#[unique]` input that the workload retries, unless it has `#[at_least_once]`.
+fn undeclared_retries(graph: &Graph, id: OperatorId) -> Option<Diagnostic> {
+    let input = graph.input(id, 0).filter(|input| graph.program.is_retried(*input))?;
+    let facts = || [input, id].into_iter().flat_map(|id| &graph.op(id).facts);
+    let is_false = facts().any(|it| matches!(it, Fact::Unique(_))) && !facts().any(|it| *it == Fact::AtLeastOnce);
+    is_false.then(|| {
+        let message = format!("{} is declared `#[unique]`, but its clients retry", graph.describe(id));
+        Diagnostic::new(Code::NoRetries, graph.span(id), message)
+            .label("`retry_after` sends these elements again")
+            .help("add `#[at_least_once]`")
+    })
 }
 
 fn of_hop(graph: &Graph, id: OperatorId, fact: &str, kinds: &[Kind]) -> Option<Diagnostic> {

@@ -87,7 +87,8 @@ pub fn infer_by(program: &Program, vocabulary: &Vocabulary, memo: &mut Memo) -> 
         diagnostics.extend(dead::check(&graph));
     }
     let keys = Keys::of(&graph, vocabulary, &places, &types);
-    diagnostics.extend(bound::check(&bound::Known::new(&graph, vocabulary, &places, &types, &keys), &broken));
+    let known = bound::Known { graph: &graph, vocabulary, places: &places, types: &types, keys: &keys };
+    diagnostics.extend(bound::check(&known, &broken));
     if !diagnostics.iter().any(Diagnostic::is_error) {
         diagnostics.extend(cycle::without_tick(&graph, &places));
     }

@@ -1,191 +1,220 @@
-//! Which fields identify an element: from `#[unique]`, `#[fd]` and quorums, followed through the operators.
+//! Unique keys: the fields that identify an element, and for how long they do.
 //!
-//! One pass in the order of the graph. Nothing is assumed of what comes back on a cycle, so no induction is needed.
+//! The back ends free the state of joins and quorums on this evidence, so a false key loses results. One pass applies the
+//! [`KeyEffect`] of each operator. It assumes nothing about the elements that return on a cycle, so it needs no induction.
 
-use super::Vocabulary;
-use super::closure::lineage::{self, Path};
+use super::closure::copies::{Copies, Passing};
+use super::closure::lineage::Path;
 use super::graph::Graph;
 use super::place::{Clock, Place};
-use crate::op::builtin_aggregate;
-use crate::positions::is_enumerate;
-use crate::{Closure, Fact, LocationKind, Op, OperatorId, Shape, Ty};
+use super::transparency::Cause;
+use super::{Transparency, Vocabulary};
+use crate::guarantees::restarting;
+use crate::guarantees::transfer::{KeyEffect, Transfer};
+use crate::{Closure, Fact, LocationId, LocationKind, OperatorId, Shape, Ty};
+use std::cell::OnceCell;
+use std::collections::BTreeSet;
 
-/// Keys kept for one stream.
+/// The largest number of keys of one stream.
 const KEYS_MAX: usize = 4;
-/// Fields of one key.
-const FIELDS_MAX: usize = 16;
-/// How deep a part is taken apart to follow it field by field.
-const TAKEN_APART_MAX: usize = 4;
 
-/// Sets of fields no two elements agree on.
-type Key = Vec<Path>;
+/// The paths of fields on which no two elements agree.
+type Fields = Vec<Path>;
 
-/// The keys of every stream.
-pub(super) struct Keys(Vec<Vec<Key>>);
-
-/// The evidence that a key is derived from.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Evidence {
-    /// All facts and operators.
-    Any,
-    /// Only what rules out a copy of an element: neither `#[fd]` nor a `unique` within a tick does.
-    NoCopies,
+/// The period within which a key does not repeat.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Scope {
+    /// One tick, epoch or round.
+    Tick,
+    /// The key rests on an operator's state, and ends when a restart loses that state.
+    Incarnation,
+    /// The whole run, as the author declares.
+    Run,
 }
+
+#[derive(Clone)]
+struct Key {
+    fields: Fields,
+    scope: Scope,
+}
+
+/// The keys of one stream.
+#[derive(Clone, Default)]
+struct StreamKeys {
+    keys: Vec<Key>,
+    /// True if clients may retry elements. Two elements with the same key are then copies of each other.
+    has_retries: bool,
+}
+
+impl StreamKeys {
+    /// Moves each key to other fields, or drops it.
+    fn moved(&self, to: impl Fn(&Fields) -> Option<Fields>) -> Self {
+        let keys = self.keys.iter().filter_map(|key| Some(Key { fields: to(&key.fields)?, scope: key.scope }));
+        Self { keys: keys.collect(), has_retries: self.has_retries }
+    }
+
+    /// Drops the keys that end with `scope`.
+    fn outlasting(mut self, scope: Scope) -> Self {
+        self.keys.retain(|key| key.scope > scope);
+        self
+    }
+
+    /// Returns the longest scope in which the component `part` is a key, apart from retries.
+    fn scope_of(&self, part: &str) -> Option<Scope> {
+        let is_within = |key: &&Key| key.fields.iter().all(|path| path.first().is_some_and(|first| first == part));
+        self.keys.iter().filter(is_within).map(|key| key.scope).max()
+    }
+}
+
+/// The keys of every stream. Those of a stream in a tick may hold only for that tick.
+pub(super) struct Keys(Vec<StreamKeys>);
 
 impl Keys {
-    /// Reads the facts of a program and follows them.
+    /// Reads the facts of a program, and follows them through its operators.
     pub fn of(graph: &Graph, vocabulary: &Vocabulary, places: &[Place], types: &[Ty]) -> Self {
-        Self::from(Evidence::Any, graph, vocabulary, places, types)
-    }
-
-    /// Finds the keys that also rule out copies of an element.
-    pub fn without_copies(graph: &Graph, vocabulary: &Vocabulary, places: &[Place], types: &[Ty]) -> Self {
-        Self::from(Evidence::NoCopies, graph, vocabulary, places, types)
-    }
-
-    fn from(evidence: Evidence, graph: &Graph, vocabulary: &Vocabulary, places: &[Place], types: &[Ty]) -> Self {
-        let mut keys = Keys(vec![Vec::new(); places.len()]);
-        for id in &graph.order {
-            let mut found = keys.stated(evidence, graph, vocabulary, types, *id);
-            let is_per_tick = graph.op(*id).op == Op::Unique && matches!(places[id.index()].clock, Clock::Inside(_));
-            match graph.input(*id, 0).filter(|_| is_per_tick && evidence == Evidence::NoCopies) {
-                Some(input) => found.extend(keys.0[input.index()].clone()),
-                None => found.extend(keys.derived(graph, vocabulary, places, types, *id)),
-            }
-            found.retain(|key| key.len() <= FIELDS_MAX);
-            found.truncate(KEYS_MAX);
-            keys.0[id.index()] = found;
+        let (restarting, transparency) = (restarting(graph.program), OnceCell::new());
+        let pass = Pass { graph, vocabulary, places, types, restarting, transparency };
+        let mut all = vec![StreamKeys::default(); places.len()];
+        for id in graph.order.iter().copied() {
+            let derived = graph.input(id, 0).map(|input| pass.derived(&all, id, input)).unwrap_or_default();
+            all[id.index()] = StreamKeys {
+                keys: pass.declared(id).into_iter().chain(derived.keys).take(KEYS_MAX).collect(),
+                has_retries: derived.has_retries || graph.op(id).facts.contains(&Fact::AtLeastOnce),
+            };
         }
-        keys
+        Self(all)
     }
 
-    /// Whether no two elements agree on their component `part`.
+    /// Returns whether no two elements agree on their component `part`.
     pub fn are_unique(&self, id: OperatorId, part: &str) -> bool {
-        self.0[id.index()].iter().any(|key| key.iter().all(|path| path.first().is_some_and(|first| first == part)))
+        !self.has_retries(id) && self.0[id.index()].scope_of(part).is_some()
     }
 
-    /// Whether no two elements are equal.
+    /// Returns whether no two elements are equal, apart from retries.
     pub fn are_different(&self, id: OperatorId) -> bool {
-        !self.0[id.index()].is_empty()
+        !self.0[id.index()].keys.is_empty()
     }
 
-    /// Whether no member sends two of the `votes` for which `quorum_key` gives the same result.
+    /// Returns whether the stream is known to have the retries of clients.
+    pub fn has_retries(&self, id: OperatorId) -> bool {
+        self.0[id.index()].has_retries
+    }
+
+    /// Returns whether no member sends two of the `votes` for which `quorum_key` gives the same result.
     pub fn votes_once(&self, vocabulary: &Vocabulary, types: &[Ty], votes: OperatorId, quorum_key: &Closure) -> bool {
-        let copies = quorum_key.parsed().map_or(Vec::new(), |closure| lineage::copies(&closure, false));
         let vote = field_type(vocabulary, &types[votes.index()], "1");
-        self.0[votes.index()].iter().any(|key| followed(vocabulary, &vote, &for_one_member(key), &copies).is_some())
+        quorum_key.parsed().filter(|_| !self.has_retries(votes)).is_some_and(|closure| {
+            let copies = Copies::of(vocabulary, &vote, &closure, Passing::Borrowed);
+            self.0[votes.index()].keys.iter().any(|key| copies.find(&for_one_member(&key.fields)).is_some())
+        })
     }
 
-    /// Returns whether `function` gives a different result for each element of the stream `id`, whose type is `ty`.
+    /// Returns whether `function` gives a different result for each distinct element of the stream `id`, whose type is `ty`.
     pub fn identifies(&self, vocabulary: &Vocabulary, ty: &Ty, id: OperatorId, function: &syn::ExprClosure) -> bool {
-        let copies = lineage::copies(function, false);
-        self.0[id.index()].iter().any(|key| followed(vocabulary, ty, key, &copies).is_some())
-    }
-
-    /// What the author says of the operator's result.
-    fn stated(
-        &self,
-        evidence: Evidence,
-        graph: &Graph,
-        vocabulary: &Vocabulary,
-        types: &[Ty],
-        id: OperatorId,
-    ) -> Vec<Key> {
-        let path = |name: &String| vocabulary.field_path(&types[id.index()], name);
-        let key = |fact: &Fact| match fact {
-            Fact::Fd { .. } if evidence == Evidence::NoCopies => None,
-            Fact::Unique(names) | Fact::Fd { determinant: names, .. } => names.iter().map(path).collect(),
-            _ => None,
-        };
-        graph.op(id).facts.iter().filter_map(key).collect()
-    }
-
-    fn derived(
-        &self,
-        graph: &Graph,
-        vocabulary: &Vocabulary,
-        places: &[Place],
-        types: &[Ty],
-        id: OperatorId,
-    ) -> Vec<Key> {
-        let Some(input) = graph.input(id, 0) else { return Vec::new() };
-        let before = &self.0[input.index()];
-        let through = |closure: &Closure, optional| {
-            if before.is_empty() {
-                return Vec::new();
-            }
-            let copies = closure.parsed().map_or(Vec::new(), |closure| lineage::copies(&closure, optional));
-            let followed = |key: &Key| followed(vocabulary, &types[input.index()], key, &copies);
-            before.iter().filter_map(followed).collect()
-        };
-        match &graph.op(id).op {
-            op if is_enumerate(op) && counts_all(places[id.index()]) => {
-                let position = vec![vec![String::from("0")]];
-                std::iter::once(position).chain(before.iter().map(|key| within("1", key))).collect()
-            }
-            Op::Quorum { .. } => vec![whole(&types[id.index()])],
-            Op::Unique => before.iter().cloned().chain([whole(&types[id.index()])]).collect(),
-            // An element that is unique in one epoch or round may be repeated in the next.
-            Op::AllTicks if graph.scope(places[input.index()].clock).is_some() => Vec::new(),
-            Op::Window { .. } | Op::Late | Op::Write(_) => before.clone(),
-            Op::Read { .. } | Op::NextRound | Op::Number { .. } => Vec::new(),
-            Op::Map(f) => through(f, false),
-            Op::FilterMap(f) => through(f, true),
-            Op::Filter(_) | Op::ArrivalOrder | Op::PersistTo { .. } | Op::Batch(_) | Op::AllTicks => before.clone(),
-            Op::FilterIfSome
-            | Op::FilterIfNone
-            | Op::Inspect(_)
-            | Op::Ready
-            | Op::Unordered
-            | Op::Entries
-            | Op::Sort
-            | Op::AntiJoin => before.clone(),
-            Op::Barrier(step) if step.passes_elements() => before.clone(),
-            Op::Barrier(_) => Vec::new(),
-            Op::AllTicksAtomic | Op::EndAtomic => before.clone(),
-            Op::Exchange { .. } | Op::Gather { .. } | Op::Replicate { .. } => before.clone(),
-            Op::Deal { .. } => before.iter().map(|key| within("1", key)).collect(),
-            Op::CrossSingleton => before.iter().map(|key| within("0", key)).collect(),
-            Op::Enumerate | Op::KeyBy(_) => before.iter().map(|key| within("1", key)).collect(),
-            Op::Values => before.iter().filter_map(|key| key.iter().map(|path| inside("1", path)).collect()).collect(),
-            Op::Send { .. } | Op::Broadcast { .. } => self.arrived(graph, places, input, before.clone()),
-            Op::Demux { .. } => self.arrived(graph, places, input, before.iter().map(for_one_member).collect()),
-            Op::Join { .. } if graph.inputs(id).take(2).all(|side| self.are_unique(side, "0")) => {
-                vec![vec![vec![String::from("0")]]]
-            }
-            // Of these nothing is known, or an element may come for several.
-            Op::Join { .. } | Op::CrossProduct | Op::Union | Op::FlatMap(_) | Op::Keys | Op::Merge => Vec::new(),
-            Op::Fold { .. } | Op::Reduce(_) | builtin_aggregate!() | Op::First | Op::Last => Vec::new(),
-            Op::Scan { .. } | Op::Output { .. } | Op::Snapshot(_) | Op::Persist | Op::Delta => Vec::new(),
-            Op::UnwrapOr | Op::DeferTick { .. } => Vec::new(),
-            Op::Input { .. } | Op::Interval { .. } | Op::SourceIter { .. } | Op::Random { .. } => Vec::new(),
-            Op::Recover { .. } | Op::RecoverPart { .. } | Op::FirstTick(_) | Op::Members { .. } => Vec::new(),
-        }
-    }
-
-    /// Keys after a hop: the sender of a cluster is a part of them, a client is not.
-    fn arrived(&self, graph: &Graph, places: &[Place], input: OperatorId, keys: Vec<Key>) -> Vec<Key> {
-        match places[input.index()].at.and_then(|from| graph.family(from)) {
-            None => Vec::new(),
-            Some((_, LocationKind::External)) => keys.iter().map(|key| within("1", key)).collect(),
-            // The next incarnation of a member may send the same again.
-            Some((from, _)) if graph.program.rejoins(from) => Vec::new(),
-            Some((_, LocationKind::Cluster { .. })) => {
-                let sender = vec![String::from("0")];
-                keys.iter().map(|key| within("1", key).into_iter().chain([sender.clone()]).collect()).collect()
-            }
-            Some(_) => keys,
-        }
+        let is_copied = |key: &Key| Copies::of(vocabulary, ty, function, Passing::Borrowed).find(&key.fields).is_some();
+        self.0[id.index()].keys.iter().any(is_copied)
     }
 }
 
-/// Whether an `enumerate` at this place gives each position once: in a tick, and for each key, it begins anew.
-fn counts_all(place: Place) -> bool {
-    place.shape != Some(Shape::Keyed) && !matches!(place.clock, Clock::Inside(_))
+struct Pass<'a> {
+    graph: &'a Graph<'a>,
+    vocabulary: &'a Vocabulary,
+    places: &'a [Place],
+    types: &'a [Ty],
+    restarting: BTreeSet<LocationId>,
+    /// `None` if no item can change a codec.
+    transparency: OnceCell<Option<Transparency>>,
+}
+
+impl Pass<'_> {
+    /// Returns the keys that the author declares. An `#[fd]` is no key, because many elements may agree on both of its sides.
+    fn declared(&self, id: OperatorId) -> Vec<Key> {
+        let path = |name: &String| self.vocabulary.field_path(&self.types[id.index()], name);
+        let fields = |fact: &Fact| if let Fact::Unique(names) = fact { names.iter().map(path).collect() } else { None };
+        self.graph.op(id).facts.iter().filter_map(fields).map(|fields| Key { fields, scope: Scope::Run }).collect()
+    }
+
+    fn derived(&self, known: &[StreamKeys], id: OperatorId, input: OperatorId) -> StreamKeys {
+        let (before, place) = (&known[input.index()], self.places[id.index()]);
+        // This is how long the operator's own state lasts.
+        let scope = if matches!(place.clock, Clock::Inside(_)) { Scope::Tick } else { Scope::Incarnation };
+        let first = |scope| Key { fields: vec![vec![String::from("0")]], scope };
+        let distinct = || Key { fields: whole(&self.types[id.index()]), scope };
+        let mapped = |closure: &Closure, passing| {
+            let closure = (!before.keys.is_empty()).then(|| closure.parsed()).flatten();
+            let copies = closure.map(|it| Copies::of(self.vocabulary, &self.types[input.index()], &it, passing));
+            before.moved(|fields| copies.as_ref()?.find(fields))
+        };
+        // A retry may get another partner, and is then no longer a copy.
+        let paired = |part| before.moved(|fields| (!before.has_retries).then(|| within(part, fields)));
+        match Transfer::of(&self.graph.op(id).op).keys {
+            KeyEffect::Lost => StreamKeys::default(),
+            KeyEffect::Kept => before.clone(),
+            KeyEffect::Mapped(closure) => mapped(closure, Passing::Owned),
+            KeyEffect::MappedIfSome(closure) => mapped(closure, Passing::OwnedToOption),
+            KeyEffect::Grouped => before.moved(|fields| Some(within("1", fields))),
+            KeyEffect::Ungrouped => before.moved(|fields| fields.iter().map(|path| inside("1", path)).collect()),
+            KeyEffect::Paired(part) => paired(part),
+            // Each key counts from zero.
+            KeyEffect::Numbered if place.shape == Some(Shape::Keyed) => StreamKeys::default(),
+            KeyEffect::Numbered => {
+                StreamKeys { keys: [vec![first(scope)], paired("1").keys].concat(), has_retries: false }
+            }
+            KeyEffect::Deduplicated => {
+                let limit = if before.has_retries { scope } else { Scope::Run };
+                let kept =
+                    before.keys.iter().map(|key| Key { fields: key.fields.clone(), scope: key.scope.min(limit) });
+                StreamKeys { keys: kept.chain([distinct()]).collect(), has_retries: false }
+            }
+            KeyEffect::Distinct => StreamKeys { keys: vec![distinct()], has_retries: false },
+            KeyEffect::Joined => {
+                let sides = || self.graph.inputs(id).take(2).map(|side| &known[side.index()]);
+                let shortest = sides().map(|side| side.scope_of("0")).min().flatten();
+                StreamKeys { keys: Vec::from_iter(shortest.map(first)), has_retries: sides().any(|it| it.has_retries) }
+            }
+            // Even a declared key holds only for one epoch or round.
+            KeyEffect::LeftTick if self.graph.scope(self.places[input.index()].clock).is_some() => {
+                StreamKeys::default()
+            }
+            KeyEffect::LeftTick => before.clone().outlasting(Scope::Tick),
+            KeyEffect::Sent => self.arrived(id, input, before.clone()),
+            KeyEffect::Addressed => self.arrived(id, input, before.moved(|fields| Some(for_one_member(fields)))),
+        }
+    }
+
+    /// Returns the keys behind the network operator `hop`. The ID of a member becomes part of them, but that of a client does not.
+    fn arrived(&self, hop: OperatorId, input: OperatorId, sent: StreamKeys) -> StreamKeys {
+        let sender = self.places[input.index()].at.and_then(|from| self.graph.family(from));
+        // The next incarnation of a member may be sent the same input again.
+        let Some((from, kind)) = sender.filter(|(from, _)| !self.graph.program.rejoins(*from)) else {
+            return StreamKeys::default();
+        };
+        let sent = if self.restarting.contains(&from) { sent.outlasting(Scope::Incarnation) } else { sent };
+        sent.moved(|fields| {
+            let fields = match kind {
+                LocationKind::External => within("1", fields),
+                LocationKind::Cluster { .. } => [within("1", fields), vec![vec![String::from("0")]]].concat(),
+                LocationKind::Process | LocationKind::Helper { .. } => fields.clone(),
+            };
+            (!fields.iter().any(|path| self.has_lossy_codec(hop, path))).then_some(fields)
+        })
+    }
+
+    /// Returns whether the program gives a field's type a codec under which different values may arrive as equal ones.
+    fn has_lossy_codec(&self, id: OperatorId, path: &Path) -> bool {
+        let program = self.graph.program;
+        let names_serde = || program.items.iter().any(|item| item.text.contains("serde"));
+        let transparency =
+            self.transparency.get_or_init(|| names_serde().then(|| Transparency::of(program, self.vocabulary)));
+        let opaque = transparency
+            .as_ref()
+            .and_then(|it| it.check(&type_at(self.vocabulary, &self.types[id.index()], path)).err());
+        opaque.is_some_and(|opaque| matches!(opaque.cause, Cause::Attribute(_) | Cause::OwnCodec))
+    }
 }
 
 /// The key of elements of which no two are equal.
-fn whole(ty: &Ty) -> Key {
+fn whole(ty: &Ty) -> Fields {
     match ty {
         Ty::Tuple(items) => {
             let fields = items.iter().enumerate().filter(|(_, item)| **item != Ty::unit());
@@ -196,7 +225,7 @@ fn whole(ty: &Ty) -> Key {
 }
 
 /// The key of what stands in the component `part` of a pair.
-fn within(part: &str, key: &Key) -> Key {
+fn within(part: &str, key: &Fields) -> Fields {
     key.iter().map(|path| [part.to_string()].into_iter().chain(path.iter().cloned()).collect()).collect()
 }
 
@@ -207,41 +236,13 @@ fn inside(part: &str, path: &Path) -> Option<Path> {
 }
 
 /// The key of a pair `(member, element)`, once the member is fixed.
-fn for_one_member(key: &Key) -> Key {
+fn for_one_member(key: &Fields) -> Fields {
     key.iter().filter_map(|path| if path.is_empty() { Some(Path::new()) } else { inside("1", path) }).collect()
 }
 
-/// The key in a closure's result, when the result contains all its fields.
-fn followed(vocabulary: &Vocabulary, ty: &Ty, key: &Key, copies: &[(Path, Path)]) -> Option<Key> {
-    let mut result = Key::new();
-    for path in key {
-        let mut part = ty.clone();
-        for field in path {
-            part = field_type(vocabulary, &part, field);
-        }
-        follow(vocabulary, &part, path, copies, TAKEN_APART_MAX, &mut result)?;
-    }
-    Some(result)
-}
-
-fn follow(
-    vocabulary: &Vocabulary,
-    part: &Ty,
-    path: &Path,
-    copies: &[(Path, Path)],
-    depth: usize,
-    result: &mut Key,
-) -> Option<()> {
-    if let Some((to, from)) = copies.iter().find(|(_, from)| path.starts_with(from)) {
-        result.push(to.iter().chain(&path[from.len()..]).cloned().collect());
-        return (result.len() <= FIELDS_MAX).then_some(());
-    }
-    let depth = depth.checked_sub(1)?;
-    let fields = vocabulary.fields_of(part).filter(|_| vocabulary.is_closed(part))?;
-    fields.iter().try_for_each(|(name, ty)| {
-        let path = path.iter().cloned().chain([name.clone()]).collect();
-        follow(vocabulary, ty, &path, copies, depth, result)
-    })
+/// Returns the type of the part of `ty` at `path`.
+pub(super) fn type_at(vocabulary: &Vocabulary, ty: &Ty, path: &[String]) -> Ty {
+    path.iter().fold(ty.clone(), |part, field| field_type(vocabulary, &part, field))
 }
 
 pub(super) fn field_type(vocabulary: &Vocabulary, ty: &Ty, field: &str) -> Ty {

@@ -59,6 +59,8 @@ mod workload;
 use crate::{Diagnostic, Program};
 pub use bound::{is_own_growth, joins_that_free, keeps_all, operators_that_free};
 pub use closed::{Closedness, closedness, is_determined};
+#[doc(hidden)]
+pub use closure::copies::{PUBLIC_INPUT, may_disclose_input};
 pub use closure::{result_type, stage_type};
 pub use constant::constants;
 pub use dependency::{Dependency, dependencies};

@@ -8,7 +8,7 @@
 //!   has the order of the stream before that `exchange`.
 
 use super::{entered, is_finite};
-use crate::connectors::{LINES, leading_function};
+use crate::connectors::{LINES, constructor};
 use crate::{Closure, Kind, LocationId, LocationKind, Op, OperatorId, Program, Stream, TickKind};
 use std::collections::BTreeSet;
 
@@ -18,7 +18,7 @@ const MARK: &str = "#[split] ";
 
 /// Returns whether an operator has a connector with `#[split]`.
 pub fn is_marked(op: &Op) -> bool {
-    op.closures().iter().any(|closure| closure.text().contains(MARK) && closure.has_attribute(ATTRIBUTE))
+    op.closures().iter().any(|closure| closure.has_attribute(ATTRIBUTE))
 }
 
 /// Returns a `read_from` or `write_to` with or without `#[split]`. Other operators stay as they are.
@@ -46,9 +46,9 @@ pub fn relocated(mut op: Op, to: LocationId) -> Op {
 /// Returns `None` unless partitions can run all of them: the program is finite, the file is text, and its rows reach `whole` or
 /// `windows` through stateless operators with one input. Late elements must enter no epoch, because that could not pace the file.
 pub fn feed(program: &Program, readers: &[Vec<OperatorId>], read: OperatorId) -> Option<Vec<OperatorId>> {
-    let Op::Read { source, at, .. } = &program.operator(read).op else { return None };
+    let op @ Op::Read { at, .. } = &program.operator(read).op else { return None };
     let root = program.location(program.family(*at));
-    let is_text = matches!(leading_function(source.text().split_once("|| ")?.1), Some("csv" | "json_lines" | LINES));
+    let is_text = matches!(constructor(op), Some("csv" | "json_lines" | LINES));
     let (mut found, mut open, mut late) = (vec![read], readers[read.index()].clone(), Vec::new());
     while let Some(id) = open.pop() {
         let (operator, next) = (program.operator(id), readers[id.index()].iter().copied());

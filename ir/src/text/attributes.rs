@@ -42,7 +42,7 @@ const WISHES: [(&str, &str); 7] = [
 /// The attributes that only the helpers of a plan have.
 const OF_HELPERS: [(&str, &str); 2] = [("striped", "#[striped]"), ("with_root", "#[with_root]")];
 /// What may stand on a closure.
-const HINTS: [&str; 5] = ["commutative", "idempotent", "monotone", "cost_ns", "weight"];
+const HINTS: [&str; 6] = ["commutative", "idempotent", "monotone", "cost_ns", "weight", "public_input"];
 /// The attribute that tells apart closures with the same text. Only the text of a program in Rust needs it.
 const DISTINCT: &str = "distinct";
 

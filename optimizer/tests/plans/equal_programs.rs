@@ -12,10 +12,11 @@ const HEAD: &str = "use std::collections::BTreeMap;
     process front; process back; external clients;";
 
 /// The stages that keep the type of a request, `(ClientId, u64)`. The filter reads only a field that the maps copy.
-const MAPS: [&str; 2] = ["map(|(c, n)| (c, n ^ 5))", "map(#[cost_ns(5_000)] |(c, n)| (c, n ^ 9))"];
-const FILTER: &str = "filter(|(c, _)| *c != ClientId::new(7))";
+const MAPS: [&str; 2] =
+    ["map(#[public_input] |(c, n)| (c, n ^ 5))", "map(#[cost_ns(5_000)] #[public_input] |(c, n)| (c, n ^ 9))"];
+const FILTER: &str = "filter(#[public_input] |(c, _)| *c != ClientId::new(7))";
 /// A stage that makes a request much larger.
-const WIDEN: &str = "map(|(c, n)| (c, [[n; 25]; 20]))";
+const WIDEN: &str = "map(#[public_input] |(c, n)| (c, [[n; 25]; 20]))";
 const EVENT_STAGES: [&str; 4] = [
     "map(|event| match event { Event::Limit(limit) => Event::Limit(limit.min(99)), other => other })",
     "filter_map(|event| match event { Event::Limit(7) => None, other => Some(other) })",
@@ -185,8 +186,10 @@ fn members_send_the_input_of_a_map_that_widens_it() {
         let out = $.arrival_order().scan(|| 0u64, |last, (_, (c, page)), out| { *last = last.wrapping_mul(31) ^ page[0][0]; out.push((c, *last)); });
         clients.output("out", out);"#;
     let text = format!("fn page(n: u64) -> [[u64; 25]; 20] {{ [[n; 25]; 20] }} {text}");
-    let forms =
-        ["ids.map(|(c, n)| (c, page(n))).send(back)", "ids.send(back).map(|(from, (c, n))| (from, (c, page(n))))"];
+    let forms = [
+        "ids.map(#[public_input] |(c, n)| (c, page(n))).send(back)",
+        "ids.send(back).map(|(from, (c, n))| (from, (c, page(n))))",
+    ];
     check_forms(&text, forms, 3.0);
 }
 

@@ -19,6 +19,7 @@ mod fusing;
 mod gains;
 mod gathering;
 mod grounded;
+mod guarantees;
 mod key_orders;
 mod keys;
 mod large;

@@ -3,8 +3,8 @@
 //! A commit waits only for the logs of the processes that its element has passed through. So if an input has several results, of which one
 //! may be committed, the others must reach their durable state without leaving the process.
 
-use super::Encoded;
 use super::logs::reached;
+use super::source::Source;
 use crate::language::condition::Condition;
 use rustc_hash::FxHashSet;
 use suki_ir::durability::{Durability, has_state};
@@ -24,16 +24,16 @@ pub(super) struct Commits {
 }
 
 impl Commits {
-    pub(super) fn of(encoded: &Encoded) -> Self {
-        let (program, mut found) = (encoded.program(), Self::default());
-        if encoded.conditions.hold(Condition::CommitsCoverState) {
-            program.location_ids().filter(|at| program.location(*at).wishes.lazy).for_each(|at| found.add(encoded, at));
+    pub(super) fn of(source: Source<'_>) -> Self {
+        let (program, mut found) = (source.program, Self::default());
+        if source.conditions.hold(Condition::CommitsCoverState) {
+            program.location_ids().filter(|at| program.location(*at).wishes.lazy).for_each(|at| found.add(source, at));
         }
         found
     }
 
-    fn add(&mut self, encoded: &Encoded, at: LocationId) {
-        let (program, streams) = (encoded.program(), encoded.streams());
+    fn add(&mut self, source: Source<'_>, at: LocationId) {
+        let (program, streams) = (source.program, source.streams);
         let (durability, readers) = (Durability::of(program, streams), program.consumers());
         let op = |id: OperatorId| &program.operator(id).op;
         let is_here = |id: OperatorId| program.family(streams[id.index()].at) == at;
@@ -41,7 +41,7 @@ impl Commits {
         let inputs = |id: OperatorId| if is_hop(id) { Vec::new() } else { program.operator(id).inputs.clone() };
         let lasting_inputs = |id| inputs(id).into_iter().filter(|input| !durability.is_volatile(*input)).collect();
         let all = |is: &dyn Fn(OperatorId) -> bool| -> Operators {
-            program.operator_ids().filter(|id| encoded.is_needed(*id) && is(*id)).collect()
+            program.operator_ids().filter(|id| source.is_needed(*id) && is(*id)).collect()
         };
         let committed = |commit: &OperatorId| program.operator(*commit).inputs[0];
         let commits = all(&|id| {
@@ -67,7 +67,7 @@ impl Commits {
         let requests = reached(states.iter().copied(), inputs);
         let copies = |id: OperatorId| {
             let all = branches(id);
-            let overlaps = |at: usize| all[..at].iter().any(|other| !encoded.are_exclusive(id, all[at], *other));
+            let overlaps = |at: usize| all[..at].iter().any(|other| !source.are_exclusive(id, all[at], *other));
             all.len() > 1 && (0..all.len()).any(|at| !requests.contains(&all[at]) || overlaps(at))
         };
         let shared = &before_commit & &before_state;

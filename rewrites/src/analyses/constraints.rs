@@ -75,7 +75,7 @@ pub(super) fn constraints(program: &Program, vocabulary: &Vocabulary, conditions
 }
 
 fn is_key(fact: &Fact) -> bool {
-    matches!(fact, Fact::Unique(_) | Fact::Fd { .. })
+    matches!(fact, Fact::Unique(_))
 }
 
 /// Clears `has_needed_fact` where the same operators free their state without the fact, starting from the last operator.
@@ -184,7 +184,7 @@ impl Encoded {
 
     /// Returns whether the key of an element is the same before and after encoding.
     pub(crate) fn is_routable(&self, stream: Id) -> bool {
-        self.is_transparent(stream) || self.transparency.check(self.checked_type(stream)).is_ok()
+        self.is_transparent(stream) || self.source_facts.transparency.check(self.checked_type(stream)).is_ok()
     }
 
     /// Returns the element type as the checker knows it. For an open stream, that is only the type that inference found in the source.
@@ -195,7 +195,9 @@ impl Encoded {
 
     /// Returns whether values of a type survive encoding.
     pub(crate) fn is_transparent_type(&self, ty: &Rc<Ty>) -> bool {
-        self.transparent.get(ty, || permits(self.conditions, self.transparency.check_channel(ty).err()))
+        self.caches
+            .transparent
+            .get(ty, || permits(self.conditions, self.source_facts.transparency.check_channel(ty).err()))
     }
 
     /// Returns whether stateless operators cannot panic on any value of the type of `input`.
@@ -213,7 +215,8 @@ impl Encoded {
             let next = |ty: Ty, stage| is_total(stage, &ty).then(|| stage_type(&self.vocabulary, stage, &ty));
             stages.iter().try_fold((*element).clone(), next).is_some()
         };
-        !self.conditions.hold(Condition::TotalClosures) || self.total.get(&(stages.to_vec(), element.clone()), find)
+        !self.conditions.hold(Condition::TotalClosures)
+            || self.caches.total.get(&(stages.to_vec(), element.clone()), find)
     }
 
     /// Returns whether a node reads an open stream, whose type it may decide.

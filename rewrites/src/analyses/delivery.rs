@@ -1,8 +1,7 @@
 //! The classes that delivery guarantees restrict: sender order, watermarks, `source_iter`, siblings and commits.
 
-use super::commits::Commits;
 use super::logs::reached;
-use super::siblings::Siblings;
+use super::source::SourceFacts;
 use super::{Constraints, Encoded};
 use crate::analyses::keys;
 use crate::language::condition::Condition;
@@ -45,7 +44,7 @@ impl Restricted {
                 found.unmoved.extend(streams.map(because(condition)));
             }
         }
-        let Encoded { siblings, commits, .. } = encoded;
+        let SourceFacts { siblings, commits, .. } = &encoded.source_facts;
         found.siblings = encoded.bags_of(&siblings.streams).collect();
         found.unmoved.extend(encoded.bags_of(&siblings.preloading).map(together));
         found.unmoved.extend(encoded.bags_of(&commits.unmoved).map(committed));
@@ -87,9 +86,9 @@ impl Encoded {
         self.frozen.iter().any(|class| self.graph.find(*class) == stream)
     }
 
-    /// Finds the paths that delivery guarantees restrict, and the classes whose readers [`Self::may_rewrite`] protects.
+    /// Finds the classes whose readers [`Self::may_rewrite`] protects, and those that are computed once.
     pub(super) fn restrict_delivery(&mut self) {
-        let (siblings, commits, borders) = (Siblings::of(self), Commits::of(self), self.volatile_borders());
+        let (SourceFacts { siblings, commits, .. }, borders) = (&self.source_facts, self.volatile_borders());
         // A stage that moved before a union would be another stream, without these restrictions.
         let stages = commits.unmoved.iter().map(|id| self.program().operator(*id));
         let operands = stages.filter(|stage| stage.op.kind() != Kind::Hop).flat_map(|stage| &stage.inputs);
@@ -102,7 +101,6 @@ impl Encoded {
             self.constrain(class, Constraints { is_single: true, ..Constraints::default() });
         }
         self.graph.rebuild();
-        (self.siblings, self.commits) = (siblings, commits);
     }
 
     /// Lists the streams before epochs that stay as they are written.
@@ -121,7 +119,7 @@ impl Encoded {
 
     /// Returns whether some state depends on the order of each sender in a stream of the source.
     pub(crate) fn has_sender_order(&self, id: OperatorId) -> bool {
-        self.delivery.by_sender[id.index()] && self.conditions.hold(Condition::SenderOrder)
+        self.source_facts.delivery.by_sender[id.index()] && self.conditions.hold(Condition::SenderOrder)
     }
 
     /// Returns the class of the same elements without their order, if there is one, and else `class`.
@@ -131,7 +129,7 @@ impl Encoded {
 
     /// Lists the bundles that some output needs, and whose condition is in force.
     pub(crate) fn bundles(&self) -> impl Iterator<Item = &Bundle> {
-        self.delivery.bundles.iter().filter(|bundle| {
+        self.source_facts.delivery.bundles.iter().filter(|bundle| {
             let condition = Condition::of_bundle(self.program(), bundle);
             self.conditions.hold(condition) && bundle.ends.iter().any(|end| self.is_needed(*end))
         })

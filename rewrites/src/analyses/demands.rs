@@ -51,7 +51,7 @@ impl Encoded {
         stages: &[Op],
         input: Id,
     ) -> Option<PlaceId> {
-        self.before.get(&(demand.place_id, operator, input), || {
+        self.caches.before.get(&(demand.place_id, operator, input), || {
             let element = &self.graph[input].data.stream().element;
             let distribution = Distribution::Hash(self.graph.analysis.lineage.routing_key(key, stages, element)?);
             Some(self.graph.analysis.payloads.intern_place(Place { role: demand.place.role, distribution }))
@@ -60,7 +60,7 @@ impl Encoded {
 
     /// Returns the hash-partitioned places of `role` at which the stream has been demanded.
     pub fn asked_by_key(&self, role: Role, stream: Id) -> &[PlaceId] {
-        self.asked.get(&(role, stream)).map_or(&[], Vec::as_slice)
+        self.progress.asked.get(&(role, stream)).map_or(&[], Vec::as_slice)
     }
 
     /// Records a demand for a hash-partitioned stream, and returns whether it is new. Returns `false` for other distributions.
@@ -70,7 +70,7 @@ impl Encoded {
         if !matches!(demand.place.distribution, Distribution::Hash(_)) {
             return false;
         }
-        let places = self.asked.entry((demand.place.role, demand.stream)).or_default();
+        let places = self.progress.asked.entry((demand.place.role, demand.stream)).or_default();
         let is_new = !places.contains(&demand.place_id);
         if is_new {
             places.push(demand.place_id);

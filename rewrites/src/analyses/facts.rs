@@ -6,6 +6,7 @@ use crate::analyses::lineage::{Known, Memo, Value};
 use crate::language::{Head, Node, Payloads, PlaceId};
 use crate::{HopKind, Logical};
 use egg::{Analysis, DidMerge, EGraph, Id};
+use std::collections::BTreeSet;
 use std::rc::Rc;
 use suki_ir::check::{Vocabulary, stage_type};
 use suki_ir::op::{ResultOrder, Timing};
@@ -33,6 +34,8 @@ pub struct Context {
     pub(crate) vocabulary: Option<Rc<Vocabulary>>,
     /// The fault domain of each operator that only plans have. Their IDs follow those of the source.
     pub(crate) added: Vec<LocationId>,
+    /// The locations that can restart without their state.
+    pub(crate) restarting: BTreeSet<LocationId>,
     /// Result types of stateless operators, by operator and input type.
     stage_types: Known<(Op, Rc<Ty>), Rc<Ty>>,
 }
@@ -43,6 +46,7 @@ impl Context {
         Self {
             payloads: Payloads::default(),
             lineage: Memo::of(&program),
+            restarting: suki_ir::guarantees::restarting(&program),
             program,
             streams: Rc::new(streams.to_vec()),
             unknown: Rc::new(Ty::Unknown),
@@ -340,8 +344,9 @@ pub(crate) fn kept_keys(context: &Context, logical: &Logical, keys: Vec<Fields>)
     match logical {
         Logical::Forget | Logical::ArrivalOrder { .. } | Logical::Effect { .. } | Logical::Keyed(Op::Unique) => keys,
         Logical::Stateless(stages) => stages.iter().fold(keys, |keys, stage| keys_image(keys, stage, &context.lineage)),
+        // A sender that restarts has forgotten which elements it has emitted.
         Logical::Hop { kind: HopKind::Send | HopKind::Broadcast, from, .. }
-            if context.program.location(*from).kind == LocationKind::Process =>
+            if context.program.location(*from).kind == LocationKind::Process && !context.restarting.contains(from) =>
         {
             keys
         }

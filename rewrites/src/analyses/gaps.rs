@@ -1,8 +1,8 @@
 //! Sequences that one process sends to another, and the gaps that a crash may leave in them.
 //!
 //! After a crash of the sender, the receiver has a prefix. If several partitions send or receive, each channel delivers a prefix of its
-//! share. That is allowed if the order is *free*: an `arrival_order` chose it and no other operator has observed it, so the program could
-//! have produced these elements first.
+//! share. That is allowed if the order is *free*: the guarantees of its stream say so, and no other operator has observed it.
+//! The program could then have produced these elements first.
 
 use super::logs::reached;
 use super::{Encoded, Observed};
@@ -21,8 +21,6 @@ pub(super) struct FreeSend {
     order: OperatorId,
     /// The first `scan` behind it. From there on, the elements of each key must stay in order.
     scan: Option<OperatorId>,
-    /// If the receiver does not read the order: the `send`, and the stages behind it that may move to the sender.
-    unread: FxHashSet<OperatorId>,
 }
 
 /// The streams and channels that free orders affect, computed after the algebraic rules.
@@ -63,41 +61,49 @@ fn sender_of_sequence(encoded: &Encoded, hop: OperatorId) -> Option<LocationId> 
     (sent.order == Order::Total && encoded.program().location(sent.at).kind == LocationKind::Process).then_some(sent.at)
 }
 
-/// Follows the sequence of `hop` back to an `arrival_order` that could have put any of its elements first.
-fn free_send(encoded: &Encoded, readers: &[Vec<OperatorId>], hop: OperatorId) -> Option<FreeSend> {
-    let (program, streams, subset) = (encoded.program(), encoded.streams(), encoded.graph.analysis.lineage.subset());
-    let (mut id, mut scans, mut senders) = (hop, Vec::new(), Vec::new());
-    loop {
-        let operator = program.operator(id);
-        let input = *operator.inputs.first()?;
-        match &operator.op {
-            // Each receiver of a `broadcast` or `demux` could have other gaps.
-            Op::Send { to, .. } if id == hop || encoded.definition(id).is_none() => {
-                let from = sender_of_sequence(encoded, id).filter(|from| !senders.contains(from))?;
-                if !encoded.conditions.hold(Condition::GapsUnobservable) {
-                    return Some(FreeSend { hop, order: input, scan: None, unread: FxHashSet::default() });
-                }
-                senders.push(Some(from).filter(|from| !encoded.recovers(*from) && !encoded.recovers(*to))?);
-            }
-            Op::ArrivalOrder if streams[input.index()].order == Order::None => break,
-            Op::ArrivalOrder | Op::Map(_) | Op::Filter(_) | Op::FilterMap(_) | Op::PersistTo { .. } => {}
-            Op::FlatMap(closure) if subset.returns_option(closure.text()) => {}
-            Op::Scan { step, .. } if subset.emits_at_most_one(step.text()) => scans.push(id),
-            _ => return None,
-        }
-        id = Some(input).filter(|input| readers[input.index()].len() == 1)?;
+/// Finds the free orders of a program that has just been encoded.
+pub(super) fn free_sends(encoded: &Encoded) -> Vec<FreeSend> {
+    encoded.program().operator_ids().filter_map(|hop| free_send(encoded, hop)).collect()
+}
+
+/// Returns each free `send` whose receiver does not read the order, and the stages behind it, which may move to the sender.
+pub(super) fn unread_orders(encoded: &Encoded) -> FxHashSet<OperatorId> {
+    let is_unread = |hop: &OperatorId| {
+        encoded.class(*hop).is_some_and(|class| *encoded.observed(class) == Observed::None)
+            && encoded.definition(*hop).is_none()
+    };
+    let is_stage = |id: &OperatorId| {
+        encoded.program().operator(*id).op.kind() == Kind::Stateless
+            && encoded.streams()[id.index()].order == Order::Total
+    };
+    let stages = |id: OperatorId| encoded.needed_readers()[id.index()].iter().copied().filter(is_stage).collect();
+    reached(encoded.free_sends.iter().map(|send| send.hop).filter(is_unread), stages)
+}
+
+fn free_send(encoded: &Encoded, hop: OperatorId) -> Option<FreeSend> {
+    let (program, guarantees) = (encoded.program(), &encoded.source_facts.guarantees);
+    let (op, input) = (|id| &program.operator(id).op, |id| program.operator(id).inputs[0]);
+    let mut senders = FxHashSet::from_iter([sender_of_sequence(encoded, hop)?]);
+    if !encoded.conditions.hold(Condition::GapsUnobservable) {
+        return matches!(op(hop), Op::Send { .. }).then(|| FreeSend { hop, order: input(hop), scan: None });
     }
+    let order = guarantees[hop].free_order?;
+    let path = Vec::from_iter(std::iter::successors(Some(input(hop)), |id| (*id != order).then(|| input(*id))));
+    let is_private = path.iter().all(|id| encoded.needed_readers()[id.index()].len() == 1);
+    let is_acyclic = path.iter().filter(|id| op(**id).kind() == Kind::Hop).all(|id| {
+        encoded.definition(*id).is_none() && sender_of_sequence(encoded, *id).is_some_and(|from| senders.insert(from))
+    });
+    let scans = Vec::from_iter(path.into_iter().filter(|id| matches!(op(*id), Op::Scan { .. })));
     // A scan that stays on one instance gains nothing.
     let has_tables = |scan: &OperatorId| {
         let operator = program.operator(*scan);
         let head = Logical::Scan { op: operator.op.clone(), keyed: false };
         encoded.class(operator.inputs[0]).is_some_and(|input| entries(encoded, &head, &[input]).is_some())
     };
-    scans.iter().all(has_tables).then(|| FreeSend {
+    (is_private && is_acyclic && scans.iter().all(has_tables)).then(|| FreeSend {
         hop,
-        order: id,
+        order,
         scan: scans.last().copied(),
-        unread: FxHashSet::default(),
     })
 }
 
@@ -114,24 +120,6 @@ fn up_to_hop(encoded: &Encoded, first: Id, hop: OperatorId) -> FxHashSet<Id> {
 }
 
 impl Encoded {
-    /// Finds the free orders of a program that has just been encoded.
-    pub(super) fn find_free_sends(&mut self) {
-        let hops = Vec::from_iter(self.program().operator_ids().filter(|id| sender_of_sequence(self, *id).is_some()));
-        let readers = if hops.is_empty() { Vec::new() } else { self.needed_readers() };
-        self.free_sends = hops.into_iter().filter_map(|hop| free_send(self, &readers, hop)).collect();
-        for position in 0..self.free_sends.len() {
-            let hop = self.free_sends[position].hop;
-            let is_unread = self.class(hop).is_some_and(|class| *self.observed(class) == Observed::None);
-            let is_stage = |id: &OperatorId| {
-                self.program().operator(*id).op.kind() == Kind::Stateless
-                    && self.streams()[id.index()].order == Order::Total
-            };
-            let stages = |id: OperatorId| readers[id.index()].iter().copied().filter(is_stage).collect();
-            let unread = reached((is_unread && self.definition(hop).is_none()).then_some(hop), stages);
-            self.free_sends[position].unread = unread;
-        }
-    }
-
     /// Returns whether the source sends `stream` in a free order.
     pub(crate) fn has_free_order(&self, stream: Id) -> bool {
         self.free_sends.iter().any(|send| self.is_class_of(self.program().operator(send.hop).inputs[0], stream))
@@ -139,7 +127,7 @@ impl Encoded {
 
     /// Returns whether `received` arrives in an order that the sender may discard.
     pub(crate) fn has_unread_order(&self, received: Id) -> bool {
-        self.free_sends.iter().flat_map(|send| &send.unread).any(|id| self.is_class_of(*id, received))
+        self.unread_orders.iter().any(|id| self.is_class_of(*id, received))
     }
 
     /// Returns whether a plan may send `stream` in shares, as far as crashes are concerned.
@@ -158,9 +146,7 @@ impl Encoded {
     }
 
     /// Returns for each operator the readers that some output needs.
-    pub(crate) fn needed_readers(&self) -> Vec<Vec<OperatorId>> {
-        let mut readers = self.program().consumers();
-        readers.iter_mut().for_each(|readers| readers.retain(|reader| self.is_needed(*reader)));
-        readers
+    pub(crate) fn needed_readers(&self) -> &[Vec<OperatorId>] {
+        &self.source_facts.readers
     }
 }

@@ -28,7 +28,7 @@ impl KeyOrders {
     pub(super) fn of(encoded: &Encoded) -> Self {
         let (program, mut found) = (encoded.program(), Self::default());
         for id in program.operator_ids() {
-            for class in encoded.classes_of(id).filter(|_| encoded.keys_in_order[id.index()]) {
+            for class in encoded.classes_of(id).filter(|_| encoded.source_facts.keys_in_order[id.index()]) {
                 found.kept.entry(class).or_default().push(id);
             }
             if key_order::key(&program.operator(id).op).is_none() {
@@ -67,7 +67,7 @@ impl Encoded {
     pub(super) fn ordered_by_key(&self) -> Vec<OperatorId> {
         let program = self.program();
         let key_bys = program.operator_ids().filter(|id| key_order::key(&program.operator(*id).op).is_some());
-        let kept = program.operator_ids().filter(|id| self.keys_in_order[id.index()]);
+        let kept = program.operator_ids().filter(|id| self.source_facts.keys_in_order[id.index()]);
         key_bys.flat_map(|id| [program.operator(id).inputs[0], id]).chain(kept).collect()
     }
 
@@ -84,7 +84,7 @@ impl Encoded {
             return true;
         };
         let (program, streams, subset) = (self.program(), self.streams(), self.graph.analysis.lineage.subset());
-        let is_kept = |id: OperatorId| self.keys_in_order[id.index()];
+        let is_kept = |id: OperatorId| self.source_facts.keys_in_order[id.index()];
         !self.conditions.hold(Condition::SenderOrder)
             || operators.iter().all(|id| {
                 let route = apply(&subset.over(&streams[id.index()].element), key, &Value::Element);

@@ -16,7 +16,7 @@ impl Encoded {
     pub(crate) fn note_alternative_keys(&self, stream: Id, keys: &[Key]) {
         let widths = Vec::from_iter(keys.iter().map(|key| self.width(&self.key_type(stream, key), 0)));
         let widest = widths.iter().copied().max().unwrap_or(0);
-        let mut omitted = self.omitted_fields.borrow_mut();
+        let mut omitted = self.caches.omitted_fields.borrow_mut();
         for (key, width) in keys.iter().zip(widths) {
             let known = omitted.entry(stream).or_default().entry(key.clone()).or_insert(u32::MAX);
             *known = (widest - width).min(*known);
@@ -26,7 +26,7 @@ impl Encoded {
     /// Returns the number of fields of an operator's key that `key` omits, or 0 if no operator has chosen it for `stream`.
     #[doc(hidden)]
     pub fn omitted_fields(&self, stream: Id, key: &Key) -> u32 {
-        self.omitted_fields.borrow().get(&stream).and_then(|keys| keys.get(key)).copied().unwrap_or(0)
+        self.caches.omitted_fields.borrow().get(&stream).and_then(|keys| keys.get(key)).copied().unwrap_or(0)
     }
 
     /// Returns the type of `key` for the elements of `stream`, as far as it is known.
@@ -35,7 +35,7 @@ impl Encoded {
         match key {
             Key::Path(path) => type_at(self, element, path).unwrap_or(Ty::Unknown),
             Key::Tuple(keys) => Ty::Tuple(keys.iter().map(|key| self.key_type(stream, key)).collect()),
-            Key::Closure(closure) => self.key_types.get(&(closure.clone(), element.clone()), || {
+            Key::Closure(closure) => self.caches.key_types.get(&(closure.clone(), element.clone()), || {
                 let keyed = stage_type(&self.vocabulary, &Op::KeyBy(closure.clone()), element);
                 type_at(self, &keyed, &["0".into()]).unwrap_or(Ty::Unknown)
             }),

@@ -8,7 +8,8 @@ use crate::language::condition::Condition;
 use crate::{Distribution, Key, Logical};
 use egg::Id;
 use rustc_hash::FxHashMap;
-use suki_ir::{Op, OperatorId, Shape};
+use suki_ir::guarantees::Disturbance;
+use suki_ir::{LocationKind, Op, OperatorId, Shape};
 use suki_subset::{LockCases, Locking, Value};
 
 /// The number of items that a list of keys is assumed to have.
@@ -57,11 +58,11 @@ impl Locks {
             return None;
         }
         let locking = lineage.subset().over(element).locking(init.text(), step.text()).ok()?;
-        let is_transparent = |ty| encoded.transparency.check_channel(ty).is_ok();
+        let is_transparent = |ty| encoded.source_facts.transparency.check_channel(ty).is_ok();
         let survives = locking.types.iter().chain([element]).all(is_transparent);
         let is_allowed = (survives || !encoded.conditions.hold(Condition::TransparentTypes))
             && encoded.needed_readers()[order.index()].len() == 1
-            && suki_ir::locks::may_overtake(program, streams, *order);
+            && may_wait(encoded, *order);
         let route =
             first_lock(lineage, &locking.cases, element).filter(|key| is_allowed && spreads(encoded, element, key))?;
         let messages = |(id, forms): (OperatorId, Vec<Value>)| {
@@ -76,6 +77,16 @@ impl Locks {
             route,
         })
     }
+}
+
+/// Returns whether each event of the `arrival_order` `order` may wait for its locks, while later ones overtake it.
+fn may_wait(encoded: &Encoded, order: OperatorId) -> bool {
+    let (program, at) = (encoded.program(), encoded.streams()[order.index()].at);
+    // A member has no channel to itself, and a partition that restarts could leave a lock held forever.
+    let can_lock = program.location(at).kind == LocationKind::Process && !encoded.restarts(at) && !program.has_scopes();
+    can_lock
+        && encoded.source_facts.guarantees.tolerates(program.operator(order).inputs[0], Disturbance::Overtaking)
+        && !encoded.observes_siblings(order)
 }
 
 /// Lists the messages between partitions for each case that an event of the given `form` may have.

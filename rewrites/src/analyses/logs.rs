@@ -6,7 +6,8 @@ use egg::Id;
 use petgraph::graph::NodeIndex;
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::hash::Hash;
-use suki_ir::{Kind, Op, OperatorId, Order, dataflow};
+use suki_ir::guarantees::Disturbance;
+use suki_ir::{Kind, Op, OperatorId, Order, dataflow, key_order};
 
 #[derive(Default)]
 pub(super) struct Logs {
@@ -64,19 +65,16 @@ impl Encoded {
 ///
 /// A crash leaves a prefix of each partition's log, and therefore gaps in the sequence.
 fn has_observable_order(encoded: &Encoded, readers: &[Vec<OperatorId>], writer: OperatorId) -> bool {
-    let operator = |id: OperatorId| encoded.program().operator(id);
-    let is_sequence = |id: OperatorId| encoded.streams()[id.index()].order == Order::Total;
-    let is_stateless = |id: OperatorId| operator(id).op.kind() == Kind::Stateless;
-    if !is_sequence(writer) {
-        return false;
-    }
-    let mut start = operator(writer).inputs[0];
-    while is_stateless(start) {
-        start = operator(start).inputs[0];
-    }
-    let next = |id: OperatorId| if id != writer && is_sequence(id) { readers[id.index()].clone() } else { Vec::new() };
-    let reads_order = |id: &OperatorId| ![start, writer].contains(id) && !is_stateless(*id);
-    operator(start).op != Op::ArrivalOrder || reached([start], next).iter().any(reads_order)
+    let (guarantees, op) = (&encoded.source_facts.guarantees, |id| &encoded.program().operator(id).op);
+    let next = |id: OperatorId| {
+        if id != writer && guarantees[id].order != Order::None { readers[id.index()].clone() } else { Vec::new() }
+    };
+    let reads_order = |id: OperatorId| {
+        key_order::key(op(id)).is_some()
+            || id != writer && op(id).kind() != Kind::Stateless && *op(id) != Op::ArrivalOrder
+    };
+    !guarantees.tolerates(writer, Disturbance::Gaps)
+        || reached(guarantees[writer].free_order, next).into_iter().any(reads_order)
 }
 
 /// Returns the streams between the `recovered` ones and an `arrival_order` or a tick of the same location.

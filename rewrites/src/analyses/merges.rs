@@ -36,7 +36,7 @@ impl Merges {
         let is_single = |merge: OperatorId| merges.iter().all(|other| *other == merge || class(*other) != class(merge));
         for merge in merges.iter().copied().filter(|merge| may_join_in_parts(encoded, *merge)) {
             let path = match encoded.conditions.hold(Condition::ReadersDistribute) {
-                true => path_to_output(encoded, (&readers, &is_variable), merge),
+                true => path_to_output(encoded, (readers, &is_variable), merge),
                 false => Some(vec![merge]),
             };
             let is_single = |id: &OperatorId| !is_merge(id) || is_single(*id);

@@ -1,12 +1,18 @@
 //! The e-graph of a program, and the facts that rules may assume. This layer reads only the [language](crate::language).
 //!
-//! [`encode()`](encode::encode) builds an [`Encoded`] program, which owns the results of all analyses. They are of three kinds:
+//! [`encode()`](encode::encode) builds an [`Encoded`] program, which owns the results of all analyses. Each row reads only earlier ones:
 //!
-//! - [`facts`] is egg's analysis. It holds for all equal terms: types, order, and [functional dependencies](dependency).
-//! - [`lineage`] follows keys through closures.
-//! - All others depend on the readers of a stream, so equal terms need not share them. They are tables beside the e-graph, which
-//!   [`Encoded::settle`] computes after the algebraic rules: observable order, siblings, gaps, logs, and the places for
-//!   [barriers](barrier) and [combiners](combiner).
+//! | result | content | inputs |
+//! | --- | --- | --- |
+//! | [`lineage`] | keys through closures | closures and items |
+//! | [`facts`] | egg's analysis, which holds for all equal terms: types, order, keys and [dependencies](dependency) | the e-graph |
+//! | `SourceFacts` | the guarantees of each stream, siblings and commits | the source's operators |
+//! | `FreeSend` | the sequences that a crash may leave with gaps | the guarantees, and the keys of scans |
+//! | `Observed` | the part of each order that can change a result | the source's nodes |
+//! | [`barrier`] | the places for barriers | observable order and predicted rates |
+//! | `PlacementIndex` | the restrictions of each class: gaps, logs, locks and delivery | the e-graph after the algebraic rules |
+//!
+//! [`Encoded::settle`] computes the last row. `Observed` is then computed again, because barriers and locks let more scans read by key.
 //!
 //! [`space`] presents the located classes to extraction.
 
@@ -21,6 +27,7 @@ pub mod encode;
 pub mod epochs;
 pub mod facts;
 mod gaps;
+mod hoisting;
 mod key_order;
 mod key_width;
 pub(crate) mod keys;
@@ -35,6 +42,7 @@ mod observed;
 mod placement_index;
 mod rejection;
 mod siblings;
+mod source;
 pub mod space;
 pub mod spread;
 pub mod ticks;
@@ -54,17 +62,19 @@ pub(crate) use encode::structure::dependences;
 pub use encode::variables;
 use facts::{Facts, StreamFacts};
 #[doc(hidden)]
+pub use hoisting::hoist_stages;
+#[doc(hidden)]
 pub use key_order::order_key;
 pub(crate) use logs::reached;
 pub(crate) use observed::Observed;
 use placement_index::PlacementIndex;
 pub use rejection::Rejection;
 use rustc_hash::{FxHashMap, FxHashSet};
+use source::{Source, SourceFacts};
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::rc::Rc;
-use suki_ir::check::{Closedness, Transparency, Vocabulary};
-use suki_ir::delivery::Delivery;
+use suki_ir::check::{Closedness, Vocabulary};
 use suki_ir::{Closure, LocationId, Op, OperatorId, Program, Stream, TickId, Ty};
 
 /// A program in the e-graph, with the results of its analyses.
@@ -106,36 +116,43 @@ pub struct Encoded {
     /// The source program if it has scopes, kept until [`Self::settle`] analyzes them under the final settings.
     unsettled: Option<Program>,
     pub(crate) scopes: Option<crate::analyses::epochs::Scopes>,
-    /// The name of the rule that has added each located node, by the node's ID.
-    pub(crate) offered_by: Vec<&'static str>,
-    motion: motion::Motion,
-    asked: FxHashMap<(Role, Id), Vec<PlaceId>>,
-    /// The streams for which a rule has rejected a demand, with the reasons.
-    pub(crate) rejected: RefCell<FxHashSet<(Id, Rejection)>>,
-    /// The results of [`Self::omitted_fields`].
-    omitted_fields: RefCell<FxHashMap<Id, FxHashMap<Key, u32>>>,
-    /// The cache of [`Self::key_type`], keyed by closure and element type.
-    key_types: Known<(Closure, Rc<Ty>), Ty>,
-    /// The cache of [`Self::before`], keyed by demanded place, stateless operator and input class.
-    before: Known<(PlaceId, LogicalId, Id), Option<PlaceId>>,
-    /// For each stateless operator, the unions that rules have tried to push it through.
-    passed: FxHashMap<Head, FxHashSet<Id>>,
-    /// The locations that recover their logs after a crash.
-    recovering: FxHashSet<LocationId>,
-    pub(crate) delivery: Delivery,
-    /// For each operator, whether its stream carries the order of an `ordered_by`.
-    keys_in_order: Vec<bool>,
-    siblings: siblings::Siblings,
-    commits: commits::Commits,
+    source_facts: SourceFacts,
+    /// The operators whose closures do not decide their result types.
+    undecided: FxHashMap<Op, Closedness>,
     /// The classes whose readers must not be rewritten.
     frozen: Vec<Id>,
     free_sends: Vec<gaps::FreeSend>,
+    /// The streams that arrive in a free order which the receiver does not read.
+    unread_orders: FxHashSet<OperatorId>,
     settled: PlacementIndex,
-    /// The operators whose closures do not decide their result types.
-    undecided: FxHashMap<Op, Closedness>,
-    pub(crate) transparency: Transparency,
+    pub(crate) progress: Progress,
+    caches: Caches,
+}
+
+/// The record of the rules that saturation has tried.
+#[derive(Default)]
+pub(crate) struct Progress {
+    /// The name of the rule that has added each located node, by the node's ID.
+    pub offered_by: Vec<&'static str>,
+    /// The streams for which a rule has rejected a demand, with the reasons.
+    pub rejected: RefCell<FxHashSet<(Id, Rejection)>>,
+    /// The places that have been demanded for a stream, by role.
+    asked: FxHashMap<(Role, Id), Vec<PlaceId>>,
+    /// For each stateless operator, the unions that rules have tried to push it through.
+    passed: FxHashMap<Head, FxHashSet<Id>>,
+}
+
+/// The results of queries that rules repeat.
+#[derive(Default)]
+struct Caches {
+    /// The cache of [`Encoded::omitted_fields`].
+    omitted_fields: RefCell<FxHashMap<Id, FxHashMap<Key, u32>>>,
+    /// The cache of [`Encoded::key_type`], keyed by closure and element type.
+    key_types: Known<(Closure, Rc<Ty>), Ty>,
+    /// The cache of [`Encoded::before`], keyed by demanded place, stateless operator and input class.
+    before: Known<(PlaceId, LogicalId, Id), Option<PlaceId>>,
     transparent: Known<Rc<Ty>, bool>,
-    /// The cache of [`Self::are_total`], keyed by stages and input type.
+    /// The cache of [`Encoded::are_total`], keyed by stages and input type.
     total: Known<(Vec<Op>, Rc<Ty>), bool>,
 }
 
@@ -148,6 +165,11 @@ impl Encoded {
     /// Returns the inferred stream of each operator of the source program.
     pub fn streams(&self) -> &[Stream] {
         &self.graph.analysis.streams
+    }
+
+    fn source(&self) -> Source<'_> {
+        let (subset, conditions) = (self.graph.analysis.lineage.subset(), self.conditions);
+        Source { program: self.program(), streams: self.streams(), subset, conditions, classes: &self.classes }
     }
 
     /// Returns the operator of a logical node, or `None` for a located node.
@@ -229,13 +251,13 @@ impl Encoded {
     ///
     /// Each operator may be tried on at most [`UNIONS_PASSED_MAX`] different unions. Repeated attempts are always allowed.
     pub(crate) fn pass(&mut self, operator: Head, union: Id) -> bool {
-        let passed = self.passed.entry(operator).or_default();
+        let passed = self.progress.passed.entry(operator).or_default();
         passed.contains(&union) || (passed.len() < UNIONS_PASSED_MAX && passed.insert(union))
     }
 
-    /// Returns whether a location recovers its log after a crash. It then replays its earlier input, and repeats its earlier output.
-    pub(crate) fn recovers(&self, location: LocationId) -> bool {
-        self.recovering.contains(&location)
+    /// Returns whether a location can restart without its state. It may then repeat its earlier output.
+    pub(crate) fn restarts(&self, location: LocationId) -> bool {
+        self.graph.analysis.restarting.contains(&location)
     }
 }
 

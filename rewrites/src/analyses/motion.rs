@@ -70,12 +70,12 @@ fn unmeasured_arrays(ty: &Ty) -> usize {
 impl Encoded {
     /// Returns whether a node is one stateless operator that may be cheaper behind a network operator.
     pub(crate) fn may_gain_by_delay(&self, node: &Node) -> bool {
-        self.is_among(&self.motion.delayed, node)
+        self.is_among(&self.source_facts.motion.delayed, node)
     }
 
     /// Returns whether a node is one stateless operator that hides a `union` from a barrier.
     pub(crate) fn hides_union(&self, node: &Node) -> bool {
-        self.is_among(&self.motion.before_scan, node)
+        self.is_among(&self.source_facts.motion.before_scan, node)
     }
 
     fn is_among(&self, ops: &FxHashSet<Op>, node: &Node) -> bool {

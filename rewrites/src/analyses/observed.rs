@@ -188,7 +188,7 @@ fn read_in_time(encoded: &Encoded) -> impl Iterator<Item = Id> + '_ {
         encoded.is_needed(*id) && (encoded.is_inside[id.index()] || has_watermark)
     };
     let inputs = program.operator_ids().filter(is_timed).flat_map(move |id| &program.operator(id).inputs);
-    let bundled = encoded.delivery.bundles.iter().flat_map(|bundle| &bundle.streams);
+    let bundled = encoded.source_facts.delivery.bundles.iter().flat_map(|bundle| &bundle.streams);
     inputs.chain(bundled).copied().chain(encoded.ordered_by_key()).filter_map(move |id| encoded.class(id))
 }
 
@@ -198,7 +198,7 @@ fn by_sender(encoded: &Encoded) -> FxHashSet<Id> {
         return FxHashSet::default();
     }
     let (graph, program) = (&encoded.graph, encoded.program());
-    let keeps = |id: &OperatorId| encoded.delivery.by_sender[id.index()];
+    let keeps = |id: &OperatorId| encoded.source_facts.delivery.by_sender[id.index()];
     let mut streams: Vec<Id> = program.operator_ids().filter(keeps).flat_map(|id| encoded.classes_of(id)).collect();
     // Stages that have left a tick stand between a stream of the program and its entry.
     for node in graph.classes().filter(|_| !program.ticks.is_empty()).flat_map(|class| &class.nodes) {

@@ -72,6 +72,6 @@ impl Rejection {
 impl Encoded {
     /// Records why a rule does not meet `demand`.
     pub(crate) fn reject(&self, demand: &Demand, reason: Rejection) {
-        self.rejected.borrow_mut().insert((demand.stream, reason));
+        self.progress.rejected.borrow_mut().insert((demand.stream, reason));
     }
 }

@@ -43,7 +43,7 @@ impl Space {
             // An exchange between two unpartitioned helpers reads its own class. Extraction adds it when it numbers the helpers.
             if matches!(means, Implementation::Refer(_)) || !needs.contains(&site) {
                 // A queue follows the channel that it replaces, and so wins the same ties.
-                let (choices, rule) = (&mut sites[site].choices, encoded.offered_by[usize::from(id)]);
+                let (choices, rule) = (&mut sites[site].choices, encoded.progress.offered_by[usize::from(id)]);
                 let is_replaced = |it: &Choice| (&it.means, &it.needs) == (&means, &needs);
                 let channel = if rule == FUSE { choices.iter().position(is_replaced) } else { None };
                 choices.insert(channel.map_or(choices.len(), |at| at + 1), Choice { means, needs, rule });
@@ -84,15 +84,15 @@ impl Encoded {
     pub fn implement(&mut self, class: Id, node: Node, rule: &'static str) {
         let added = self.graph.add(node);
         if self.graph.union(class, added) {
-            self.offered_by.resize(usize::from(added), "");
-            self.offered_by.push(rule);
+            self.progress.offered_by.resize(usize::from(added), "");
+            self.progress.offered_by.push(rule);
         }
     }
 
     /// Lists the located nodes that implement a class, each with the name of the rule that has added it.
     #[doc(hidden)]
     pub fn implementations(&self) -> impl Iterator<Item = (&Node, &'static str)> {
-        self.graph.nodes().iter().zip(self.offered_by.iter().copied()).filter(|(_, rule)| !rule.is_empty())
+        self.graph.nodes().iter().zip(self.progress.offered_by.iter().copied()).filter(|(_, rule)| !rule.is_empty())
     }
 }
 

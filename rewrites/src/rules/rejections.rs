@@ -24,7 +24,7 @@ impl Encoded {
         let outside = || program.operator_ids().filter(|id| !self.is_inside[id.index()] && self.is_needed(*id));
         outside().flat_map(|id| self.classes_of(id)).for_each(|stream| self.probe(stream));
         let partitioned: FxHashSet<Id> = space.sites.iter().filter(is_partitioned).map(|site| site.stream).collect();
-        let mut recorded: Vec<(Id, Rejection)> = self.rejected.borrow().iter().copied().collect();
+        let mut recorded: Vec<(Id, Rejection)> = self.progress.rejected.borrow().iter().copied().collect();
         // A rule may reject one key, and accept another.
         recorded.retain(|(stream, reason)| reason.is_about_channel() || !partitioned.contains(stream));
         recorded.sort_unstable();
@@ -40,7 +40,7 @@ impl Encoded {
             _ => false,
         };
         let foremost = |id: OperatorId| {
-            let order = self.order_observer(&readers, id).map(|observer| Rejection::Order { observer });
+            let order = self.order_observer(readers, id).map(|observer| Rejection::Order { observer });
             let applies = |reason: &Rejection| match reason {
                 // A barrier can share this state. Its rare events or its results have the real reason.
                 Rejection::State if self.classes_of(id).any(|stream| self.shared_scan(stream).is_some()) => false,

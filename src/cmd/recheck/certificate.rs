@@ -52,8 +52,7 @@ fn placements(stored: &Program, similar: &CheckedPlan) -> Option<Vec<Placement>>
 /// Returns the placement of an exchange whose key is one field.
 fn exchange_by_field(op: &Op) -> Option<Placement> {
     let Op::Exchange { key, .. } = op else { return None };
-    let fields = key.text().strip_prefix("|x| x")?.strip_suffix(".clone()")?;
-    let path = fields.split('.').skip(1).map(|field| field.trim().to_string()).collect();
+    let path = key.cloned_field()?;
     Some(Placement { rule: "partition".into(), distribution: Distribution::Hash(Key::Path(path)) })
 }
 

@@ -23,7 +23,7 @@ const FACTS: &[&str] = &[
     "volatile",
 ];
 /// What can be said of a closure.
-const HINTS: &[&str] = &["commutative", "idempotent", "monotone", "cost_ns", "weight"];
+const HINTS: &[&str] = &["commutative", "idempotent", "monotone", "cost_ns", "weight", "public_input"];
 /// What says that a program is a function.
 pub const PURE: &str = "pure";
 /// What can be said of a program that a stream goes through.
@@ -112,7 +112,7 @@ mod tests {
         assert_eq!(suggestion("selectivty", super::FACTS), "; did you mean `selectivity`?");
         assert_eq!(
             suggestion("frequency", super::HINTS),
-            "; expected one of `commutative`, `idempotent`, `monotone`, `cost_ns`, `weight`"
+            "; expected one of `commutative`, `idempotent`, `monotone`, `cost_ns`, `weight`, `public_input`"
         );
     }
 }

@@ -41,7 +41,7 @@ type Numbers = HashMap<usize, Vec<Set>>;
 impl Clients {
     pub fn new(flow: &Flow, executable: &Executable) -> Self {
         let closures = flow.program.operators.iter().flat_map(|operator| operator.op.closures());
-        let names_clients = closures.into_iter().any(|closure| closure.text().contains("ClientId"));
+        let names_clients = closures.into_iter().any(|closure| closure.mentions("ClientId"));
         // The runtime knows names for ever, and a process makes few of these.
         let logs = |logs: &Vec<String>| -> &'static [&'static str] {
             logs.iter().map(|log| &*log.clone().leak()).collect::<Vec<_>>().leak()

@@ -56,7 +56,7 @@ pub(super) fn add(
     declared.extend(naming.constants.iter().map(|(name, ..)| name.to_string()));
     let types_of_places = &naming.types;
     let uses_membership = naming.types.standard.values().any(|path| runtime_type(path).is_some())
-        || program.operators.iter().flat_map(|it| it.op.closures()).any(|it| it.text().contains(SELF_INCARNATION));
+        || program.operators.iter().flat_map(|it| it.op.closures()).any(|it| it.mentions(SELF_INCARNATION));
     let is_membership = |name: &String| {
         let is_listed = [CHANGE, INCARNATION].iter().any(|ty| name == ty.name || name == ty.long_name);
         uses_membership && is_listed && !types_of_places.names.values().any(|own| own == name)

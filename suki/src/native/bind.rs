@@ -134,7 +134,7 @@ impl Source<'_> {
             parts.into_iter().map(|(path, combine)| Some((layouts.positions(accumulator, &path)?, combine))).collect()
         });
         let merge = |other: OperatorId| match self.physical.op(other) {
-            Op::Fold { init: own, .. } if own.text() == init.text() => {
+            Op::Fold { init: own, .. } if own == init => {
                 Some(self.makes[other.index()].merging.as_ref()?(parts.clone()?))
             }
             _ => None,
@@ -204,9 +204,11 @@ fn is_same(plan: &PhysicalPlan, id: OperatorId, source: &PhysicalPlan, other: Op
             op.name() == known.name()
                 && is_keyed(plan, id) == is_keyed(source, other)
                 && op.closures().len() == known.closures().len()
-                && op.closures().iter().zip(known.closures()).all(|(closure, known)| {
-                    closure.text() == known.text() || closure.with_cost_ns(None) == known.with_cost_ns(None)
-                })
+                && op
+                    .closures()
+                    .iter()
+                    .zip(known.closures())
+                    .all(|(closure, known)| *closure == known || closure.with_cost_ns(None) == known.with_cost_ns(None))
         }
     }
 }

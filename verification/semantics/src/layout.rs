@@ -256,7 +256,7 @@ impl<'p> Layout<'p> {
         let called =
             if matches!(op, Op::Inspect(_) | Op::Read { .. } | Op::Write(_)) { Vec::new() } else { op.closures() };
         for (position, closure) in called.into_iter().enumerate() {
-            let asks = closure.text().contains("self_id");
+            let asks = closure.mentions("self_id");
             let known = context.closures().function(self.program, id, position, closure);
             functions.push(known.map(|id| Function { id, asks }));
         }

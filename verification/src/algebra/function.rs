@@ -154,8 +154,11 @@ fn applied(closure: &Closure, by_reference: bool, argument: &Made) -> Option<Exp
     if text.contains(ELEMENT) || !suki_subset::has_plain_names(closure.to_token_stream()) {
         return None;
     }
-    // That it is monotone is a promise about what it computes, and changes nothing of it.
-    let plain = closure.attrs.iter().all(|attribute| attribute.path().is_ident("monotone"));
+    // These attributes do not change what it computes.
+    let plain = closure
+        .attrs
+        .iter()
+        .all(|attribute| ["monotone", suki_ir::check::PUBLIC_INPUT].iter().any(|name| attribute.path().is_ident(name)));
     let (syn::ReturnType::Default, None, true, 1) = (&closure.output, &closure.asyncness, plain, closure.inputs.len())
     else {
         return None;

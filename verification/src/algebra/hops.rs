@@ -16,7 +16,7 @@ impl Sides<'_> {
                 Op::Values | Op::Keys | Op::Entries | Op::Unordered => continue,
                 _ => return Err("a stage may yield more than one output per input, or creates a keyed stream"),
             };
-            if self.own_id_in_items || ["self_id", "self_incarnation"].iter().any(|own| f.text().contains(own)) {
+            if self.own_id_in_items || ["self_id", "self_incarnation"].iter().any(|own| f.mentions(own)) {
                 return Err("a closure reads its own member ID");
             }
         }

@@ -1,12 +1,14 @@
 //! Instances of the rules whose condition is about what closures compute.
 
 mod combine;
+mod equality;
 mod filters;
 mod function;
 mod hops;
 mod joins;
 mod unique;
 
+pub use equality::Equality;
 pub use filters::FilteredMap;
 
 use crate::encode::{Encoding, View};
@@ -41,7 +43,7 @@ const COMPUTE_OTHERWISE: &str = "the two sides compute different results";
 impl<'a> Sides<'a> {
     /// Sides of terms, with what `source`, whose terms are `logic`, says of its streams.
     pub fn new(source: &View<'a>, terms: &'a Terms, logic: &Encoding, idle_ticks: &'a [bool]) -> Self {
-        let own_id_in_items = source.program.items.iter().any(|item| item.text.contains("self_id"));
+        let own_id_in_items = source.program.items.iter().any(|item| item.mentions("self_id"));
         let recovers = |operator: &Operator| match operator.op {
             Op::Recover { at, .. } | Op::RecoverPart { at, .. } => Some(source.program.family(at)),
             _ => None,
@@ -55,19 +57,19 @@ impl<'a> Sides<'a> {
 
 impl Sides<'_> {
     /// Whether `left = right` is an instance of `rule`; the reason where it is none.
-    pub fn check(&self, rule: &str, left: TermId, right: TermId) -> Verdict {
+    pub fn check(&self, rule: Equality, left: TermId, right: TermId) -> Verdict {
         match rule {
-            "project-early" => self.project_early(left, right),
-            "project-before-join" => self.project_before_join(left, right),
-            "filter-before-join" => self.filter_before_join(left, right),
-            "filter-before-map" => FilteredMap::of(self.terms, left, right).map(drop),
-            "reorder-joins" => self.reorder_joins(left, right),
-            "stateless-before-union" => self.stateless_before_union(left, right),
-            "unique-elimination" => self.unique_elimination(left, right),
-            "unique-early" => self.unique_early(left, right),
-            "combine-early" => self.combine_early(left, right),
-            "push-down-tagged" => self.push_down_tagged(left, right),
-            "forget-before-hop" => self.forget_before_hop(left, right),
+            Equality::ProjectEarly => self.project_early(left, right),
+            Equality::ProjectBeforeJoin => self.project_before_join(left, right),
+            Equality::FilterBeforeJoin => self.filter_before_join(left, right),
+            Equality::FilterBeforeMap => FilteredMap::of(self.terms, left, right).map(drop),
+            Equality::ReorderJoins => self.reorder_joins(left, right),
+            Equality::StatelessBeforeUnion => self.stateless_before_union(left, right),
+            Equality::UniqueElimination => self.unique_elimination(left, right),
+            Equality::UniqueEarly => self.unique_early(left, right),
+            Equality::CombineEarly => self.combine_early(left, right),
+            Equality::PushDownTagged => self.push_down_tagged(left, right),
+            Equality::ForgetBeforeHop => self.forget_before_hop(left, right),
             _ => self.ticks.check(rule, left, right),
         }
     }

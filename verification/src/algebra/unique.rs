@@ -79,8 +79,14 @@ impl Sides<'_> {
             Logical::Forget | Logical::ArrivalOrder { .. } | Logical::Effect { .. } => {
                 keys.extend(self.keys(*input, depth));
             }
+            // A sender that recovers has forgotten which elements it has emitted.
             Logical::Hop { kind: HopKind::Send | HopKind::Broadcast, from, .. }
-                if self.source.locations.get(from.index()).is_some_and(|from| from.kind == LocationKind::Process) =>
+                if !self.recovering.contains(from)
+                    && self
+                        .source
+                        .locations
+                        .get(from.index())
+                        .is_some_and(|from| from.kind == LocationKind::Process) =>
             {
                 keys.extend(self.keys(*input, depth));
             }

@@ -5,6 +5,7 @@
 //! finds in the source what relies on them, and follows the same elements through the plan.
 
 mod bundles;
+pub(super) mod claims;
 mod commits;
 mod items;
 mod key_order;

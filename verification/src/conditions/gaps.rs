@@ -5,6 +5,7 @@
 //! elements first.
 
 use super::Placing;
+use super::delivery::claims::has_one_result;
 use crate::encode::may_lose;
 use crate::operators::{TermKind, properties};
 use crate::refusal::Refusal;
@@ -102,19 +103,19 @@ impl Placing<'_> {
                 }
                 Op::Broadcast { .. } | Op::Demux { .. } => return Err("each receiver could have other gaps"),
                 Op::ArrivalOrder => {
-                    let written = self.view.origins[id.index()].and_then(|of| self.source.operator(of).inputs.first());
-                    if written.is_some_and(|input| self.written[input.index()].order == Order::None) {
+                    let is_free = |of: OperatorId| self.guarantee(of).is_some_and(|it| it.free_order == Some(of));
+                    if self.view.origins[id.index()].is_some_and(is_free) {
                         return Ok(());
                     }
                 }
+                Op::Union | Op::Values => break,
                 Op::Map(_) | Op::Filter(_) | Op::FilterMap(_) | Op::PersistTo { .. } | Op::Unordered => {}
-                Op::FlatMap(closure) if self.keys.returns_option(closure.text()) => {}
                 Op::Exchange { .. } | Op::Gather { .. } => is_in_order &= is_whole,
                 Op::Unique | Op::Merge => is_in_order = false,
                 Op::Scan { .. } if !is_in_order || self.rule(id) == crate::locks::RULE => {
                     return Err("the results of a scan may be reordered");
                 }
-                Op::Scan { step, .. } if self.keys.emits_at_most_one(step.text()) => {}
+                op @ (Op::FlatMap(_) | Op::Scan { .. }) if has_one_result(op, self.keys.subset) => {}
                 _ => return Err("an operator may emit several elements for one input"),
             }
             if readers[input.index()].len() != 1 {

@@ -116,16 +116,6 @@ impl<'a> Keys<'a> {
         total.map_err(|unknown| format!("clients cannot compute the key: {unknown}"))
     }
 
-    /// Returns whether the `step` of a scan emits at most one element for each input.
-    pub fn emits_at_most_one(&self, step: &str) -> bool {
-        self.subset.emits_at_most_one(step)
-    }
-
-    /// Returns whether the closure of a `flat_map` certainly returns an `Option`.
-    pub fn returns_option(&self, closure: &str) -> bool {
-        self.subset.returns_option(closure)
-    }
-
     /// Returns the result of a closure that borrows `argument`.
     pub fn borrowed(&self, closure: &str, argument: &Value) -> Value {
         self.reader.borrow().result(closure, Passed::ByReference, argument)

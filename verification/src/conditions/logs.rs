@@ -28,19 +28,20 @@ impl Placing<'_> {
     /// Whether a log of the source could have got any of its elements first: they have no total order, or one of arrival that
     /// nothing else reads.
     fn may_have_gaps(&self, writer: OperatorId) -> bool {
-        let term = |id: OperatorId| properties(&self.source.operator(id).op).term;
-        let is_total = |id: OperatorId| self.written[id.index()].order == Order::Total;
-        if !is_total(writer) {
+        let order = |id: OperatorId| self.written[id.index()].order;
+        if order(writer) != Order::Total {
             return true;
         }
-        let before = std::iter::successors(Some(writer), |id| self.source.operator(*id).inputs.first().copied());
-        let choice = before.skip(1).take(self.written.len()).find(|id| term(*id) != TermKind::Stateless);
-        let Some(choice) = choice.filter(|id| term(*id) == TermKind::ArrivalOrder) else { return false };
+        let Some(choice) = self.guarantee(writer).and_then(|it| it.free_order) else { return false };
         let readers = self.source.consumers();
         let mut open = readers[choice.index()].clone();
         while let Some(reader) = open.pop() {
-            match term(reader) {
-                TermKind::Stateless if is_total(reader) => open.extend(&readers[reader.index()]),
+            let op = &self.source.operator(reader).op;
+            match properties(op).term {
+                _ if suki_ir::key_order::key(op).is_some() => return false,
+                TermKind::Stateless | TermKind::ArrivalOrder if order(reader) != Order::None => {
+                    open.extend(&readers[reader.index()]);
+                }
                 TermKind::Stateless | TermKind::Union => {}
                 _ if reader == writer => {}
                 _ => return false,

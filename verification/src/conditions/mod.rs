@@ -26,7 +26,9 @@ pub use delivery::{Classes, first_elements, reached, synchronized_paths};
 use dependency::Dependencies;
 pub use dependency::{Votes, votes};
 pub use keys::Keys;
+use std::cell::OnceCell;
 use std::collections::BTreeSet;
+use suki_ir::guarantees::Guarantee;
 use suki_ir::{Kind, LocationId, LocationKind, Op, OperatorId, Order, Program, Stream, Ty};
 use suki_rewrites::{Certificate, Distribution, Key};
 use suki_subset::Subset;
@@ -38,6 +40,9 @@ pub(crate) struct Placing<'a> {
     source: &'a Program,
     /// The streams of the source.
     written: &'a [Stream],
+    logic: &'a View<'a>,
+    /// The guarantees of those streams, which are validated on first use.
+    guarantees: OnceCell<Option<Vec<Guarantee>>>,
     view: &'a View<'a>,
     keys: Keys<'a>,
     dependencies: Dependencies<'a>,
@@ -71,6 +76,8 @@ pub fn check(
     let placing = Placing {
         source,
         written: logic.streams,
+        logic,
+        guarantees: OnceCell::new(),
         view,
         keys,
         dependencies,
@@ -179,6 +186,14 @@ impl Placing<'_> {
 
     fn stream(&self, id: OperatorId) -> &Stream {
         &self.view.streams[id.index()]
+    }
+
+    /// Returns the guarantees of a stream of the source, unless the claims about the source are not valid.
+    fn guarantee(&self, written: OperatorId) -> Option<Guarantee> {
+        Some(
+            self.guarantees.get_or_init(|| delivery::claims::validated(self.logic, &self.keys)).as_ref()?
+                [written.index()],
+        )
     }
 
     /// Where the operator runs; a sink runs where its input is.

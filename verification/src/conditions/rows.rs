@@ -2,7 +2,7 @@
 
 use super::Placing;
 use crate::operators::any_aggregate;
-use suki_ir::{Op, OperatorId, Shape};
+use suki_ir::{Op, OperatorId, Order, Shape};
 use suki_rewrites::Distribution;
 use suki_subset::Value;
 
@@ -67,12 +67,20 @@ impl Placing<'_> {
     }
 
     /// Checks a `scan` whose locks have been removed. Its events may overtake each other, and a result may arise at any partition.
+    ///
+    /// `delivery::siblings` refuses events that result from one element on different paths.
     fn locked(&self, id: OperatorId) -> Result<(), String> {
         let order = self.inputs(id)[0];
         let is_free = |written: OperatorId| {
+            let events = self.source.operator(written).inputs.first().and_then(|input| self.guarantee(*input));
             self.source.consumers()[written.index()].len() == 1
-                && suki_ir::locks::may_overtake(self.source, self.written, written)
+                && events.is_some_and(|it| it.order == Order::None && !it.by_sender && !it.by_key && it.is_one_by_one)
         };
+        let at = self.view.families[self.place(id).index()];
+        let recovers = self.source.operators.iter().any(|it| it.op.recovers().is_some_and(|(_, of)| of == at));
+        if !self.is_process(id) || recovers || self.source.is_lazy(at) || self.source.has_scopes() {
+            return Err("locks need a process that loses no state, in a program without epochs".into());
+        }
         if !self.view.origins[order.index()].is_some_and(is_free) || self.stream(id).shape != Shape::Collection {
             return Err("an event that waits for a lock would be overtaken, but the order of events matters".into());
         }

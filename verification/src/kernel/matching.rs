@@ -1,7 +1,7 @@
 //! Whether a ground instance is one of its rule.
 
 use super::terms::{TermId, Terms};
-use crate::algebra::Sides;
+use crate::algebra::{Equality, Sides};
 use crate::limits;
 use crate::refusal::Refusal;
 use suki_ir::{LocationKind, Op};
@@ -54,10 +54,11 @@ struct Rules<'a>(&'a Sides<'a>);
 impl Rules<'_> {
     /// All rules are equalities, so an instance may be written either way round.
     fn check(&self, rule: &str, left: TermId, right: TermId) -> Result<(), &'static str> {
+        let rule = Equality::named(rule)?;
         let holds = |left, right| match rule {
-            "fuse-stateless" => self.fuse_stateless(left, right),
-            "push-down" => self.push_down(left, right),
-            "forget-early" => self.forget_early(left, right),
+            Equality::FuseStateless => self.fuse_stateless(left, right),
+            Equality::PushDown => self.push_down(left, right),
+            Equality::ForgetEarly => self.forget_early(left, right),
             _ => self.0.check(rule, left, right),
         };
         holds(left, right).or_else(|reason| holds(right, left).map_err(|_| reason))

@@ -1,9 +1,10 @@
 //! Conditions that equality of terms does not imply, because terms have no types, encodings, panics or memory.
 //!
 //! The theorems assume that an operator is one total function wherever it stands, and that a hop changes no value. `types`, `panics` and
-//! `encoding` discharge these hypotheses; `memory` checks that a plan frees what its source frees. All of them compare streams that
-//! the certificate proves to have the same elements, in any order.
+//! `encoding` discharge these hypotheses; `memory` checks that a plan frees what its source frees, and `disclosure` that it sends no
+//! other data. All of them compare streams that the certificate proves to have the same elements, in any order.
 
+mod disclosure;
 mod encoding;
 mod memory;
 mod panics;

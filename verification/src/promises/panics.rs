@@ -4,7 +4,7 @@
 //! other rules apply each closure to the same elements, or to fewer, in the same fault domain.
 
 use super::{Compared, Instance};
-use crate::algebra::FilteredMap;
+use crate::algebra::{Equality, FilteredMap};
 use crate::kernel::terms::TermId;
 use crate::refusal::Refusal;
 use rustc_hash::FxHashMap;
@@ -25,44 +25,54 @@ impl Compared<'_> {
         let element = |term: TermId| types.get(&self.class(term)).cloned().unwrap_or(Ty::Unknown);
         let vocabulary = self.source.view.vocabulary;
         let live = LazyCell::new(|| Dataflow::of(self.source.view.program, self.source.view.streams).order);
-        let check = |instance: &Instance<'_>| -> Result<(), String> {
-            if instance.rule == "combine-early" && *self.terms.head(instance.sides[0]) == Logical::Whole(Op::Merge) {
-                let is_own = vocabulary.has_own_merge(&element(instance.sides[0]));
-                return if is_own { Err("the program's own `merge` may panic".into()) } else { Ok(()) };
-            }
-            let [left, right] = instance.sides;
-            if instance.rule == "filter-before-map" {
-                let found =
-                    FilteredMap::of(self.terms, left, right).or_else(|_| FilteredMap::of(self.terms, right, left))?;
-                found.filters_agree(subset, vocabulary, &element(found.input))?;
-                let is_computed = self.source.members(self.class(found.unfiltered)).iter().any(|id| live.contains(id));
-                let total = || subset.over(&element(found.input)).total(found.map.text(), Passed::ByValue);
-                return if is_computed { Ok(()) } else { total().map_err(|unknown| unknown.to_string()) };
-            }
-            if instance.rule == "reorder-joins" {
-                // A result may take its key from another input.
-                return subset
-                    .over(&element(left))
-                    .hashable(&Value::Element.field("0"))
-                    .map_err(|unknown| unknown.to_string());
-            }
-            if !["push-down", "push-down-tagged", "filter-before-join"].contains(&instance.rule) {
+        // One side has the stages behind the hop or join. The other computes the same function, and may end with a projection.
+        let are_total = |side: TermId| {
+            let (Logical::Stateless(stages), [input]) = (self.terms.head(side), self.terms.children(side)) else {
                 return Ok(());
-            }
-            // The side with the stages behind the hop or join. The other side computes the same function, and may end with a
-            // projection.
-            for side in instance.sides {
-                let (Logical::Stateless(stages), [input]) = (self.terms.head(side), self.terms.children(side)) else {
-                    continue;
-                };
-                stages.iter().try_fold(element(*input), |ty, stage| {
-                    let is_lent = matches!(stage, Op::Filter(_) | Op::KeyBy(_));
-                    let passed = if is_lent { Passed::ByReference } else { Passed::ByValue };
-                    let total = stage.closures().iter().try_for_each(|f| subset.over(&ty).total(f.text(), passed));
-                    total.map(|()| stage_type(vocabulary, stage, &ty)).map_err(|unknown| unknown.to_string())
-                })?;
-            }
-            Ok(())
+            };
+            let result = stages.iter().try_fold(element(*input), |ty, stage| {
+                let is_lent = matches!(stage, Op::Filter(_) | Op::KeyBy(_));
+                let passed = if is_lent { Passed::ByReference } else { Passed::ByValue };
+                let total = stage.closures().iter().try_for_each(|f| subset.over(&ty).total(f.text(), passed));
+                total.map(|()| stage_type(vocabulary, stage, &ty))
+            });
+            result.map(drop)
+        };
+        let check = |instance: &Instance<'_>| -> Result<(), String> {
+            let [left, right] = instance.sides;
+            let verdict = match Equality::named(instance.rule)? {
+                Equality::PushDown | Equality::PushDownTagged | Equality::FilterBeforeJoin => {
+                    are_total(left).and_then(|()| are_total(right))
+                }
+                Equality::FilterBeforeMap => {
+                    let found = FilteredMap::of(self.terms, left, right)
+                        .or_else(|_| FilteredMap::of(self.terms, right, left))?;
+                    found.filters_agree(subset, vocabulary, &element(found.input))?;
+                    let is_computed =
+                        self.source.members(self.class(found.unfiltered)).iter().any(|id| live.contains(id));
+                    if is_computed {
+                        Ok(())
+                    } else {
+                        subset.over(&element(found.input)).total(found.map.text(), Passed::ByValue)
+                    }
+                }
+                // A result may take its key from another input.
+                Equality::ReorderJoins => subset.over(&element(left)).hashable(&Value::Element.field("0")),
+                Equality::CombineEarly
+                    if *self.terms.head(left) == Logical::Whole(Op::Merge)
+                        && vocabulary.has_own_merge(&element(left)) =>
+                {
+                    return Err("the program's own `merge` may panic".into());
+                }
+                // These move no code of the program.
+                Equality::CombineEarly | Equality::UniqueEarly | Equality::UniqueElimination => Ok(()),
+                Equality::ForgetEarly | Equality::ForgetBeforeHop => Ok(()),
+                Equality::ProjectEarly | Equality::ProjectBeforeJoin => Ok(()),
+                // These apply each closure to the same elements, in the same fault domain.
+                Equality::FuseStateless | Equality::StatelessBeforeUnion | Equality::StatelessAcrossAllTicks => Ok(()),
+                Equality::MapAcrossBatch | Equality::FilterAcrossBatch => Ok(()),
+            };
+            verdict.map_err(|unknown| unknown.to_string())
         };
         let refused = |instance: &Instance<'_>| {
             Some(instance.refusal(format!("the operator cannot move: {}", check(instance).err()?)))
@@ -71,7 +81,7 @@ impl Compared<'_> {
     }
 
     /// Returns the element type of each class: that of its streams in either program, or else the one that follows from a term.
-    fn types(&self) -> FxHashMap<TermId, Ty> {
+    pub(super) fn types(&self) -> FxHashMap<TermId, Ty> {
         let mut types: FxHashMap<TermId, Ty> = FxHashMap::default();
         for side in [&self.source, &self.plan] {
             for (class, stream) in side.classes.iter().zip(side.view.streams) {

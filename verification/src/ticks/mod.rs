@@ -3,6 +3,7 @@
 mod idle;
 mod remainder;
 
+use crate::algebra::Equality;
 use crate::kernel::terms::{TermId, Terms};
 pub use idle::idle_ticks;
 use suki_ir::{Op, OperatorId, Program};
@@ -21,13 +22,13 @@ pub struct Boundary<'a> {
 
 impl Boundary<'_> {
     /// Whether `left = right` is an instance of a rule about ticks.
-    pub fn check(&self, rule: &str, left: TermId, right: TermId) -> Result<(), &'static str> {
+    pub fn check(&self, rule: Equality, left: TermId, right: TermId) -> Result<(), &'static str> {
         match rule {
-            "map-across-batch" => self.across_batch(left, right, |p, _| matches!(p, Op::Map(_))),
-            "filter-across-batch" => {
+            Equality::MapAcrossBatch => self.across_batch(left, right, |p, _| matches!(p, Op::Map(_))),
+            Equality::FilterAcrossBatch => {
                 self.across_batch(left, right, |p, idles| idles && matches!(p, Op::Filter(_) | Op::FilterMap(_)))
             }
-            "stateless-across-all-ticks" => self.across_all_ticks(left, right),
+            Equality::StatelessAcrossAllTicks => self.across_all_ticks(left, right),
             _ => Err("unknown rule"),
         }
     }

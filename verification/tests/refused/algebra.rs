@@ -402,8 +402,14 @@ fn copies_are_not_moved_to_or_from_who_recovers() {
             case.instance(rule, late, early);
         })
     };
+    let eliminated = changed(recovering("leader", "front", false), |case| {
+        let sent = case.certificate.instances.pop().expect("it has an instance").right;
+        let again = unique(case, sent);
+        case.instance("unique-elimination", again, sent);
+    });
     let reason = "one end recovers";
     all_refused(vec![
+        ("a second `unique` at the receiver", eliminated, "may contain duplicates"),
         ("the receiver", recovering("front", "leader", false), reason),
         ("the sender", recovering("leader", "front", false), reason),
         ("the receiver, which combines", recovering("front", "leader", true), reason),

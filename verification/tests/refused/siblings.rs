@@ -118,3 +118,18 @@ fn a_client_sends_copies_only_if_a_lone_one_is_harmless() {
         "one may be lost",
     )]);
 }
+
+#[test]
+fn siblings_travel_together_at_a_cluster() {
+    let at_cluster = |halves| {
+        let Case { source, plan, certificate, .. } = exchanged(halves);
+        let [source, plan] = [source, plan].map(|it| {
+            crate::support::program(
+                &it.to_string().replace("process store", "cluster store[2]").replace("send(", "broadcast("),
+            )
+        });
+        changed(exchanged(halves), |case| (case.source, case.plan, case.certificate) = (source, plan, certificate))
+    };
+    at_cluster("pairs.flat_map(|it| [it, it]).unordered()").accepted();
+    all_refused(vec![("of a flat_map", at_cluster("pairs.flat_map(|it| [it, it])"), TORN)]);
+}

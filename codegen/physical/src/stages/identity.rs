@@ -4,12 +4,8 @@
 //! of a stream therefore covers all operators before it that every plan has, each with its distance.
 
 use std::collections::{BTreeSet, VecDeque};
-use suki_ir::combiner::{LIFT, REKEY};
 use suki_ir::state::{Items, own_meaning};
-use suki_ir::{HASH_START, Kind, Op, OperatorId, Program, Stream, hash_text};
-
-/// The start of the step of a `fold` that merges partial results.
-const MERGE: &str = "#[commutative] |merged, ";
+use suki_ir::{HASH_START, Idiom, Kind, Op, OperatorId, Program, Stream, hash_text};
 
 /// By written operator: its own hash, unless plans may add or remove it.
 #[derive(Clone, Debug)]
@@ -52,11 +48,7 @@ impl Identities {
 }
 
 fn depends_on_plan(op: &Op) -> bool {
-    match op {
-        Op::Unordered | Op::Entries | Op::Values => true,
-        Op::FlatMap(closure) => closure.text() == LIFT,
-        Op::KeyBy(closure) => closure.text() == REKEY,
-        Op::Fold { step, .. } => step.text().starts_with(MERGE),
-        _ => matches!(op.kind(), Kind::Hop | Kind::Move),
-    }
+    matches!(op, Op::Unordered | Op::Entries | Op::Values)
+        || matches!(op.kind(), Kind::Hop | Kind::Move)
+        || matches!(op.idiom(), Some(Idiom::Lift | Idiom::Rekey | Idiom::Sum | Idiom::KeyedSum | Idiom::Merge))
 }

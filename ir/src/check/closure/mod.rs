@@ -7,6 +7,7 @@
 //! [`lineage`] reads the same closures for what they copy.
 mod accumulator;
 mod call;
+pub(super) mod copies;
 pub(super) mod effects;
 mod flow;
 mod library;

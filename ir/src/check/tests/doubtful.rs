@@ -42,7 +42,7 @@ fn keys_have_types() {
         "S0020 `join` grows without bound: `halves` may repeat a key
          at join(halves) -- retains every element
          see map(|(c, r)| (r.id.isqrt(), c)) -- the keys of `halves` are not declared unique
-         help: declare `#[unique(..)]` or `#[fd(.. -> ..)]` where the key originates, or add `.until(watermark, |key| ..)`
+         help: declare `#[unique(..)]` where the key originates, or add `.until(watermark, |key| ..)`
          S0097 cannot infer the key type of `join`
          at join(halves) -- its state cannot be partitioned by this key
          help: annotate `halves`: `let name: (T, ..) = ..`",

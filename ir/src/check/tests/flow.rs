@@ -104,7 +104,7 @@ fn doubtful() {
         "S0020 `join` grows without bound: `requests.map(..)` may repeat a key
          at join(requests.map(|(_, r)| (r.id, 2))) -- retains every element
          see map(|(c, r)| (r.key, c)) -- the keys of `requests.map(..)` are not declared unique
-         help: declare `#[unique(..)]` or `#[fd(.. -> ..)]` where the key originates, or add `.until(watermark, |key| ..)`",
+         help: declare `#[unique(..)]` where the key originates, or add `.until(watermark, |key| ..)`",
     );
     check(
         "let x = requests.map(|(c, r)| (r.id, c)).join(votes.quorum(|v| v.id, 3).map(|id| (id, ()))); let _x = x.map(|x| x);",

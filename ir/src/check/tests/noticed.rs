@@ -59,3 +59,39 @@ fn what_may_be_lost_stays_so_until_somebody_tolerates_it() {
     let lossy = |name: &str| streams[named(name).expect("it is there")].lossy;
     assert_eq!([lossy("requests"), lossy("far"), lossy("back"), lossy("known")], [false, true, true, false]);
 }
+
+#[test]
+fn a_join_frees_nothing_on_a_key_that_may_repeat() {
+    let frees = |facts: &str, keys: &str| {
+        let (program, _) = parse(&format!(
+            "struct Lossy {{ #[serde(skip)] id: u64 }} process a; process b; external clients; tick t at a;
+            {facts} let asked = clients.input::<(u64, u64)>(\"in\"); let ids = asked.send(a).map(|(_, (id, _))| id);
+            let pairs = {keys}.map(|id| (id, ())); let _met = pairs.join(pairs);"
+        ));
+        joins_that_free(&program).contains(&true)
+    };
+    let recovered = "ids.persist_to(\"log\").union(a.recover::<u64>(\"log\")).unique()";
+    for ((facts, keys), (other_facts, other_keys)) in [
+        (("#[unique(0)]", "ids"), ("#[fd(0 -> 1)]", "ids")),
+        (("#[unique(0)] #[at_least_once]", "ids.unique()"), ("#[unique(0)] #[at_least_once]", "ids")),
+        (("", "ids.unique().batch(t).all_ticks()"), ("", "ids.batch(t).unique().all_ticks()")),
+        (("", recovered), ("", &format!("{recovered}.send(b)"))),
+        (("", "ids.unique().send(b)"), ("", "ids.map(|id| Lossy { id }).unique().send(b)")),
+    ] {
+        assert!(frees(facts, keys), "{facts} {keys}");
+        assert!(!frees(other_facts, other_keys), "{other_facts} {other_keys}");
+    }
+}
+
+#[test]
+fn a_unique_input_must_declare_its_retries() {
+    let warns = |facts: &str| {
+        let (program, _) = parse(&format!(
+            r#"struct Ask {{ id: u64 }} process a; external clients;
+            {facts} let asked = clients.input::<Ask>("in").send(a); clients.output("out", asked);
+            workload {{ drive("in", |id, _| Ask {{ id }}); answer("in", "out", |x, y| x.id == y.id); retry_after(1s); }}"#
+        ));
+        infer(&program).1.iter().any(|found| found.code == crate::Code::NoRetries)
+    };
+    assert_eq!(["", "#[unique(id)]", "#[unique(id)] #[at_least_once]"].map(warns), [false, true, false]);
+}

@@ -82,13 +82,6 @@ impl<'a> Finder<'a> {
     fn has_one_reader(&self, id: OperatorId) -> bool {
         self.readers[id.index()].len() == 1
     }
-
-    /// Returns whether the partitions of a location could restart with states from different moments.
-    fn may_restart_apart(&self, at: LocationId) -> bool {
-        self.program.rejoins(at)
-            || self.program.is_lazy(at)
-            || suki_ir::dataflow::is_restartable(self.program, self.program.operator_ids(), at)
-    }
 }
 
 impl Encoded {

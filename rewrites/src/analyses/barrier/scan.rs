@@ -92,7 +92,7 @@ impl Finder<'_> {
         let union = private_input(order).ok_or(Obstacle::NoUnion)?;
         let (node, operands) = self.union(union).ok_or(Obstacle::NoUnion)?;
         let derived_union = Some(node).filter(|_| *self.op(union) != Op::Union);
-        require(!self.may_restart_apart(stream.at), Obstacle::Restarts)?;
+        require(!self.encoded.restarts(stream.at), Obstacle::Restarts)?;
         // Nothing is rarer than an idle stream, and the analysis of a large step is slow.
         require((self.rate)(union) > 0.0, Obstacle::NotRare)?;
         let (lineage, element) = (self.lineage, &self.streams[order.index()].element);
@@ -166,7 +166,7 @@ impl Finder<'_> {
     ) -> Result<Results, Obstacle> {
         let (subset, element) = (self.lineage.subset(), |id: OperatorId| &self.streams[id.index()].element);
         if let Some(gathering) = sharing.gathering(rare) {
-            let is_transparent = self.encoded.transparency.check_channel(element(scan)).is_ok();
+            let is_transparent = self.encoded.source_facts.transparency.check_channel(element(scan)).is_ok();
             require(is_transparent && self.encoded.can_name(element(scan)), Obstacle::OpaqueResults)?;
             return require(subset.can_gather(), Obstacle::TakenName).map(|()| Results::Gathered(gathering));
         }

@@ -69,7 +69,7 @@ impl Finder<'_> {
     /// Returns the barrier of a tick that reads a value.
     pub(super) fn tick(&self, tick: TickId) -> Result<SharedTick, Obstacle> {
         let is_inside = |id: &OperatorId| self.streams[id.index()].group() == Some(tick);
-        require(!self.may_restart_apart(self.program.tick(tick).at), Obstacle::Restarts)?;
+        require(!self.encoded.restarts(self.program.tick(tick).at), Obstacle::Restarts)?;
         let waits = |op: &Op| !matches!(op, Op::Batch(_) | Op::DeferTick { .. }) && op.kind() != Kind::Hop;
         let mut group = suki_ir::dataflow::inputs_first(self.program, waits);
         group.retain(|id| is_inside(id) || self.inputs(*id).iter().any(is_inside));
@@ -90,7 +90,8 @@ impl Finder<'_> {
         // One sender's elements must enter the tick in order, by whichever path.
         let is_apart =
             |end: &OperatorId| found.flows.contains_key(end) && (!found.has_keys || found.sources.contains(end));
-        let is_reordered = self.encoded.delivery.bundles.iter().flat_map(|bundle| &bundle.ends).any(is_apart);
+        let is_reordered =
+            self.encoded.source_facts.delivery.bundles.iter().flat_map(|bundle| &bundle.ends).any(is_apart);
         let is_sequence = |batch: OperatorId| self.streams[batch.index()].order != Order::None;
         let is_reordered = is_reordered || found.requests(self.program).into_iter().any(is_sequence);
         require(!is_reordered && !self.raises_in_order(&found), Obstacle::OrderedInput).map(|()| found)
@@ -126,7 +127,7 @@ impl Finder<'_> {
         });
         let requests = before.into_iter().filter(|id| is_batch(*id) && tick.flows[id] == Flow::Fresh);
         let is_ordered = |id: OperatorId| {
-            self.streams[id.index()].order != Order::None || self.encoded.delivery.by_sender[id.index()]
+            self.streams[id.index()].order != Order::None || self.encoded.source_facts.delivery.by_sender[id.index()]
         };
         requests.map(|id| self.inputs(id)[0]).any(is_ordered)
     }

@@ -32,7 +32,9 @@ impl Encoder {
         facts.dependencies.sort();
         // Declared keys are needed only for streams that are sent directly from a source, such as client input. They do not hold if elements
         // may be retried.
-        let from_source = |input: &OperatorId| self.program.operator(*input).op.kind() == Kind::Source;
+        let from_source = |input: &OperatorId| {
+            self.program.operator(*input).op.kind() == Kind::Source && !self.program.is_retried(*input)
+        };
         let once = self.graph.analysis.streams[id.index()].retries == Retries::ExactlyOnce
             && HopKind::of(&self.program.operator(id).op).is_some()
             && self.program.operator(id).inputs.iter().all(from_source);

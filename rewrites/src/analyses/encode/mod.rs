@@ -14,18 +14,17 @@ pub use structure::variables;
 pub use unsupported::unsupported;
 
 use super::placement_index::PlacementIndex;
-use super::{Encoded, constraints, live_fields, motion};
+use super::source::{Source, SourceFacts};
+use super::{Encoded, constraints, gaps, live_fields};
 use crate::analyses::combiner::Combiners;
 use crate::analyses::facts::{Context, Graph};
-use crate::analyses::lineage::Known;
 use crate::analyses::ticks::Edges;
 use crate::language::condition::Conditions;
 use encoder::Encoder;
-use rustc_hash::{FxHashMap, FxHashSet};
-use std::cell::RefCell;
+use rustc_hash::FxHashSet;
 use std::rc::Rc;
-use structure::{own_equality, recovering, ticks};
-use suki_ir::check::{Transparency, Vocabulary};
+use structure::{own_equality, ticks};
+use suki_ir::check::Vocabulary;
 use suki_ir::delivery::Delivery;
 use suki_ir::{Kind, Program, Stream};
 
@@ -112,7 +111,9 @@ pub fn encode_with_combiners(
     encoder.graph.analysis.vocabulary = Some(Rc::new(encoder.vocabulary.clone()));
     let lineage = &encoder.graph.analysis.lineage;
     let edges = Edges::of(&encoder.program, streams, lineage, &encoder.constraints, conditions);
-    let motion = motion::Motion::of(&encoder.program, streams, &encoder.vocabulary, &encoder.variables);
+    let source =
+        Source { program: &encoder.program, streams, subset: lineage.subset(), conditions, classes: &encoder.classes };
+    let source_facts = SourceFacts::of(source, &encoder.vocabulary, encoder.delivery, &encoder.variables);
     let mut encoded = Encoded {
         written: encoder.graph.nodes().len(),
         graph: encoder.graph,
@@ -126,10 +127,6 @@ pub fn encode_with_combiners(
         fusable: Vec::new(),
         colocated: Vec::new(),
         own_equality: own_equality(&encoder.program),
-        keys_in_order: suki_ir::delivery::keys_in_order(&encoder.program, streams),
-        transparency: Transparency::of(&encoder.program, &encoder.vocabulary),
-        transparent: Known::default(),
-        total: Known::default(),
         undecided,
         vocabulary: encoder.vocabulary,
         edges,
@@ -138,23 +135,16 @@ pub fn encode_with_combiners(
         is_inside: encoder.is_inside,
         unsettled,
         scopes: None,
-        offered_by: Vec::new(),
-        motion,
-        asked: FxHashMap::default(),
-        rejected: RefCell::default(),
-        omitted_fields: RefCell::default(),
-        key_types: Known::default(),
-        before: Known::default(),
-        passed: FxHashMap::default(),
-        recovering: recovering(&encoder.program),
-        delivery: encoder.delivery,
-        siblings: Default::default(),
-        commits: Default::default(),
+        source_facts,
+        progress: Default::default(),
+        caches: Default::default(),
+        unread_orders: FxHashSet::default(),
         frozen: Vec::new(),
         free_sends: Vec::new(),
         settled: PlacementIndex::default(),
     };
     encoded.restrict_delivery();
-    encoded.find_free_sends();
+    encoded.free_sends = gaps::free_sends(&encoded);
+    encoded.unread_orders = gaps::unread_orders(&encoded);
     encoded
 }

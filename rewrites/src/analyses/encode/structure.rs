@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 use suki_ir::check::parsed_items;
 use suki_ir::op::{Ticks, Timing};
-use suki_ir::{Kind, LocationId, Op, OperatorId, Program, Stream, Ty};
+use suki_ir::{Kind, Op, OperatorId, Program, Stream, Ty};
 
 /// Returns the types with a handwritten implementation of equality, order or hashing.
 pub(in crate::analyses) fn own_equality(program: &Program) -> BTreeSet<String> {
@@ -146,11 +146,6 @@ pub(in crate::analyses) fn root_op(program: &Program, op: &Op) -> Op {
         }
         other => other.clone(),
     }
-}
-
-/// Returns the locations that recover their logs after a crash.
-pub(in crate::analyses) fn recovering(program: &Program) -> FxHashSet<LocationId> {
-    program.operators.iter().filter_map(|operator| operator.op.recovers()).map(|(_, at)| program.family(at)).collect()
 }
 
 /// Interns a type, so that all streams share one copy.

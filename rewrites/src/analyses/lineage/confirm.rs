@@ -190,7 +190,7 @@ impl Memo {
     /// Returns the reason why a `scan` that has tables cannot be partitioned. With `by_fields`, only projections can route.
     pub fn why_whole(&self, init: &Closure, step: &Closure, element: &Ty, by_fields: bool) -> Option<Unknown> {
         if !self.subset().scan_has_table(init.text(), step.text())
-            && !super::TABLES.iter().any(|table| init.text().contains(table))
+            && !super::TABLES.iter().any(|table| init.mentions(table))
         {
             return None;
         }

@@ -71,7 +71,9 @@ pub(crate) fn names(closure: &syn::ExprClosure) -> Option<Vec<String>> {
 
 /// Lists the variables of the only parameter with their parts. Fails for a closure with attributes, `async` or a return type.
 fn parameter(closure: &syn::ExprClosure) -> Option<Vec<(String, Path)>> {
-    let plain = closure.attrs.is_empty() && closure.asyncness.is_none() && closure.output == syn::ReturnType::Default;
+    let plain = closure.attrs.iter().all(|it| it.path().is_ident(suki_ir::check::PUBLIC_INPUT))
+        && closure.asyncness.is_none()
+        && closure.output == syn::ReturnType::Default;
     let plain = plain && suki_subset::has_plain_names(quote::ToTokens::to_token_stream(closure));
     let only = closure.inputs.first().filter(|_| plain && closure.inputs.len() == 1)?;
     let mut names = Vec::new();

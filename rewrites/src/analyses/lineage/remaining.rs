@@ -11,7 +11,7 @@ use syn::Expr;
 
 /// Returns the closure that projects an element to `kept`.
 pub(crate) fn keep(kept: &Value) -> Option<Closure> {
-    let x = name("", &[]);
+    let x = unused_name("x", "", &[]);
     Some(closure(&x, &picked(kept, &mut |path| Some(at(&x, path)))?))
 }
 
@@ -49,7 +49,7 @@ pub(crate) fn remaining(kept: &Value, stages: &[Op]) -> Option<Vec<Op>> {
         return Some(found);
     }
     if seen != *kept {
-        let x = name("", &[]);
+        let x = unused_name("x", "", &[]);
         let left = picked(&within(kept, &seen)?, &mut |path| Some(at(&x, path)))?;
         found.push(Op::Map(closure(&x, &left)));
     }
@@ -85,7 +85,7 @@ fn over_kept(f: &Closure, taking: Taking, seen: &Value, kept: &Value) -> Option<
     let text = Some(f.text()).filter(|text| text.len() <= REWRITTEN_CLOSURE_MAX)?;
     let f = f.parsed()?;
     // The old parameter's names may be reused, so that rewriting twice gives the same text as rewriting once.
-    let x = name(text, &parts::names(&f)?);
+    let x = unused_name("x", text, &parts::names(&f)?);
     let body = parts::over(&f, taking, &mut |path| match seen.at(path) {
         Value::Field(part) => Some(match position(kept, &part)? {
             // Only a field access dereferences the parameter implicitly.
@@ -135,11 +135,11 @@ fn picked(value: &Value, part: &mut dyn FnMut(&[String]) -> Option<Expr>) -> Opt
 }
 
 /// Returns a parameter name that does not occur in `text`, or that is one of the `free` names.
-fn name(text: &str, free: &[String]) -> syn::Ident {
+pub(crate) fn unused_name(stem: &str, text: &str, free: &[String]) -> syn::Ident {
     let words = text.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
     let used = |name: &String| !free.contains(name) && words.clone().any(|word| word == name);
     let free =
-        std::iter::once("x".to_string()).chain((1..).map(|number| format!("x{number}"))).find(|name| !used(name));
+        std::iter::once(stem.to_string()).chain((1..).map(|number| format!("{stem}{number}"))).find(|name| !used(name));
     quote::format_ident!("{}", free.unwrap_or_default())
 }
 

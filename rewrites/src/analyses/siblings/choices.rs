@@ -20,7 +20,7 @@ impl Encoded {
     /// Removes these choices from a space in which every choice can be filled. Returns whether some were removed, so that others may
     /// have lost their inputs.
     pub fn keep_siblings_together(&self, space: &mut Space) -> bool {
-        if self.siblings.origins.is_empty() {
+        if self.source_facts.siblings.origins.is_empty() {
             return false;
         }
         let mut sites: FxHashMap<Id, Vec<SiteIndex>> = FxHashMap::default();
@@ -30,7 +30,7 @@ impl Encoded {
         let mut all: Vec<SiteIndex> = sites.values().flatten().copied().collect();
         all.sort_unstable_by(|one, other| other.cmp(one));
         let before: Vec<usize> = all.iter().map(|site| space.sites[*site].choices.len()).collect();
-        for origin in self.siblings.origins.iter().filter(|origin| self.is_fork_outside_ticks(origin)) {
+        for origin in self.source_facts.siblings.origins.iter().filter(|origin| self.is_fork_outside_ticks(origin)) {
             Copies::new(self, origin).unify(space, origin, &sites);
         }
         self.keep_at_one_partition(space, &all);
@@ -38,7 +38,10 @@ impl Encoded {
         for (site, before) in all.iter().map(|site| &space.sites[*site]).zip(before) {
             has_changed |= site.choices.len() < before;
             if site.choices.is_empty() && before > 0 {
-                self.rejected.borrow_mut().insert((site.stream, Rejection::Promise(Condition::SiblingsTogether)));
+                self.progress
+                    .rejected
+                    .borrow_mut()
+                    .insert((site.stream, Rejection::Promise(Condition::SiblingsTogether)));
             }
         }
         has_changed

@@ -10,12 +10,13 @@ pub(super) use packing::Packing;
 
 use super::Encoded;
 use super::logs::reached;
+use super::source::Source;
 use crate::language::condition::Condition;
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;
 use suki_ir::check::operators_that_free;
-use suki_ir::combiner::LIFT;
+use suki_ir::guarantees::{self, Results};
 use suki_ir::{Kind, Op, OperatorId, Order, Shape, TickId};
 
 type Operators = FxHashSet<OperatorId>;
@@ -47,13 +48,13 @@ struct Origin {
 }
 
 impl Siblings {
-    pub(super) fn of(encoded: &Encoded) -> Self {
-        let (program, mut found) = (encoded.program(), Self::default());
-        if !encoded.conditions.hold(Condition::SiblingsTogether) {
+    pub(super) fn of(source: Source<'_>) -> Self {
+        let (program, mut found) = (source.program, Self::default());
+        if !source.conditions.hold(Condition::SiblingsTogether) {
             return found;
         }
-        let mut paths = Paths::of(encoded);
-        paths.observers = program.operator_ids().filter(|id| encoded.is_needed(*id) && paths.observes(*id)).collect();
+        let mut paths = Paths::of(source);
+        paths.observers = program.operator_ids().filter(|id| source.is_needed(*id) && paths.observes(*id)).collect();
         for id in paths.upstream(paths.observers.iter().copied()) {
             if paths.multiplies(id) {
                 found.add(&paths, program.operator(id).inputs[0], &[id], vec![id]);
@@ -90,23 +91,17 @@ impl Siblings {
 impl Encoded {
     /// Returns whether an operator's stream is on a path on which a tick or `scan` gets the results of one element together.
     pub fn carries_siblings(&self, id: OperatorId) -> bool {
-        self.siblings.streams.contains(&id)
+        self.source_facts.siblings.streams.contains(&id)
     }
 
     /// Returns whether an `arrival_order` or the entry of a tick must take several results of one element together.
     pub(crate) fn observes_siblings(&self, id: OperatorId) -> bool {
-        self.siblings.origins.iter().any(|origin| origin.ends.contains(&id))
-    }
-
-    /// Returns whether no element of `fork` passes two of its readers.
-    pub(super) fn are_exclusive(&self, fork: OperatorId, one: OperatorId, other: OperatorId) -> bool {
-        let reader = self.graph.analysis.lineage.subset().over(&self.streams()[fork.index()].element);
-        reader.are_exclusive(&self.program().operator(one).op, &self.program().operator(other).op)
+        self.source_facts.siblings.origins.iter().any(|origin| origin.ends.contains(&id))
     }
 }
 
 struct Paths<'a> {
-    encoded: &'a Encoded,
+    source: Source<'a>,
     readers: Vec<Vec<OperatorId>>,
     /// The operators at which other input could come between siblings.
     observers: Operators,
@@ -118,10 +113,10 @@ struct Paths<'a> {
 
 impl<'a> Paths<'a> {
     /// Prepares the paths of a program, without their observers.
-    fn of(encoded: &'a Encoded) -> Self {
+    fn of(source: Source<'a>) -> Self {
         Self {
-            encoded,
-            readers: encoded.program().consumers(),
+            source,
+            readers: source.program.consumers(),
             observers: Operators::default(),
             frees: OnceCell::new(),
             meetings: RefCell::default(),
@@ -167,7 +162,7 @@ impl<'a> Paths<'a> {
         let is_join = |id: OperatorId| matches!(self.op(id), Op::Join { .. } | Op::CrossProduct);
         let is_source =
             |id: &OperatorId| matches!(self.op(*id), Op::SourceIter { .. }) || self.op(*id).recovers().is_some();
-        let mut open: Vec<OperatorId> = self.encoded.program().operator_ids().filter(is_source).collect();
+        let mut open: Vec<OperatorId> = self.source.program.operator_ids().filter(is_source).collect();
         let mut first = Operators::default();
         while let Some(id) = open.pop() {
             if first.insert(id) {
@@ -182,20 +177,20 @@ impl<'a> Paths<'a> {
     }
 
     fn frees(&self, id: OperatorId) -> bool {
-        self.frees.get_or_init(|| operators_that_free(self.encoded.program()))[id.index()]
+        self.frees.get_or_init(|| operators_that_free(self.source.program))[id.index()]
     }
 
     fn op(&self, id: OperatorId) -> &Op {
-        &self.encoded.program().operator(id).op
+        &self.source.program.operator(id).op
     }
 
     fn shape(&self, id: OperatorId) -> Shape {
-        self.encoded.streams()[id.index()].shape
+        self.source.streams[id.index()].shape
     }
 
     /// Returns the inputs of an operator that are at its own location.
     fn inputs(&self, id: OperatorId) -> Vec<OperatorId> {
-        if self.op(id).kind() == Kind::Hop { Vec::new() } else { self.encoded.program().operator(id).inputs.clone() }
+        if self.op(id).kind() == Kind::Hop { Vec::new() } else { self.source.program.operator(id).inputs.clone() }
     }
 
     fn upstream(&self, from: impl IntoIterator<Item = OperatorId>) -> Operators {
@@ -208,7 +203,7 @@ impl<'a> Paths<'a> {
 
     /// Returns whether an operator enters a tick whose results depend on its batches, or chooses the order of a `scan`.
     fn observes(&self, id: OperatorId) -> bool {
-        let (program, streams) = (self.encoded.program(), self.encoded.streams());
+        let (program, streams) = (self.source.program, self.source.streams);
         if let Some(tick) = self.entered_tick(id) {
             let is_plain = |op: &Op| op.kind() == Kind::Stateless || matches!(op, Op::Batch(_));
             let inside = |at: OperatorId| {
@@ -235,7 +230,7 @@ impl<'a> Paths<'a> {
 
     /// Returns whether an observer enters a tick that computes or reads an unkeyed aggregate of its elements.
     fn aggregates(&self, end: OperatorId) -> bool {
-        let is_inside = |id: OperatorId| self.encoded.streams()[id.index()].group().is_some();
+        let is_inside = |id: OperatorId| self.source.streams[id.index()].group().is_some();
         let inside = reached([end], |id| if is_inside(id) && !self.is_value(id) { self.next(id) } else { Vec::new() });
         inside.into_iter().any(|id| self.is_value(id) || self.op(id).kind() == Kind::Aggregate && !self.is_keyed(id))
     }
@@ -245,7 +240,7 @@ impl<'a> Paths<'a> {
         let behind = reached([end], |id| self.next(id));
         behind.iter().any(|id| {
             matches!(self.op(*id), Op::Join { .. } | Op::CrossProduct)
-                && self.encoded.streams()[id.index()].group().is_none()
+                && self.source.streams[id.index()].group().is_none()
                 && self.inputs(*id)[..2].iter().all(|side| behind.contains(side))
         })
     }
@@ -260,25 +255,20 @@ impl<'a> Paths<'a> {
 
     /// Returns whether an operator may yield several elements for one.
     fn multiplies(&self, id: OperatorId) -> bool {
-        match self.op(id) {
-            Op::CrossProduct => true,
-            Op::Join { .. } => !self.frees(id),
-            Op::FlatMap(closure) => {
-                closure.text() != LIFT && !self.encoded.graph.analysis.lineage.subset().returns_option(closure.text())
-            }
-            Op::Scan { step, .. } => !self.encoded.graph.analysis.lineage.subset().emits_at_most_one(step.text()),
-            _ => false,
+        match self.results(id) {
+            Results::Pairs => !self.frees(id),
+            Results::ByClosure => !self.source.has_one_result(self.op(id)),
+            Results::AtMostOne | Results::Separated | Results::Collective => false,
         }
+    }
+
+    fn results(&self, id: OperatorId) -> Results {
+        guarantees::results(self.op(id), &self.source.streams[id.index()])
     }
 
     /// Returns the readers that get the siblings of a stream together, once for each argument.
     fn next(&self, id: OperatorId) -> Vec<OperatorId> {
-        let keeps = |reader: &OperatorId| match self.op(*reader) {
-            Op::Unordered => self.encoded.streams()[reader.index()].group().is_some(),
-            Op::PersistTo { .. } | Op::DeferTick { .. } => false,
-            op => !matches!(op.kind(), Kind::Hop | Kind::Sink),
-        };
-        self.readers[id.index()].iter().copied().filter(keeps).collect()
+        self.readers[id.index()].iter().copied().filter(|reader| self.results(*reader) != Results::Separated).collect()
     }
 
     /// Returns the streams that have several results of one element because `id` has.
@@ -295,12 +285,12 @@ impl<'a> Paths<'a> {
         found
     }
 
-    /// Returns the unions and the entries of ticks at which the results of one element of `fork` meet.
+    /// Returns the unions, joins and entries of ticks at which the results of one element of `fork` meet.
     ///
     /// If the fork `has_siblings`, even filters that exclude each other may each pass one of them.
     fn meetings(&self, fork: OperatorId, has_siblings: bool) -> Vec<OperatorId> {
         let branches = self.next(fork);
-        /// The number of a branch, and an edge by which it reaches a union or a tick.
+        /// The number of a branch, and an edge by which it reaches a union, a join or a tick.
         type Arrival = (usize, OperatorId, OperatorId);
         let mut arrivals: FxHashMap<Result<TickId, OperatorId>, Vec<Arrival>> = FxHashMap::default();
         let behind = branches.iter().flat_map(|branch| reached([*branch], |id| self.next(id)));
@@ -314,7 +304,9 @@ impl<'a> Paths<'a> {
             let edges =
                 reached([branch], next).into_iter().flat_map(|from| next(from).into_iter().map(move |to| (from, to)));
             for (from, to) in edges.chain((number < branches.len()).then_some((branch, branch))) {
-                if *self.op(to) == Op::Union || self.entered_tick(to).is_some() {
+                let stream = &self.source.streams[to.index()];
+                let pairs = self.results(to) == Results::Pairs && stream.group().or(stream.scope).is_none();
+                if pairs || *self.op(to) == Op::Union || self.entered_tick(to).is_some() {
                     arrivals.entry(self.entered_tick(to).ok_or(to)).or_default().push((number, from, to));
                 }
             }
@@ -325,7 +317,7 @@ impl<'a> Paths<'a> {
                     && (from == to || from != other_from)
                     && (has_siblings
                         || *one.max(other) >= branches.len()
-                        || !self.encoded.are_exclusive(fork, branches[*one], branches[*other]))
+                        || !self.source.are_exclusive(fork, branches[*one], branches[*other]))
             };
             all.iter().any(|one| all.iter().any(|other| meet(one, other)))
         });

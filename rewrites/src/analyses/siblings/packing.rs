@@ -24,7 +24,7 @@ pub(in crate::analyses) struct Packing {
 impl Packing {
     fn of(encoded: &Encoded) -> Self {
         let (program, subset, siblings) =
-            (encoded.program(), encoded.graph.analysis.lineage.subset(), &encoded.siblings);
+            (encoded.program(), encoded.graph.analysis.lineage.subset(), &encoded.source_facts.siblings);
         let can_bind = || ["packed", "partial"].iter().all(|name| subset.can_bind(name));
         // A tick would hold back the end of the input.
         if siblings.origins.is_empty()
@@ -33,7 +33,7 @@ impl Packing {
         {
             return Self::default();
         }
-        let paths = Paths::of(encoded);
+        let paths = Paths::of(encoded.source());
         // Inference does not follow the keys of a stream through a list.
         let freeing = program.operator_ids().filter(|id| paths.frees(*id));
         let mut barred = reached(freeing, |id| program.operator(id).inputs.clone());
@@ -90,7 +90,7 @@ impl Encoded {
     /// Returns whether the partial results of a combiner need no packing to be partitioned, because it has merged the siblings of each
     /// key, and no later operator merges several keys. `stream` carries the results of the operator `exit`.
     pub(in crate::analyses) fn has_merged_siblings(&self, exit: OperatorId, stream: OperatorId) -> bool {
-        let (paths, siblings) = (Paths::of(self), &self.siblings);
+        let (paths, siblings) = (Paths::of(self.source()), &self.source_facts.siblings);
         let behind = reached([exit], |id| paths.next(id));
         let unkeyed = behind.into_iter().filter(|id| matches!(paths.op(*id), Op::Entries | Op::Values | Op::Keys));
         let regroups = |id: OperatorId| {

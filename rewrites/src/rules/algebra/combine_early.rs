@@ -116,7 +116,7 @@ fn combined(encoded: &mut Encoded, combine: Head, hop: Node, head: &Logical) -> 
     let Logical::Hop { kind: HopKind::Send | HopKind::Broadcast, from, to } = head else { return None };
     let sent = encoded.graph[hop.children[0]].data.stream();
     let from_clients = encoded.program().location(*from).kind == LocationKind::External;
-    let recovers = [from, to].iter().any(|end| encoded.recovers(**end));
+    let recovers = [from, to].iter().any(|end| encoded.restarts(**end));
     let is_combined = encoded.graph[hop.children[0]].nodes.iter().any(|node| node.head == combine);
     if from_clients || recovers || is_combined || sent.order != Order::None || !encoded.is_transparent(hop.children[0])
     {

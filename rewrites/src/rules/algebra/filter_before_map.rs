@@ -19,7 +19,7 @@ use crate::rules::algebra::{Match, equalities};
 use crate::rules::{Apply, Rule, Strength, algebra};
 use egg::Id;
 use suki_ir::check::{is_determined, stage_type};
-use suki_ir::{Closure, Op, Span, Ty};
+use suki_ir::{Op, Ty};
 
 pub(crate) const RULE: Rule = Rule {
     name: "filter-before-map",
@@ -67,9 +67,8 @@ fn earlier(encoded: &Encoded, filter: &Op, stages: &[Op], input: Id) -> Option<O
     let result = copies(encoded, element, (&*result, &stage_type(&encoded.vocabulary, map, element)), COPIED_DEPTH_MAX);
     let mut bare = filter.clone();
     bare.forget_cost();
-    let cost = filter.closures()[0].text().strip_suffix(bare.closures()[0].text())?;
     let early = look_before(&result, bare.closures()[0]).filter(|_| subset.can_bind("x") && subset.clones_exactly())?;
-    Some(Op::Filter(Closure::from_canonical(format!("{cost}{early}"), Span::NONE)))
+    Some(Op::Filter(early.with_cost_ns(filter.closures()[0].cost_ns())))
 }
 
 /// Reduces a value to its fields that are copies of a field of the element, with the same type.

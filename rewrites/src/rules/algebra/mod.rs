@@ -31,6 +31,7 @@ use crate::language::{Head, Node};
 use egg::Id;
 use std::rc::Rc;
 use suki_ir::Op;
+use suki_ir::check::may_disclose_input;
 
 /// Returns the logical nodes of a class that a rule may replace together with their reader, with their heads.
 pub(crate) fn nodes(encoded: &Encoded, class: Id) -> Vec<(Node, Rc<Logical>)> {
@@ -56,6 +57,16 @@ pub(crate) fn delayable(encoded: &Encoded, stream: Id) -> Vec<Node> {
     }
     let stages = nodes(encoded, stream).into_iter().map(|(node, _)| node);
     stages.filter(|stage| encoded.may_gain_by_delay(stage) && !encoded.is_frozen(stage.children[0])).collect()
+}
+
+/// Lists the [`delayable`] operators that yield the input of `hop`, and whose own input its receiver may get.
+pub(crate) fn delayable_across(encoded: &Encoded, hop: &Node) -> Vec<Node> {
+    let mut stages = delayable(encoded, hop.children[0]);
+    stages.retain(|stage| {
+        let input = &encoded.graph[stage.children[0]].data.stream().inferred;
+        matches!(ops(encoded, stage), [op] if may_disclose_input(&encoded.vocabulary, op, input))
+    });
+    stages
 }
 
 /// Adds the network operator `hop` for another `input`, and returns the new node with its class.

@@ -29,7 +29,8 @@ pub(crate) const RULE: Rule = Rule {
     statement: "stateless(p, hop(x)) = hop(stateless(p, x))",
     condition: "the sender is a process, the network operator is send or broadcast, every stage emits at most one element \
                 per input, and no closure reads its member's ID; outside the theorem: p cannot panic, the types \
-                before and after p are transparent, and p discards an order only where forget-before-hop may",
+                before and after p are transparent, and p discards an order only where forget-before-hop may; p moves to the \
+                receiver only if its results contain its input, or it has #[public_input]",
     reason: "A process sends its elements unchanged, and entering a fault domain commutes with operators that emit at \
              most one element per input: either way, a prefix arrives before a crash.",
     counter_example: "flat_map(x -> [x, x]) moved to the sender: the receiver crashes between the two copies and outputs \
@@ -54,7 +55,7 @@ fn apply(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
         return Vec::new();
     }
     let mut derived = Vec::new();
-    for stage in algebra::delayable(encoded, node.children[0]) {
+    for stage in algebra::delayable_across(encoded, node) {
         if let Some((_, arrived)) = algebra::send_instead(encoded, node, stage.children[0]) {
             let left = Node { head: stage.head, children: [arrived].into_iter().collect() };
             derived.extend(equalities::apply(RULE.name, encoded, &left));
@@ -123,9 +124,7 @@ pub(super) fn crosses(encoded: &Encoded, stage: &Op) -> bool {
         }
         _ => false,
     };
-    let own_id = stage
-        .closures()
-        .iter()
-        .any(|closure| ["self_id", SELF_INCARNATION].iter().any(|own| closure.text().contains(own)));
+    let own_id =
+        stage.closures().iter().any(|closure| ["self_id", SELF_INCARNATION].iter().any(|own| closure.mentions(own)));
     one_output && !(own_id && encoded.conditions.hold(Condition::OwnIdStays))
 }

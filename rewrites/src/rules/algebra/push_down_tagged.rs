@@ -13,12 +13,13 @@
 use super::push_down::crosses;
 use crate::analyses::Encoded;
 use crate::analyses::lineage::Value;
-use crate::analyses::lineage::remaining::{look, remaining, tagged};
+use crate::analyses::lineage::remaining::{look, remaining, tagged, unused_name};
 use crate::language::condition::Condition;
 use crate::language::{Derived, Node, Side};
 use crate::rules::algebra::{Match, equalities};
 use crate::rules::{Apply, Rule, Strength, algebra};
 use crate::{HopKind, Logical, Sort};
+use suki_ir::check::PUBLIC_INPUT;
 use suki_ir::{Closure, LocationKind, Op, Span};
 
 pub(crate) const RULE: Rule = Rule {
@@ -47,13 +48,13 @@ fn apply(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
     if *kind == HopKind::Demux || !matches!(encoded.program().location(*from).kind, LocationKind::Cluster { .. }) {
         return Vec::new();
     }
-    algebra::delayable(encoded, node.children[0]).into_iter().filter_map(|stage| delay(encoded, node, stage)).collect()
+    algebra::delayable_across(encoded, node).into_iter().filter_map(|stage| delay(encoded, node, stage)).collect()
 }
 
 /// Derives the equality from right to left: the receiver runs the `stage` that the senders of `hop` run.
 fn delay(encoded: &mut Encoded, hop: &Node, stage: Node) -> Option<Derived> {
     let [sent] = algebra::stages(encoded, &stage)? else { return None };
-    let late = with_sender(sent).filter(|_| encoded.graph.analysis.lineage.subset().can_bind(SENDER))?;
+    let late = with_sender(sent, encoded.graph.analysis.lineage.subset())?;
     let holds = crosses(encoded, sent)
         && at_sender(std::slice::from_ref(&late)).is_some_and(|(_, keeps_id)| keeps_id)
         && algebra::is_transparent(encoded, &stage);
@@ -63,17 +64,16 @@ fn delay(encoded: &mut Encoded, hop: &Node, stage: Node) -> Option<Derived> {
     Some(Derived { left: Side::over(left, Side::leaf(early)), right: Side::over(hop.clone(), Side::leaf(stage)) })
 }
 
-/// The parameter that [`with_sender`] adds.
-const SENDER: &str = "sender";
-
 /// Lifts `stage` from `T` to the payload of a `(MemberId, T)`.
-fn with_sender(stage: &Op) -> Option<Op> {
+fn with_sender(stage: &Op, subset: &suki_subset::Subset) -> Option<Op> {
     let (Op::Map(f) | Op::Filter(f)) = stage else { return None };
-    let parsed = f.parsed().filter(|it| it.attrs.is_empty() && matches!(it.output, syn::ReturnType::Default))?;
+    let is_permission = |attribute: &syn::Attribute| attribute.path().is_ident(PUBLIC_INPUT);
+    let parsed =
+        f.parsed().filter(|it| it.attrs.iter().all(is_permission) && matches!(it.output, syn::ReturnType::Default))?;
     let (pattern, body) = (parsed.inputs.first()?, &parsed.body);
-    (!matches!(pattern, syn::Pat::Type(_) | syn::Pat::Reference(_)) && !f.text().contains(SENDER)).then_some(())?;
-    let (sender, closure) =
-        (quote::format_ident!("{SENDER}"), |it| Closure::from_canonical(suki_ir::text::tokens(it), Span::NONE));
+    (!matches!(pattern, syn::Pat::Type(_) | syn::Pat::Reference(_))).then_some(())?;
+    let sender = Some(unused_name("sender", f.text(), &[])).filter(|name| subset.can_bind(&name.to_string()))?;
+    let closure = |tokens| Closure::from_canonical(suki_ir::text::tokens(tokens), Span::NONE);
     Some(match stage {
         Op::Map(_) => Op::Map(closure(quote::quote!(|(#sender, #pattern)| (#sender, #body)))),
         _ => Op::Filter(closure(quote::quote!(|(_, #pattern)| #body))),

@@ -36,7 +36,7 @@ pub(crate) const RULE: Rule = Rule {
 fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     let role = demand.place.role;
     let by_key = matches!(demand.place.distribution, Distribution::Hash(_)) && encoded.is_split_log(demand.stream);
-    if role != Role::Home(role.domain()) && encoded.recovers(role.domain()) && !by_key {
+    if role != Role::Home(role.domain()) && encoded.restarts(role.domain()) && !by_key {
         return Vec::new();
     }
     effect(encoded, demand, |op| matches!(op, Op::PersistTo { .. }), false)

@@ -3,15 +3,11 @@
 use super::{entries, flat_map, fold, key_by, keyed_fold, max, values};
 use crate::native::data::{Element, Key};
 use crate::native::make::Make;
-use suki_ir::Op;
-use suki_ir::combiner::{KEYED_SUM, LIFT, REKEY, SUM, ZERO};
+use suki_ir::{Idiom, Op};
 
 /// Returns an operator for partial results of type `A`.
 pub(super) fn unkeyed<A: Element>(op: &Op) -> Option<Make> {
-    match op {
-        Op::FlatMap(lift) if lift.text() == LIFT => Some(flat_map(|partial: A| [partial])),
-        _ => None,
-    }
+    (op.idiom()? == Idiom::Lift).then(|| flat_map(|partial: A| [partial]))
 }
 
 /// Returns an operator for partial results of type `A` with keys of type `K`.
@@ -19,8 +15,8 @@ pub(super) fn keyed<K: Key, A: Element>(op: &Op) -> Option<Make> {
     match op {
         Op::Values => Some(values::<K, A>()),
         Op::Entries => Some(entries::<K, A>()),
-        Op::KeyBy(key) if key.text() == REKEY => Some(key_by(|(key, _): &(K, A)| key.clone())),
-        Op::Fold { init, step } if init.text() == ZERO && step.text() == KEYED_SUM => {
+        _ if op.idiom()? == Idiom::Rekey => Some(key_by(|(key, _): &(K, A)| key.clone())),
+        _ if op.idiom()? == Idiom::KeyedSum => {
             Some(keyed_fold::<K, (K, u64), u64>(|| 0, |merged, (_, partial)| *merged += partial))
         }
         _ => None,
@@ -31,9 +27,7 @@ pub(super) fn keyed<K: Key, A: Element>(op: &Op) -> Option<Make> {
 pub(in crate::native) fn numbers(op: &Op) -> Option<Make> {
     match op {
         Op::Max => Some(max::<u64>()),
-        Op::Fold { init, step } if init.text() == ZERO && step.text() == SUM => {
-            Some(fold(|| 0_u64, |merged, partial: u64| *merged += partial))
-        }
+        _ if op.idiom()? == Idiom::Sum => Some(fold(|| 0_u64, |merged, partial: u64| *merged += partial)),
         _ => unkeyed::<u64>(op),
     }
 }

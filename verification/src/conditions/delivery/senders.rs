@@ -11,13 +11,16 @@ use suki_subset::Value;
 
 /// The streams that have no order as a whole, but one for each sender.
 pub(super) fn in_order(source: &Graph<'_>) -> BTreeSet<OperatorId> {
-    let begins = |id: &OperatorId| match source.flow(*id) {
-        Flow::Input => true,
-        Flow::Hop => tags(source, *id) && source.is_ordered(source.inputs(*id)[0]),
-        _ => false,
-    };
     let readers = |id: OperatorId| source.readers[id.index()].iter().copied();
-    reached(source.ids().filter(begins), |id| readers(id).filter(|reader| source.keeps_order(*reader)))
+    reached(source.ids().filter(|id| begins(source, *id)), |id| {
+        readers(id).filter(|reader| source.keeps_order(*reader))
+    })
+}
+
+/// Returns whether each client or member contributes a sequence to the stream of `id`.
+pub(super) fn begins(source: &Graph<'_>, id: OperatorId) -> bool {
+    let flow = source.flow(id);
+    flow == Flow::Input || flow == Flow::Hop && tags(source, id) && source.is_ordered(source.inputs(id)[0])
 }
 
 /// The streams whose order can change a result, if that of the `forks` can.

@@ -5,13 +5,14 @@
 //! siblings in one message, except that the last one may have a message for each key. No barrier may follow, because its rare events
 //! could pass between siblings at different partitions.
 
+use super::claims::has_one_result;
 use super::{Broken, Classes, Flow, Graph, items, reached};
 use crate::conditions::{Keys, Placing};
 use crate::packing::{KEYED_RULE, RULE};
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
-use suki_ir::combiner::{LIFT, is_exit};
-use suki_ir::{Kind, LocationKind, OperatorId, Order, Shape};
+use suki_ir::combiner::is_exit;
+use suki_ir::{Kind, OperatorId, Order, Shape};
 use suki_rewrites::Distribution;
 
 type Operators = BTreeSet<OperatorId>;
@@ -34,10 +35,8 @@ pub(super) fn separated(
     let frees = std::cell::LazyCell::new(|| suki_ir::check::operators_that_free(source.view.program));
     let mut found = Vec::new();
     for id in reached(compared.observers.iter().map(|(written, _)| *written), |id| source.local_inputs(id)) {
-        let multiplies = source.op(id).closures().last().is_some_and(|closure| match source.op(id).name() {
-            "flat_map" => closure.text() != LIFT && !keys.returns_option(closure.text()),
-            name => name == "scan" && !keys.emits_at_most_one(closure.text()),
-        });
+        let multiplies =
+            ["flat_map", "scan"].contains(&source.op(id).name()) && !has_one_result(source.op(id), keys.subset);
         if multiplies || matches!(source.flow(id), Flow::Pairs | Flow::PairsUntil) && !frees[id.index()] {
             found.extend(compared.separation(id, vec![id]));
         }
@@ -77,17 +76,10 @@ fn observes(source: &Graph<'_>, id: OperatorId) -> bool {
         let passes = matches!(source.flow(at), Flow::Choice | Flow::Each | Flow::Inspect);
         if passes { next(source, at) } else { Vec::new() }
     };
-    // Releases up to 0.1.4 did not extend the guarantee to keyed scans. Their plans of the library's protocols separate siblings before
-    // those of clusters, and must stay valid. The planner offers no such plan.
-    let is_checked = |at: OperatorId| {
-        let kind = &source.view.program.location(source.view.streams[at.index()].at).kind;
-        let is_exempt = shape(source, at) == Shape::Keyed && matches!(kind, LocationKind::Cluster { .. });
-        source.flow(at) == Flow::Scan && !is_exempt
-    };
     // A sequence keeps its siblings adjacent, and a tick has taken them together.
     source.is_outside_ticks(id)
         && source.inputs(id).iter().all(|input| source.view.streams[input.index()].order == Order::None)
-        && reached([id], in_order).into_iter().any(is_checked)
+        && reached([id], in_order).into_iter().any(|at| source.flow(at) == Flow::Scan)
 }
 
 /// Returns whether the entries of a keyed aggregate behind `id` are grouped again, so that one result may cover several keys.
@@ -114,7 +106,7 @@ fn is_joined_again(source: &Graph<'_>, observer: OperatorId) -> bool {
     joins.any(|id| source.is_outside_ticks(*id) && source.inputs(*id)[..2].iter().all(|side| behind.contains(side)))
 }
 
-/// Returns the unions and the entries of ticks at which two readers of `fork` arrive by different arguments.
+/// Returns the unions, joins and entries of ticks at which two readers of `fork` arrive by different arguments.
 ///
 /// With `keys`, readers whose filters exclude each other do not count.
 fn meetings(source: &Graph<'_>, keys: Option<&Keys<'_>>, fork: OperatorId) -> Vec<OperatorId> {
@@ -122,7 +114,13 @@ fn meetings(source: &Graph<'_>, keys: Option<&Keys<'_>>, fork: OperatorId) -> Ve
     if branches.len() < 2 {
         return Vec::new();
     }
-    // By union or tick: the number of each branch that arrives, its argument unless that is the fork, and the operator.
+    let may_meet = |id: OperatorId| match source.flow(id) {
+        Flow::Pairs | Flow::PairsUntil => {
+            source.is_outside_ticks(id) && source.view.streams[id.index()].scope.is_none()
+        }
+        flow => matches!(flow, Flow::Union | Flow::Entry),
+    };
+    // By operator or tick: the number of each branch that arrives, its argument unless that is the fork, and the operator.
     let mut places: BTreeMap<_, Vec<_>> = BTreeMap::new();
     // A value that several branches reach is one result, so it continues as a branch of its own.
     let (behind, mut seen) =
@@ -137,7 +135,7 @@ fn meetings(source: &Graph<'_>, keys: Option<&Keys<'_>>, fork: OperatorId) -> Ve
         for from in reached([branch], onward) {
             edges.extend(onward(from).into_iter().map(|to| (Some(from), to)));
         }
-        for (from, to) in edges.into_iter().filter(|(_, to)| matches!(source.flow(*to), Flow::Union | Flow::Entry)) {
+        for (from, to) in edges.into_iter().filter(|(_, to)| may_meet(*to)) {
             places.entry(source.op(to).tick().ok_or(to)).or_default().push((number, from, to));
         }
     }
@@ -183,7 +181,10 @@ impl Compared<'_, '_> {
         let is_apart = |side: &OperatorId| {
             self.late.contains(side) || *self.placing.distribution(*side) == Distribution::Replicated
         };
+        // Each event waits for its own locks.
+        let is_before_locks = self.plan.local_readers(id).any(|scan| self.placing.rule(scan) == crate::locks::RULE);
         self.shared.contains(&id)
+            || is_before_locks
             || matches!(self.plan.flow(id), Flow::Pairs | Flow::PairsUntil)
                 && self.plan.inputs(id)[..2].iter().any(is_apart)
     }
