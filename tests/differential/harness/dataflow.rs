@@ -133,7 +133,13 @@ impl Graph {
         };
         run.start(schedule);
         run.drain();
-        run.observed.retained = run.states.values().map(|state| state.entries.len()).sum();
+        for ((id, _), state) in &run.states {
+            let frees = matches!(vertices[*id].node, Node::Join { frees: true, .. });
+            for [left, right] in state.entries.iter().map(|entry| entry.sides.each_ref().map(Vec::len)) {
+                run.observed.retained += usize::from(!frees || left * right == 0);
+                run.observed.has_false_key |= frees && left.max(right) > 1;
+            }
+        }
         run.flush(false, None);
         run.drain();
         run.observed.outputs.sort();
@@ -177,6 +183,8 @@ struct Observed {
     panics: BTreeSet<&'static str>,
     /// The keys that all operators hold when no message is in flight.
     retained: usize,
+    /// Whether a key has repeated at a join that the back ends free.
+    has_false_key: bool,
 }
 
 struct Run<'a> {
@@ -331,7 +339,7 @@ fn update(vertex: &Vertex, state: &mut State, side: usize, value: Value) -> Vec<
             *held = vec![add(held.pop(), value)];
             Vec::new()
         }
-        Node::Join { keys, pair, frees } => {
+        Node::Join { keys, pair, .. } => {
             let key = keys[side](&*value);
             if is_late(&key, state.watermark) {
                 return Vec::new();
@@ -341,9 +349,6 @@ fn update(vertex: &Vertex, state: &mut State, side: usize, value: Value) -> Vec<
             let paired = |other: &Value| if side == 0 { pair(&*value, &**other) } else { pair(&**other, &*value) };
             let pairs: Vec<Value> = sides[1 - side].iter().map(paired).collect();
             sides[side].push(value);
-            if *frees && !pairs.is_empty() {
-                state.entries.swap_remove(index);
-            }
             pairs
         }
         Node::Quorum { vote, members } => {
@@ -374,6 +379,9 @@ pub fn compare_plans(source: &Graph, plans: &[Graph], schedule: Schedule) -> Ver
             let found = plan.run(schedule, seed);
             if let Some(domain) = found.panics.difference(&expected.panics).next() {
                 return Err(format!("panic: plan {number} panics at `{domain}`, and the source does not"));
+            }
+            if expected.has_false_key || found.has_false_key {
+                return Err(format!("output: a join of the source or plan {number} frees its pairs, but a key repeats"));
             }
             if !expected.panics.is_empty() {
                 continue;

@@ -194,7 +194,7 @@ impl<'g, K: Element, V: Element> Stream<'g, (K, V)> {
         self.then(Node::Scan { key: first::<K, V>, init: Box::new(move || Box::new(init())), step: Box::new(step) })
     }
 
-    /// Adds a join, which drops both sides of a matched pair if it `frees`.
+    /// Adds a join, which retains all elements. `frees` is the claim that no key repeats, which each run checks.
     pub fn join<W: Element>(self, other: Stream<'g, (K, W)>, frees: bool) -> Stream<'g, (K, (V, W))> {
         let pair = |left: &dyn Data, right: &dyn Data| {
             let ((key, left), (_, right)) = (view::<(K, V)>(left), view::<(K, W)>(right));

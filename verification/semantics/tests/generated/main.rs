@@ -1,5 +1,6 @@
 //! Generates programs and plans: every plan that the checker accepts must refine its source.
 
+mod pipelines;
 mod place;
 mod program;
 mod rows;
