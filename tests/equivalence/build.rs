@@ -25,7 +25,8 @@ static EXTERNS: LazyLock<Vec<String>> = LazyLock::new(|| {
         let (_, path) = builds(deps, name).find(|(suffix, _)| metadata.contains(suffix)).expect("`suki` links it");
         flags.push(format!("--extern={name}={}", path.display()));
     }
-    let sources = ["lib", "clients", "laws"].map(|name| crate::read(&format!("tests/equivalence/harness/{name}.rs")));
+    let sources = ["lib", "clients", "laws", "migrations"]
+        .map(|name| crate::read(&format!("tests/equivalence/harness/{name}.rs")));
     let mut hasher = DefaultHasher::new();
     (sources, &flags, modified(&suki)).hash(&mut hasher);
     let harness = directory().join(format!("libharness-{:x}.rlib", hasher.finish()));
@@ -65,6 +66,10 @@ impl Build {
         let row = |n: u64| serde_json::json!({ "client": n % 3, "id": n ^ 5, "key": n * n % 11 % 6, "value": n * 7_919 % 101 });
         build.write("rows.jsonl", &(0..24).map(|n| row(n).to_string() + "\n").collect::<String>());
         build
+    }
+
+    pub fn path(&self) -> &Path {
+        &self.0
     }
 
     pub fn write(&self, file: &str, text: &str) {

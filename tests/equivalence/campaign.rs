@@ -3,7 +3,7 @@
 use crate::build::{Build, directory};
 use crate::generator::{Case, recipe};
 use crate::planning::{Planned, plan};
-use crate::{BATCH, generated, native};
+use crate::{BATCH, generated, native, refinement};
 use proptest::strategy::ValueTree;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -46,6 +46,7 @@ impl Trial {
 
     pub fn plan(&mut self, text: String) -> Result<(), String> {
         self.planned = plan(&self.case, text)?;
+        self.case.properties.extend(self.planned.iter().any(Planned::reshapes_state).then_some("reshaped"));
         if self.planned.is_none() {
             self.verdict = Verdict::Unchanged;
         }
@@ -54,6 +55,10 @@ impl Trial {
 
     pub fn planned(&self) -> &Planned {
         self.planned.as_ref().expect("a pending trial has a plan")
+    }
+
+    pub fn is_unchanged(&self) -> bool {
+        self.verdict == Verdict::Unchanged
     }
 
     pub fn failure(&self) -> Option<&str> {
@@ -105,6 +110,7 @@ fn decide(trials: &mut [Trial]) {
         let build = if trials[0].case.has("native") { native::build(trials) } else { generated::build(trials) };
         advance(trials, |number, trial| {
             let results: usize = build.run(number, &trial.case)?.parse().expect("the harness prints a number");
+            refinement::check(trial)?;
             trial.verdict = if results == 0 { Verdict::Silent } else { Verdict::Equivalent };
             Ok(())
         });

@@ -2,6 +2,7 @@
 //!
 //! The lists come from the tables of the compiler, so a new feature is required as soon as it exists.
 
+use crate::edits::EDITS;
 use crate::fragments::FRAGMENTS;
 use crate::generator::Case;
 use crate::read;
@@ -67,7 +68,7 @@ pub fn required() -> BTreeSet<String> {
     let attributes = names.chain([suki_ir::check::transparency::ATTRIBUTE]).map(|name| format!("attribute {name}"));
     let rules = suki_driver::rewrites::rules().iter().map(|rule| format!("rule {}", rule.name));
     let fragments = FRAGMENTS.iter().flat_map(|it| if it.role == "table" { it.lines.clone() } else { vec![it.name] });
-    let fragments = fragments.map(|name| format!("fragment {name}"));
+    let fragments = fragments.chain(EDITS.iter().map(|edit| edit.name)).map(|name| format!("fragment {name}"));
     let barriers = BARRIERS.map(|(kind, _)| format!("barrier {kind}"));
     operators
         .chain(attributes)

@@ -12,10 +12,10 @@ use std::collections::BTreeSet;
 use suki_codegen::{Source, TypeProbe, Types, type_probe};
 use suki_ir::Program;
 
-const VERSIONS: [&str; 2] = ["source", "plan"];
+const VERSIONS: [&str; 3] = ["source", "plan", "larger"];
 /// The copies of libraries in a workspace.
 const EMBEDDED: [&str; 5] = ["runtime", "runtime/base", "runtime/client", "simulator", "connectors"];
-/// Separates the output of the two type probes of a program.
+/// Separates the output of the type probes of a program.
 const SEPARATOR: &str = "====";
 
 /// Generates and compiles the sources and plans of `trials`.
@@ -23,36 +23,47 @@ pub fn build(trials: &mut [Trial]) -> Build {
     let (probes, mut head) = (Build::new(), String::new());
     let mut all = std::collections::BTreeMap::new();
     advance(trials, |number, trial| {
-        let pair = trial.planned().versions.each_ref().map(|(program, _)| type_probe(program));
-        for (name, probe) in VERSIONS.iter().zip(&pair) {
+        let versions = trial.planned().itinerary(&trial.case)?;
+        let own = Vec::from_iter(versions.iter().map(|(program, _)| type_probe(program)));
+        for (name, probe) in VERSIONS.iter().zip(&own) {
             let (shared, own) = probe.text.split_once("\nmod program {").expect("a probe has this module");
             probes.write(&format!("case{number}/{name}.rs"), &format!("pub mod program {{{own}"));
             head = shared.into();
         }
-        let calls = format!("source::program::main(); println!({SEPARATOR:?}); plan::program::main();");
-        probes.write(&format!("case{number}/mod.rs"), &format!("mod source; mod plan; pub fn main() {{ {calls} }}"));
-        all.insert(number, pair);
+        let names = &VERSIONS[..versions.len()];
+        let calls = names.join(&format!("::program::main(); println!({SEPARATOR:?}); "));
+        let main = format!("mod {}; pub fn main() {{ {calls}::program::main(); }}", names.join("; mod "));
+        probes.write(&format!("case{number}/mod.rs"), &main);
+        all.insert(number, (versions, own));
         Ok(())
     });
     compile(trials, &probes, TypeProbe::CRATE_NAME, &head);
     let (build, mut shared) = (Build::new(), BTreeSet::new());
     advance(trials, |number, trial| {
-        let types = types(trial.planned(), &all[&number], &probes.run(number, &trial.case)?)?;
-        for ((name, version), types) in VERSIONS.iter().zip(&trial.planned().versions).zip(types) {
+        let (versions, own) = &all[&number];
+        let types = types(trial.planned(), versions, own, &probes.run(number, &trial.case)?)?;
+        for ((name, version), types) in VERSIONS.iter().zip(versions).zip(types) {
             write_workspace(&build, &format!("case{number}/{name}"), &trial.case, version, types, &mut shared);
         }
-        let main = "mod source; mod plan; pub fn main() { harness::compare([source::subject(), plan::subject()]) }";
-        build.write(&format!("case{number}/mod.rs"), main);
+        let [modules, subjects] = ["; mod ", "::subject(), "].map(|between| VERSIONS[..versions.len()].join(between));
+        let main = format!("mod {modules}; pub fn main() {{ harness::compare(vec![{subjects}::subject()]) }}");
+        build.write(&format!("case{number}/mod.rs"), &main);
         Ok(())
     });
-    let imports = "use serde::{Deserialize, Serialize}; use std::collections::BTreeMap; use suki_runtime::ClientId;";
+    let imports =
+        "use serde::{Deserialize, Serialize}; use std::collections::*; use suki_runtime::{ClientId, UniqueIds};";
     compile(trials, &build, "batch", &format!("mod types {{ {imports} {} }}", String::from_iter(shared)));
     build
 }
 
-/// Reads the output of both probes, and checks that the plan changes no type.
-fn types(planned: &Planned, probes: &[TypeProbe; 2], printed: &str) -> Result<Vec<Types>, String> {
-    let outputs = probes.iter().zip(&planned.versions).zip(printed.split(SEPARATOR));
+/// Reads the output of all probes, and checks that the plan changes no type.
+fn types(
+    planned: &Planned,
+    versions: &[(Program, String)],
+    probes: &[TypeProbe],
+    printed: &str,
+) -> Result<Vec<Types>, String> {
+    let outputs = probes.iter().zip(versions).zip(printed.split(SEPARATOR));
     let types = outputs.map(|((probe, (program, _)), printed)| probe.read(program, printed));
     let types: Vec<Types> =
         types.collect::<Result<_, _>>().map_err(|errors| format!("untyped: {}", errors[0].message))?;
@@ -87,8 +98,7 @@ fn write_workspace(
             text = text.replace(&format!(" ::{name}::"), &format!(" {module}::{name}::"));
         }
         text = text.replace("&::closures::", "&closures::");
-        // Only the simulation of epochs takes snapshots.
-        if case.has("epoch") {
+        if !case.has("unsaved") {
             text = text.replace("#[cfg(feature = \"durable\")]", "");
         }
         let file = file.replace("lib.rs", "mod.rs");

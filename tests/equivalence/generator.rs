@@ -1,5 +1,6 @@
 //! The proptest strategy, and the composition of a program from its value.
 
+use crate::edits::{EDITS, Parsed};
 use crate::fragments::{FRAGMENTS, Fragment};
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -27,6 +28,7 @@ struct Gene {
 pub struct Recipe {
     seed: u64,
     genes: Vec<(&'static str, Gene)>,
+    edits: Vec<Gene>,
     spare_machines: u32,
 }
 
@@ -37,13 +39,25 @@ pub fn recipe(seed: u64) -> impl ValueTree<Value = Recipe> {
             .prop_map(move |(entropy, is_varied)| (role, Gene { entropy, is_varied }))
     };
     let parts = (vec(gene("step"), 0..4), vec(gene("step"), 0..3), ["start", "core", "end"].map(gene), 0..7_u32);
-    let strategy = parts.prop_map(move |(before, after, [start, core, end], spare_machines)| Recipe {
-        seed,
-        genes: [vec![start], before, vec![core], after, vec![end]].concat(),
-        spare_machines,
-    });
+    let strategy = (parts, vec(gene("edit"), 0..3)).prop_map(
+        move |((before, after, [start, core, end], spare_machines), edits)| Recipe {
+            seed,
+            genes: [vec![start], before, vec![core], after, vec![end]].concat(),
+            edits: edits.into_iter().map(|(_, gene)| gene).collect(),
+            spare_machines,
+        },
+    );
     let rng = TestRng::from_seed(RngAlgorithm::ChaCha, &seed.to_le_bytes().repeat(4));
     strategy.new_tree(&mut TestRunner::new_with_rng(Config::default(), rng)).expect("the strategy rejects nothing")
+}
+
+/// Returns whether the program of a seed has all fragments and edits in `names`, which are joined by `+`.
+pub fn uses(seed: u64, names: &str) -> bool {
+    let (recipe, is_edit) = (recipe(seed).current(), |name| EDITS.iter().any(|edit| edit.name == name));
+    // Edits parse the program, which takes much longer than composing it.
+    let plain = Case::new(&Recipe { edits: Vec::new(), ..recipe.clone() });
+    names.split('+').all(|name| is_edit(name) || plain.fragments.contains(&name))
+        && names.split('+').all(|name| Case::new(&recipe).fragments.contains(&name))
 }
 
 /// A generated program.
@@ -57,6 +71,7 @@ pub struct Case {
     pub lines: Vec<String>,
     /// The properties of the last stream, which include the laws of the program.
     pub properties: BTreeSet<&'static str>,
+    /// The names of its fragments, and then of its edits.
     pub fragments: Vec<&'static str>,
     /// The rows of tables that the fragments have used.
     pub substitutions: Vec<&'static str>,
@@ -80,17 +95,33 @@ impl Case {
                 (at, arrived) = (format!("{location}{number}"), output);
             }
         }
+        recipe.edits.iter().for_each(|gene| case.edit(*gene));
         case
     }
 
-    fn add(&mut self, fragment: &Fragment, text: &str) {
-        for line in text.replace("\n    .", ".").replace("\n    ", " ").lines().filter(|line| !line.is_empty()) {
+    /// Applies one of the possible edits, at one of its places.
+    fn edit(&mut self, gene: Gene) {
+        let text = self.text();
+        let (parsed, allowed) = (Parsed::new(&text), EDITS.iter().filter(|it| it.is_native || !self.has("native")));
+        let possible = allowed.map(|edit| (edit.name, parsed.edited(edit))).filter(|(_, texts)| !texts.is_empty());
+        let Some((name, texts)) = possible.max_by_key(|(name, _)| gene.draw(name, 0)) else { return };
+        self.lines.clear();
+        self.add_lines(gene.pick("place", 0, &Vec::from_iter(texts.iter().map(String::as_str))));
+        self.fragments.push(name);
+    }
+
+    fn add_lines(&mut self, text: &str) {
+        for line in text.lines().filter(|line| !line.is_empty()) {
             if line.split(' ').any(|word| ["struct", "enum", "use", "fn"].contains(&word)) {
                 self.items.insert(line.into());
             } else {
                 self.lines.push(line.into());
             }
         }
+    }
+
+    fn add(&mut self, fragment: &Fragment, text: &str) {
+        self.add_lines(&text.replace("\n    .", ".").replace("\n    ", " "));
         for effect in fragment.marked('+') {
             let (property, condition) = effect.split_once('?').unwrap_or((effect, ""));
             if condition.is_empty() || self.has(condition) {

@@ -4,6 +4,7 @@
 mod build;
 mod campaign;
 mod coverage;
+mod edits;
 mod fragments;
 mod generated;
 mod generator;
@@ -14,6 +15,7 @@ mod native;
 mod planning;
 #[path = "../differential/harness/random.rs"]
 mod random;
+mod refinement;
 
 use campaign::{Campaign, Trial};
 use std::collections::BTreeSet;
@@ -80,6 +82,25 @@ fn long_campaign_of_equivalence() {
             campaign.cover(&required, (count / PROGRAMS_PER_USE) as usize, next..next + count * SEEDS_PER_PROGRAM);
         campaign.assert_no_failure();
         assert!(rare.is_empty(), "too few plans have {rare:?}: add a fragment to tests/equivalence/fragments");
+    });
+}
+
+/// Plans and builds only the programs that have certain fragments or edits.
+#[test]
+#[ignore = "campaign: SUKI_PROGRAMS programs for each combination in SUKI_FRAGMENTS"]
+fn long_campaign_of_fragments() {
+    with_large_stack(|| {
+        let ((count, first), mut campaign) = (count_and_first_seed(), Campaign::default());
+        let wanted = std::env::var("SUKI_FRAGMENTS").expect("SUKI_FRAGMENTS names fragments and edits");
+        let mut trials = wanted.split(' ').flat_map(|names| {
+            let seeds = (first..first + count * SEARCHED_SEEDS).filter(move |seed| generator::uses(*seed, names));
+            seeds.map(Trial::of_seed).filter(|trial| !trial.is_unchanged()).take(count as usize)
+        });
+        while let Some(trial) = trials.next() {
+            campaign.run([trial].into_iter().chain(trials.by_ref().take(BATCH as usize - 1)).collect());
+        }
+        assert!(campaign.decided() > 0, "no changed plan has {wanted}");
+        campaign.assert_no_failure();
     });
 }
 

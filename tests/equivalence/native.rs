@@ -32,9 +32,10 @@ pub fn build(trials: &mut [Trial]) -> Build {
     compile(trials, &build, "batch", &format!("{HEAD}{}", String::from_iter(items)));
     advance(trials, |number, trial| {
         trial.plan(build.run(number, &trial.case)?)?;
-        if let Some([_, (plan, text)]) = trial.planned.as_ref().map(|planned| &planned.versions) {
+        let versions = trial.planned.as_ref().map(|planned| planned.itinerary(&trial.case)).transpose()?;
+        for (version, (plan, text)) in versions.iter().flatten().enumerate() {
             let annex = compiled_annex(plan, Source { name: "case.ir", text });
-            build.write(&format!("{number}.plan"), &annex.appended_to(text));
+            build.write(&format!("{number}.{version}.plan"), &annex.appended_to(text));
         }
         Ok(())
     });

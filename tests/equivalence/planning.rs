@@ -15,6 +15,24 @@ pub struct Planned {
     pub features: BTreeSet<String>,
 }
 
+impl Planned {
+    /// Returns whether a `join` of the plan stores other elements than in the source. No state can be migrated between the two.
+    pub fn reshapes_state(&self) -> bool {
+        ["rule project-before-join", "rule reorder-joins"].iter().any(|rule| self.features.contains(*rule))
+    }
+
+    /// Lists the programs that a run migrates through: the source, the plan, and one for more machines if that differs.
+    pub fn itinerary(&self, case: &Case) -> Result<Vec<(Program, String)>, String> {
+        let mut all = self.versions.to_vec();
+        if !crate::laws::NOT_MIGRATED.iter().any(|property| case.has(property)) {
+            let larger = plan(&Case { spare_machines: case.spare_machines + 2, ..case.clone() }, all[0].1.clone())?;
+            let larger = larger.filter(|it| !it.reshapes_state());
+            all.extend(larger.map(|Planned { versions: [_, plan], .. }| plan).filter(|it| it.1 != self.versions[1].1));
+        }
+        Ok(all)
+    }
+}
+
 /// Plans `text`, which is the program of `case`. Returns `None` if the best plan is the program itself.
 pub fn plan(case: &Case, text: String) -> Result<Option<Planned>, String> {
     let source = read(&text).map_err(|error| format!("invalid: {error}"))?;

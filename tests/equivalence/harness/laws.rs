@@ -6,6 +6,9 @@
 /// The number of clients that request IDs distinguish.
 pub const CLIENTS: u64 = 4;
 
+/// The properties of programs whose replies cannot be compared across migrations.
+pub const NOT_MIGRATED: [&str; 5] = ["epoch", "reshaped", "members", "unsaved", "plan-dependent"];
+
 /// A request or reply. The ID of a request is `2 * (CLIENTS * sequence number + client)`, plus 1 for a write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Row {

@@ -5,6 +5,7 @@
 
 mod clients;
 mod laws;
+mod migrations;
 
 use clients::{Clients, Crash, Log, VICTIM};
 use std::any::Any;
@@ -23,6 +24,8 @@ const STORE_SCHEDULES: u64 = 64;
 const CRASH_SCHEDULES: u64 = 4;
 /// The number for a lazy store. Few schedules crash it between an acknowledgement and the next periodic sync.
 const LAZY_SCHEDULES: u64 = 300;
+/// The number of runs with migrations.
+const MIGRATION_SCHEDULES: u64 = 5;
 /// The laws that hold only if no message is lost.
 const NEED_DELIVERY: [&str; 4] = ["answered", "balanced", "own-writes", "prefix"];
 
@@ -50,31 +53,36 @@ pub fn selected() -> usize {
     std::env::args().nth(1).and_then(|number| number.parse().ok()).expect("the first argument is a number")
 }
 
-/// Compares a Rust program with the plan in `N.plan`. Prints the program instead if that file does not exist yet.
+/// Compares a Rust program with the plans in `N.VERSION.plan`. Prints the program instead if these files do not exist yet.
 pub fn compare_native(flow: Result<suki::Flow, suki::Problems>, row: fn(&[u8]) -> Box<dyn Any>) {
     let flow = flow.unwrap_or_else(|problems| fail(&format!("invalid: {problems}")));
-    let Ok(text) = std::fs::read_to_string(format!("{}.plan", selected())) else { return print!("{}", flow.program) };
-    let (text, annex) = suki_ir::state::Annex::split(&text);
-    let [source, plan] = [&flow.program, &suki_ir::parse(text).0].map(|program| {
-        Executable::planned("case", program, &flow.program, &flow.makes)
-            .unwrap_or_else(|unbound| fail(&format!("unbound: {unbound:?}")))
-    });
-    plan.set_annex(&annex.expect("the plan has metadata"));
-    compare([source, plan].map(|executable| Subject {
+    let texts = (0..).map_while(|version| std::fs::read_to_string(format!("{}.{version}.plan", selected())).ok());
+    let executables = Vec::from_iter(texts.map(|text| {
+        let (text, annex) = suki_ir::state::Annex::split(&text);
+        let executable = Executable::planned("case", &suki_ir::parse(text).0, &flow.program, &flow.makes)
+            .unwrap_or_else(|unbound| fail(&format!("unbound: {unbound:?}")));
+        executable.set_annex(&annex.expect("the plan has metadata"));
+        executable
+    }));
+    if executables.is_empty() {
+        return print!("{}", flow.program);
+    }
+    compare(Vec::from_iter(executables.into_iter().map(|executable| Subject {
         program: executable.simulated(),
         send: Box::new(move |port, client, bytes, out| {
             assert!(
                 executable.send(port, client, &*row(bytes), |channel, to, sent| out.send_encoded(channel, to, sent))
             );
         }),
-    }));
+    })));
 }
 
-/// Compares a source with its plan.
-pub fn compare(subjects: [Subject; 2]) {
+/// Compares a source with its plan, which are the first two `subjects`, and migrates through all of them.
+pub fn compare(subjects: Vec<Subject>) {
     let arguments = Vec::leak(std::env::args().collect());
     let first = 1_000 * arguments[2].parse::<u64>().expect("the second argument is a seed");
-    let (properties, [source, plan]) = (Properties(&arguments[3..]), &*Box::leak(Box::new(subjects)));
+    let (properties, subjects) = (Properties(&arguments[3..]), &*subjects.leak());
+    let (source, plan) = (&subjects[0], &subjects[1]);
     let results: usize = if properties.has("epoch") {
         compare_files(source, plan, first)
     } else if properties.has("function") {
@@ -88,6 +96,9 @@ pub fn compare(subjects: [Subject; 2]) {
         let logs = (first..first + count).map(|seed| run("plan", plan, properties, seed, is_durable(seed)));
         logs.map(|log| laws::replies(&log.history).count()).sum()
     };
+    if !laws::NOT_MIGRATED.iter().any(|property| properties.has(property)) {
+        (first..first + MIGRATION_SCHEDULES).for_each(|seed| migrations::compare(subjects, properties, seed));
+    }
     print!("{results}");
 }
 
