@@ -68,13 +68,16 @@ const ARROWS: [(&str, &[&str]); 26] = [
 ];
 
 /// What the checker may know of the crate whose rules it checks: data types alone.
-const DATA_OF_REWRITES: [&str; 10] = [
+const DATA_OF_REWRITES: [&str; 13] = [
     "Certificate",
     "Distribution",
     "FORMAT_VERSION",
+    "FieldLayout",
     "HopKind",
     "Instance",
     "Key",
+    "Layout",
+    "Layouts",
     "Logical",
     "Origin",
     "Placement",

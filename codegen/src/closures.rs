@@ -53,6 +53,8 @@ pub(crate) struct Function<'a> {
     pub result: Returned,
     /// Whether the first parameter is a state that no other closure or operator reads.
     pub has_private_state: bool,
+    /// Whether only the fields of that state issue the IDs of a partition.
+    pub confines_ids: bool,
 }
 
 /// The result of a closure.
@@ -89,6 +91,7 @@ fn functions_of<'a>(plan: &'a Plan<'_>, id: OperatorId) -> Vec<Function<'a>> {
         parameters,
         result,
         has_private_state: false,
+        confines_ids: false,
     };
     let reference = |ty: &Type| -> Type { syn::parse_quote!(&#ty) };
     let mutable = |ty: &Type| -> Type { syn::parse_quote!(&mut #ty) };
@@ -115,7 +118,8 @@ fn functions_of<'a>(plan: &'a Plan<'_>, id: OperatorId) -> Vec<Function<'a>> {
             let (element, out) = if keyed { (pair(&input(0)).1, pair(&own()).1) } else { (input(0), own()) };
             let out: Type = syn::parse_quote!(&mut Vec<#out>);
             let step = function("", step, vec![mutable(&state), element, out], Returned::Type(syn::parse_quote!(())));
-            vec![function("init", init, vec![], Returned::Type(state)), Function { has_private_state: true, ..step }]
+            let step = Function { has_private_state: true, confines_ids: plan.confines_ids(id), ..step };
+            vec![function("init", init, vec![], Returned::Type(state)), step]
         }
         Op::Fold { init, step } => {
             let state = plan.types.state(id).clone();

@@ -9,7 +9,7 @@ pub const WORD_MEMBERS_MAX: u32 = 64;
 pub const UNIONS_REPEATED_MAX: usize = 8;
 
 /// Operators that the search for the route of a guarded key visits. Beyond it the key is not checked.
-pub const ROUTE_VISITS_MAX: usize = 500;
+pub const ROUTE_VISITS_MAX: usize = suki_rewrites::limits::ROUTE_VISITS_MAX;
 
 /// The number of elements for which a batch in a loop retains memory from one round to the next.
 pub const BATCH_CAPACITY_RETAINED: usize = 1 << 16;

@@ -36,6 +36,7 @@ pub(crate) struct Plan<'a> {
     /// The operators whose input is reordered. Only a simulation has any.
     pub reordered: BTreeMap<OperatorId, OpenOrder>,
     layout: OnceCell<StateLayout>,
+    layouts: OnceCell<suki_rewrites::Layouts>,
     fingerprints: OnceCell<Vec<u64>>,
     hops: OnceCell<Vec<Hop>>,
     guards: OnceCell<BTreeMap<OperatorId, Guarded>>,
@@ -90,6 +91,7 @@ impl<'a> Plan<'a> {
             counts: false,
             reordered: BTreeMap::new(),
             layout: OnceCell::new(),
+            layouts: OnceCell::new(),
             fingerprints: OnceCell::new(),
             hops: OnceCell::new(),
             guards: OnceCell::new(),
@@ -122,6 +124,11 @@ impl<'a> Plan<'a> {
 
     pub fn layout(&self) -> &StateLayout {
         self.layout.get_or_init(|| StateLayout::of(self))
+    }
+
+    /// Returns the layouts of the partitioned scans, as the plan's certificate states them.
+    pub fn layouts(&self) -> &suki_rewrites::Layouts {
+        self.layouts.get_or_init(|| suki_rewrites::layouts(self.program, &self.streams))
     }
 
     /// Returns the fingerprint of each channel.
@@ -158,14 +165,19 @@ impl<'a> Plan<'a> {
             && suki_ir::unique_ids::is_mentioned(self.program)
     }
 
-    /// Returns whether some operator at a location [issues IDs](Self::issues_ids).
-    pub fn issues_ids_at(&self, at: LocationId) -> bool {
-        self.order().any(|id| self.at(id) == at && self.issues_ids(id))
+    /// Returns whether only the fields of a scan's state issue the IDs of its partition, so that its copies behind a barrier stay equal.
+    pub fn confines_ids(&self, id: OperatorId) -> bool {
+        self.issues_ids(id) && suki_ir::barrier::is_behind_barrier(self.program, id)
+    }
+
+    /// Returns whether some operator at a location [issues IDs](Self::issues_ids) or takes locks.
+    pub fn enters_partition_at(&self, at: LocationId) -> bool {
+        self.order().any(|id| self.at(id) == at && (self.issues_ids(id) || suki_ir::locks::is_locked(self.op(id))))
     }
 
     /// Returns whether the state of a location must be told its partition.
     pub fn needs_part(&self, at: LocationId) -> bool {
-        self.guarded_at(at).next().is_some() || self.has_barrier_at(at) || self.issues_ids_at(at)
+        self.guarded_at(at).next().is_some() || self.has_barrier_at(at) || self.enters_partition_at(at)
     }
 
     /// Returns whether an operator is a step of a barrier, or one of its scans. Their state is idle whenever a migration begins.

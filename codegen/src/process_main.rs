@@ -83,7 +83,9 @@ impl Glue<'_> {
         let types = state::log_types(self.plan);
         let has_types = matches!(used, Use::Process(_)) && types.iter().any(|text| !text.is_empty());
         let types = has_types.then(|| quote!(fn log_types(&self) -> &'static [&'static str] { &[#(#types),*] }));
-        let node = quote!(impl Node for Glue { #node #types #keep #detour #ports });
+        let issuers = Some(self.plan.log_issuers()).filter(|all| has_types && all.iter().any(|text| !text.is_empty()));
+        let issuers = issuers.map(|all| quote!(fn log_issuers(&self) -> &'static [&'static str] { &[#(#all),*] }));
+        let node = quote!(impl Node for Glue { #node #types #issuers #keep #detour #ports });
         let (me, own) = if asks.contains("me") { (quote!(me: Place,), quote!(me)) } else { Default::default() };
         let (program, imports) = (self.plan.imports(), imports(&asks, !lists.is_empty()));
         let (staged, made) = self.staged(&roles, quote!(Glue { #(#made,)* #(#written_made,)* #(#list_made,)* #own }));

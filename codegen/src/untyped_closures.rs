@@ -45,12 +45,17 @@ fn wrapper(function: &Function, forms: &Forms) -> TokenStream {
         let (variable, number) = (format_ident!("x{position}"), proc_macro2::Literal::usize_unsuffixed(position));
         let held = owned(ty);
         let (read, value) = forms.reader(&held);
-        let (from_value, to_value) = if function.has_private_state && position == usize::from(own.is_some()) {
+        let is_state = function.has_private_state && position == usize::from(own.is_some());
+        let (from_value, to_value) = if is_state {
             (quote!(suki_runtime::value::unpack_state), quote!(suki_runtime::value::pack_state::<#read>))
         } else {
             (quote!(argument), quote!(to_value))
         };
         reads.push(quote!(let mut #variable: #held = #from_value::<#read>(arguments, #number)? #value;));
+        if is_state && function.confines_ids {
+            let partition = quote!(suki_runtime::unique_ids::Partition::current());
+            reads.push(quote!(let _partition = #partition.map(|it| it.enter_for(&#variable));));
+        }
         passed.push(lent(ty, &quote!(#variable)));
         if matches!(ty, Type::Reference(reference) if reference.mutability.is_some()) {
             let written = forms.written(&held, &quote!(#variable));

@@ -1,6 +1,9 @@
 //! The runtime's type `UniqueIds`, which a program can name without an import.
 
-use crate::Program;
+use crate::state::Items;
+use crate::{Kind, Op, OperatorId, Program};
+use quote::ToTokens;
+use std::collections::BTreeSet;
 
 /// The name of the type.
 pub const TYPE: &str = "UniqueIds";
@@ -9,6 +12,35 @@ pub const TYPE: &str = "UniqueIds";
 pub fn is_mentioned(program: &Program) -> bool {
     let closures = program.operators.iter().flat_map(|operator| operator.op.closures());
     let mut texts = program.items.iter().map(|item| item.text.as_str()).chain(closures.map(|closure| closure.text()));
-    let is_separator = |letter: char| !letter.is_alphanumeric() && letter != '_';
-    texts.any(|text| text.contains(TYPE) && text.split(is_separator).any(|word| word == TYPE))
+    texts.any(has_name)
+}
+
+fn has_name(text: &str) -> bool {
+    text.contains(TYPE)
+        && text.split(|letter: char| !letter.is_alphanumeric() && letter != '_').any(|word| word == TYPE)
+}
+
+/// Lists the scans whose state may contain a source of IDs: its initializer or its stated type names [`TYPE`], directly or through items.
+#[doc(hidden)]
+pub fn scans(program: &Program) -> BTreeSet<OperatorId> {
+    let Some(items) = is_mentioned(program).then(|| Items::of(program)) else { return BTreeSet::new() };
+    let has_ids = |id: &OperatorId| {
+        let Op::Scan { init, step } = &program.operator(*id).op else { return false };
+        let mut tokens = init.parsed().to_token_stream();
+        tokens.extend(step.parsed().map(|step| step.inputs.first().to_token_stream()));
+        items.with_items(tokens).iter().any(|tokens| has_name(&tokens.to_string()))
+    };
+    program.operator_ids().filter(has_ids).collect()
+}
+
+/// Lists the operators that the elements of `recovers` reach within their fault domain, including those sources.
+#[doc(hidden)]
+pub fn replaying(program: &Program, recovers: &[OperatorId]) -> BTreeSet<OperatorId> {
+    let (readers, mut reached, mut open) = (program.consumers(), BTreeSet::new(), recovers.to_vec());
+    while let Some(id) = open.pop() {
+        if reached.insert(id) {
+            open.extend(readers[id.index()].iter().filter(|next| program.operator(**next).op.kind() != Kind::Hop));
+        }
+    }
+    reached
 }

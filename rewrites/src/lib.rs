@@ -18,9 +18,10 @@ pub mod limits;
 pub mod rules;
 
 pub use analyses::encode::{encode, unsupported};
+pub use analyses::layout::layouts;
 pub use analyses::{Encoded, Rejection};
 #[allow(deprecated)]
 pub use deprecated::*;
-pub use language::{Certificate, FORMAT_VERSION, Instance, Origin, Placement, Term};
+pub use language::{Certificate, FORMAT_VERSION, FieldLayout, Instance, Layout, Layouts, Origin, Placement, Term};
 pub use language::{Distribution, HopKind, Key, Logical, Place, Role, Sort, Sorts};
 pub use rules::{Rule, admissible, rules};

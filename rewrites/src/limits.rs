@@ -87,3 +87,6 @@ pub(crate) const FEW_KEYS_MAX: u64 = 1_000;
 pub(crate) const WIDENING_BYTES_MIN: u64 = 32;
 /// The stateless operators that may stand between a `union` and a `scan` with a barrier.
 pub(crate) const BARRIER_STAGES_MAX: usize = 8;
+
+/// The number of operators that the search for a key's route visits on all paths. Beyond it, only one path is followed.
+pub const ROUTE_VISITS_MAX: usize = 500;

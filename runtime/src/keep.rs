@@ -7,6 +7,8 @@
 #[cfg(feature = "durable")]
 mod accumulators;
 #[cfg(feature = "durable")]
+mod audit;
+#[cfg(feature = "durable")]
 pub(crate) mod epochs;
 mod fields;
 #[cfg(feature = "durable")]
@@ -36,7 +38,7 @@ use serde::de::DeserializeOwned;
 #[cfg(feature = "durable")]
 pub use table::{Entries, Share, Table};
 #[cfg(feature = "durable")]
-use {first_form::FirstReader, loading::Loading, sections::Writer};
+use {first_form::FirstReader, loading::Loading, sections::Writer, std::collections::BTreeSet};
 
 /// The name of the section that [`Parts::clients`] writes.
 pub(crate) const CLIENTS_FORM: &str = "what clients depend on";
@@ -251,9 +253,14 @@ impl<'a> Parts<'a> {
             Mode::Load(from) => {
                 // A join may store its bags in a map. Every other map has one value per key, which a merge could lose.
                 let (own, is_checked) = (from.part, title.op != "join" && from.was_split(&title));
+                // Only these operators copy one side of their state. Any other copy is whole, and is read from the first partition.
+                let has_sides = ["join", "cross_product"].contains(&title.op.as_str());
+                let own = own.filter(|_| has_sides || title.copied.is_none());
                 let mut duplicates = merge::Duplicates::default();
                 from.each(&title, false, &mut |entry: T::Entry, repeated| {
-                    let Some(entry) = T::without(entry, repeated) else { return true };
+                    let Some(entry) = T::without(entry, repeated).filter(|_| has_sides || repeated.is_none()) else {
+                        return true;
+                    };
                     let own = match own.map(|own| (own, share(T::key(&entry)))) {
                         Some((own, Share::Part(part))) if part != own => {
                             title.copied.and_then(|side| T::without(entry, Some(1 - side)))
@@ -294,8 +301,9 @@ impl<'a> Parts<'a> {
         if !self.is_migration() {
             if let (Mode::Load(from), Some(title)) = (&mut self.mode, self.stream.map(SectionHeader::from))
                 && from.is_take_over()
+                && !from.is_same_plan
                 && from.is_saved(&title)
-                && from.accumulators(&title)? != declared
+                && BTreeSet::from_iter(from.accumulators(&title)?) != BTreeSet::from_iter(declared)
             {
                 from.refuse_state(&title, "its partitions now accumulate other numbers: run `suki-opt upgrade`".into());
             }
@@ -304,26 +312,22 @@ impl<'a> Parts<'a> {
         let title = self.title(name);
         let Mode::Load(from) = &mut self.mode else { return Ok(()) };
         let (own, mut merge) = (from.part, merge::Merge::new(state, from.was_split(&title), partitioned.clone()));
-        let (mut routed, mut totals) = (0, accumulators::Totals::new(from.accumulators(&title)?));
+        let (mut audit, mut totals) = (audit::Audit::new(state), accumulators::Totals::new(from.accumulators(&title)?));
         let mut ids = accumulators::LastIds::default();
         from.each(&title, true, &mut |saved: T, _| {
+            audit.add(&saved);
             totals.add(&saved);
             ids.add(&saved);
             let mut is_known = merge.add(state, &saved) || partitioned.is_some();
             take(state, saved, &mut |share| {
-                routed += 1;
-                match share {
-                    Share::Part(part) => Some(part) == own,
-                    Share::All => true,
-                    Share::Unknown => {
-                        is_known = false;
-                        false
-                    }
-                }
+                let is_own = share == Share::All || Some(share) == own.map(Share::Part);
+                is_known &= share != Share::Unknown;
+                audit.route(is_own);
+                is_own
             });
             is_known
         })?;
-        merge.reconcile_copies(state, routed, may_unite);
+        merge.reconcile_copies(state, audit.routed, may_unite);
         merge.ignore_numbers(|path| totals.has(path));
         if from.is_saved(&title)
             && let Err(why) = totals.distribute(state, &declared, own == Some(0)).and_then(|()| ids.distribute(state))
@@ -332,6 +336,10 @@ impl<'a> Parts<'a> {
         }
         let expects_initial = partitioned.is_none() && from.expects_initial_numbers(&title);
         from.refuse_merge(&title, &merge.conflicts(state, expects_initial));
+        let zeroed = Vec::from_iter(declared.iter().filter(|[_, merge, _]| own != Some(0) && merge.ends_with("sum")));
+        if let Err(why) = audit.check(state, partitioned.as_deref(), &totals, &zeroed) {
+            from.refuse_state(&title, why);
+        }
         Ok(())
     }
 

@@ -3,11 +3,13 @@
 //! An event visits the partitions of its keys in one fixed order, which excludes deadlock. It locks each key but the last, and takes copies
 //! of its entries. At the last key the unchanged step runs on these copies, which then return and release their locks. The step takes
 //! effect at that moment: no other step can have seen the locked entries since they were copied. An event with one key locks nothing.
+//! An event with many keys locks all those of a partition in one visit (`many`).
 //!
 //! The partitions of a location fail together, and their channels lose nothing, so there is no commit protocol.
 
 mod encodings;
 mod keys;
+mod many;
 mod table;
 #[cfg(test)]
 mod tests;
@@ -17,21 +19,22 @@ pub use keys::Keys;
 pub use table::Table;
 
 use crate::route::AnyKey;
-use crate::unique_ids::Reserved;
+use crate::unique_ids::{Partition, Reserved};
 use crate::wire::with_encoded;
 use encodings::TRANSPARENT;
 use keys::Key;
-use rustc_hash::FxHashMap;
 use serde::{Deserialize, Serialize};
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
 /// An event on its way through its keys.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 struct Visit<E> {
     event: E,
-    /// The number of keys that it has locked.
+    /// The position of its first key that it has not locked.
     held: usize,
     /// Its next key, and then the values of the locked entries. Their tables and keys follow from the event.
+    ///
+    /// The values of a locked key after `held` are preceded by the position of that key.
     encodings: Encodings,
 }
 
@@ -43,6 +46,8 @@ enum Message<E> {
     Visit(Visit<E>, u64),
     /// A locked key, followed by the table, key and new value of each of its entries; and the sender's [`Reserved::last`].
     Release(Encodings, u64),
+    /// The contents of a `Release` for each of several keys of one partition.
+    ReleaseAll(Vec<Encodings>, u64),
 }
 
 /// The input of a `scan` with locks, for events of the type `E`.
@@ -60,6 +65,7 @@ impl<E> KeyLockMessage<E> {
         AnyKey::from_encoding(match &self.0 {
             Message::Start(_) => Vec::new(),
             Message::Visit(Visit { encodings, .. }, _) | Message::Release(encodings, _) => encodings.first().to_vec(),
+            Message::ReleaseAll(all, _) => all.first().map_or(Vec::new(), |release| release.first().to_vec()),
         })
     }
 }
@@ -90,13 +96,14 @@ impl<E, U> KeyLockEffect<E, U> {
 pub struct KeyLocks<E> {
     /// The locked keys, which must not be issued as IDs either.
     locked: Reserved,
-    /// The events that wait for each locked key, in the order of their arrival.
-    waiting: FxHashMap<Vec<u8>, VecDeque<Visit<E>>>,
+    /// The events that wait for each locked key, in the order of their arrival. Clients choose the keys, so they could flood a
+    /// hash table with a fixed seed.
+    waiting: BTreeMap<Vec<u8>, VecDeque<Visit<E>>>,
 }
 
 impl<E> Default for KeyLocks<E> {
     fn default() -> Self {
-        Self { locked: Reserved::default(), waiting: FxHashMap::default() }
+        Self { locked: Reserved::default(), waiting: BTreeMap::new() }
     }
 }
 
@@ -162,11 +169,21 @@ impl<E> KeyLocks<E> {
                 self.locked.last = self.locked.last.max(last);
                 self.release(program, &encodings);
             }
+            Message::ReleaseAll(all, last) => {
+                self.locked.last = self.locked.last.max(last);
+                // An event that waits for the first key should find the later ones free.
+                all.iter().rev().for_each(|encodings| self.release(program, encodings));
+            }
         }
     }
 
     /// Handles an event at the partition of its next key.
     fn arrive<S, U>(&mut self, program: &mut Program<'_, S, E, U>, visit: Visit<E>, keys: &Keys) {
+        if keys.are_more_than(many::FEW_KEYS_MAX)
+            && let Some(partition) = Partition::current()
+        {
+            return self.arrive_with_many(program, visit, &Vec::from_iter(keys.iter()), partition);
+        }
         let mut remaining = keys.iter().skip(visit.held);
         match (remaining.next(), remaining.next()) {
             (Some(key), _) if self.locked.keys.contains(key.encoding()) => {
@@ -179,19 +196,28 @@ impl<E> KeyLocks<E> {
                 self.locked.keys.insert(key.encoding().to_vec());
                 program.send(Message::Visit(Visit { held: visit.held + 1, encodings, ..visit }, self.locked.last));
             }
-            _ => self.run(program, visit, keys),
+            _ => {
+                let (held, copies) = (|| keys.iter().take(visit.held), visit.encodings.iter().skip(1));
+                self.run(program, visit.event, held, copies, |release, last| Some(Message::Release(release, last)));
+            }
         }
     }
 
-    /// Runs the step with the copies in the tables, and sends them back.
-    fn run<S, U>(&mut self, program: &mut Program<'_, S, E, U>, visit: Visit<E>, keys: &Keys) {
-        let held = || keys.iter().take(visit.held);
+    /// Runs the step with the `copies` of the entries of the `held` keys. `give_back` gets the release of each key, and may return a message.
+    fn run<'k, S, U, I: Iterator<Item = Key<'k>>>(
+        &mut self,
+        program: &mut Program<'_, S, E, U>,
+        event: E,
+        held: impl Fn() -> I,
+        copies: impl Iterator<Item = Option<&'k [u8]>>,
+        mut give_back: impl FnMut(Encodings, u64) -> Option<Message<E>>,
+    ) {
         // A locked entry may belong to this very partition, and keeps its value until it is released.
         let (mut displaced, mut results) = (Encodings::default(), Vec::new());
-        for ((table, key), value) in held().flat_map(Key::entries).zip(visit.encodings.iter().skip(1)) {
+        for ((table, key), value) in held().flat_map(Key::entries).zip(copies) {
             program.table(table).store(key, value, Some(&mut displaced));
         }
-        self.locked.exclude_during(|| (program.step)(program.state, visit.event, &mut results));
+        self.locked.exclude_during(|| (program.step)(program.state, event, &mut results));
         let mut displaced = displaced.iter();
         for lock in held() {
             let mut release = Encodings::starting_with(lock.encoding());
@@ -200,7 +226,9 @@ impl<E> KeyLocks<E> {
                 release.push_bytes(Some(key));
                 program.table(table).store(key, displaced.next().flatten(), Some(&mut release));
             }
-            program.send(Message::Release(release, self.locked.last));
+            if let Some(message) = give_back(release, self.locked.last) {
+                program.send(message);
+            }
         }
         program.out.extend(results.into_iter().map(KeyLockEffect::Result));
     }

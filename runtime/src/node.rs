@@ -43,6 +43,11 @@ pub trait Node {
         &[]
     }
 
+    /// Describes for each log the partitions that issue [`UniqueIds`](crate::UniqueIds) when it is replayed. The text is empty if none do.
+    fn log_issuers(&self) -> &'static [&'static str] {
+        &[]
+    }
+
     /// Handles everything that has arrived, and sends the results through `net`.
     fn turn(&mut self, net: &mut Net);
 
@@ -132,6 +137,9 @@ impl<N: Node + ?Sized> Node for Box<N> {
     }
     fn log_types(&self) -> &'static [&'static str] {
         (**self).log_types()
+    }
+    fn log_issuers(&self) -> &'static [&'static str] {
+        (**self).log_issuers()
     }
     fn turn(&mut self, net: &mut Net) {
         (**self).turn(net);

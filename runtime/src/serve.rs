@@ -228,6 +228,7 @@ pub(crate) async fn start(
     if let Some(data) = options.data.as_deref().filter(|data| Folder::new(data, &plan.name(me)).check_unused().is_ok())
     {
         types = NewTypes::find(plan, me, data, node.log_types())?;
+        types.check_issuers(plan, me, data, node.log_issuers(), &node.log_keys())?;
         repartition(plan, me, data, &node.log_keys(), &Logger::new(plan.name(me), 0))?;
     }
     let (journal, recovered) = Journal::open(plan, me, options.data.as_deref(), options.durable, &node.log_keys())?;

@@ -3,20 +3,23 @@
 //! A partition issues only numbers that are routed to itself. No two partitions therefore issue the same one, and an entry whose key is
 //! a new ID is where later requests look for it. A migration sets all partitions to the largest ID of any.
 
-use crate::route::{part_of, striped_part_of};
+use crate::route::{part_of, part_of_encoded, striped_part_of, striped_part_of_encoded};
 use crate::wire::with_encoded;
-use rustc_hash::FxHashSet;
 use serde::{Deserialize, Serialize};
 use std::cell::{Cell, RefCell};
+use std::collections::BTreeSet;
 
 /// The name by which serde knows [`UniqueIds`]. Guards and migrations recognize it.
 pub(crate) const NAME: &str = "suki::UniqueIds";
 /// The largest number of values that a simulation skips before one ID.
 const SKIPPED_MAX: u32 = 3;
 
+/// The start and the end of the memory whose sources issue the IDs of a partition.
+type Addresses = [usize; 2];
+
 // These hold a value only during one step, or for a whole simulation, so simulated processes can share them.
 thread_local! {
-    static PARTITION: Cell<Option<Partition>> = const { Cell::new(None) };
+    static PARTITION: Cell<Option<(Partition, Addresses)>> = const { Cell::new(None) };
     static RESERVED: RefCell<Option<Reserved>> = const { RefCell::new(None) };
     static DICTATED: RefCell<Option<Dictated>> = const { RefCell::new(None) };
     static SIMULATION_SEED: Cell<Option<u32>> = const { Cell::new(None) };
@@ -51,7 +54,7 @@ impl UniqueIds {
     pub fn next(&mut self) -> u64 {
         let largest = self.0;
         let skipped = SIMULATION_SEED.get().map_or(0, |seed| part_of(&(seed, self.0), SKIPPED_MAX + 1));
-        let partition = PARTITION.get();
+        let partition = Partition::of(self);
         self.0 = RESERVED.with_borrow_mut(|reserved| {
             let last = self.0.max(reserved.as_ref().map_or(0, |reserved| reserved.last));
             let is_free = |id: &u64| {
@@ -94,14 +97,39 @@ impl Partition {
     /// Makes all sources issue the IDs of this partition, until the result is dropped.
     #[inline]
     pub fn enter(self) -> Entered {
-        Entered(PARTITION.replace(Some(self)))
+        Entered(PARTITION.replace(Some((self, [0, usize::MAX]))))
+    }
+
+    /// Makes only the sources that are fields of `state` issue the IDs of this partition, until the result is dropped.
+    ///
+    /// A source in a variable or a collection then issues the same IDs at all partitions, so copies that are computed from it stay equal.
+    #[inline]
+    pub fn enter_for<S>(self, state: &S) -> Entered {
+        let start = std::ptr::from_ref(state).addr();
+        Entered(PARTITION.replace(Some((self, [start, start + size_of::<S>()]))))
+    }
+
+    /// Returns the partition whose step is running, if it has been entered.
+    pub fn current() -> Option<Self> {
+        PARTITION.get().map(|(partition, _)| partition)
+    }
+
+    /// Returns the partition whose IDs `source` issues.
+    fn of(source: &UniqueIds) -> Option<Self> {
+        let (partition, [start, end]) = PARTITION.get()?;
+        (start..end).contains(&std::ptr::from_ref(source).addr()).then_some(partition)
+    }
+
+    /// Returns the number of the partition that has the key with this encoding.
+    pub(crate) fn owner(self, key: &[u8]) -> u32 {
+        if self.is_striped { striped_part_of_encoded(key, self.parts) } else { part_of_encoded(key, self.parts) }
     }
 }
 
 /// The result of [`Partition::enter`].
 #[derive(Debug)]
 #[doc(hidden)]
-pub struct Entered(Option<Partition>);
+pub struct Entered(Option<(Partition, Addresses)>);
 
 impl Drop for Entered {
     #[inline]
@@ -114,7 +142,7 @@ impl Drop for Entered {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Reserved {
     /// The encodings of the locked keys. Another step relies on their entries being absent.
-    pub keys: FxHashSet<Vec<u8>>,
+    pub keys: BTreeSet<Vec<u8>>,
     /// The largest ID that the partition has issued or heard of.
     pub last: u64,
 }
@@ -187,8 +215,18 @@ mod tests {
     }
 
     #[test]
+    fn only_the_fields_of_a_state_with_copies_depend_on_the_partition() {
+        for part in 0..3 {
+            let mut state = (UniqueIds::new(), vec![UniqueIds::new()]);
+            let _entered = Partition { part, parts: 3, is_striped: false }.enter_for(&state);
+            assert!(issue(&mut state.0, 20).iter().all(|id| part_of(id, 3) == part));
+            assert_eq!([issue(&mut state.1[0], 3), issue(&mut UniqueIds::new(), 3)], [[1, 2, 3]; 2]);
+        }
+    }
+
+    #[test]
     fn locked_keys_and_the_ids_of_other_partitions_are_passed() {
-        let mut reserved = Reserved { keys: FxHashSet::default(), last: 10 };
+        let mut reserved = Reserved { keys: BTreeSet::new(), last: 10 };
         with_encoded(&12_u64, |key| reserved.keys.extend([key.to_vec()])).expect("numbers have an encoding");
         reserved.exclude_during(|| assert_eq!(issue(&mut UniqueIds(3), 2), [11, 13]));
         assert_eq!((reserved.last, reserved.keys.len()), (13, 1));

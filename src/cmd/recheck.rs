@@ -17,8 +17,8 @@ use suki_driver::{CheckedPlan, Options, PlanError, Request, permissions};
 use suki_ir::check::keeps_all;
 use suki_ir::state::{Annex, Stamp, is_spread, names, split_plan_file};
 use suki_ir::{AffinityKind, Fact, Kind, LocationId, Op, Program, dataflow};
-use suki_rewrites::Certificate;
-use suki_verification::check_with;
+use suki_rewrites::{Certificate, Layouts};
+use suki_verification::check_with_layouts;
 
 /// Recheck a `.plan` file from standard input, and print it with a new stamp or print a new plan; Rust programs run this
 #[derive(Debug, clap::Args)]
@@ -54,6 +54,11 @@ pub fn stamped(source: &Program, plan: &Program) -> String {
     let text = plan.to_string();
     let annex = compiled_annex(plan, Source { name: "plan.ir", text: &text });
     Annex { stamp: Some(Stamp::new(source, plan)), ..annex }.appended_to(&text)
+}
+
+/// Returns the layouts of state with which the back ends run a plan.
+pub fn layouts(plan: &Program) -> Layouts {
+    suki_rewrites::layouts(plan, &suki_ir::infer(plan).0)
 }
 
 /// Parses a program, unless it has errors.
@@ -107,7 +112,7 @@ pub fn proof(source: &Program, stored: &Program, known: Option<Certificate>) -> 
         return Err(Vec::new());
     };
     let refusals = match known {
-        Some(known) => match check_with(request.program(), stored, &known, &permissions) {
+        Some(known) => match check_with_layouts(request.program(), stored, &known, &layouts(stored), &permissions) {
             Ok(_) => return Ok(known),
             Err(refusals) => refusals,
         },
@@ -124,9 +129,10 @@ fn find_proof(
     options: &Options,
 ) -> Result<Result<Certificate, Box<CheckedPlan>>, PlanError> {
     let permissions = permissions(source, &options.goal.colocate)?;
+    let layouts = layouts(stored);
     let growing = |plan: &Program| keeps_all(plan).into_iter().filter(|grows| *grows).count();
     let proves = |found: &CheckedPlan, certificate: &Certificate| {
-        check_with(found.source(), stored, certificate, &permissions).is_ok()
+        check_with_layouts(found.source(), stored, certificate, &layouts, &permissions).is_ok()
             && growing(stored) <= growing(found.program())
     };
     let best = suki_driver::plan(source, options)?;

@@ -64,3 +64,18 @@ fn rules_are_explained() {
     assert_eq!((run.code, run.stdout.as_str()), (2, ""));
     assert!(run.stderr.contains("did you mean `partition`?"), "{}", run.stderr);
 }
+
+#[test]
+fn a_certificate_states_the_layout_of_state() {
+    let source = "optimizer/tests/layouts/expiring_leases.ir";
+    let (certificate, plan) = planned("layouts", source);
+    let written = std::fs::read_to_string(&certificate).expect("it is written");
+    let verify = |from: &str, to: &str| {
+        assert!(written.contains(from), "{written}");
+        std::fs::write(&certificate, written.replace(from, to)).expect("it is writable");
+        suki_opt(&["verify", &certificate, "--source", source, "--plan", &plan])
+    };
+    assert_eq!([verify("layouts", "layouts").code, verify("layouts", "ignored").code], [0, 0]);
+    let run = verify(r#""expiry":{"partitioned":["1"]}"#, r#""expiry":{"partitioned":["0"]}"#);
+    assert!(run.code == 1 && run.stderr.contains("at another partition"), "{}", run.stderr);
+}

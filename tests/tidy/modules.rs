@@ -4,15 +4,16 @@ use super::{root, sources};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The modules of `ir`, and which of the others each may use. All other files there are the program as data, and use none.
-const MODULES_OF_IR: [(&str, &[&str]); 11] = [
+const MODULES_OF_IR: [(&str, &[&str]); 12] = [
     ("text", &[]),
     ("json", &["text"]),
     // Messages quote expressions as they are printed.
-    ("check", &["text", "locks"]),
+    ("check", &["text", "locks", "unique_ids"]),
     ("delivery", &[]),
     ("locks", &["text"]),
     ("dataflow", &["check", "delivery"]),
     ("state", &["text"]),
+    ("unique_ids", &["state"]),
     ("projection", &["check"]),
     ("reading", &["text", "check"]),
     ("view", &["text", "check"]),

@@ -60,6 +60,7 @@ const SOUND_DEFAULTS: [(&str, &[&str]); 3] = [
             "verification/src/barrier.rs::hold",
             "verification/src/conditions/delivery/commits.rs::of",
             "verification/src/conditions/dependency.rs::votes",
+            "verification/src/conditions/layout.rs::layout",
             "verification/src/packing.rs::recognize",
             "verification/src/ticks/idle.rs::opens_value",
             "verification/src/ticks/remainder.rs::made",

@@ -8,6 +8,7 @@ use crate::kernel::congruence::Congruence;
 use crate::kernel::matching;
 use crate::kernel::structure::{Correspondence, correspond, is_root};
 use crate::kernel::terms::{TermId, Terms};
+use crate::layouts::{Claims, kept};
 use crate::limits;
 use crate::promises::Compared;
 use crate::refusal::{Refusal, Side, Site};
@@ -47,7 +48,7 @@ pub fn check_with(
     certificate: &Certificate,
     permissions: &Permissions,
 ) -> Result<Checked, Vec<Refusal>> {
-    on_own_stack(|| checked(source, plan, certificate, permissions))
+    on_own_stack(|| checked(source, plan, (certificate, None), permissions))
 }
 
 /// Returns the streams that a certificate proves to have the same elements, as pairs of an operator of the plan and one of the source.
@@ -60,7 +61,7 @@ pub fn equated(
     certificate: &Certificate,
     permissions: &Permissions,
 ) -> Result<Vec<(OperatorId, OperatorId)>, Vec<Refusal>> {
-    on_own_stack(|| verdict(source, plan, certificate, permissions)).map(|(_, equated)| equated)
+    on_own_stack(|| verdict(source, plan, (certificate, None), permissions)).map(|(_, equated)| equated)
 }
 
 /// Closures may nest as deep as the language allows: a thread of its own has a stack of known size for them.
@@ -78,10 +79,10 @@ pub(crate) fn on_own_stack<T: Send>(work: impl Fn() -> T + Sync) -> T {
 pub(crate) fn checked(
     source: &Program,
     plan: &Program,
-    certificate: &Certificate,
+    (certificate, layouts): Claims<'_>,
     permissions: &Permissions,
 ) -> Result<Checked, Vec<Refusal>> {
-    verdict(source, plan, certificate, permissions).map(|(checked, _)| checked)
+    verdict(source, plan, (certificate, layouts), permissions).map(|(checked, _)| checked)
 }
 
 /// Pairs of an operator of the plan and one of the source.
@@ -90,7 +91,7 @@ type Equated = Vec<(OperatorId, OperatorId)>;
 fn verdict(
     source: &Program,
     plan: &Program,
-    certificate: &Certificate,
+    (certificate, layouts): Claims<'_>,
     permissions: &Permissions,
 ) -> Result<(Checked, Equated), Vec<Refusal>> {
     if certificate.version != FORMAT_VERSION {
@@ -108,10 +109,15 @@ fn verdict(
         return Ok((Checked { instances: 0, placements: plan.operators.len() }, equated));
     }
     let Some([outer, inner]) = scopes::halves(source, plan, certificate)? else {
-        return verdict_around_scopes(source, plan, certificate, permissions);
+        return verdict_around_scopes(source, plan, (certificate, layouts), permissions);
     };
-    let (checked, around) = verdict_around_scopes(source, &outer.plan, &outer.certificate, permissions)
-        .map_err(|it| renumbered(it, &outer.ids))?;
+    let (checked, around) = verdict_around_scopes(
+        source,
+        &outer.plan,
+        (&outer.certificate, kept(layouts, &outer.ids).as_ref()),
+        permissions,
+    )
+    .map_err(|it| renumbered(it, &outer.ids))?;
     let within =
         scopes::check(source, &inner.plan, &inner.certificate).map_err(|it| renumbered(limited(it), &inner.ids))?;
     let equated = [(around, outer.ids), (within, inner.ids)].into_iter().flat_map(|(pairs, ids)| {
@@ -137,7 +143,7 @@ fn renumbered(mut refusals: Vec<Refusal>, ids: &[OperatorId]) -> Vec<Refusal> {
 fn verdict_around_scopes(
     source: &Program,
     plan: &Program,
-    certificate: &Certificate,
+    (certificate, layouts): Claims<'_>,
     permissions: &Permissions,
 ) -> Result<(Checked, Equated), Vec<Refusal>> {
     let is_well_numbered = plan.operators.iter().flat_map(|it| &it.inputs).all(|id| id.index() < plan.operators.len());
@@ -152,8 +158,9 @@ fn verdict_around_scopes(
     }
     let hoisted = hoisting::apply(source, &plan, &certificate);
     let (source, changed) = hoisted.as_ref().map_or((source, &[][..]), |(source, orders)| (source, orders));
-    let (checked, mut equated) = verdict_without_packing(source, &plan, &certificate, permissions)
-        .map_err(|refusals| renumbered(refusals, &ids))?;
+    let (checked, mut equated) =
+        verdict_without_packing(source, &plan, (&certificate, kept(layouts, &ids).as_ref()), permissions)
+            .map_err(|refusals| renumbered(refusals, &ids))?;
     equated.retain(|(_, original)| !changed.contains(original));
     // Locks wrap the events and the results of their `scan` in messages.
     let unwrapped = |id: OperatorId| match wirings.iter().find(|it| [it.order, it.scan].contains(&id)) {
@@ -169,14 +176,15 @@ fn verdict_around_scopes(
 fn verdict_without_packing(
     source: &Program,
     plan: &Program,
-    certificate: &Certificate,
+    (certificate, layouts): Claims<'_>,
     permissions: &Permissions,
 ) -> Result<(Checked, Equated), Vec<Refusal>> {
     let Some(unwired) = barrier::unwire(plan, certificate)? else {
-        return verdict_with(source, (plan, &[]), certificate, permissions);
+        return verdict_with(source, (plan, &[]), (certificate, layouts), permissions);
     };
+    let layouts = kept(layouts, &unwired.ids);
     let (checked, equated) =
-        verdict_with(source, (&unwired.plan, &unwired.barriers), &unwired.certificate, permissions)
+        verdict_with(source, (&unwired.plan, &unwired.barriers), (&unwired.certificate, layouts.as_ref()), permissions)
             .map_err(|refusals| renumbered(refusals, &unwired.ids))?;
     let equated = equated.into_iter().map(|(id, original)| (unwired.ids[id.index()], original)).collect();
     Ok((Checked { placements: plan.operators.len(), ..checked }, equated))
@@ -186,12 +194,12 @@ fn verdict_without_packing(
 fn verdict_with(
     source: &Program,
     (plan, barriers): (&Program, &[barrier::Barrier]),
-    certificate: &Certificate,
+    (certificate, layouts): Claims<'_>,
     permissions: &Permissions,
 ) -> Result<(Checked, Equated), Vec<Refusal>> {
     if let Some(combined) = combiner::apply(source, plan, certificate)? {
         let (checked, mut equated) =
-            verdict_with(&combined.program, (plan, barriers), &combined.certificate, permissions)?;
+            verdict_with(&combined.program, (plan, barriers), (&combined.certificate, layouts), permissions)?;
         combined.check_order(plan)?;
         equated.retain(|(_, original)| combined.is_unchanged(*original));
         return Ok((Checked { instances: checked.instances + combined.instances, ..checked }, equated));
@@ -255,7 +263,7 @@ fn verdict_with(
             Default::default()
         });
     let placements =
-        conditions::check((&source_view, &plan_view), &subset, twins, (certificate, barriers), &mut refusals);
+        conditions::check((&source_view, &plan_view), &subset, twins, (certificate, layouts, barriers), &mut refusals);
     if refusals.is_empty() {
         return Ok((Checked { instances: certificate.instances.len(), placements }, equated));
     }

@@ -22,6 +22,7 @@ mod conditions;
 mod encode;
 mod hoisting;
 mod kernel;
+mod layouts;
 pub mod limits;
 mod locks;
 mod operators;
@@ -34,5 +35,6 @@ mod ticks;
 mod well_formed;
 
 pub use check::{Checked, Permissions, check, check_with, equated};
+pub use layouts::check_with_layouts;
 pub use refusal::{Refusal, Side, Site};
-pub use slice::{slice, slice_checked};
+pub use slice::{slice, slice_checked, slice_with_layouts};

@@ -68,13 +68,19 @@ fn check(
     if plan.operator(wiring.scan).op != expected {
         return Err("it does not lock the keys that its step may access".into());
     }
+    let listed = subset.over(element).check_listed_keys([&locked.init, &locked.step, &locked.keys], &locking.tables);
+    listed.map_err(|unknown| format!("it does not lock the entry of `{}`", unknown.expression))?;
     let is_estimate = |fact: &Fact| matches!(fact, Fact::Rate(_) | Fact::Bytes(_));
     let inner = [wiring.start, wiring.union, wiring.scan, wiring.messages, wiring.channel];
     let is_own_channel = matches!(plan.operator(wiring.channel).op, Op::Send { to, .. } if to == *at);
     if !is_own_channel || !inner.iter().all(|id| plan.operator(*id).facts.iter().all(is_estimate)) {
         return Err("its messages do not take a plain channel to its own helper".into());
     }
-    let transparency = Transparency::of(plan, &Vocabulary::of(plan));
-    let opaque = locking.types.iter().chain([element]).find_map(|ty| transparency.check_channel(ty).err());
+    let vocabulary = Vocabulary::of(plan);
+    let (transparency, sent) = (
+        Transparency::of(plan, &vocabulary),
+        locking.sent_types(&subset, &vocabulary, [&locked.init, &locked.step], element),
+    );
+    let opaque = sent.iter().find_map(|ty| transparency.check_channel(ty).err());
     opaque.map_or(Ok(()), |opaque| Err(format!("its events and entries are sent, but {opaque}")))
 }

@@ -3,7 +3,7 @@
 use crate::check::{checked, on_own_stack};
 use crate::{Checked, Permissions, Refusal, limits};
 use suki_ir::Program;
-use suki_rewrites::{Certificate, Instance, Term};
+use suki_rewrites::{Certificate, Instance, Layouts, Term};
 
 /// A certificate that holds, without instances that the proof does not need; as it is when it does not hold, or has more
 /// than [`limits::SLICED_INSTANCES_MAX`]: each of them is a check.
@@ -18,7 +18,19 @@ pub fn slice_checked(
     certificate: Certificate,
     permissions: &Permissions,
 ) -> (Certificate, Result<Checked, Vec<Refusal>>) {
-    let check = |certificate: &Certificate| checked(source, plan, certificate, permissions);
+    slice_with_layouts(source, plan, certificate, None, permissions)
+}
+
+/// Slices and checks a certificate like [`slice_checked`], together with its `layouts` if they are given.
+#[doc(hidden)]
+pub fn slice_with_layouts(
+    source: &Program,
+    plan: &Program,
+    certificate: Certificate,
+    layouts: Option<&Layouts>,
+    permissions: &Permissions,
+) -> (Certificate, Result<Checked, Vec<Refusal>>) {
+    let check = |certificate: &Certificate| checked(source, plan, (certificate, layouts), permissions);
     on_own_stack(|| {
         let (mut kept, mut verdict) = (certificate.clone(), check(&certificate));
         if kept.instances.len() > limits::SLICED_INSTANCES_MAX || verdict.is_err() {

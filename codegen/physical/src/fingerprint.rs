@@ -12,8 +12,14 @@ use suki_ir::state::{Items, hash_tokens, types_and_constants};
 use suki_ir::{HASH_START, LocationId, Op, OperatorId, hash_text};
 
 /// Returns the hash of the canonical text of a plan.
+///
+/// Release 0.1.5 may have migrated an index of IDs behind a barrier to the wrong partitions. Such a plan therefore has another hash
+/// than in that release, so that its stored state is migrated once more.
 pub fn plan(plan: &PhysicalPlan) -> u64 {
-    hash_text(HASH_START, &plan.written().to_string())
+    let (written, hash) = (plan.written(), hash_text(HASH_START, &plan.written().to_string()));
+    let is_affected =
+        suki_ir::unique_ids::scans(written).into_iter().any(|id| suki_ir::barrier::is_behind_barrier(written, id));
+    if is_affected { hash_text(hash, "layout 2") } else { hash }
 }
 
 /// Combines the fingerprints of channels.

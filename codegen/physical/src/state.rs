@@ -1,9 +1,9 @@
 //! The identity and partitioning of operator state, as snapshots record them for other plans and versions of the program.
 
 use crate::{PhysicalPlan, Storage};
-use suki_ir::OperatorId;
 use suki_ir::combiner::partial_of;
 use suki_ir::state::{Meanings, copied_state, is_spread, key_text};
+use suki_ir::{Op, OperatorId, unique_ids};
 
 /// The key of a [`Route`](suki_ir::state::Route) to the tables of a `scan` that no plan can partition any more.
 pub const REFUSED_KEY: &str = "|_| ()";
@@ -59,10 +59,9 @@ impl StateLayout {
             _ => (plan.op(written).name(), key_text(program, streams, written)),
         };
         let location = plan.location_name(program.family(plan.at(id)));
-        // Behind a barrier, every partition may have the first or the last rare event.
-        let is_pick = matches!(plan.op(id), suki_ir::Op::First | suki_ir::Op::Last) && program.parts(plan.at(id)) > 1;
-        let copied =
-            copied_state(program, streams, id).or_else(|| (is_pick && !is_spread(program, streams, id)).then_some(0));
+        // Behind a barrier, every partition has the whole state of an operator that reads only rare events.
+        let is_copy = || plan.scope(id).is_none() && program.parts(plan.at(id)) > 1 && !is_spread(program, streams, id);
+        let copied = copied_state(program, streams, id).or_else(|| (section != WAITING && is_copy()).then_some(0));
         let stages = plan.stages.as_ref().filter(|_| plan.scope(id).is_some());
         State { op, location, meaning: stages.map_or_else(|| self.0.get(id), |it| it.meaning(id)), key, copied }
     }
@@ -77,6 +76,29 @@ impl PhysicalPlan {
             _ if self.storage(id) == Storage::Lattice => Partitioning::Replicated,
             _ => Partitioning::ByKey,
         }
+    }
+
+    /// Describes for each log the partitions that issue IDs when it is replayed. The text is empty if its replay issues none.
+    ///
+    /// It is stored beside the log, because only a plan with the same text issues the same IDs again.
+    #[doc(hidden)]
+    pub fn log_issuers(&self) -> Vec<String> {
+        let describe = |log: &crate::Log| {
+            let replaying = unique_ids::replaying(&self.program, &log.readers);
+            let issuer = |scan: OperatorId| {
+                let partitions = self.topology.partitions(self.at(scan));
+                let routes = replaying.iter().filter(|id| partitions.count > 1 && self.at(**id) == self.at(scan));
+                let keys = routes.filter_map(|id| match self.op(*id) {
+                    Op::RecoverPart { key, .. } | Op::Exchange { key, .. } => Some(format!(" by {key}")),
+                    _ => None,
+                });
+                format!("version 1, partitions: {}{}{}", partitions.count, partitions.marker(), String::from_iter(keys))
+            };
+            let scans =
+                unique_ids::scans(&self.program).into_iter().filter(|id| replaying.contains(id) && !self.is_keyed(*id));
+            Vec::from_iter(std::collections::BTreeSet::from_iter(scans.map(issuer))).join("; ")
+        };
+        self.topology.logs.iter().map(describe).collect()
     }
 
     /// Returns whether an operator has a [`WAITING`] section.

@@ -11,7 +11,7 @@ pub(crate) fn annex(plan: &Plan) -> Annex {
     let route = |id: OperatorId| {
         let (share, tables) = match plan.op(id) {
             Op::Scan { init, step } if !plan.is_keyed(id) => {
-                routes.entries(id, init, step).map(|(entry, share)| (share, entry.tables))?
+                routes.tables(id, init, step).map(|(tables, share)| (share, tables))?
             }
             op if plan.operator(id).inputs.is_empty() || plan.is_channel(id) || op.kind() == Kind::Stateless => {
                 return None;

@@ -28,8 +28,7 @@ pub(crate) fn guards(plan: &Plan) -> BTreeMap<OperatorId, Guarded> {
     let guarded = |id: OperatorId| {
         let keys = match plan.op(id) {
             Op::Scan { init, step } if !plan.is_keyed(id) => {
-                let (tables, key) =
-                    routes.entries(id, init, step).map(|(entry, share)| (entry.tables, key(share))).unzip();
+                let (tables, key) = routes.tables(id, init, step).map(|(tables, share)| (tables, key(share))).unzip();
                 return Some(Guarded { keys: vec![key.flatten()], tables: tables.unwrap_or_default() });
             }
             Op::Scan { .. } => vec![key(routes.of(id))],

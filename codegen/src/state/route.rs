@@ -1,52 +1,42 @@
-//! Which part of a location has the state of a key. The elements of the key come by a hop or move that computes the part from
-//! another key; that one is read from the key of the state here.
-
-mod traced;
+//! The partition that holds each entry of a state.
+//!
+//! A partitioned `scan` without keys follows its certified [`Layout`]. For other operators, the key of the state is traced to its channel.
 
 use super::Share;
-use crate::limits::ROUTE_VISITS_MAX;
 use crate::plan::Plan;
-use crate::program_items::items;
-use std::cell::{Cell, RefCell};
-use std::collections::BTreeSet;
 use suki_ir::barrier::is_behind_barrier;
-use suki_ir::locks::{LockedScan, Wiring, is_locked};
-use suki_ir::op::builtin_aggregate;
-use suki_ir::state::copied_side;
+use suki_ir::locks::is_locked;
+use suki_ir::state::{copied_side, is_spread};
 use suki_ir::{Closure, LocationId, Op, OperatorId, Ty};
 use suki_physical::Partitions;
-use suki_rewrites::Key;
-use suki_rewrites::analyses::barrier::{may_copy_tables, planned_accumulators, planned_keys};
-use suki_rewrites::analyses::lineage::{EntryKey, Memo, TABLES, prefixed};
-use suki_subset::{Unknown, Value};
-use traced::Traced;
+use suki_rewrites::analyses::barrier::may_copy_tables;
+use suki_rewrites::analyses::layout::{Route, Tracer, spelled};
+use suki_rewrites::analyses::lineage::{Memo, prefixed};
+use suki_rewrites::{Key, Layout};
+
+/// The path of each table of a state, with the position in its keys by which it is partitioned.
+type Tables = Vec<(Vec<String>, Vec<String>)>;
 
 /// Finds routes.
 pub(crate) struct Routes<'a> {
     plan: &'a Plan<'a>,
     memo: Memo,
-    /// The structs of the program: of others no field can be read.
-    structs: BTreeSet<String>,
-    seen: RefCell<BTreeSet<OperatorId>>,
-    /// Whether a route must hold for every element. Otherwise the plan is assumed to be correct, and one path shows the route.
-    is_exact: bool,
-    /// Operators that the current search has visited.
-    visits: Cell<usize>,
+    tracer: Tracer<'a>,
 }
 
 impl<'a> Routes<'a> {
     pub fn new(plan: &'a Plan<'a>) -> Self {
-        let structs = items(plan.program).into_iter().filter_map(|item| match item {
-            syn::Item::Struct(item) => Some(item.ident.to_string()),
-            _ => None,
-        });
-        let (seen, visits) = Default::default();
-        Self { plan, memo: Memo::of(plan.program), structs: structs.collect(), seen, is_exact: false, visits }
+        Self::with_precision(plan, false)
     }
 
     /// Finds only routes that hold for every element, as guards need them.
     pub fn exact(plan: &'a Plan<'a>) -> Self {
-        Self { is_exact: true, ..Self::new(plan) }
+        Self::with_precision(plan, true)
+    }
+
+    fn with_precision(plan: &'a Plan<'a>, is_exact: bool) -> Self {
+        let memo = Memo::of(plan.program);
+        Self { plan, tracer: Tracer::new(plan.program, &plan.streams, memo.clone(), is_exact), memo }
     }
 
     /// The share of the keys that a join gets from its input at `position`.
@@ -58,7 +48,7 @@ impl<'a> Routes<'a> {
     pub fn of(&self, id: OperatorId) -> Share {
         let (first, inputs) = (Key::Path(vec!["0".into()]), &self.plan.operator(id).inputs);
         let found = match self.plan.op(id) {
-            Op::Quorum { key, .. } => self.traced(id, inputs[0], &of_vote(key)),
+            Op::Quorum { key, .. } => self.traced(id, || self.tracer.route_of_votes(inputs[0], key)),
             // The results of a keyed operator are partitioned by their first component.
             Op::DeferTick { .. } if self.plan.is_carried(id) => {
                 self.share(id, inputs[0], &Key::whole()).or(|| match self.share(id, inputs[0], &first) {
@@ -92,46 +82,34 @@ impl<'a> Routes<'a> {
 
     /// The share of an operator that keeps one state for each `part` of the elements of `input`.
     fn share(&self, id: OperatorId, input: OperatorId, part: &Key) -> Share {
-        self.traced(id, input, &Traced::of(part))
+        self.traced(id, || self.tracer.route(input, part))
     }
 
-    /// What tells the entries of the state of a scan that an element concerns, with its place in the keys of each table. Plans may
-    /// divide these tables by it. Of several the one that this plan has them divided by, if it is known; none if the state has
-    /// other parts.
-    pub fn entries(&self, id: OperatorId, init: &Closure, step: &Closure) -> Option<(EntryKey, Share)> {
-        if let Some(locked) = LockedScan::of(self.plan.op(id)) {
-            let events = Wiring::all(self.plan.program).into_iter().find(|wiring| wiring.scan == id)?.events;
-            let entry = self.locked_tables(&locked.init, &locked.step, self.element(events))?;
-            return Some((entry, Share::Of(Key::whole(), self.partitions(id))));
+    /// Returns the tables of an unkeyed scan, and the share of the value at their positions.
+    ///
+    /// If this plan does not partition the scan, these are the tables that another plan may have partitioned, which a migration merges.
+    pub fn tables(&self, id: OperatorId, init: &Closure, step: &Closure) -> Option<(Tables, Share)> {
+        let has_std_tables = !self.tracer.has_own_tables();
+        if let Some(layout) = self.plan.layouts().get(&id).filter(|_| has_std_tables || is_locked(self.plan.op(id))) {
+            let escaped = |path: &[String]| path.iter().map(|field| spelled(field)).collect();
+            let tables = layout.tables().iter().map(|(table, position)| (escaped(table), escaped(position))).collect();
+            return Some((
+                tables,
+                layout.hashed.clone().map_or(Share::Unknown, |key| Share::Of(key, self.partitions(id))),
+            ));
         }
-        let is_own = TABLES.iter().any(|name| self.structs.contains(*name));
-        let element = &self.plan.streams[self.plan.input(id, 0).index()].element;
-        let entries = match is_behind_barrier(self.plan.program, id) && !self.plan.is_keyed(id) {
-            true => planned_keys(self.plan.program, &self.plan.streams, id, &self.memo),
-            false => None,
-        };
-        let entries = entries.unwrap_or_else(|| self.memo.state_keys(init, step, element));
         if let Some(tables) = self.refused_tables(id) {
             let path = |table: &String| table.split('.').filter(|field| !field.is_empty()).map(String::from).collect();
-            let tables = tables.iter().map(|table| (path(table), Vec::new())).collect();
-            return Some((EntryKey { key: Key::whole(), tables }, Share::All));
+            return Some((tables.iter().map(|table| (path(table), Vec::new())).collect(), Share::All));
         }
-        let share = |entry: &EntryKey| (entry.clone(), self.share(id, self.plan.input(id, 0), &entry.key));
-        let shares = entries.keys.iter().filter(|_| !is_own).map(share);
-        let shares: Vec<_> = shares.collect();
-        // Of a computed key and a field of it, the plan's own key is chosen.
-        let is_coarser = |(entry, share): &(EntryKey, Share)| matches!((&entry.key, share), (Key::Closure(_), Share::Of(route, _)) if *route != Key::whole());
-        let known = shares.iter().enumerate().filter(|(_, (_, share))| *share != Share::Unknown);
-        let known = known.min_by_key(|(_, found)| is_coarser(found)).map(|(position, _)| position);
-        let is_whole = self.partitions(id).count <= 1 && !self.plan.is_keyed(id);
-        let locked = || Some((self.locked_tables(init, step, element).filter(|_| is_whole)?, Share::All));
-        shares.into_iter().nth(known.unwrap_or(0)).or_else(locked)
-    }
-
-    /// Returns the tables of a scan as a plan with locks partitions them.
-    fn locked_tables(&self, init: &Closure, step: &Closure, element: &Ty) -> Option<EntryKey> {
-        let locking = self.memo.subset().over(element).locking(init.text(), step.text()).ok()?;
-        Some(EntryKey { key: Key::whole(), tables: locking.tables })
+        let element = self.element(self.plan.input(id, 0));
+        let keys = self.memo.state_keys(init, step, element);
+        let tables = keys.keys.first().filter(|_| has_std_tables).map(|entry| entry.tables.clone());
+        if is_spread(self.plan.program, &self.plan.streams, id) {
+            return Some((tables?, Share::Unknown));
+        }
+        let locked = || Some(self.memo.subset().over(element).locking(init.text(), step.text()).ok()?.tables);
+        Some((tables.or_else(locked)?, Share::All))
     }
 
     /// Returns the tables that a wrong plan of an earlier release may have partitioned, if no plan can partition the scan any more.
@@ -139,7 +117,7 @@ impl<'a> Routes<'a> {
         let Op::Scan { init, step } = self.plan.op(id) else { return None };
         let element = self.element(self.plan.input(id, 0));
         let is_whole = self.partitions(id).count <= 1 && !self.plan.is_keyed(id);
-        let has_std_tables = !TABLES.iter().any(|name| self.structs.contains(*name));
+        let has_std_tables = !self.tracer.has_own_tables();
         let has_no_keys =
             || !self.is_saved_by_entry(init, step) && self.memo.state_keys(init, step, element).keys.is_empty();
         let reader = (is_whole && has_std_tables && has_no_keys()).then(|| self.memo.subset().over(element))?;
@@ -151,22 +129,20 @@ impl<'a> Routes<'a> {
         let plan = self.plan;
         let mut scans = plan.order().filter(|id| plan.at(*id) == at && matches!(plan.op(*id), Op::Scan { .. }));
         scans.any(|id| {
-            is_behind_barrier(plan.program, id)
-                && !plan.belongs_to_barrier(id)
-                && planned_keys(plan.program, &plan.streams, id, &self.memo).is_none()
+            is_behind_barrier(plan.program, id) && !plan.belongs_to_barrier(id) && !plan.layouts().contains_key(&id)
         })
     }
 
-    /// Returns whether a plan that partitions a scan copies the rest of its state, outside the tables of [`Self::entries`].
+    /// Returns whether a plan that partitions a scan copies the rest of its state, outside the tables of [`Self::tables`].
     pub fn has_shared_state(&self, id: OperatorId) -> bool {
         let Op::Scan { init, step } = self.plan.op(id) else { return false };
         let element = &self.plan.streams[self.plan.input(id, 0).index()].element;
-        let reads_constants = || self.memo.subset().over(element).reads_constants(init.text(), step.text());
+        let has_other_values = || self.memo.subset().over(element).has_values_beside_tables(init.text(), step.text());
         !self.plan.is_keyed(id)
             && (is_behind_barrier(self.plan.program, id)
                 || self.memo.shared_keys(init, step, element).is_some()
                 || may_copy_tables(self.plan.program, &self.plan.streams, id, &self.memo)
-                || reads_constants()
+                || has_other_values()
                 || is_locked(self.plan.op(id))
                 || self.memo.subset().scan_has_ids(init.text(), step.text())
                 || self.refused_tables(id).is_some())
@@ -182,12 +158,8 @@ impl<'a> Routes<'a> {
     }
 
     /// Lists the numbers of a scan's state of which each partition has a partial value, each with its merge and its type.
-    pub fn accumulators(&self, id: OperatorId) -> Vec<[String; 3]> {
-        if !is_behind_barrier(self.plan.program, id) {
-            return Vec::new();
-        }
-        let found = planned_accumulators(self.plan.program, &self.plan.streams, id, &self.memo);
-        found.into_iter().map(|it| [it.field, it.monoid.name().into(), it.ty.to_string()]).collect()
+    pub fn accumulators(&self, id: OperatorId) -> Vec<[&str; 3]> {
+        self.plan.layouts().get(&id).map_or(Vec::new(), Layout::accumulators)
     }
 
     /// Returns whether snapshots hold the single map of a scan entry by entry. Stored snapshots depend on the answer, so it
@@ -196,111 +168,16 @@ impl<'a> Routes<'a> {
         !self.memo.entries(init, step).keys.is_empty()
     }
 
-    fn traced(&self, id: OperatorId, input: OperatorId, key: &Traced) -> Share {
+    fn traced(&self, id: OperatorId, route: impl FnOnce() -> Option<Route>) -> Share {
         if self.partitions(id).count <= 1 {
             return Share::All;
         }
-        self.seen.borrow_mut().clear();
-        self.visits.set(0);
-        match self.behind(input, key) {
-            Some(Found::Copies) => Share::All,
-            Some(Found::Route(route)) => Share::Of(route, self.partitions(id)),
+        match route() {
+            Some(Route::Copies) => Share::All,
+            Some(Route::Hashed(route)) => Share::Of(route, self.partitions(id)),
             None => Share::Unknown,
         }
     }
-
-    /// How elements of `id` have come here, as a function of their `key`.
-    fn behind(&self, id: OperatorId, key: &Traced) -> Option<Found> {
-        self.visits.set(self.visits.get() + 1);
-        // An exact search follows each path of a diamond.
-        let is_open =
-            if self.is_exact { self.visits.get() <= ROUTE_VISITS_MAX } else { self.seen.borrow_mut().insert(id) };
-        if !is_open {
-            return None;
-        }
-        let op = self.plan.op(id);
-        let before = |key: &Traced| self.behind(self.plan.input(id, 0), key);
-        if let Some(route) = suki_ir::packing::routing_key(self.plan.program, id) {
-            return self.within(key, &Key::Closure(route.clone()), id).map(Found::Route);
-        }
-        match op {
-            Op::Send { key: Some(route), .. }
-            | Op::Broadcast { key: Some(route), .. }
-            | Op::Demux { key: Some(route), .. }
-            | Op::RecoverPart { key: route, .. }
-            | Op::Exchange { key: route, .. } => self.within(key, &Key::Closure(route.clone()), id).map(Found::Route),
-            Op::Replicate { .. } => Some(Found::Copies),
-            Op::Union if self.is_exact => {
-                // Rare events add no entries.
-                let inputs = self.plan.operator(id).inputs.iter();
-                let inputs = inputs.filter(|input| !suki_ir::barrier::is_announcement(self.plan.program, **input));
-                let mut found = inputs.map(|input| self.behind(*input, key));
-                found.next()?.filter(|first| found.all(|other| other.as_ref() == Some(first)))
-            }
-            Op::Union => {
-                let found: Vec<Found> =
-                    self.plan.operator(id).inputs.iter().filter_map(|input| self.behind(*input, key)).collect();
-                found.into_iter().reduce(|one, other| if matches!(one, Found::Copies) { other } else { one })
-            }
-            Op::ArrivalOrder
-            | Op::Unique
-            | Op::Inspect(_)
-            | Op::Batch(_)
-            | Op::AllTicks
-            | Op::Persist
-            | Op::Delta
-            | Op::Sort
-            | Op::AntiJoin
-            | Op::FilterIfSome
-            | Op::FilterIfNone
-            | Op::PersistTo { .. } => before(key),
-            Op::DeferTick { .. } | Op::Snapshot(_) if self.plan.streams[id.index()].scope.is_some() => before(key),
-            Op::CrossSingleton if self.plan.streams[id.index()].scope.is_some() => {
-                let singleton = Unknown { expression: op.name().into(), reason: "is no part of the element", fix: "" };
-                before(&key.over(&Value::Tuple(vec![Value::Element, singleton.into()]))?)
-            }
-            Op::Barrier(suki_ir::barrier::Step::Hold) => before(key),
-            // The results are where a channel would have sent them by their copy of the scan's own routing key.
-            Op::Scan { init, step } if !self.plan.is_keyed(id) => {
-                let (element, seen) = (self.element(self.plan.input(id, 0)), self.seen.borrow().clone());
-                self.memo.copied_keys(init, step, element).iter().find_map(|(copy, of)| {
-                    let route = self.within(key, copy, id)?;
-                    self.seen.borrow_mut().clone_from(&seen);
-                    (before(&Traced::of(of))? == Found::Route(Key::whole())).then_some(Found::Route(route))
-                })
-            }
-            // Without keys, a result need not begin with the key of its argument.
-            Op::Fold { .. } | Op::Reduce(_) | builtin_aggregate!() if self.is_exact && !self.plan.is_keyed(id) => None,
-            // Their results have the keys of their arguments.
-            Op::Join { .. } | Op::Scan { .. } | Op::Fold { .. } | Op::Reduce(_) | builtin_aggregate!() => {
-                self.value(key, id).is_determined_by_first().then(|| before(key)).flatten()
-            }
-            Op::Quorum { key: group, .. } => before(&key.over(&self.value(&of_vote(group), self.plan.input(id, 0)))?),
-            Op::Map(_)
-            | Op::Filter(_)
-            | Op::FilterMap(_)
-            | Op::FlatMap(_)
-            | Op::KeyBy(_)
-            | Op::Entries
-            | Op::Unordered
-            | Op::Keys
-            | Op::Values => before(&self.before_stage(key, id)?),
-            _ => None,
-        }
-    }
-}
-
-#[derive(PartialEq)]
-enum Found {
-    /// Each part has all of them.
-    Copies,
-    /// The fields of the key that the part is computed from.
-    Route(Key),
-}
-
-/// Returns the key of a quorum for its votes, each of which is paired with the member that has sent it.
-fn of_vote(group: &Closure) -> Traced {
-    Traced { key: Key::Closure(group.clone()), argument: Value::Element.field("1") }
 }
 
 #[cfg(test)]

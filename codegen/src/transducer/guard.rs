@@ -33,7 +33,7 @@ impl Transducer<'_> {
             format!("`{}` ({}, {place})", self.plan.names.get(id), self.plan.op(id).name())
         });
         let partition = Vec::from_iter(self.plan.has_barrier_at(self.at).then(|| quote!(barrier_partition)));
-        let issuer = Vec::from_iter(self.plan.issues_ids_at(self.at).then(|| quote!(ids_partition)));
+        let issuer = Vec::from_iter(self.plan.enters_partition_at(self.at).then(|| quote!(ids_partition)));
         let method = (!names.is_empty() || !partition.is_empty() || !issuer.is_empty()).then(|| {
             quote! {
                 #[doc = " Makes the guards check that each key belongs to this `part`."]
@@ -72,17 +72,22 @@ impl Transducer<'_> {
         self.check_key(id, position, key).map(|check| quote!(if !self.#field.contains(#key) { #check }))
     }
 
-    /// Wraps the `call` of a step, so that a partitioned `scan` issues the IDs of its partition.
-    pub(super) fn issuing_ids(&self, id: OperatorId, call: TokenStream) -> TokenStream {
-        if !self.plan.issues_ids(id) {
-            return call;
-        }
+    /// Wraps the `call` of a step on the state in `field`, so that its sources of IDs and its locks know their partition.
+    pub(super) fn at_partition(&self, id: OperatorId, field: &Ident, call: TokenStream) -> TokenStream {
         let suki_physical::Partitions { count, is_striped } = self.plan.topology.partitions(self.at);
-        quote!({
-            let part = self.ids_partition.expect("a partition that issues IDs needs `State::guarded_as_part`");
-            let _partition = suki_runtime::unique_ids::Partition { part, parts: #count, is_striped: #is_striped }.enter();
-            #call
-        })
+        let partition = quote!(suki_runtime::unique_ids::Partition { part, parts: #count, is_striped: #is_striped });
+        if self.plan.issues_ids(id) {
+            let enter = if self.plan.confines_ids(id) { quote!(enter_for(&self.#field)) } else { quote!(enter()) };
+            quote!({
+                let part = self.ids_partition.expect("a partition that issues IDs needs `State::guarded_as_part`");
+                let _partition = #partition.#enter;
+                #call
+            })
+        } else if suki_ir::locks::is_locked(self.plan.op(id)) {
+            quote!({ let _partition = self.ids_partition.map(|part| #partition.enter()); #call })
+        } else {
+            call
+        }
     }
 
     /// Returns the code before and after a step of a `scan` without keys, whose state is in `field`.

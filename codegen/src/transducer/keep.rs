@@ -14,6 +14,9 @@ use suki_physical::{Partitioning, State, Storage, WATERMARK, fingerprint};
 /// The sections that an operator's state can have besides the main one.
 const SECTIONS: [&str; 3] = [WATERMARK, "all", "is_over"];
 
+/// The reason why no state is migrated to a barrier that the checker would refuse.
+const NO_LAYOUT: &str = "the layout of a state behind a barrier is not known: plan the program again";
+
 /// Returns the statement that begins a `section` of an operator's state in a snapshot. Its entries have the type `entry`.
 pub(crate) fn descriptor(plan: &Plan, id: OperatorId, section: &str, entry: TokenStream) -> TokenStream {
     describe(plan, (id, section), plan.layout().state(plan, id, section), entry)
@@ -68,7 +71,10 @@ impl Transducer<'_> {
                     let operator = Literal::u32_unsuffixed(id.0);
                     quote!(#descriptor parts.split_window(#operator);)
                 });
-                quote!(#hash_order parts.form(#form)?; #(#kept)* #(#watermarks)* Ok(()))
+                let refusal = routes.has_refused_barrier(self.at).then(
+                    || quote!(if parts.is_migration() { return Err(suki_runtime::keep::KeepError::new(#NO_LAYOUT)); }),
+                );
+                quote!(#refusal #hash_order parts.form(#form)?; #(#kept)* #(#watermarks)* Ok(()))
             }
         };
         quote! {
@@ -201,7 +207,7 @@ impl Transducer<'_> {
         (id, init, step): (OperatorId, &Closure, &Closure),
         routes: &Routes<'_>,
     ) -> Option<(TokenStream, TokenStream)> {
-        let (entry, share) = routes.entries(id, init, step).filter(|_| !self.plan.is_keyed(id))?;
+        let (tables, share) = routes.tables(id, init, step).filter(|_| !self.plan.is_keyed(id))?;
         if let Some((key, value)) = map_of(ty).filter(|_| routes.has_copied_entries(id)) {
             let kept = quote!(suki_runtime::keep_table!(parts, #field, |_: &#key| suki_runtime::keep::Share::All););
             return Some((quote!(#key: (#value)), kept));
@@ -214,7 +220,7 @@ impl Transducer<'_> {
             let part = (reads_key && !place.is_empty()).then(|| quote!(let key = &key #(.#fields)*;));
             part.map_or_else(|| quote!(#share), |part| quote!({ #part #share }))
         };
-        if let [(table, place)] = entry.tables.as_slice()
+        if let [(table, place)] = tables.as_slice()
             && table.is_empty()
             && routes.is_saved_by_entry(init, step)
             && let Some((key, value)) = map_of(ty)
@@ -223,8 +229,8 @@ impl Transducer<'_> {
             let kept = quote!(suki_runtime::keep_table!(parts, #field, |#variable: &#key| #share););
             return Some((quote!(#key: (#value)), kept));
         }
-        let has_copies = routes.has_shared_state(id) && entry.tables.iter().all(|(table, _)| !table.is_empty());
-        let taken = entry.tables.iter().map(|(table, place)| {
+        let has_copies = routes.has_shared_state(id) && tables.iter().all(|(table, _)| !table.is_empty());
+        let taken = tables.iter().map(|(table, place)| {
             let fields: Vec<syn::Member> = table.iter().filter_map(|field| syn::parse_str(field).ok()).collect();
             let share = of(place);
             if has_copies {
@@ -237,9 +243,9 @@ impl Transducer<'_> {
             let into = if fields.is_empty() { quote!(into) } else { quote!(&mut into #(.#fields)*) };
             quote!(suki_runtime::keep::take(#into, from #(.#fields)*, |#variable| is_own(#share));)
         });
-        let tables = entry.tables.iter().map(|(table, _)| table.join("."));
-        let declared = routes.has_shared_state(id).then(|| quote!(parts.copies_outside(&[#(#tables),*]);));
-        let replaced = match (has_copies, entry.tables.is_empty()) {
+        let names = tables.iter().map(|(table, _)| table.join("."));
+        let declared = routes.has_shared_state(id).then(|| quote!(parts.copies_outside(&[#(#names),*]);));
+        let replaced = match (has_copies, tables.is_empty()) {
             (true, true) => quote!(*into = from;),
             (true, false) => quote!(let mut from = std::mem::replace(into, from);),
             (false, _) => TokenStream::new(),

@@ -149,7 +149,7 @@ impl Transducer<'_> {
             let first = self.first(id, init);
             let field = self.field(name, quote!(#state), first);
             let [before, after] = self.check_step(id, &field);
-            let call = self.issuing_ids(id, call(quote!(&mut self.#field), self.take(element, ty)));
+            let call = self.at_partition(id, &field, call(quote!(&mut self.#field), self.take(element, ty)));
             (before, call, Element::owned(&item), after)
         };
         let next = self.emit(id, &made);

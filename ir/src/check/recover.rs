@@ -5,8 +5,8 @@ use super::graph::Graph;
 use super::place::{Clock, Place};
 use crate::op::State;
 use crate::suggest::closest;
-use crate::{Code, Diagnostic, Kind, LocationId, Op, OperatorId, Span, Ty};
-use std::collections::{HashMap, HashSet};
+use crate::{Code, Diagnostic, LocationId, Op, OperatorId, Shape, Span, Ty, unique_ids};
+use std::collections::HashMap;
 
 /// Reports what cannot be recovered, and warns of state that is not.
 pub(super) fn check(graph: &Graph, places: &[Place], types: &[Ty]) -> Vec<Diagnostic> {
@@ -18,6 +18,7 @@ pub(super) fn check(graph: &Graph, places: &[Place], types: &[Ty]) -> Vec<Diagno
     let logs = Logs::of(graph, places);
     let mut diagnostics: Vec<Diagnostic> = recovers.iter().filter_map(|id| logs.recovered(graph, types, *id)).collect();
     diagnostics.extend(forgotten(graph, places, &recovers));
+    diagnostics.extend(replayed_ids(graph, places, &recovers));
     diagnostics
 }
 
@@ -82,7 +83,7 @@ impl<'a> Logs<'a> {
 fn forgotten(graph: &Graph, places: &[Place], recovers: &[OperatorId]) -> Vec<Diagnostic> {
     let restarting: HashMap<LocationId, OperatorId> =
         recovers.iter().rev().filter_map(|id| Some((places[id.index()].at?, *id))).collect();
-    let rebuilt = rebuilt(graph, recovers);
+    let rebuilt = unique_ids::replaying(graph.program, recovers);
     let mut diagnostics = Vec::new();
     for id in graph.program.operator_ids().filter(|id| !rebuilt.contains(id)) {
         let Some(recover) = places[id.index()].at.and_then(|at| restarting.get(&at)) else { continue };
@@ -111,14 +112,13 @@ fn keeps(op: &Op, clock: Clock) -> bool {
     }
 }
 
-/// What depends on something recovered, without leaving its location.
-fn rebuilt(graph: &Graph, recovers: &[OperatorId]) -> HashSet<OperatorId> {
-    let mut rebuilt = HashSet::new();
-    let mut reached: Vec<OperatorId> = recovers.to_vec();
-    while let Some(id) = reached.pop() {
-        if rebuilt.insert(id) {
-            reached.extend(graph.consumers(id).iter().filter(|next| graph.op(**next).op.kind() != Kind::Hop));
-        }
-    }
-    rebuilt
+/// Warns of IDs that a restart issues again. Their values depend on the plan, so no other plan can replay the log.
+fn replayed_ids(graph: &Graph, places: &[Place], recovers: &[OperatorId]) -> Vec<Diagnostic> {
+    let (replaying, scans) = (unique_ids::replaying(graph.program, recovers), unique_ids::scans(graph.program));
+    let warning = |id: &OperatorId| {
+        Diagnostic::new(Code::VolatileState, graph.span(*id), "the IDs of a `UniqueIds` are not restored under another plan")
+            .label("issues its IDs again for recovered elements")
+            .help("make the location `#[durable]` in place of its log; otherwise the log is refused if a plan partitions this state differently")
+    };
+    replaying.intersection(&scans).filter(|id| places[id.index()].shape != Some(Shape::Keyed)).map(warning).collect()
 }

@@ -6,7 +6,7 @@ use std::sync::OnceLock;
 use suki_cost_model::Estimate;
 use suki_ir::{OperatorId, Program, Stream};
 use suki_optimizer::{Goal, Outcome, RefusedCandidate};
-use suki_rewrites::Certificate;
+use suki_rewrites::{Certificate, Layouts};
 use suki_verification::Checked;
 
 /// Optimizes a program, and returns the best plan found. The program must be free of errors.
@@ -22,6 +22,7 @@ pub struct CheckedPlan {
     request: Request,
     goal: Goal,
     outcome: Outcome,
+    layouts: Layouts,
     checked: Checked,
     refused: Vec<RefusedCandidate>,
     /// The streams of the source and of the plan, each with the number of warnings. Many analyses need them, and inference is slow.
@@ -35,11 +36,11 @@ impl CheckedPlan {
     pub(crate) fn new(
         request: Request,
         goal: Goal,
-        outcome: Outcome,
+        (outcome, layouts): (Outcome, Layouts),
         (checked, refused): (Checked, Vec<RefusedCandidate>),
     ) -> Self {
         let (inferred, other_budgets, reasons) = Default::default();
-        Self { request, goal, outcome, checked, refused, inferred, other_budgets, reasons }
+        Self { request, goal, outcome, layouts, checked, refused, inferred, other_budgets, reasons }
     }
 
     /// Returns the plan, which is a program with helpers.
@@ -57,6 +58,11 @@ impl CheckedPlan {
         &self.outcome.certificate
     }
 
+    /// Returns the layout of partitioned state, which the checker has validated with the certificate.
+    pub fn layouts(&self) -> &Layouts {
+        &self.layouts
+    }
+
     /// Returns the streams that the certificate equates, as pairs of an operator of the plan and one of the source.
     pub fn equated(&self) -> Vec<(OperatorId, OperatorId)> {
         // The checker has accepted this certificate before.
@@ -64,10 +70,19 @@ impl CheckedPlan {
         suki_verification::equated(self.source(), self.program(), self.certificate(), permissions).unwrap_or_default()
     }
 
-    /// Returns the certificate as JSON, in the format that `suki-opt verify` reads.
+    /// Returns the certificate with its layouts as JSON, in the format that `suki-opt verify` reads.
     pub fn certificate_json(&self) -> String {
-        // Its maps have string keys and its numbers are finite, so writing it cannot fail.
-        serde_json::to_string(self.certificate()).expect("certificates have a JSON form")
+        #[derive(serde::Serialize)]
+        struct Stated<'a> {
+            #[serde(flatten)]
+            certificate: &'a Certificate,
+            #[serde(skip_serializing_if = "Layouts::is_empty")]
+            layouts: &'a Layouts,
+        }
+
+        // The keys of its maps are strings or integers, and its numbers are finite, so writing it cannot fail.
+        serde_json::to_string(&Stated { certificate: self.certificate(), layouts: &self.layouts })
+            .expect("certificates have a JSON form")
     }
 
     /// Returns the saturated e-graph as JSON, in the format of the `egraph-serialize` crate.

@@ -4,10 +4,11 @@ use crate::{CheckedPlan, ChosenRegion, Options, PlanError, UnknownMeasurement, r
 use std::sync::Arc;
 use std::time::Duration;
 use suki_cost_model::{Estimate, Profile, Target, operators_of_lets};
-use suki_ir::{Fact, LocationId, LocationKind, Program};
+use suki_ir::{Fact, LocationId, LocationKind, Op, Program};
 use suki_optimizer::alternatives::estimates_within;
 use suki_optimizer::{Failure, Goal, Interrupt, Objection, Outcome, are_separated, optimize_checked};
-use suki_verification::{Permissions, Refusal, Side, Site, slice_checked};
+use suki_rewrites::{Distribution, Layouts};
+use suki_verification::{Permissions, Refusal, Side, Site, slice_with_layouts};
 
 /// The ratio of two latencies below which the first counts as lower.
 const SOONER: f64 = 0.995;
@@ -129,10 +130,11 @@ impl Request {
     fn plan_for(&self, goal: &Goal) -> Result<CheckedPlan, PlanError> {
         let Self { program, options, permissions, .. } = self;
         let timed = self.timed(goal);
-        let mut verdict = Err(Vec::new());
+        let (mut verdict, mut layouts) = (Err(Vec::new()), Layouts::new());
         let mut check = |outcome: &mut Outcome| {
+            layouts = layouts_of(outcome);
             let (certificate, checked) =
-                slice_checked(program, &outcome.plan, outcome.certificate.clone(), permissions);
+                slice_with_layouts(program, &outcome.plan, outcome.certificate.clone(), Some(&layouts), permissions);
             outcome.slice_to(certificate);
             verdict = checked;
             verdict.as_ref().map(|_| ()).map_err(|refusals| refusals.iter().map(objection).collect())
@@ -140,13 +142,23 @@ impl Request {
         let planned = optimize_checked(program, &options.profile, &options.target, &timed, &mut check);
         match (planned, verdict) {
             (Ok((outcome, refused)), Ok(checked)) => {
-                Ok(CheckedPlan::new(self.clone(), goal.clone(), outcome, (checked, refused)))
+                Ok(CheckedPlan::new(self.clone(), goal.clone(), (outcome, layouts), (checked, refused)))
             }
             // The last rejected candidate is the unchanged program.
             (Err(Failure::Plan(_)) | Ok(_), Err(refusals)) if !refusals.is_empty() => Err(PlanError::Refused(refusals)),
             (Err(failure), _) => Err(failure.into()),
             (Ok(_), Err(_)) => unreachable!("no plan comes back that was not checked"),
         }
+    }
+}
+
+/// Derives the layouts of a candidate. Inference is slow, so it runs only if a `scan` is partitioned.
+fn layouts_of(Outcome { plan, certificate, .. }: &Outcome) -> Layouts {
+    let mut placed = plan.operators.iter().zip(&certificate.placements);
+    match placed.any(|(it, placement)| matches!(it.op, Op::Scan { .. }) && placement.distribution != Distribution::One)
+    {
+        true => suki_rewrites::layouts(plan, &suki_ir::infer(plan).0),
+        false => Layouts::new(),
     }
 }
 

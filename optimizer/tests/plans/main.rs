@@ -23,6 +23,7 @@ mod guarantees;
 mod key_orders;
 mod keys;
 mod large;
+mod layouts;
 mod less;
 mod locks;
 mod members;

@@ -8,7 +8,6 @@ use suki_cost_model::Flush;
 use suki_ir::{Kind, LocationId, LocationKind, Op};
 use suki_optimizer::Outcome;
 use suki_rewrites::Distribution;
-use suki_verification::check;
 
 pub fn program(name: &str) -> String {
     let path = format!("{}/tests/programs/{name}.ir", env!("CARGO_MANIFEST_DIR"));
@@ -24,9 +23,7 @@ pub fn plan(text: &str, machines: u32) -> Outcome {
 #[track_caller]
 pub fn checked(ask: &Ask, text: &str) -> Outcome {
     let outcome = ask.of(text);
-    if let Err(refusals) = check(&read(text).0, &outcome.plan, &outcome.certificate) {
-        panic!("{refusals:#?}\n{}", outcome.plan);
-    }
+    crate::support::plan::assert_accepted(text, &outcome);
     outcome
 }
 

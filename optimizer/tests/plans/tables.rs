@@ -86,8 +86,10 @@ fn rates_decide_which_tables_are_shared() {
         );
         let plan = planned(&text, false).plan;
         let scan = plan.operator_ids().find(|id| matches!(plan.operator(*id).op, Op::Scan { .. })).expect("it has one");
-        let lineage = suki_rewrites::analyses::lineage::Memo::of(&plan);
-        let found = suki_rewrites::analyses::barrier::planned_keys(&plan, &suki_ir::infer(&plan).0, scan, &lineage);
-        assert_eq!(found.map(|it| it.keys[0].tables.len()), Some(partitioned), "{plan}");
+        assert_eq!(
+            suki_rewrites::layouts(&plan, &suki_ir::infer(&plan).0)[&scan].tables().len(),
+            partitioned,
+            "{plan}"
+        );
     }
 }

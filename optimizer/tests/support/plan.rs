@@ -116,7 +116,15 @@ pub fn operators_at(outcome: &Outcome, at: LocationId, fits: impl Fn(&Op) -> boo
 #[track_caller]
 pub fn checked(text: &str, machines: u32) -> Outcome {
     let outcome = Ask { flush: Flush::Turn, ..Ask::machines(machines) }.of(text);
-    let verdict = suki_verification::check(&read(text).0, &outcome.plan, &outcome.certificate);
-    assert_eq!(verdict.err(), None, "\n{text}\n{}", outcome.plan);
+    assert_accepted(text, &outcome);
     outcome
+}
+
+/// Requires that the checker accepts a plan of the program `text`, with its layouts of state.
+#[track_caller]
+pub fn assert_accepted(text: &str, Outcome { plan, certificate, .. }: &Outcome) {
+    let layouts = suki_rewrites::layouts(plan, &suki_ir::infer(plan).0);
+    let verdict =
+        suki_verification::check_with_layouts(&read(text).0, plan, certificate, &layouts, &Default::default());
+    assert_eq!(verdict.err(), None, "\n{text}\n{plan}");
 }

@@ -58,8 +58,8 @@ impl Locks {
             return None;
         }
         let locking = lineage.subset().over(element).locking(init.text(), step.text()).ok()?;
-        let is_transparent = |ty| encoded.source_facts.transparency.check_channel(ty).is_ok();
-        let survives = locking.types.iter().chain([element]).all(is_transparent);
+        let sent = locking.sent_types(lineage.subset(), &lineage.vocabulary, [init, step], element);
+        let survives = sent.iter().all(|ty| encoded.source_facts.transparency.check_channel(ty).is_ok());
         let is_allowed = (survives || !encoded.conditions.hold(Condition::TransparentTypes))
             && encoded.needed_readers()[order.index()].len() == 1
             && may_wait(encoded, *order);

@@ -31,6 +31,8 @@ mod hoisting;
 mod key_order;
 mod key_width;
 pub(crate) mod keys;
+#[doc(hidden)]
+pub mod layout;
 mod lazy;
 pub mod lineage;
 pub(crate) mod live_fields;

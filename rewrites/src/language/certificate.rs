@@ -19,6 +19,8 @@ pub const FORMAT_VERSION: u32 = 1;
 /// 3. It checks each of `instances` against its rule, closes the equalities under congruence, and requires that
 ///    every sink and every definition of a variable is equal in both programs.
 /// 4. It checks each of `placements` against the conditions of its placement rule.
+///
+/// The JSON form of a certificate also has the plan's [`Layouts`](crate::Layouts), which the last step validates.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Certificate {
     /// The [`FORMAT_VERSION`] of the writer.

@@ -8,6 +8,7 @@ pub mod condition;
 mod demand;
 mod equality;
 mod key;
+mod layout;
 mod logical;
 mod node;
 mod place;
@@ -17,6 +18,7 @@ pub use certificate::{Certificate, FORMAT_VERSION, Instance, Origin, Placement, 
 pub use demand::{Demand, Implementation, Need, Offer};
 pub use equality::{Derived, Side};
 pub use key::Key;
+pub use layout::{FieldLayout, Layout, Layouts};
 pub use logical::{HopKind, Logical, Sort, Sorts};
 pub use node::{Children, Head, LogicalId, Node, Payloads, PlaceId};
 pub use place::{Distribution, Place, Role};

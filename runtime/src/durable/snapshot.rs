@@ -93,6 +93,7 @@ pub fn load(path: &Path, node: &mut dyn Node, net: &mut Net) -> Result<(Head, bo
             } else {
                 Loading::own(saved)
             };
+            loading.is_same_plan = head.plan() == net.cx.plan.hash;
             node.keep(&mut Parts::load(&mut loading))?;
             if let Some(why) = loading.refused().or_else(|| old_log.has_calls().then(|| OLD_CALLS.into())) {
                 return Err(BlockError::Refused(why));

@@ -48,6 +48,12 @@ impl Totals {
         self.0.iter().any(|([field, ..], _)| field == path)
     }
 
+    /// Returns the merge of the partial values at `path`, if it was an accumulator and they can be merged.
+    pub fn total(&self, path: &str) -> Option<Value> {
+        let ([_, merge, ty], parts) = self.0.iter().find(|([field, ..], _)| field == path)?;
+        parts.iter().cloned().map(Some).reduce(|total, part| merged(merge, ty, total?, part?))?
+    }
+
     /// Adds the partial values in the state of one old partition.
     pub fn add<T: Serialize>(&mut self, saved: &T) {
         for (path, number) in if self.0.is_empty() { Vec::new() } else { numbers(saved) } {
@@ -69,9 +75,8 @@ impl Totals {
         let found = numbers(state);
         let at = |field: &str| found.iter().find(|(path, _)| path_text(path) == field);
         let mut changed = Vec::new();
-        for ([field, merge, ty], parts) in &self.0 {
-            let total = parts.iter().cloned().map(Some).reduce(|total, part| merged(merge, ty, total?, part?));
-            changed.push(at(field).map(|(path, _)| path.clone()).zip(total.flatten()).ok_or_else(|| {
+        for ([field, ..], _) in &self.0 {
+            changed.push(at(field).map(|(path, _)| path.clone()).zip(self.total(field)).ok_or_else(|| {
                 format!(
                     "each partition had a part of `{field}`, which is now missing or has another name or type: migrate \
                      the old version with `--plan source` first"

@@ -17,6 +17,8 @@ pub struct Loading {
     pub part: Option<u32>,
     /// Whether the states may be those of another program.
     is_take_over: bool,
+    /// Whether the same plan has written the snapshot. It then has the same accumulators, even if it does not list them.
+    pub is_same_plan: bool,
     /// What it takes over.
     taken: Vec<StateMigration>,
     /// The names of the states that may be discarded.
@@ -35,6 +37,7 @@ impl Loading {
             files: vec![file],
             part: None,
             is_take_over: false,
+            is_same_plan: true,
             taken: Vec::new(),
             dropped: Vec::new(),
             clients_form: None,
@@ -66,7 +69,15 @@ impl Loading {
             }
         });
         let taken = taken.collect();
-        Loading { files, part: Some(part), is_take_over: true, taken, dropped: Vec::new(), clients_form: None }
+        Loading {
+            files,
+            part: Some(part),
+            is_take_over: true,
+            is_same_plan: false,
+            taken,
+            dropped: Vec::new(),
+            clients_form: None,
+        }
     }
 
     /// Whether the state is that of another program or plan.
@@ -306,7 +317,7 @@ impl Loading {
                 format!("`{}` is now `{}`", old.entry, taken.stream.entry)
             };
             format!("{types}: {error}")
-        } else if entries > 0 && !is_same_closure(&old.key, &taken.stream.key) {
+        } else if entries > 0 && !has_same_key(&old, &taken.stream) {
             format!("its key was `{}` and is now `{}`", old.key, taken.stream.key)
         } else if !is_known {
             "it cannot be partitioned: its location's partitions receive elements by a different key than its own"
@@ -334,6 +345,11 @@ pub fn old_titles(files: &[Saved]) -> Vec<SectionHeader> {
 pub fn is_same(one: &SectionHeader, other: &SectionHeader) -> bool {
     (&one.name, &one.part, &one.location) == (&other.name, &other.part, &other.location)
         && one.is_stream() == other.is_stream()
+}
+
+/// Returns whether a state keeps its key. An exchange after the `key_by` hides its text, but the semantic hash still covers it.
+fn has_same_key(old: &SectionHeader, new: &SectionHeader) -> bool {
+    is_same_closure(&old.key, &new.key) || old.meaning == new.meaning && (old.key.is_empty() || new.key.is_empty())
 }
 
 fn is_of(title: &SectionHeader, stream: &SectionHeader) -> bool {

@@ -77,6 +77,12 @@ impl Keys {
         self.accesses.push(access);
     }
 
+    /// Returns whether there are more than `count` distinct keys.
+    #[inline]
+    pub(super) fn are_more_than(&self, count: usize) -> bool {
+        self.accesses.len() > count && self.iter().nth(count).is_some()
+    }
+
     /// Lists the keys in the order of their visits.
     #[inline]
     pub(super) fn iter(&self) -> impl Iterator<Item = Key<'_>> {

@@ -77,7 +77,8 @@ macro_rules! map {
 
 map!([K: Ord + Data, V: Data] BTreeMap<K, V>; V, Self::insert, Self::contains_key);
 map!([K: Name, V: Data, S: BuildHasher] HashMap<K, V, S>; V, Self::insert, Self::contains_key);
-map!([K: Name, V: Data] Groups<K, V>; V, Self::insert, Self::contains);
+// A snapshot of 0.1.5 may repeat a key. Its last entry is the one that steps have updated.
+map!([K: Name, V: Data] Groups<K, V>; V, |groups, k, v| groups.reduce(k, v, |old, new| *old = new), Self::contains);
 map!([K: Name, V: Data] Keyed<K, V>, states; V, |map, k, v| map.states.insert(k, v), |map, k| map.states.contains_key(k));
 map!([K: Name] Delta<K>, before; usize, |delta, k, count| *delta.before.entry(k).or_default() += count);
 map!([K: Name, V: Data] Side<K, V>, values; Vec<V>, |side, k, values| side.values.entry(k).or_default().extend(values));

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use std::path::Path;
 use suki_ir::{HASH_START, Program, hash_text};
-use suki_rewrites::Certificate;
+use suki_rewrites::{Certificate, Layouts};
 
 /// The text between the plan and its origin. The number is the version of the format; other versions are ignored.
 const BETWEEN: &str = "\n// ---- Origin, format 1: ";
@@ -28,12 +28,19 @@ struct Origin {
     flags: Flags,
     /// The proof of the plan; `None` if the program runs as written, or with its own `.plan` file.
     certificate: Option<Certificate>,
+    /// The layouts of its state. Releases up to 0.1.5 did not write them.
+    layouts: Option<Layouts>,
 }
 
 impl Origin {
     fn of(text: &str) -> Option<Self> {
         serde_json::from_str(text.rsplit_once(BETWEEN)?.1).ok()
     }
+}
+
+/// Returns whether the stored plan `text` states its layouts.
+pub fn has_layouts(text: &str) -> bool {
+    Origin::of(text).is_some_and(|origin| origin.layouts.is_some())
 }
 
 /// Returns `program` with the library functions and flows of the stored plan `text`, if an update of these is its only change since
@@ -111,8 +118,12 @@ impl Stored {
 
     /// Returns the contents of `plan.ir` for this plan of `program`.
     pub fn text(&self, program: &Program) -> String {
-        let origin =
-            Origin { program: hash(program), flags: self.flags.clone(), certificate: self.certificate.clone() };
+        let origin = Origin {
+            program: hash(program),
+            flags: self.flags.clone(),
+            certificate: self.certificate.clone(),
+            layouts: Some(recheck::layouts(&self.plan)),
+        };
         format!("{}{BETWEEN}{}\n", self.plan, json!(origin))
     }
 }

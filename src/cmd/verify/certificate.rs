@@ -3,30 +3,43 @@
 use super::verdict::Accepted;
 use crate::args::Group;
 use crate::cmd::read::{self, Text, counted};
+use crate::cmd::recheck;
 use crate::cmd::request::problem;
 use crate::problem::{Line, Problem};
 use crate::ui::Ui;
 use std::path::Path;
 use suki_driver::{Options, permissions};
 use suki_ir::Program;
-use suki_rewrites::Certificate;
-use suki_verification::{Refusal, check_with};
+use suki_rewrites::{Certificate, Layouts};
+use suki_verification::{Refusal, check_with_layouts};
 
 /// Puts what was checked on standard output, or says why it is no proof.
 pub fn run(file: &Path, source: &Path, plan: &Path, colocate: &[Group], ui: &Ui) -> Result<(), Problem> {
     let name = plan.display().to_string();
     let file = read::text(file)?;
-    let certificate = parsed(&file)?;
+    let (certificate, Stated { layouts }) = (parsed::<Certificate>(&file)?, parsed(&file)?);
     let source = program(source, ui)?;
     let plan = program(plan, ui)?;
     let colocate: Vec<Vec<String>> = colocate.iter().map(|group| group.0.clone()).collect();
     let permissions = permissions(&source, &colocate).map_err(|error| problem(error, &file, &Options::default()))?;
-    let checked =
-        check_with(&source, &plan, &certificate, &permissions).map_err(|refusals| refused(&file, &refusals))?;
+    let check = |layouts: &Layouts| {
+        check_with_layouts(&source, &plan, &certificate, layouts, &permissions)
+            .map_err(|refusals| refused(&file, &refusals))
+    };
+    // A certificate of another release may state no layouts, or other ones than this release uses.
+    let used = recheck::layouts(&plan);
+    layouts.iter().filter(|stated| **stated != used).try_for_each(|stated| check(stated).map(drop))?;
+    let checked = check(&used)?;
     ui.show(&Accepted { plan: &name, checked })
 }
 
-fn parsed(file: &Text) -> Result<Certificate, Problem> {
+/// The part of a certificate's file that [`Certificate`] ignores.
+#[derive(serde::Deserialize)]
+struct Stated {
+    layouts: Option<Layouts>,
+}
+
+fn parsed<T: serde::de::DeserializeOwned>(file: &Text) -> Result<T, Problem> {
     serde_json::from_str(&file.text).map_err(|error| {
         let problem = Problem::failed(format!("{} is not a valid certificate: {error}", file.name));
         let (path, text) = (file.name.clone(), file.text.clone());

@@ -60,6 +60,8 @@ pub(super) struct ScanGuard {
     tables: Vec<(String, Owner)>,
     /// The partition whose IDs a step issues.
     partition: Partition,
+    /// Whether the `scan` is behind a barrier, so that its steps may change values of which all partitions have a copy.
+    has_copies: bool,
 }
 
 impl ScanGuard {
@@ -67,7 +69,7 @@ impl ScanGuard {
     pub fn step<S: State>(&mut self, state: &mut S, step: impl FnOnce(&mut S)) {
         let ScanGuard { guard, tables, .. } = self;
         let before = self.numbers.get_or_insert_with(|| numbers(state));
-        let entered = self.partition.enter();
+        let entered = if self.has_copies { self.partition.enter_for(&*state) } else { self.partition.enter() };
         step(state);
         drop(entered);
         if !before.is_empty() {
@@ -141,11 +143,13 @@ impl Site<'_, '_> {
         let tables = self.guarded().into_iter().flat_map(|guarded| &guarded.tables);
         let tables = tables.filter_map(|(table, place)| Some((table.join("."), self.owner(0, place)?))).collect();
         let Partitions { count, is_striped } = plan.topology.partitions(self.builder.at);
+        let has_copies = suki_ir::barrier::is_behind_barrier(&plan.program, self.id);
         is_spread(&plan.program, &plan.streams, self.id).then(|| ScanGuard {
             partition: Partition { part: self.builder.me.part, parts: count, is_striped },
             guard: self.guard(),
             // Behind a barrier, rare events may change the numbers.
-            numbers: suki_ir::barrier::is_behind_barrier(&plan.program, self.id).then(Vec::new),
+            numbers: has_copies.then(Vec::new),
+            has_copies,
             tables,
         })
     }

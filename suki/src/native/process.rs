@@ -228,6 +228,10 @@ impl Node for Process {
         self.shared.descriptors().log_types
     }
 
+    fn log_issuers(&self) -> &'static [&'static str] {
+        self.shared.descriptors().log_issuers
+    }
+
     fn keep(&mut self, parts: &mut Parts<'_>) -> Result<(), KeepError> {
         self.shared.enter_services(Phase::Snapshot);
         if let Some((services, dropped)) = self.shared.services.zip(parts.dropped()) {

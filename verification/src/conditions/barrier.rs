@@ -90,8 +90,9 @@ impl Placing<'_> {
         self.keys.over(&self.stream(order).element);
         let (mut refusal, forms) = (None, Vec::from_iter(frequent.iter().flat_map(|id| self.forms(*id))));
         for sharing in self.keys.reader().sharings_for(init.text(), step.text(), &forms) {
-            match self.emits_once(&sharing, (scan, emitters), barrier).and_then(|()| self.divides(&sharing, &frequent))
-            {
+            let fits =
+                self.emits_once(&sharing, (scan, emitters), barrier).and_then(|()| self.divides(&sharing, &frequent));
+            match fits.and_then(|()| self.shared_layout(scan, [init, step], &sharing, frequent[0])) {
                 Ok(()) => return Ok(covered),
                 Err(reason) => refusal = refusal.or(Some(reason)),
             }
@@ -136,6 +137,8 @@ impl Placing<'_> {
 
     /// Checks that the `frequent` operands of a scan fit one division of its state.
     fn divides(&self, sharing: &Sharing<'_>, frequent: &[OperatorId]) -> Result<(), String> {
+        require(!sharing.misorders_ids(), "steps that read one entry of a copied table could issue descending IDs")?;
+        require(!sharing.may_copy_ids(), "a copied field has an unknown type, which may contain a `UniqueIds`")?;
         for operand in frequent {
             self.scattered(*operand)?;
             let is_keyed = self.forms(*operand).iter().all(|event| sharing.is_keyed(event));

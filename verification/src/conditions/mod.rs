@@ -11,6 +11,7 @@ mod edges;
 mod gaps;
 mod groups;
 mod keys;
+mod layout;
 mod logs;
 mod merges;
 mod rows;
@@ -30,7 +31,7 @@ use std::cell::OnceCell;
 use std::collections::BTreeSet;
 use suki_ir::guarantees::Guarantee;
 use suki_ir::{Kind, LocationId, LocationKind, Op, OperatorId, Order, Program, Stream, Ty};
-use suki_rewrites::{Certificate, Distribution, Key};
+use suki_rewrites::{Certificate, Distribution, Key, Layouts};
 use suki_subset::Subset;
 use timer::Timers;
 pub use volatility::changed_volatility;
@@ -53,6 +54,7 @@ pub(crate) struct Placing<'a> {
     heard: BTreeSet<OperatorId>,
     claims: Vec<&'a Distribution>,
     rules: Vec<&'a str>,
+    layouts: Option<&'a Layouts>,
 }
 
 /// Checks the claimed placement of every operator; returns how many hold.
@@ -60,7 +62,7 @@ pub fn check(
     (logic, view): (&View<'_>, &View<'_>),
     subset: &Subset,
     (votes, classes): (Votes, Classes),
-    (certificate, barriers): (&Certificate, &[crate::barrier::Barrier]),
+    (certificate, layouts, barriers): (&Certificate, Option<&Layouts>, &[crate::barrier::Barrier]),
     refusals: &mut Vec<Refusal>,
 ) -> usize {
     let (source, plan) = (logic.program, view.program);
@@ -85,6 +87,7 @@ pub fn check(
         idle_ticks,
         heard,
         claims,
+        layouts,
         rules: certificate.placements.iter().map(|placement| placement.rule.as_str()).collect(),
     };
     let before = refusals.len();
@@ -113,7 +116,7 @@ pub fn check(
         if covered.contains(&id) && placing.is_rule_behind_barrier(id, rule) {
             continue;
         }
-        if let Err(reason) = placing.operator(id, rule) {
+        if let Err(reason) = placing.operator(id, rule).and_then(|()| placing.layout(id)) {
             refuse(refusals, id, reason);
         }
     }

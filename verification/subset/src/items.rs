@@ -34,7 +34,7 @@ pub(crate) struct Data {
     pub constructors: Vec<(String, Fields)>,
     pub derives_default: bool,
     has_own_equality: bool,
-    is_generic: bool,
+    pub is_generic: bool,
     /// Whether it has an `impl From` whose source type is not known.
     has_other_conversions: bool,
     /// Whether a trait may add methods that its `impl` does not show.
@@ -432,22 +432,26 @@ impl Items {
         true
     }
 
-    /// Returns whether a value of a type may contain a `UniqueIds`.
+    /// Returns whether a type is known to contain a `UniqueIds`.
     pub fn has_ids(&self, ty: &Type) -> bool {
+        self.has_part(ty, |_| true, |ty| *ty == Type::IDS)
+    }
+
+    /// Returns whether a type, one of its arguments or one of its fields satisfies `is`. It looks only into the types that it `enters`.
+    pub fn has_part(&self, ty: &Type, enters: impl Fn(&Type) -> bool, is: impl Fn(&Type) -> bool) -> bool {
         let (mut open, mut seen) = (vec![ty], FxHashSet::default());
-        while let Some(ty) = open.pop().filter(|ty| **ty != Type::IDS) {
+        while let Some(ty) = open.pop() {
             match ty {
+                _ if is(ty) => return true,
+                _ if !enters(ty) => {}
                 Type::Own(name) if seen.insert(name) => {
                     let constructors = self.data.get(name).into_iter().flat_map(|data| &data.constructors);
                     open.extend(constructors.flat_map(|(_, fields)| fields).map(|(_, ty)| ty));
                 }
                 other => open.extend(other.children()),
             }
-            if open.is_empty() {
-                return false;
-            }
         }
-        true
+        false
     }
 
     fn is_derived<'a>(&'a self, ty: &'a Type, floats: bool, seen: &mut FxHashSet<&'a str>, depth: u32) -> bool {

@@ -25,6 +25,7 @@ mod arrays;
 mod changes;
 mod eval;
 mod exclusion;
+mod fields;
 mod forms;
 mod gather;
 mod items;
@@ -44,6 +45,8 @@ mod types;
 mod unknown;
 mod value;
 
+#[doc(hidden)]
+pub use fields::FieldKind;
 pub use gather::Gathering;
 #[doc(hidden)]
 pub use locks::{LockCases, Locking};

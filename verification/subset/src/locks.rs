@@ -3,12 +3,14 @@
 //! The step may use its state only as a partitioned one does. The key of each entry must be made of fields of the element, or of items of its
 //! lists, so that all keys can be listed before the step runs. A table is partitioned by its whole key, or else by its first component.
 
+mod coverage;
 mod print;
+mod types;
 
 use crate::eval::{Access, Evaluator, Part, Typed, is_fresh_id, list_of, with_numbered_items};
+use crate::split::path_of;
 use crate::{Passed, Reader, Type, Unknown, Value, unknown};
 use std::collections::BTreeSet;
-use suki_ir::Ty;
 
 /// The largest number of cases of an element, and of the entries that a step with locks may name in each.
 const ENTRIES_MAX: usize = 32;
@@ -22,8 +24,6 @@ pub struct Locking {
     pub table: String,
     /// For each table, its path in the state, and the path in its keys by which it is partitioned.
     pub tables: Vec<(Vec<String>, Vec<String>)>,
-    /// The types of the keys and values of the tables, which channels must carry.
-    pub types: Vec<Ty>,
     /// The keys for each variant of the element.
     pub cases: LockCases,
 }
@@ -91,18 +91,6 @@ fn reads_item(value: &Value) -> bool {
     list_of(value).is_some() || value.parts().into_iter().any(reads_item)
 }
 
-/// Returns the type as streams have it, unless a part of it is not known.
-fn stream_type(ty: &Type) -> Option<Ty> {
-    let children = || ty.children().iter().map(stream_type).collect::<Option<Vec<_>>>();
-    Some(match ty {
-        Type::Other | Type::Infer | Type::Int(None) | Type::Float(None) | Type::Ref(_) => return None,
-        Type::Std(crate::Container::Array, _) => return None,
-        Type::Tuple(_) => Ty::Tuple(children()?),
-        Type::Std(container, _) => Ty::Path(format!("{container:?}"), children()?),
-        plain => Ty::path(&plain.to_string()),
-    })
-}
-
 impl Reader<'_> {
     /// Returns the locks with which a `scan` can be partitioned, although some steps access entries with different keys.
     ///
@@ -115,35 +103,30 @@ impl Reader<'_> {
         let mut leaves = Vec::new();
         self.list_entries((&state, step), Variants::new(), &mut leaves)?;
         let entries = Vec::from_iter(leaves.iter().flat_map(|(_, entries)| entries));
-        let (mut positions, mut tables, mut types) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut positions, mut tables) = (Vec::new(), Vec::new());
         for name in BTreeSet::from_iter(entries.iter().map(|entry| &entry.table)) {
             let own = Vec::from_iter(entries.iter().copied().filter(|entry| entry.table == *name));
-            let path = Vec::from_iter(name.split('.').filter(|field| !field.is_empty()).map(String::from));
+            let path = path_of(name);
             let ty = state.type_at(&path).filter(|ty| items.is_key(&ty.argument(0)) && !items.implements("borrow"));
-            let known = ty.and_then(|ty| ty.children().iter().map(stream_type).collect::<Option<Vec<_>>>());
-            let (ty, known) = ty.zip(known).ok_or_else(|| unknown::UNTYPED_TABLE.at(&own[0].text))?;
+            let ty = ty
+                .filter(|ty| types::stream_type(ty).is_some())
+                .ok_or_else(|| unknown::UNTYPED_TABLE.at(&own[0].text))?;
             let position = self.position(&ty.argument(0), &own)?;
-            types.extend(known);
             positions.push((name.clone(), position.clone()));
             tables.push((path, position));
         }
         let cases = self.cases(&leaves, &positions, 0)?;
         let closures = print::keys(self, &entries, &positions).zip(print::table(&tables));
         let (keys, table) = closures.ok_or_else(|| unknown::UNLISTED_KEY.at("the step"))?;
-        Ok(Locking { keys, table, tables, types, cases })
+        Ok(Locking { keys, table, tables, cases })
     }
 
-    /// Adds the entries for each case of the elements that have these `variants` to `leaves`.
-    fn list_entries(
-        &self,
-        (state, step): (&Part, &str),
-        variants: Variants,
-        leaves: &mut Vec<(Variants, Vec<Entry>)>,
-    ) -> Result<(), Unknown> {
+    /// Lists the entries that a step may access for the elements that have these `variants`.
+    fn entries(&self, (state, step): (&Part, &str), variants: &Variants) -> Result<Vec<Entry>, Unknown> {
         let accesses = self.subset.with(step, |step| {
             let mut evaluator = Evaluator::new(&self.subset.items).listing_items();
             let element = self.argument(&Value::Element, Passed::ByValue, step.parameters.get(1));
-            evaluator.step(step, state, Typed { value: self.with_variants(Value::Element, &variants), ..element })?;
+            evaluator.step(step, state, Typed { value: self.with_variants(Value::Element, variants), ..element })?;
             Ok(evaluator.accesses)
         })?;
         let mut entries: Vec<Entry> = Vec::new();
@@ -155,6 +138,17 @@ impl Reader<'_> {
                 }
             }
         }
+        Ok(entries)
+    }
+
+    /// Adds the entries for each case of the elements that have these `variants` to `leaves`.
+    fn list_entries(
+        &self,
+        (state, step): (&Part, &str),
+        variants: Variants,
+        leaves: &mut Vec<(Variants, Vec<Entry>)>,
+    ) -> Result<(), Unknown> {
+        let entries = self.entries((state, step), &variants)?;
         if entries.len() > ENTRIES_MAX || leaves.len().max(variants.len()) > ENTRIES_MAX {
             return Err(unknown::TOO_LARGE.at("the step"));
         }
@@ -184,7 +178,7 @@ impl Reader<'_> {
         if let Some((_, variant)) = variants.iter().find(|(subject, _)| *subject == value) {
             return made(variant, &|field| value.payload(variant, field));
         }
-        match self.type_of(&value) {
+        match self.type_of(&value).owned() {
             _ if !variants.iter().any(|(subject, _)| contains(subject, &value)) => value,
             Type::Tuple(items) => Value::tuple(
                 (0..items.len()).map(|at| self.with_variants(value.field(&at.to_string()), variants)).collect(),
@@ -202,7 +196,11 @@ impl Reader<'_> {
         let Some(partial) = entries.iter().find(|entry| !is_known(&entry.key)) else { return Ok(Vec::new()) };
         let has_prefix = match ty {
             Type::Tuple(_) => true,
-            Type::Own(name) => self.subset.fields_of(name).first().is_some_and(|field| field == "0"),
+            Type::Own(name) => self
+                .subset
+                .fields_of(name)
+                .first()
+                .is_some_and(|field| field == "0" && print::can_serialize(self, name, field)),
             _ => false,
         };
         match has_prefix && entries.iter().all(|entry| is_known(&entry.key.field("0"))) {

@@ -59,6 +59,8 @@ struct Readings {
     /// The accesses and updates of the keyed reading, up to its error.
     accesses: Vec<Access>,
     updates: Updates,
+    /// Whether the keyed reading both issues an ID and reads a shared table.
+    issues_beside_copy: bool,
     global: Result<Applied, Unknown>,
 }
 
@@ -86,6 +88,8 @@ pub struct Sharing<'a> {
     variants: Vec<Variant>,
     accumulators: Vec<Accumulator>,
     may_overflow: bool,
+    misorders_ids: bool,
+    may_copy_ids: bool,
 }
 
 /// Returns whether `element` may be of the variant `name`. Its event is a `component`, unless the element itself is.
@@ -109,6 +113,18 @@ impl Sharing<'_> {
     /// Returns whether a partial sum may overflow although the sum of the source does not. That is harmless unless overflow checks are on.
     pub fn may_overflow(&self) -> bool {
         self.may_overflow
+    }
+
+    /// Returns whether a step that issues an ID reads a shared table. Steps that read one entry could then get descending IDs.
+    #[doc(hidden)]
+    pub fn misorders_ids(&self) -> bool {
+        self.misorders_ids
+    }
+
+    /// Returns whether the shared state has a field of an unknown type. If that hides a source of IDs, its copies would diverge.
+    #[doc(hidden)]
+    pub fn may_copy_ids(&self) -> bool {
+        self.may_copy_ids
     }
 
     /// Returns whether each partition has a copy of all tables.
@@ -255,7 +271,14 @@ impl<'a> Reader<'a> {
             _ => Ok(()),
         });
         let global = Evaluator::new(items).global_step(step, state, event);
-        Readings { keyed, accesses: evaluator.accesses, updates: evaluator.updates.unwrap_or_default(), global }
+        let issues_beside_copy = evaluator.issues_ids && evaluator.uses_shared_table.get();
+        Readings {
+            keyed,
+            issues_beside_copy,
+            accesses: evaluator.accesses,
+            updates: evaluator.updates.unwrap_or_default(),
+            global,
+        }
     }
 
     /// Evaluates each variant, and makes accumulators of the numbers that it demands, until none demands more.
@@ -289,7 +312,8 @@ impl<'a> Reader<'a> {
 
     fn classify(&self, readings: Vec<Readings>, state: &Part, (component, events): &Events) -> Option<Sharing<'a>> {
         let (mut all, mut links, mut variants, mut updated) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
-        for ((name, event), Readings { keyed, mut accesses, updates, global }) in events.iter().zip(readings) {
+        let misorders_ids = readings.iter().any(|it| it.issues_beside_copy);
+        for ((name, event), Readings { keyed, mut accesses, updates, global, .. }) in events.iter().zip(readings) {
             let is_keyed = keyed.is_ok() && updates.demands.is_empty();
             if is_keyed {
                 all.append(&mut accesses);
@@ -311,7 +335,15 @@ impl<'a> Reader<'a> {
         }
         let accesses = Accesses::with_links(&self.subset.items, all, links).ok()?;
         let may_overflow = Updates::may_overflow(&updated);
-        Some(Sharing { accesses, component: *component, variants, accumulators: state.accumulators(), may_overflow })
+        Some(Sharing {
+            accesses,
+            component: *component,
+            variants,
+            accumulators: state.accumulators(),
+            may_overflow,
+            misorders_ids,
+            may_copy_ids: state.may_share_ids(&self.subset.items),
+        })
     }
 }
 

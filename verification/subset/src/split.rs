@@ -15,6 +15,14 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The fields that lead to a key inside an entry.
 type Position = Vec<String>;
 
+/// The fields that lead to a table inside a state, and the position in its keys by which it is partitioned.
+pub(crate) type PartitionedTable = (Vec<String>, Position);
+
+/// Splits the name of a table into the fields that lead to it.
+pub(crate) fn path_of(table: &str) -> Vec<String> {
+    table.split('.').filter(|field| !field.is_empty()).map(String::from).collect()
+}
+
 /// All accesses of a step to the tables of its state. The step uses the state in no other way.
 #[derive(Debug)]
 pub struct Accesses<'a> {
@@ -116,6 +124,44 @@ impl<'a> Accesses<'a> {
     /// # Errors
     /// Returns the first access for which this cannot be shown.
     pub fn are_separated_by(&self, key: &Value) -> Result<(), Unknown> {
+        self.check_links(&self.common_positions(key)?)
+    }
+
+    /// Checks that every access finds its entry, if elements are routed by `key` and each table is partitioned at exactly one position.
+    ///
+    /// A step may put values of its partition at several positions, such as a key and a new ID. A migration preserves only one of them.
+    ///
+    /// # Errors
+    /// Returns the first access whose entry may be at another partition.
+    #[doc(hidden)]
+    pub fn are_partitioned_at(&self, key: &Value, tables: &[PartitionedTable]) -> Result<(), Unknown> {
+        let mut common = self.common_positions(key)?;
+        for Access { table, text, .. } in &self.accesses {
+            let Some(positions) = common.get_mut(table.as_str()) else { continue };
+            let claimed = tables.iter().find(|(path, _)| path.join(".") == *table).map(|(_, position)| position);
+            positions.retain(|position| Some(position) == claimed);
+            if positions.is_empty() {
+                return Err(unknown::NO_COMMON_KEY.at(text));
+            }
+        }
+        self.check_links(&common)
+    }
+
+    /// Searches for positions that [`Self::are_partitioned_at`] accepts.
+    #[doc(hidden)]
+    pub fn partitioning(&self, key: &Value) -> Option<Vec<PartitionedTable>> {
+        let mut choices = vec![Vec::new()];
+        for (table, positions) in self.common_positions(key).ok()? {
+            let extended = choices.iter().flat_map(|chosen: &Vec<PartitionedTable>| {
+                positions.iter().map(move |position| [&chosen[..], &[(path_of(table), position.clone())]].concat())
+            });
+            choices = extended.take(CASES_MAX).collect();
+        }
+        choices.into_iter().find(|tables| self.are_partitioned_at(key, tables).is_ok())
+    }
+
+    /// Returns the positions at which all accessed entries of each table have a value that is routed like `key`.
+    fn common_positions(&self, key: &Value) -> Result<BTreeMap<&str, BTreeSet<Position>>, Unknown> {
         key.known()?;
         if self.accesses.is_empty() && !self.has_ids || !key.reads_element() {
             return Err(unknown::NO_COMMON_KEY.at("the step"));
@@ -130,11 +176,13 @@ impl<'a> Accesses<'a> {
                 return Err(unknown.unwrap_or_else(|| unknown::NO_COMMON_KEY.at(text)));
             }
         }
-        // Every entry has the key of its partition at all common positions, and a link must preserve that.
+        Ok(common.into_iter().filter_map(|(table, positions)| Some((table, positions?))).collect())
+    }
+
+    /// Checks that sweeps stay at their partition, if each entry has a value of that partition at the `common` positions of its table.
+    fn check_links(&self, common: &BTreeMap<&str, BTreeSet<Position>>) -> Result<(), Unknown> {
         for Link { access, swept: (table, symbol) } in &self.links {
-            let of = |table: &str| {
-                common.get(table).and_then(Option::as_ref).ok_or_else(|| unknown::OTHER_ENTRY.at(&access.text))
-            };
+            let of = |table: &str| common.get(table).ok_or_else(|| unknown::OTHER_ENTRY.at(&access.text));
             let keys =
                 of(table)?.iter().map(|position| position.iter().fold(symbol.clone(), |key, name| key.field(name)));
             if !of(&access.table)?.is_subset(&keys.flat_map(|key| positions(&access.entry.value, &key)).collect()) {

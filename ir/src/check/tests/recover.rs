@@ -72,3 +72,20 @@ fn state_that_a_restart_forgets() {
         "",
     );
 }
+
+#[test]
+fn ids_that_a_replay_issues_get_a_warning() {
+    let warns = |input: &str, state: &str| {
+        let (program, _) = crate::parse(&format!(
+            r#"#[derive(Default)] struct Store {{ ids: UniqueIds }} process p; external clients;
+            let new = clients.input::<u64>("in").send(p).persist_to("log");
+            let all = p.recover::<(ClientId, u64)>("log").union(new);
+            let _ids = {input}.arrival_order().scan(|| {state}, #[idempotent] |_, x, out| out.push(x));"#
+        ));
+        crate::check(&program).iter().any(|it| it.message.contains("`UniqueIds`"))
+    };
+    assert!(warns("all", "UniqueIds::new()") && warns("all", "Store::default()"));
+    assert!(
+        !warns("new", "Store::default()") && !warns("all", "0") && !warns("all.key_by(|x| x.1)", "Store::default()")
+    );
+}

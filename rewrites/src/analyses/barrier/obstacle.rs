@@ -19,6 +19,9 @@ pub(super) enum Obstacle {
     Siblings,
     OpaqueResults,
     TakenName,
+    IdOrder,
+    UnknownField,
+    SeveralPositions,
     NotRare,
     /// The events that change the shared state are the more frequent ones. The analysis ends up there if a sweep is not valid: it then
     /// shares the swept table instead of partitioning it.
@@ -66,6 +69,18 @@ impl Obstacle {
             Obstacle::TakenName => (
                 "has partial results to merge, but an item of the program changes the meaning of the code for that",
                 "declare no item named like `Result` or `version`, and no method named `clone`",
+            ),
+            Obstacle::IdOrder => (
+                "issues an ID in a step that reads a shared table, so the IDs for one entry of that table could descend",
+                "if their order does not matter, issue the IDs in another `scan`",
+            ),
+            Obstacle::UnknownField => (
+                "has a shared field whose type is generic or not known, and so may contain a `UniqueIds`",
+                "state the type of that field, or put it in a `Box`",
+            ),
+            Obstacle::SeveralPositions => (
+                "has a sweep that reaches other entries through different parts of its key",
+                "give each table that the sweep accesses an index of its own",
             ),
             Obstacle::NotRare | Obstacle::Reversed => (
                 "has a shared state that is predicted to change at least as often as it is read",

@@ -2,7 +2,7 @@
 
 use super::operands::Operand;
 use super::{Finder, Obstacle, require};
-use crate::analyses::lineage::{Entries, Memo};
+use crate::analyses::lineage::{Entries, EntryKey, Memo, apply};
 use crate::analyses::{Encoded, Observed, reached};
 use crate::language::{Demand, Need, Node};
 use crate::limits::{ACCUMULATING_SHARE_MIN, FEW_KEYS_MAX, GATHERING_SHARE};
@@ -55,14 +55,26 @@ fn division<'a>(
     lineage.divisions(init, step, element, frequent).find(|(sharing, _)| sharing.fits(frequent, rare))
 }
 
+/// Returns the division of a `scan` that `plan` runs behind a barrier. The plan must have no locks.
+pub(crate) fn planned_division<'a>(
+    plan: &'a Program,
+    streams: &'a [Stream],
+    scan: OperatorId,
+    lineage: &'a Memo,
+) -> Option<(Sharing<'a>, Rc<Entries>)> {
+    division((plan, streams, lineage), scan, &lineage.subset().planned_events(plan, streams, scan))
+}
+
 /// Returns the keys and the partitioned tables of a `scan` that `plan` runs behind a barrier.
+#[deprecated(since = "0.1.6", note = "use `suki_rewrites::layouts`, which also reads plans with locks")]
 pub fn planned_keys(plan: &Program, streams: &[Stream], scan: OperatorId, lineage: &Memo) -> Option<Rc<Entries>> {
-    Some(division((plan, streams, lineage), scan, &lineage.subset().planned_events(plan, streams, scan))?.1)
+    Some(planned_division(plan, streams, scan, lineage)?.1)
 }
 
 /// Lists the accumulators of a `scan` that `plan` runs behind a barrier.
+#[deprecated(since = "0.1.6", note = "use `suki_rewrites::layouts`, which also reads plans with locks")]
 pub fn planned_accumulators(plan: &Program, streams: &[Stream], scan: OperatorId, lineage: &Memo) -> Vec<Accumulator> {
-    let found = division((plan, streams, lineage), scan, &lineage.subset().planned_events(plan, streams, scan));
+    let found = planned_division(plan, streams, scan, lineage);
     found.map_or(Vec::new(), |(sharing, _)| sharing.accumulators().to_vec())
 }
 
@@ -142,6 +154,15 @@ impl Finder<'_> {
         require(!rare.is_empty(), Obstacle::NothingShared)?;
         require(self.total_rate(&rare) <= self.total_rate(&frequent), Obstacle::Reversed)?;
         require(self.total_rate(&rare) < self.total_rate(&frequent), Obstacle::NotRare)?;
+        require(!sharing.misorders_ids(), Obstacle::IdOrder)?;
+        require(!sharing.may_copy_ids(), Obstacle::UnknownField)?;
+        let reader = self.lineage.subset().over(&self.streams[order.index()].element);
+        let has_layout = |it: &&EntryKey| {
+            it.tables.is_empty()
+                || sharing.accesses.are_partitioned_at(&apply(&reader, &it.key, &Value::Element), &it.tables).is_ok()
+        };
+        let keys = Rc::new(Entries { keys: keys.keys.iter().filter(has_layout).cloned().collect() });
+        require(!keys.keys.is_empty(), Obstacle::SeveralPositions)?;
         let (accumulates, may_overflow) = (!sharing.accumulators().is_empty(), sharing.may_overflow());
         Ok(SharedScan {
             scan,

@@ -138,8 +138,14 @@ impl Memo {
             let mut keys = Vec::new();
             if !sharing.copies_all_tables() {
                 keys = tables::keys_of((self.subset(), &self.functions), &sharing.accesses, element).ok()?;
-                keys.retain(|entry| {
+                keys.retain_mut(|entry| {
                     let value = apply(&reader, &entry.key, &Value::Element);
+                    // The search for keys ignores sweeps, which may rely on another position.
+                    if sharing.accesses.are_partitioned_at(&value, &entry.tables).is_err()
+                        && let Some(tables) = sharing.accesses.partitioning(&value)
+                    {
+                        entry.tables = tables;
+                    }
                     self.can_route(&entry.key, element)
                         && compiles(&reader, &value)
                         && sharing.accesses.are_separated_by(&value).is_ok()

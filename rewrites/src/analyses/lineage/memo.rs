@@ -19,7 +19,7 @@ type Stages = Vec<Op>;
 pub struct Memo {
     pub(crate) subset: Rc<Subset>,
     /// The items by which the streams between two stateless operators are typed.
-    pub(super) vocabulary: Rc<Vocabulary>,
+    pub(crate) vocabulary: Rc<Vocabulary>,
     /// The functions of the program.
     pub(super) functions: Rc<Functions>,
     /// The results of [`Memo::is_projection`].
@@ -79,7 +79,7 @@ impl Memo {
         })
     }
 
-    pub(super) fn read(program: &Program) -> Self {
+    pub(crate) fn read(program: &Program) -> Self {
         Self {
             subset: Rc::new(Subset::of(program)),
             vocabulary: Rc::new(Vocabulary::of(program)),

@@ -1,13 +1,17 @@
 //! The type of the elements of a recovered log, as text in a file beside it. Elements have no names of fields, so another type might
-//! read them as something else without an error.
+//! read them as something else without an error. A second file describes the partitions that issue IDs when the log is replayed.
 
 use super::JournalError;
-use super::layout::Names;
+use super::layout::{Layout, LogKey, Names};
 use crate::block_file::FILE_HEADER_BYTES;
 use crate::disk;
 use crate::{Place, Plan};
 use std::io;
 use std::path::{Path, PathBuf};
+
+/// The reason why a log whose replay issues IDs is refused.
+const OTHER_ISSUERS: &str = "replaying this log issues `UniqueIds`, and this plan would give them to other records than the plan that \
+                             wrote it. Start that plan again; `suki-opt upgrade --back` restores it if `run` has replaced it";
 
 /// The logs of a process whose files do not have its types yet.
 #[derive(Debug, Default)]
@@ -29,14 +33,46 @@ impl NewTypes {
                 continue;
             }
             let files = names.found(folder).map_err(|error| JournalError::Io { path: folder.into(), error })?;
-            let has_elements =
-                |path: &Path| disk::metadata(path).is_ok_and(|file| file.length > FILE_HEADER_BYTES as u64);
             if !was.is_empty() && files.iter().any(|file| has_elements(&file.path)) {
                 return Err(JournalError::OtherType { path, was, now });
             }
             new.push((path, *now));
         }
         Ok(NewTypes(new))
+    }
+
+    /// Compares the `issuers` of the logs at `place` with those in `folder`. If none are recorded, the files must have the plan's partitions.
+    ///
+    /// # Errors
+    /// Fails if a log has elements for which this plan may issue other IDs.
+    #[doc(hidden)]
+    pub fn check_issuers(
+        &mut self,
+        plan: &Plan,
+        place: Place,
+        folder: &Path,
+        issuers: &[&'static str],
+        keys: &[LogKey<'_>],
+    ) -> Result<(), JournalError> {
+        for ((number, log), now) in (0..).zip(plan.logs).zip(issuers) {
+            if now.is_empty() || plan.roles_at(place).all(|(here, _)| here != log.role) {
+                continue;
+            }
+            let names = Names::new(plan, place.member, log);
+            let path = folder.join(format!("{}.log.ids", names.stem));
+            let was = disk::read_to_string(&path).unwrap_or_default();
+            if was.trim() == *now {
+                continue;
+            }
+            let layout = keys.iter().find(|key| key.log == number).map_or(Layout::Whole, |key| key.layout(plan));
+            let files = names.found(folder).map_err(|error| JournalError::Io { path: folder.into(), error })?;
+            match files.into_iter().find(|file| has_elements(&file.path) && (!was.is_empty() || file.layout != layout))
+            {
+                Some(file) => return Err(JournalError::Damaged { path: file.path, why: OTHER_ISSUERS }),
+                None => self.0.push((path, now)),
+            }
+        }
+        Ok(())
     }
 
     /// Writes them, once the process has read its logs and before it appends to them.
@@ -48,6 +84,10 @@ impl NewTypes {
             .into_iter()
             .try_for_each(|(path, text)| write(&path, text).map_err(|error| JournalError::Io { path, error }))
     }
+}
+
+fn has_elements(path: &Path) -> bool {
+    disk::metadata(path).is_ok_and(|file| file.length > FILE_HEADER_BYTES as u64)
 }
 
 fn write(path: &Path, text: &str) -> io::Result<()> {
@@ -73,6 +113,25 @@ mod tests {
         logs: &[Log { name: "pairs", role: 0 }],
     };
     const ME: Place = Place { process: 0, member: 0, part: 0 };
+
+    #[test]
+    fn a_log_that_issues_ids_is_refused_by_other_partitions() {
+        let folder = tempfile::tempdir().expect("a temporary directory");
+        let starts = |issuers: &'static str, keys: &[LogKey<'_>]| {
+            let mut new = NewTypes::default();
+            new.check_issuers(&PLAN, ME, folder.path(), &[issuers], keys).and_then(|()| new.write()).is_ok()
+        };
+        assert!(starts("4", &[]) && starts("1", &[]), "an empty log fits any plan");
+        let (mut journal, _) = Journal::open(&PLAN, ME, Some(folder.path()), false, &[]).expect("it is free");
+        journal.append(0, &1_u8).expect("it fits");
+        journal.sync().expect("it can be written");
+        assert!(!starts("4", &[]) && starts("1", &[]) && starts("", &[]));
+        fs::remove_file(folder.path().join("store-0-pairs.log.ids")).expect("it is there");
+        assert!(
+            !starts("4", &[LogKey::new(0, "|x| x", |_| Ok(0))]) && starts("1", &[]),
+            "the files show the partitions"
+        );
+    }
 
     #[test]
     fn elements_of_another_type_are_refused() {

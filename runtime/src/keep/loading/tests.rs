@@ -308,3 +308,32 @@ fn an_unnamed_list_replaces_the_initial_one_once() {
         assert_eq!((state.sums, loading.refused()), (vec![4, 5], None));
     }
 }
+
+/// Saves the count 3 of key 7 as `old` at two partitions. Returns the entries that one process loads as `new`.
+fn merged_counts(old: &'static Stream, new: &'static Stream) -> Result<Vec<(u64, u64)>, String> {
+    let keep = |parts: &mut Parts<'_>, stream: &'static Stream, counts: &mut Vec<(u64, u64)>| {
+        parts.of(stream);
+        parts.table("counts", counts, |_| Share::All)
+    };
+    let files = (0..2).map(|_| written(|parts| keep(parts, old, &mut vec![(7, 3)]))).collect();
+    let (mut loading, mut counts) = (Loading::take_over(files, 0, &[new]), Vec::new());
+    keep(&mut Parts::load(&mut loading), new, &mut counts).expect("it goes on, to find all");
+    loading.misfit().map_or(Ok(counts), Err)
+}
+
+#[test]
+fn a_state_that_every_partition_copies_is_loaded_once() {
+    const WHOLE: Stream = described("counts", "persist", "", "(u64, u64)");
+    static COPIED: Stream = Stream { copied: Some(0), ..WHOLE };
+    assert_eq!(merged_counts(&COPIED, &WHOLE), Ok(vec![(7, 3)]));
+    assert_eq!(merged_counts(&WHOLE, &WHOLE), Ok(vec![(7, 3), (7, 3)]));
+}
+
+#[test]
+fn a_key_that_the_plan_hides_has_not_changed() {
+    const HIDDEN: Stream = described("counts", "persist", "", "(u64, u64)");
+    static KEYED: Stream = Stream { key: "|x| x.0", ..HIDDEN };
+    static CHANGED: Stream = Stream { key: "|x| x.1", meaning: 2, ..HIDDEN };
+    assert_eq!(merged_counts(&HIDDEN, &KEYED).err(), None);
+    assert!(merged_counts(&HIDDEN, &CHANGED).is_err_and(|why| why.contains("its key was")));
+}

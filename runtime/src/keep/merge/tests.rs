@@ -135,6 +135,14 @@ fn groups(keys: &[u8], size: u8) -> Groups {
     keys.iter().map(|key| (*key, (0..size).collect())).collect()
 }
 
+fn keep_first_partitioned<C: Serialize + DeserializeOwned>(state: &mut (Groups, C), parts: &mut Parts<'_>) {
+    let tables = parts.tables("sold", state, |into, from, is_own| {
+        into.1 = from.1;
+        take(&mut into.0, from.0, |_| is_own(Share::All));
+    });
+    tables.expect("the types fit");
+}
+
 /// Migrates to a plan that partitions the first field, which it calls `name`, and copies the second.
 fn divided<C: Default + Serialize + DeserializeOwned>(
     name: &str,
@@ -143,11 +151,7 @@ fn divided<C: Default + Serialize + DeserializeOwned>(
     let mut new = Default::default();
     let refused = migrate(old.into(), true, &SAME, &mut new, |state: &mut (Groups, C), parts| {
         parts.copies_outside(&[name]);
-        let tables = parts.tables("sold", state, |into, from, is_own| {
-            into.1 = from.1;
-            take(&mut into.0, from.0, |_| is_own(Share::All));
-        });
-        tables.expect("the types fit");
+        keep_first_partitioned(state, parts);
     });
     refused.map_or(Ok(new), Err)
 }
@@ -206,7 +210,7 @@ fn a_table_that_no_plan_partitions_is_not_united() {
         migrate(old.into(), true, &SAME, &mut Default::default(), |state: &mut (Groups, Groups), parts| {
             parts.copies_outside(&["0"]);
             parts.requires_equal_copies();
-            parts.tables("sold", state, |into, from, _| *into = from).expect("the types fit");
+            keep_first_partitioned(state, parts);
         })
     };
     assert_eq!(migrated([&[7], &[7]]), None);

@@ -15,6 +15,8 @@ pub(in crate::native) struct Descriptors {
     pub fingerprints: &'static fingerprint::Native,
     /// By log: the type of its elements; empty if it is never recovered.
     pub log_types: &'static [&'static str],
+    /// See [`PhysicalPlan::log_issuers`].
+    pub log_issuers: &'static [&'static str],
     streams: Mutex<BTreeMap<(OperatorId, &'static str, &'static str), &'static Stream>>,
 }
 
@@ -27,6 +29,7 @@ impl Descriptors {
             layout: StateLayout::of(plan),
             fingerprints,
             log_types: Box::leak(plan.topology.logs.iter().map(log_type).collect()),
+            log_issuers: Box::leak(plan.log_issuers().into_iter().map(|text| &*text.leak()).collect()),
             streams: Mutex::default(),
         }
     }

@@ -10,6 +10,7 @@
 mod call;
 mod closure;
 mod control;
+mod leaves;
 mod library;
 mod method;
 mod operator;
@@ -33,7 +34,7 @@ pub(crate) use call::{EMPTY, REPEATED};
 pub(crate) use shared::Applied;
 use state::Place;
 pub(crate) use state::{Access, Part};
-pub(crate) use symbols::{is_fresh_id, list_of, with_numbered_items};
+pub(crate) use symbols::{is_fresh_id, item, list_of, with_numbered_items};
 pub(crate) use update::Updates;
 
 type Evaluated<T = Typed> = Result<T, Unknown>;
@@ -100,6 +101,9 @@ pub(crate) struct Evaluator<'a> {
     /// Whether the items of lists are symbols, and the number of symbols so far.
     lists_items: bool,
     symbols: usize,
+    /// Whether the step may issue an ID, and whether it may use a map or set of the shared state.
+    pub issues_ids: bool,
+    pub uses_shared_table: std::cell::Cell<bool>,
 }
 
 impl<'a> Evaluator<'a> {
@@ -123,6 +127,8 @@ impl<'a> Evaluator<'a> {
             pushed: Vec::new(),
             lists_items: false,
             symbols: 0,
+            issues_ids: false,
+            uses_shared_table: false.into(),
         }
     }
 

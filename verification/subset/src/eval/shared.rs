@@ -104,8 +104,16 @@ impl<'a> Evaluator<'a> {
         Typed::unknown(if may_be_mutable { unknown::MUTABLE } else { unknown::VARIES }, at, ty)
     }
 
+    /// Records the use of a shared value of the type `ty`.
+    pub(super) fn note_shared_use(&self, ty: &Type) {
+        if self.items.has_part(ty, |_| true, |ty| ty.container().is_some_and(|it| it.is_map() || it.is_set())) {
+            self.uses_shared_table.set(true);
+        }
+    }
+
     /// Evaluates a use of a shared `place`. Unless it `is_read`, the use may change the place.
     pub(super) fn shared(&self, place: Place<'a>, is_read: bool, at: &Expr) -> Evaluated {
+        self.note_shared_use(place.ty());
         // A type with interior mutability could change behind a shared reference.
         let is_plain = match place.ty() {
             // A mutable reference is borrowed again wherever it is passed.

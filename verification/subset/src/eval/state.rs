@@ -120,33 +120,9 @@ impl Part {
         Part { name: String::new(), ty: ty.clone(), kind, is_shared: true, item }
     }
 
-    /// Returns whether it has a part that partitions can divide: a table, or a source of IDs.
-    pub fn has_table(&self) -> bool {
-        match &self.kind {
-            Kind::Group(fields) => fields.iter().any(|(_, part)| part.has_table()),
-            kind => matches!(kind, Kind::Table | Kind::Ids),
-        }
-    }
-
-    /// Returns whether it has a source of IDs outside its tables.
-    pub fn has_ids(&self) -> bool {
-        match &self.kind {
-            Kind::Group(fields) => fields.iter().any(|(_, part)| part.has_ids()),
-            kind => matches!(kind, Kind::Ids),
-        }
-    }
-
     /// Returns the type of the part at `path`.
     pub fn type_at(&self, path: &[String]) -> Option<&Type> {
         path.iter().try_fold(self, |part, name| part.field(name)).map(|part| &part.ty)
-    }
-
-    /// Lists the names of all tables.
-    pub fn tables(&self) -> Vec<String> {
-        match &self.kind {
-            Kind::Group(fields) => fields.iter().flat_map(|(_, part)| part.tables()).collect(),
-            kind => Vec::from_iter(matches!(kind, Kind::Table).then(|| self.name.clone())),
-        }
     }
 
     /// Marks everything as shared that neither is nor contains one of the `partitioned` tables.
@@ -351,6 +327,7 @@ impl<'a> Evaluator<'a> {
     fn shared_item(&mut self, base: &Expr, index: &Expr) -> Evaluated<Option<Place<'a>>> {
         let Some(base) = self.place(base)?.filter(Place::is_shared) else { return Ok(None) };
         let Some(item) = base.part.item.as_deref() else { return Ok(None) };
+        self.note_shared_use(base.ty());
         let index = self.value(index)?.ty.owned();
         let is_standard = match base.ty().container().is_some_and(Container::is_map) {
             true => self.items.is_key(&index) && index.fits(&base.ty().argument(0)),

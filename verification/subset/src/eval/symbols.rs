@@ -25,6 +25,11 @@ pub(crate) fn list_of(value: &Value) -> Option<&Value> {
     if let Value::Operation(name, _, list) = value { list.first().filter(|_| name.starts_with(ITEM)) } else { None }
 }
 
+/// Returns a symbol without a type for some item of `list`.
+pub(crate) fn item(number: usize, list: Value) -> Value {
+    Value::operation(&format!("{ITEM}{number}"), &Type::Other, vec![list])
+}
+
 /// Renumbers the items in `key` by their first occurrence. Keys from two loops over one list then become equal.
 pub(crate) fn with_numbered_items(key: &Value, seen: &RefCell<Vec<String>>) -> Value {
     key.rewritten(&|value| {
@@ -55,6 +60,7 @@ impl Evaluator<'_> {
         if self.global.is_some() {
             return Err(unknown::GLOBAL_ID.at(at));
         }
+        self.issues_ids = true;
         let ty = Type::Int(Some("u64"));
         Ok(Typed { value: self.symbol(FRESH_ID, &ty, unknown::DERIVED_ID.at(at).into()), ty })
     }

@@ -28,7 +28,8 @@ impl<'a> Printer<'a> {
         let parts: Vec<Value> = match value {
             Value::Tuple(items) => items.clone(),
             Value::Made(name, _) if !name.contains("::") => {
-                self.reader.subset.fields_of(name).iter().map(|field| value.field(field)).collect()
+                let part = |field: &String| can_serialize(self.reader, name, field).then(|| value.field(field));
+                self.reader.subset.fields_of(name).iter().map(part).collect::<Option<_>>()?
             }
             _ => return self.place(value).map(|place| format!("&{place}")),
         };
@@ -69,6 +70,11 @@ impl<'a> Printer<'a> {
         self.opening += opening;
         self.closing.insert_str(0, closing);
     }
+}
+
+/// Returns whether a field of the struct `name` can be serialized by itself. A long array has a codec only within its struct.
+pub(super) fn can_serialize(reader: &Reader<'_>, name: &str, field: &str) -> bool {
+    reader.subset.can_serialize_key(&suki_ir::Ty::path(name), || format!("|x| x.{field}.clone()"))
 }
 
 fn reads_payload(value: &Value, subject: &Value) -> bool {

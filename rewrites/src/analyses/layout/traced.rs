@@ -1,11 +1,11 @@
 //! The key of a state as a function of an earlier element, and the position of a routing key within it.
 
-use super::Routes;
+use super::Tracer;
+use crate::Key;
+use crate::analyses::lineage::{Memo, without_computations};
+use crate::limits::KEY_CASES_MAX;
 use std::slice;
 use suki_ir::{Op, OperatorId, Ty};
-use suki_rewrites::Key;
-use suki_rewrites::analyses::lineage::{Memo, without_computations};
-use suki_rewrites::limits::KEY_CASES_MAX;
 use suki_subset::limits::VALUE_MAX;
 use suki_subset::{Passed, Type, Value};
 
@@ -48,11 +48,11 @@ fn completed(value: &Value, other: &Value) -> Value {
 }
 
 /// Returns the name of a field as source text has it.
-fn spelled(field: &str) -> String {
+pub fn spelled(field: &str) -> String {
     if syn::parse_str::<syn::Member>(field).is_ok() { field.into() } else { format!("r#{field}") }
 }
 
-impl Routes<'_> {
+impl Tracer<'_> {
     /// Returns the value of a key for the elements of `stream`.
     ///
     /// A plan that was written by hand may use types and functions outside the subset. Its structs are then taken from the text of the
@@ -79,7 +79,7 @@ impl Routes<'_> {
 
     /// Follows a key of the output of the stateless operator `id` to its input.
     pub(super) fn before_stage(&self, traced: &Traced, id: OperatorId) -> Option<Traced> {
-        let (stage, input) = (self.plan.op(id), self.plan.input(id, 0));
+        let (stage, input) = (&self.plan.operator(id).op, self.input(id));
         if let Op::KeyBy(computed) = stage {
             let group = Traced::of(&Key::Closure(computed.clone()));
             return match self.value(traced, id) == Value::Element.field("0") {
@@ -122,7 +122,7 @@ impl Routes<'_> {
     fn fields(&self, state: &Value, route: &Value) -> Option<Key> {
         match route {
             _ if !route.is_known() => None,
-            Value::Tuple(items) if state != route => {
+            Value::Tuple(items) if self.position(state, route).is_none() => {
                 items.iter().map(|item| self.fields(state, item)).collect::<Option<_>>().map(Key::Tuple)
             }
             _ => self.position(state, route).map(Key::Path),

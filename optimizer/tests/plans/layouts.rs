@@ -1,0 +1,146 @@
+//! The layout that a certificate states for partitioned state, and the states that have no safe one.
+
+use crate::sequences::planned;
+use crate::support::read;
+use suki_ir::barrier::has_barrier;
+use suki_ir::locks::{LockedScan, Wiring, are_used, closure};
+use suki_optimizer::Outcome;
+use suki_rewrites::analyses::lineage::Memo;
+use suki_rewrites::{FieldLayout, Layouts};
+use suki_verification::{Permissions, check, check_with_layouts};
+
+const TOTALS: &str = include_str!("../layouts/locks_then_totals.ir");
+const LEASES: &str = include_str!("../layouts/expiring_leases.ir");
+const GENERIC: &str = include_str!("../layouts/generic_entry.ir");
+const BOXED: &str = include_str!("../layouts/boxed_payment.ir");
+const TICKETS: &str = include_str!("../layouts/ticket_order.ir");
+const SIGNED: &str = include_str!("../layouts/signed_transfer.ir");
+
+fn at(position: &[&str]) -> FieldLayout {
+    FieldLayout::Partitioned(position.iter().map(ToString::to_string).collect())
+}
+
+fn merged(merge: &str) -> FieldLayout {
+    FieldLayout::Accumulated { merge: merge.into(), ty: "u64".into() }
+}
+
+/// Expects these layouts of the fields of all scans, and that the checker refuses every other one.
+#[track_caller]
+fn check_layouts(text: &str, expected: &[(&str, FieldLayout)]) {
+    let (source, Outcome { plan, certificate, .. }) = (read(text).0, planned(text, false));
+    let stated = suki_rewrites::layouts(&plan, &suki_ir::infer(&plan).0);
+    let fields = stated.values().flat_map(|layout| &layout.fields);
+    assert_eq!(Vec::from_iter(fields.map(|(name, layout)| (name.as_str(), layout.clone()))), expected);
+    let verdict =
+        |layouts: &Layouts| check_with_layouts(&source, &plan, &certificate, layouts, &Permissions::default());
+    assert_eq!(verdict(&stated).err(), None);
+    for (scan, layout) in &stated {
+        let mut changed = stated.clone();
+        changed.remove(scan);
+        assert!(verdict(&changed).is_err(), "a scan has no layout");
+        for (name, right) in &layout.fields {
+            let all = [at(&[]), at(&["0"]), FieldLayout::Copied, FieldLayout::Ids, merged("max")];
+            for wrong in all.into_iter().filter(|other| other != right) {
+                let mut layout = layout.clone();
+                layout.fields.insert(name.clone(), wrong);
+                changed.insert(*scan, layout);
+                assert!(verdict(&changed).is_err(), "{changed:?}");
+            }
+        }
+    }
+}
+
+/// Expects that the checker refuses the plan of `text` once `from` is replaced by `to` in both.
+#[track_caller]
+fn check_refusal(text: &str, (from, to): (&str, &str), reason: &str) {
+    let Outcome { plan, certificate, .. } = planned(text, false);
+    let [source, plan] = [text, &plan.to_string()].map(|text| read(&text.replace(from, to)).0);
+    let refusals = format!("{:?}", check(&source, &plan, &certificate));
+    assert!(refusals.contains(reason), "{refusals}");
+}
+
+fn has_locks(text: &str) -> bool {
+    are_used(&planned(text, false).plan)
+}
+
+#[test]
+fn a_total_behind_locks_is_accumulated() {
+    check_layouts(TOTALS, &[("", at(&[])), ("by_payer", at(&[])), ("total", merged("sum"))]);
+}
+
+#[test]
+fn an_index_is_partitioned_at_the_position_that_its_sweep_uses() {
+    check_layouts(LEASES, &[("deadlines", at(&[])), ("expiry", at(&["1"])), ("ids", FieldLayout::Ids)]);
+}
+
+#[test]
+fn a_sweep_that_needs_two_positions_of_an_index_gets_no_barrier() {
+    let text = LEASES
+        .replace("ids: UniqueIds,", "ids: UniqueIds, used: BTreeSet<u64>,")
+        .replace("let id =", "leases.used.insert(deadline); let id =");
+    let both =
+        text.replace("leases.deadlines.remove(&id);", "leases.deadlines.remove(&id); leases.used.remove(&deadline);");
+    assert_eq!([text, both].map(|text| has_barrier(&planned(&text, false).plan)), [true, false]);
+}
+
+#[test]
+fn a_table_is_not_copied_if_a_step_with_ids_reads_it() {
+    check_layouts(TICKETS, &[("closed", at(&[])), ("tickets", FieldLayout::Ids)]);
+    check_refusal(
+        &TICKETS.replace("desk.tickets.next()", "77_u64"),
+        ("77_u64", "desk.tickets.next()"),
+        "descending IDs",
+    );
+}
+
+#[test]
+fn a_field_of_an_unknown_type_is_not_copied() {
+    let boxed = LEASES
+        .replace("struct Leases {", "struct Held<T>(T);\n#[derive(Default)] struct Leases { held: Vec<Held<u8>>,");
+    assert!(!has_barrier(&planned(&boxed.replace("Vec<Held", "Option<Held"), false).plan));
+    check_refusal(&boxed, ("Vec<Held", "Option<Held"), "unknown type");
+}
+
+#[test]
+fn the_type_arguments_of_locked_entries_must_be_transparent() {
+    let stored = GENERIC.replace("#[serde(skip)]", "#[serde(default)]");
+    let stated = |text: &str| {
+        let untyped = text.replace("::<u64, Versioned<Account>>", "");
+        untyped.replace("|accounts,", "|accounts: &mut BTreeMap<u64, Versioned<Account>>,")
+    };
+    let hashed = stored.replace("balance: i64,", "balance: i64, seen: std::collections::HashSet<u64>,");
+    assert_eq!(
+        [&stored, &stated(&stored), GENERIC, &stated(GENERIC), &hashed].map(has_locks),
+        [true, true, false, false, false]
+    );
+    check_refusal(&stored, ("serde(default)", "serde(skip)"), "`Account` has `#[serde(skip)]`");
+}
+
+#[test]
+fn locks_send_no_long_array_outside_a_struct() {
+    let digests = SIGNED
+        .replace("[u8; 64])", "[u8; 8])")
+        .replace("from: u64, to: u64 }", "from: [u8; 64], to: [u8; 64] } struct Digest([u8; 64]);")
+        .replace("<u64, i64>", "<Digest, i64>")
+        .replace("(transfer.from)", "(Digest(transfer.from))")
+        .replace("(transfer.to)", "(Digest(transfer.to))");
+    for text in [SIGNED, &digests] {
+        assert_eq!([text, &text.replace("; 64]", "; 32]")].map(has_locks), [false, true], "{text}");
+    }
+}
+
+#[test]
+fn the_listed_keys_must_cover_each_access_of_a_boxed_event() {
+    assert!(has_locks(&BOXED.replace("Campaign(u64)", "Direct")));
+    let plan = planned(BOXED, false).plan;
+    let (wiring, memo) = (Wiring::all(&plan)[0], Memo::of(&plan));
+    let LockedScan { init, step, keys, .. } = LockedScan::of(&plan.operator(wiring.scan).op).expect("it has locks");
+    let reader = memo.subset().over(&suki_ir::infer(&plan).0[wiring.events.index()].element);
+    let covers = |keys: &str| reader.check_listed_keys([&init, &step, &closure(keys)], &[Default::default()]).is_ok();
+    assert!(covers(keys.text()));
+    for (from, to) in
+        [("Kind::Refund", "Kind::Sale"), (".from", ".to"), ("Source::Agent", "Source::Campaign"), (", 0,", ", 1,")]
+    {
+        assert!(!covers(&keys.text().replace(from, to)), "{to}: {keys}");
+    }
+}
