@@ -22,6 +22,8 @@ pub const ROUTE: &str = crate::idiom::LOCK_ROUTE;
 /// The closure of the `filter_map` that selects the program's results.
 pub const RESULTS: &str = "|effect| effect.into_result()";
 
+/// The largest number of keys that the runtime locks one by one.
+const FEW_KEYS_MAX: usize = 8;
 /// The start of the step, after its attributes.
 const STEP: &str = "|state, message, out| state.1.step(";
 
@@ -60,6 +62,12 @@ impl LockedScan {
             init: closure(&format!("{of_init}|| (({init})(), KeyLocks::<{element}>::default())")),
             step: closure(&format!("{of_step}{STEP}&mut state.0, message, out, {step}, {route}, {keys}, {tables})")),
         }
+    }
+
+    /// Returns whether an event may have so many keys that the runtime locks those of a partition in one visit.
+    #[doc(hidden)]
+    pub fn may_have_many_keys(&self) -> bool {
+        self.keys.text().contains(" for ") || self.keys.text().matches(" keys.").count() > FEW_KEYS_MAX
     }
 
     /// Reads the closures back from a `scan`. It has no other code if [`Self::op`] returns it again.

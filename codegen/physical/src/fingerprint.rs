@@ -14,11 +14,14 @@ use suki_ir::{HASH_START, LocationId, Op, OperatorId, hash_text};
 /// Returns the hash of the canonical text of a plan.
 ///
 /// Release 0.1.5 may have migrated an index of IDs behind a barrier to the wrong partitions. Such a plan therefore has another hash
-/// than in that release, so that its stored state is migrated once more.
+/// than in that release, so that its stored state is migrated once more. So has a plan that locks many keys, because the replay of
+/// that release's logs would send other messages than their receivers have logged.
 pub fn plan(plan: &PhysicalPlan) -> u64 {
     let (written, hash) = (plan.written(), hash_text(HASH_START, &plan.written().to_string()));
     let is_affected =
         suki_ir::unique_ids::scans(written).into_iter().any(|id| suki_ir::barrier::is_behind_barrier(written, id));
+    let mut locked = written.operators.iter().filter_map(|operator| LockedScan::of(&operator.op));
+    let hash = if locked.any(|scan| scan.may_have_many_keys()) { hash_text(hash, "many keys") } else { hash };
     if is_affected { hash_text(hash, "layout 2") } else { hash }
 }
 
@@ -120,10 +123,13 @@ impl Native {
 fn locks(plan: &PhysicalPlan, channel: &Channel) -> Option<TokenStream> {
     plan.op(channel.id).idiom().filter(|idiom| *idiom == suki_ir::Idiom::LockChannel)?;
     let wiring = Wiring::all(&plan.program).into_iter().find(|wiring| wiring.channel == channel.id)?;
-    let LockedScan { init, step, keys, tables, .. } = LockedScan::of(plan.op(wiring.scan))?;
+    let scan = LockedScan::of(plan.op(wiring.scan))?;
+    let protocol = scan.may_have_many_keys().then(|| quote::quote!(many_keys));
+    let LockedScan { init, step, keys, tables, .. } = scan;
     let mut tokens = TokenStream::from_iter([init, keys, tables].map(|it| it.closure().into_token_stream()));
     tokens.extend(step.closure().inputs.first().map(ToTokens::to_token_stream));
     tokens.extend(types(plan));
+    tokens.extend(protocol);
     Some(tokens)
 }
 

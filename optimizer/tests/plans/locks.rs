@@ -41,6 +41,8 @@ fn steps_with_two_keys_or_a_list_of_keys_are_partitioned() {
     for text in [BANK, &list, &only_list] {
         let outcome = planned(text, false);
         assert!(locks(&outcome) && gain(&outcome) > 10.0, "{}x\n{}", gain(&outcome), outcome.plan);
+        let scan = outcome.plan.operators.iter().find_map(|it| suki_ir::locks::LockedScan::of(&it.op));
+        assert_eq!(scan.map(|scan| scan.may_have_many_keys()), Some(text != BANK));
     }
 }
 

@@ -9,7 +9,7 @@ use super::{Key, KeyLocks, Message, Program, Visit};
 use crate::unique_ids::Partition;
 use std::collections::BTreeMap;
 
-/// The largest number of keys that an event locks one by one.
+/// The largest number of keys that an event locks one by one. It is part of the protocol, so `suki_ir::locks` has it too.
 pub(super) const FEW_KEYS_MAX: usize = 8;
 
 /// The copied values of each locked key, by the position of that key.
