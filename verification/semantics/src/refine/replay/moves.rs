@@ -1,6 +1,6 @@
 //! Lists the steps that the source may take in a phase, beginning with the one that the hints suggest.
 
-use super::pair::{Choice, HOP, Pair};
+use super::pair::{Choice, HOPS, Pair};
 use super::phase::{Observation, Phase};
 use crate::layout::{ChannelIx, InstanceIx};
 use crate::machine::StepEvent;
@@ -79,7 +79,7 @@ impl<'r> Guide<'r> {
                 if !is_moved {
                     return *hint == Choice { element: hint.element, ..choice };
                 }
-                let is_same = |own, other| own == other || other >= pair.source_members || label.kind != HOP;
+                let is_same = |own, other| own == other || other >= pair.source_members || !HOPS.contains(&label.kind);
                 (pair.labels[hint.label].kind, hint.position) == (label.kind, choice.position)
                     && is_same(choice.from, hint.from)
                     && is_same(choice.to, hint.to)

@@ -193,7 +193,9 @@ fn describe(layout: &Layout) -> Vec<Option<Label>> {
         let (op, here) = (layout.op(id), family(layout.runs_at(id)));
         let element = || layout.streams[layout.input(id, 0).index()].element.to_string();
         let (kind, place, detail) = match (op.target(), period_ms(op)) {
-            (Some(to), _) if op.kind() == Kind::Hop => (HOP, format!("{here} {}", family(to)), element()),
+            (Some(to), _) if op.kind() == Kind::Hop => {
+                (HOPS[usize::from(matches!(op, Op::Broadcast { .. }))], format!("{here} {}", family(to)), element())
+            }
             (_, Some(period_ms)) => (op.name(), here, period_ms.to_string()),
             _ if layout.decides(id) => {
                 let only_reader =
@@ -223,8 +225,8 @@ fn upstream(layout: &Layout, id: OperatorId) -> Vec<&'static str> {
     kinds
 }
 
-/// The kind of the network operators.
-pub(super) const HOP: &str = "hop";
+/// The kinds of the network operators with one receiver and with several.
+pub(super) const HOPS: [&str; 2] = ["send", "broadcast"];
 
 impl Side<'_> {
     /// Returns whether one of the operators or ticks has this label.
