@@ -401,6 +401,14 @@ impl<'p> Layout<'p> {
             _ if position.is_none() && self.sends_sequences(id) => Order::Total,
             (true, _) => Order::PerKey,
             (false, true) => Order::None,
+            // A running value passes its inputs on to its snapshots, so they have the order of these inputs.
+            (false, false)
+                if self.op(stream).kind() == Kind::Aggregate
+                    && !in_order
+                    && self.streams[stream.index()].shape.is_running() =>
+            {
+                self.kept_order(self.input(stream, 0))
+            }
             (false, false) => self.kept_order(stream),
         };
         self.channel_ids.insert((id, position, from, to), self.channels.len());

@@ -174,3 +174,10 @@ fn a_plan_must_recover_what_it_has_acknowledged() {
         assert!(violation.trace.contains(&"restart a[0]".into()), "{violation}");
     }
 }
+
+#[test]
+fn a_snapshot_takes_unordered_inputs_in_any_order() {
+    let source = "tick t at b; #[lossy] let sent = x.unordered().send(b); let new = sent.unique();
+        let out = new.batch(t).cross_singleton(new.max().snapshot(t)).map(|x| x.1.clone()).all_ticks();";
+    check_matches(source, source);
+}
