@@ -20,8 +20,6 @@ mod state;
 mod ticks;
 
 use suki_rewrites::language::condition::Condition;
-use suki_rewrites::rules;
-use suki_rewrites::rules::Apply;
 use support::world::World;
 
 /// A counter-example.
@@ -76,42 +74,6 @@ fn each_condition_of_a_trap_prevents_it() {
         for held in trap.conditions {
             let dropped: Vec<_> = trap.conditions.iter().copied().filter(|condition| condition != held).collect();
             assert!(!(trap.wrong)(&World::of(trap.text, &dropped)), "{}: {held:?} does not prevent it", trap.name);
-        }
-    }
-}
-
-#[test]
-fn every_condition_has_a_trap() {
-    let traps = all();
-    // Fusing is decided for whole plans: its traps are in `tests/plans`.
-    let conditions = Condition::ALL.iter().chain(&Condition::DELIVERY).chain(&Condition::ATOMICITY);
-    for condition in conditions.filter(|condition| **condition != Condition::AuthorAllowsFusion) {
-        assert!(traps.iter().any(|trap| trap.conditions.contains(condition)), "{condition:?} has no trap");
-    }
-}
-
-/// A rule that says that it needs a condition asks for it: without the condition it offers something else.
-#[test]
-fn every_rule_checks_its_conditions() {
-    let offers = |text: &str, dropped: &[Condition], rule: &str| {
-        let world = World::of(text, dropped);
-        let placed = world.choices().filter(|(_, choice)| choice.rule == rule).map(|(site, choice)| {
-            let needs: Vec<_> = world.needs(choice).map(|need| need.place.clone()).collect();
-            format!("{:?} {:?} {needs:?}", site.place, site.stream)
-        });
-        let derived = world.saturated.derivations.iter().filter(|(name, _)| *name == rule);
-        let mut all: Vec<String> = placed.chain(derived.map(|(_, derived)| format!("{derived:?}"))).collect();
-        all.sort();
-        all
-    };
-    for rule in rules().iter().filter(|rule| !matches!(rule.apply, Apply::Process)) {
-        // The driver decides which locations may be fused, so `tests/plans` has the traps for that condition.
-        for condition in rule.conditions.iter().filter(|condition| **condition != Condition::AuthorAllowsFusion) {
-            let asks = all().iter().filter(|trap| trap.conditions.contains(condition)).any(|trap| {
-                let held: Vec<_> = trap.conditions.iter().copied().filter(|dropped| dropped != condition).collect();
-                offers(trap.text, trap.conditions, rule.name) != offers(trap.text, &held, rule.name)
-            });
-            assert!(asks, "{} does not ask for {condition:?}", rule.name);
         }
     }
 }

@@ -4,6 +4,7 @@
 //! restarts if it recovers a log. `SUKI_PIPELINES=0..5000` replaces the fixed seeds.
 
 use crate::place::Plans;
+use crate::program::{error, parse};
 use std::collections::BTreeSet;
 use suki_ir::Program;
 use suki_meaning::{
@@ -119,7 +120,7 @@ impl Pipeline {
     fn program(&self) -> Option<Program> {
         let Self { text, length, .. } = self;
         let output = format!("clients.output(\"out\", s{length}.unordered().map(|x| (ClientId::new(0), x)));");
-        crate::read(&format!("{text}{output}")).ok()
+        Some(parse(&format!("{text}{output}"))).filter(|program| error(program).is_none())
     }
 }
 

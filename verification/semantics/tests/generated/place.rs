@@ -1,96 +1,183 @@
-//! Random plans: random choices from the saturated e-graph, kept if the checker accepts the certificate.
+//! The plans of a program: its saturated e-graph, the choices that each rule contributes, and their decoding.
 
-use std::collections::BTreeMap;
-use suki_ir::{Affinity, AffinityKind, Fact, LocationId, Program, Span};
+use crate::select::{self, ChoiceIndex};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
+use suki_ir::{Affinity, AffinityKind, Fact, Kind, LocationId, Program, Span};
 use suki_meaning::Choices;
-use suki_optimizer::saturate::{Saturated, saturate};
+use suki_optimizer::saturate::{Saturated, ground, saturate};
+use suki_optimizer::{Goal, fusions};
 use suki_rewrites::analyses::combiner::{Combiner, Combiners, PartialRates, Scope};
-use suki_rewrites::analyses::space::{Selection, Space};
+use suki_rewrites::analyses::encode::encode_with_combiners;
+use suki_rewrites::analyses::space::{Choice, Selection, Site, Space};
 use suki_rewrites::decode::{Layout, certify, decode};
 use suki_rewrites::language::condition::Conditions;
-use suki_rewrites::{Role, encode};
+use suki_rewrites::language::{Head, Implementation, Node};
+use suki_rewrites::{Logical, Role};
 
 /// A program's plans.
 pub struct Plans<'p> {
     source: &'p Program,
     saturated: Saturated,
+    /// The largest groups of locations that may be fused.
+    fusable: Vec<Vec<LocationId>>,
 }
 
-/// A plan that the checker has accepted.
+/// A decoded plan.
 pub struct Plan {
     pub program: Program,
-    /// The rules that were used, each as often as it was.
-    pub rules: Vec<String>,
+    /// The rules of its choices and of its certificate.
+    pub rules: BTreeSet<String>,
+    /// Whether the checker accepts its certificate.
+    pub is_accepted: bool,
 }
 
 impl<'p> Plans<'p> {
     pub fn of(source: &'p Program) -> Self {
+        Self::under(source, Conditions::all(), false)
+    }
+
+    /// Saturates `source` under `conditions`. If `combines` is set, all plans have as many combiners as possible.
+    pub fn under(source: &'p Program, conditions: Conditions, combines: bool) -> Self {
         let (streams, _) = suki_ir::infer(source);
+        let scope = Scope { keeps_closures: false, with_keys: true, is_busy: &|_| true };
+        let rates = |_: &Combiner| PartialRates { elements: 1.0, ticks: 1.0, entries: 1.0 };
+        let combiners = combines.then(|| Combiners::of((source, &streams), (scope, conditions), &rates));
+        let mut encoded = encode_with_combiners(source, &streams, conditions, combiners.unwrap_or_default());
         // Only a stream with a stated rate counts as rare, and may be put behind a barrier.
         let is_rare = |id| source.operator(id).facts.iter().any(|fact| matches!(fact, Fact::Rate(_)));
         let rate =
             |id| if is_rare(id) || source.operator(id).inputs.iter().copied().any(is_rare) { 0.001 } else { 1.0 };
-        let mut encoded = encode(source, &streams);
         if source.operator_ids().any(is_rare) {
             encoded.use_barriers(&encoded.find_barriers(&rate));
         }
-        Plans { source, saturated: saturate(encoded) }
-    }
-
-    /// Returns the plans that have as many combiners as possible.
-    pub fn with_combiners(source: &'p Program) -> Self {
-        let (streams, _) = suki_ir::infer(source);
-        let scope = Scope { keeps_closures: false, with_keys: true, is_busy: &|_| true };
-        let rates = |_: &Combiner| PartialRates { elements: 1.0, ticks: 1.0, entries: 1.0 };
-        let combiners = Combiners::of((source, &streams), (scope, Conditions::all()), &rates);
-        let mut saturated = saturate(suki_rewrites::analyses::encode::encode_with_combiners(
-            source,
-            &streams,
-            Conditions::all(),
-            combiners,
-        ));
-        let (encoded, space) = (&saturated.encoded, saturated.space.clone());
-        let all = encoded.combiners();
-        for (_, combiner) in
-            all.iter().enumerate().filter(|(at, it)| !all[..*at].iter().any(|other| other.overlaps(it)))
-        {
-            for (site, kept) in space.sites.iter().zip(&mut saturated.space.sites) {
-                kept.choices.retain(|choice| combiner.admits(encoded, &space, site, choice));
-            }
+        let ways = fusions(source, &Goal::default(), conditions).expect("the goal names no location");
+        let fusable = ways.into_iter().nth(1).unwrap_or_default();
+        (encoded.colocated, encoded.fusable) = (fusable.clone(), fusable.clone());
+        let mut plans = Plans { source, saturated: saturate(encoded), fusable };
+        let mut space = plans.space().clone();
+        for (site, kept) in plans.space().sites.iter().zip(&mut space.sites) {
+            kept.choices.retain(|choice| plans.admits(site, choice));
         }
-        Plans { source, saturated }
+        ground(&mut space);
+        plans.saturated.space = space;
+        plans
     }
 
-    /// Draws a plan; none if the choices give no valid plan.
-    pub fn draw(&self, oracle: &mut dyn Choices) -> Option<Plan> {
+    pub fn space(&self) -> &Space {
+        &self.saturated.space
+    }
+
+    fn admits(&self, site: &Site, choice: &Choice) -> bool {
+        let all = self.saturated.encoded.combiners();
+        let mut disjoint = all.iter().enumerate().filter(|(at, it)| !all[..*at].iter().any(|other| other.overlaps(it)));
+        // Without `TickGroupWhole`, single operators may leave their tick. The language cannot express such a plan.
+        !matches!(self.logical(choice), Some(Logical::InTick(_) | Logical::Argument { .. } | Logical::Deferred { .. }))
+            && disjoint.all(|(_, combiner)| combiner.admits(&self.saturated.encoded, self.space(), site, choice))
+    }
+
+    fn logical(&self, choice: &Choice) -> Option<&Logical> {
+        let (Implementation::Execute(id) | Implementation::Enter(id)) = choice.means else { return None };
+        Some(self.saturated.encoded.graph.analysis.payloads.logical(id))
+    }
+
+    /// Lists the choices that satisfy `is`.
+    pub fn choices(&self, is: impl Fn(&Site, &Choice) -> bool) -> Vec<ChoiceIndex> {
+        let sites = &self.space().sites;
+        let all = (0..sites.len()).flat_map(|site| (0..sites[site].choices.len()).map(move |choice| (site, choice)));
+        all.filter(|(site, choice)| is(&sites[*site], &sites[*site].choices[*choice])).collect()
+    }
+
+    /// Lists the choices that `rule` has offered, or that run a term which it has derived.
+    pub fn choices_of(&self, rule: &str) -> Vec<ChoiceIndex> {
         let Saturated { encoded, space, derivations, .. } = &self.saturated;
-        let selection = selection(space, oracle)?;
-        let mut parts = BTreeMap::new();
-        for evaluator in selection.sites() {
-            let role = space.sites[evaluator].place.role;
-            let count = match role {
-                Role::Split(..) => 2 + u32::try_from(oracle.choose(2)).unwrap_or(0),
-                Role::Home(_) | Role::Solo(..) => 1,
+        let graph = &encoded.graph;
+        let canonical =
+            |node: &Node| Node { head: node.head, children: node.children.iter().map(|it| graph.find(*it)).collect() };
+        let age = |node: &Node| graph.nodes().iter().position(|it| it.head == node.head && canonical(it) == *node);
+        let derived = derivations.iter().filter(|(name, _)| *name == rule).map(|(_, derived)| {
+            let [left, right] = [&derived.left.outer, &derived.right.outer].map(canonical);
+            // A rule that applies from right to left has created the left side.
+            let node = if age(&left) > age(&right) && age(&left) >= Some(encoded.written) { left } else { right };
+            (graph.lookup(node.clone()), node)
+        });
+        let derived: Vec<_> = derived.collect();
+        self.choices(|site, choice| {
+            let runs = |node: &Node| {
+                matches!(choice.means, Implementation::Execute(id) | Implementation::Enter(id) if node.head == Head::Logical(id))
+                    && choice.needs.iter().all(|need| node.children.contains(&space.sites[*need].stream))
             };
-            parts.entry(role).or_insert(count);
-        }
-        let allowed = self.source.groups(AffinityKind::Colocate);
-        let fused: Vec<Vec<LocationId>> = if oracle.choose(2) == 0 { Vec::new() } else { allowed };
-        let mut decoded = decode(
-            encoded,
-            space,
-            &selection,
-            &Layout { parts: &parts, fused: &fused, rates: &|_| 1.0, piggyback: &[] },
-        );
-        fused.iter().for_each(|group| fuse_helpers(&mut decoded.program, group));
-        let certificate = certify(encoded, derivations, space, &selection, &decoded);
-        suki_verification::check(self.source, &decoded.program, &certificate).ok()?;
-        let choices = selection.sites().filter_map(|evaluator| selection.at(space, evaluator));
-        let rules = choices.map(|choice| choice.rule.to_string());
-        let rules = rules.chain(certificate.instances.iter().map(|instance| instance.rule.clone()));
-        let rules = rules.chain(fused.iter().map(|_| String::from("fuse")));
-        Some(Plan { rules: rules.collect(), program: decoded.program })
+            choice.rule == rule || derived.iter().any(|(class, node)| *class == Some(site.stream) && runs(node))
+        })
     }
+
+    /// Lists the choices that `other`, a saturation of the same program, does not have.
+    pub fn choices_beyond(&self, other: &Plans) -> BTreeSet<ChoiceIndex> {
+        let known: HashSet<u64> = other.fingerprints().into_values().collect();
+        self.fingerprints().into_iter().filter(|(_, hash)| !known.contains(hash)).map(|(choice, _)| choice).collect()
+    }
+
+    /// Hashes each choice without the IDs of its e-graph. The oldest term of a class stands for it.
+    fn fingerprints(&self) -> BTreeMap<ChoiceIndex, u64> {
+        let Saturated { encoded, space, .. } = &self.saturated;
+        let (graph, mut terms) = (&encoded.graph, HashMap::new());
+        for (position, node) in graph.nodes().iter().enumerate() {
+            let Some(logical) = encoded.logical(node) else { continue };
+            let children: Vec<u64> = node.children.iter().map(|child| terms[&graph.find(*child)]).collect();
+            terms.entry(graph.find(position.into())).or_insert(hash((logical, children)));
+        }
+        let sites: Vec<u64> = space.sites.iter().map(|site| hash((&site.place, terms[&site.stream]))).collect();
+        let fingerprint = |(site, position): ChoiceIndex| {
+            let choice = &space.sites[site].choices[position];
+            let needs: Vec<u64> = choice.needs.iter().map(|need| sites[*need]).collect();
+            ((site, position), hash((sites[site], choice.rule, self.logical(choice), needs)))
+        };
+        self.choices(|_, _| true).into_iter().map(fingerprint).collect()
+    }
+
+    /// Draws a plan, and returns it if the checker accepts it.
+    pub fn draw(&self, oracle: &mut dyn Choices) -> Option<Plan> {
+        Some(self.decode(&select::any(self.space(), oracle)?, oracle)).filter(|plan| plan.is_accepted)
+    }
+
+    /// Draws a plan with one of the `targets`, which the checker need not accept. Returns `None` if this attempt finds none.
+    pub fn draw_with(&self, targets: &[ChoiceIndex], oracle: &mut dyn Choices) -> Option<Plan> {
+        self.extract(&select::with_one_of(self.space(), targets, oracle)?, oracle)
+    }
+
+    /// Decodes a selection, unless it sends a message twice. Extraction excludes such plans, because no single rule can.
+    pub fn extract(&self, selection: &Selection, oracle: &mut dyn Choices) -> Option<Plan> {
+        let hops = |program: &Program| program.operators.iter().filter(|it| it.op.kind() == Kind::Hop).count();
+        let chosen = selection.sites().filter_map(|site| selection.at(self.space(), site));
+        let sent = chosen.filter(|choice| matches!(choice.means, Implementation::Enter(_))).count();
+        (sent <= hops(self.source)).then(|| self.decode(selection, oracle))
+    }
+
+    /// Decodes a selection, with two or three partitions for each partitioned helper.
+    fn decode(&self, selection: &Selection, oracle: &mut dyn Choices) -> Plan {
+        let Saturated { encoded, space, derivations, .. } = &self.saturated;
+        let mut parts = BTreeMap::new();
+        for role in selection.sites().map(|site| space.sites[site].place.role) {
+            parts.entry(role).or_insert_with(|| match role {
+                Role::Split(..) => 2 + oracle.choose(2) as u32,
+                Role::Home(_) | Role::Solo(..) => 1,
+            });
+        }
+        let chosen = selection.sites().filter_map(|site| selection.at(space, site));
+        let mut rules: BTreeSet<String> = chosen.map(|choice| choice.rule.into()).collect();
+        let fused = if rules.contains("fuse") || oracle.choose(2) == 1 { &self.fusable[..] } else { &[] };
+        let layout = Layout { parts: &parts, fused, rates: &|_| 1.0, piggyback: &[] };
+        let mut decoded = decode(encoded, space, selection, &layout);
+        fused.iter().for_each(|group| fuse_helpers(&mut decoded.program, group));
+        let certificate = certify(encoded, derivations, space, selection, &decoded);
+        let is_accepted = suki_verification::check(self.source, &decoded.program, &certificate).is_ok();
+        rules.extend(certificate.instances.into_iter().map(|instance| instance.rule));
+        Plan { program: decoded.program, rules, is_accepted }
+    }
+}
+
+fn hash(value: impl Hash) -> u64 {
+    BuildHasherDefault::<DefaultHasher>::default().hash_one(value)
 }
 
 /// Fuses the partitioned helpers of the fused locations `group`, if they have equally many partitions.
@@ -100,43 +187,4 @@ fn fuse_helpers(plan: &mut Program, group: &[LocationId]) {
     if locations.len() > 1 && locations.iter().all(|at| plan.parts(*at) == plan.parts(locations[0])) {
         plan.affinities.push(Affinity { kind: AffinityKind::Fuse, locations, span: Span::NONE });
     }
-}
-
-/// Fills sites in random order, each in a random possible way, and keeps what the sinks need.
-fn selection(space: &Space, oracle: &mut dyn Choices) -> Option<Selection> {
-    let mut chosen = vec![None; space.sites.len()];
-    let mut order: Vec<usize> = (0..space.sites.len()).collect();
-    for last in (1..order.len()).rev() {
-        order.swap(last, oracle.choose(last + 1));
-    }
-    loop {
-        let mut changed = false;
-        for evaluator in &order {
-            if chosen[*evaluator].is_some() {
-                continue;
-            }
-            let choices = space.sites[*evaluator].choices.iter().enumerate();
-            let possible: Vec<usize> = choices
-                .filter(|(_, choice)| choice.strong_needs().iter().all(|need| chosen[*need].is_some()))
-                .map(|(position, _)| position)
-                .collect();
-            if !possible.is_empty() {
-                chosen[*evaluator] = Some(possible[oracle.choose(possible.len())]);
-                changed = true;
-            }
-        }
-        if !changed {
-            break;
-        }
-    }
-    let mut kept = vec![None; space.sites.len()];
-    let mut open = space.roots.clone();
-    while let Some(evaluator) = open.pop() {
-        if kept[evaluator].is_none() {
-            let choice = chosen[evaluator]?;
-            kept[evaluator] = Some(choice);
-            open.extend(&space.sites[evaluator].choices[choice].needs);
-        }
-    }
-    Some(Selection { chosen: kept })
 }

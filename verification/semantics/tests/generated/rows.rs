@@ -1,7 +1,5 @@
 //! The statements of generated programs.
 
-use suki_meaning::{Cast, InterpretError, NativeClosures, Value, known};
-
 /// The elements that a statement accepts: pairs, or pairs with a text.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Width {
@@ -76,8 +74,8 @@ pub const ROWS: &[Row] = &[
     passes("N = X.broadcast(m).send(L).quorum(|x| x, 2);"),
     passes("w_# = X.unordered(); #[lossy] let N = w_#.send(O);"),
     passes("N = X.arrival_order();").orders(),
-    reads("N = X.scan(|| 0, |sum, x, out| { *sum = (*sum * 3 + x.1) % 7; out.push((x.0, *sum)); });").needs_order().keeps_order(),
-    reads("N = X.key_by(|x| x.0).arrival_order().scan(|| 0, |sum, x, out| { *sum = (*sum * 3 + x.1) % 7; out.push((x.0, *sum)); }).values();"),
+    reads("N = X.HISTORY;").needs_order().keeps_order(),
+    reads("N = X.key_by(|x| x.0).arrival_order().HISTORY.values();"),
     reads("N = X.batch(T).persist().count().all_ticks().map(|x| (x, x));").orders(),
     passes("N = X.batch(T).max().all_ticks();").orders(),
     reads("N = X.batch(T).key_by(|x| x.0).fold(|| 0, #[commutative] |sum, x| *sum += x.1).values().all_ticks().map(|x| (x, x));"),
@@ -124,95 +122,33 @@ pub const ROWS: &[Row] = &[
     passes("N = X.batch(T).filter(|x| x.1 > 0).max().all_ticks();").orders(),
     reads("N = X.batch(T).filter(|x| x.1 > 0).count().all_ticks().map(|x| (x, x));").orders(),
     pairs("c_# = Y.unordered().key_by(|x| x.0).count(); let N = X.unordered().batch(T).join(c_#.snapshot(T).entries()).map(|x| x.1).all_ticks();"),
-    pairs("N = X.flat_map(|x| vec![x, (x.1, x.0)]).union(Y).arrival_order().scan(|| 0, |sum, x, out| { *sum = (*sum * 3 + x.1) % 7; out.push((x.0, *sum)); });").orders(),
-    pairs("N = X.flat_map(|x| vec![x, (x.1, x.0)]).union(Y).key_by(|x| x.0).arrival_order().scan(|| 0, |sum, x, out| { *sum = (*sum * 3 + x.1) % 7; out.push((x.0, *sum)); }).values();"),
+    pairs("N = X.flat_map(|x| vec![x, (x.1, x.0)]).union(Y).arrival_order().HISTORY;").orders(),
+    pairs("N = X.flat_map(|x| vec![x, (x.1, x.0)]).union(Y).key_by(|x| x.0).arrival_order().HISTORY.values();"),
     pairs("N = X.flat_map(|x| vec![x, (x.1, x.0)]).batch(T).count().all_ticks().map(|x| (x, x));").orders(),
     pairs("N = X.union(X.map(|x| (x.1, x.0))).batch(T).max().all_ticks();").orders(),
-    pairs("b_# = X.batch(T); let N = b_#.all_ticks().union(b_#.count().all_ticks().map(|x| (x, x))).union(Y).arrival_order().scan(|| 0, |sum, x, out| { *sum = (*sum * 3 + x.1) % 7; out.push((x.0, *sum)); });").orders(),
+    pairs("b_# = X.batch(T); let N = b_#.all_ticks().union(b_#.count().all_ticks().map(|x| (x, x))).union(Y).arrival_order().HISTORY;").orders(),
     passes("N = X.arrival_order().ordered_by(|x| x.0);"),
     passes("N = X.interleave(Y);").orders(),
 ];
 
-/// The value of a number that is missing.
-const NOBODY_READS: u64 = 99;
-
-/// The numbers of an element, without its text.
-struct Seen(u64, u64);
-
-impl Cast for Seen {
-    fn to(self) -> Value {
-        (self.0, self.1).to()
-    }
-
-    fn from(value: &Value) -> Result<Self, InterpretError> {
-        // Rules put `()` in place of fields that are never read.
-        let number = |value: &Value| value.as_number().unwrap_or(NOBODY_READS);
-        match value.items() {
-            [first, second, ..] => Ok(Seen(number(first), number(second))),
-            _ => Err(InterpretError::new(format!("{value} has no two numbers"))),
-        }
-    }
-}
-
-/// The closures of a `scan` whose state is a table.
-pub const TOTALS: [&str; 2] = [
-    "|| std::collections::BTreeMap::<u64, u64>::new()",
-    "|sums, x, out| { let sum = sums.entry(x.0).or_default(); *sum += x.1; out.push((x.0, *sum)); }",
+/// Abbreviations for scans whose results reveal the order of their input.
+pub const SCANS: [(&str, &str); 5] = [
+    ("HISTORY", "scan(|| 0u64, |sum, x, out| { *sum = (*sum * 3 + x.1) % 7; out.push((x.0, *sum)); })"),
+    (
+        "TOTALS",
+        "scan(|| std::collections::BTreeMap::<u64, u64>::new(), |sums, x, out| {
+            *sums.entry(x.0).or_insert(0) += x.1; out.push((x.0, *sums.entry(x.0).or_insert(0))); })",
+    ),
+    (
+        "TRANSFERS",
+        "scan(|| std::collections::BTreeMap::<u64, u64>::new(), |sums, x, out| {
+            *sums.entry(x.0).or_insert(0) += 1; let sum = *sums.entry(x.0).or_insert(0);
+            *sums.entry(x.1).or_insert(0) += sum; out.push((x.0, sum)); })",
+    ),
+    ("DIGITS", "scan(|| 0, |acc, x, out| { *acc = *acc * 10 + x; out.push(*acc); })"),
+    (
+        "DIGITS_BY_PARITY",
+        "scan(|| std::collections::BTreeMap::<u64, u64>::new(), |all, x, out| {
+            let acc = *all.entry(x % 2).or_insert(0) * 10 + x; *all.entry(x % 2).or_insert(0) = acc; out.push(acc); })",
+    ),
 ];
-
-/// The closures of all rows.
-pub fn native_closures() -> NativeClosures {
-    type Pair = (u64, u64);
-    type Points = Vec<Value>;
-    let (_, totals) = known!(|sums: change Vec<Pair>, x: own Seen, out: change Vec<Pair>| {
-        let mut table: std::collections::BTreeMap<u64, u64> = sums.iter().copied().collect();
-        let sum = table.entry(x.0).or_default();
-        *sum += x.1;
-        out.push((x.0, *sum));
-        *sums = table.into_iter().collect();
-    });
-    NativeClosures::of([
-        known!(|x: own Seen| (x.1, x.0)),
-        known!(|x: own Seen| (x.0, (x.1 + 1) % 4)),
-        known!(|x: own Pair| (x.0, x.1 + 2)),
-        known!(|x: lend Seen| x.1 > 0),
-        known!(|x: lend(Value, Seen)| x.1.1 > 0),
-        known!(|x: lend(Value, (Value, Seen))| x.1.1.1 > 0),
-        known!(|x: lend Pair| x.1 < 2),
-        (String::from("|_| ()"), known!(|_x: lend Value| ()).1),
-        known!(|x: lend Pair| x.0 < 2),
-        known!(|x: own Seen| (x.0 > 0).then_some((x.1, x.0))),
-        known!(|x: own Pair| vec![x, (x.1, x.0)]),
-        known!(|| 0),
-        known!(|sum: change u64, x: own Seen, out: change Vec<Pair>| {
-            *sum = (*sum * 3 + x.1) % 7;
-            out.push((x.0, *sum));
-        }),
-        known!(|sum: change u64, x: own Seen| *sum += x.1),
-        known!(|x: own u64| (x, x)),
-        known!(|x: own u64| (x, 1)),
-        known!(|| vec![(1, 2), (2, 1)]),
-        known!(|sum: change Pair, x: own Pair| *sum = (sum.0, (sum.1 * 3 + x.1) % 7)),
-        (String::from("|x| SetUnion::from_one(x)"), known!(|x: own Value| vec![x]).1),
-        (String::from("|x| (x.len() as u64, 0)"), known!(|x: own Points| (x.len() as u64, 0)).1),
-        (String::from("|x| Max::new(x.1)"), known!(|x: own Seen| x.1).1),
-        (String::from("|x| (*x.get(), 0)"), known!(|x: own u64| (x, 0)).1),
-        (String::from("|x| (x.0.0, *x.1)"), known!(|x: own(Seen, u64)| (x.0.0, x.1)).1),
-        (String::from("|_| (7, 7)"), known!(|_beat: own()| (7, 7)).1),
-        known!(|x: own Value| (0, x)),
-        (String::from("|x| (ClientId::new(0), x)"), known!(|x: own Value| (0, x)).1),
-        (String::from(TOTALS[0]), known!(|| Points::new()).1),
-        (String::from(TOTALS[1]), totals),
-        (String::from("|| 0u64"), known!(|| 0).1),
-        (String::from("|(key, _)| key.clone()"), known!(|x: own(Value, Value)| x.0).1),
-        (String::from("|merged, partial| *merged += partial"), known!(|sum: change u64, x: own u64| *sum += x).1),
-        (
-            String::from("|merged, (_, partial)| *merged += partial"),
-            known!(|sum: change u64, x: own Pair| *sum += x.1).1,
-        ),
-        known!(|| Vec::<Value>::new()),
-        (String::from("|(_, packed)| packed"), known!(|x: own(Value, Value)| x.1).1),
-        known!(|packed: change Points, partial: own Value| packed.push(partial)),
-        (String::from("|partial| [partial]"), known!(|x: own Value| vec![x]).1),
-    ])
-}

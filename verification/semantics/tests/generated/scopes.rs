@@ -1,7 +1,8 @@
 //! Random programs with epochs: their plans pass the checker and have the same results, and hops in a scope change no result.
 
-use crate::read;
-use crate::rows::native_closures;
+use crate::closures::Evaluated;
+use crate::program::read;
+use crate::property::setting;
 use std::collections::{BTreeMap, BTreeSet};
 use suki_cost_model::{Profile, Target};
 use suki_ir::check::Vocabulary;
@@ -51,23 +52,56 @@ pub fn with_all_steps() -> String {
     text(&(0..STEPS.len()).map(|row| (row, 0)).collect::<Vec<_>>(), "")
 }
 
-fn results(program: &Program, rows: &[Value]) -> Vec<Vec<Value>> {
+/// Returns the results of each epoch, if each file has these `rows`.
+pub fn results(program: &Program, rows: &[Value]) -> Vec<Vec<Value>> {
     let source = program.operator_ids().filter(|id| matches!(program.operator(*id).op, Op::Read { .. }));
     let files: BTreeMap<_, _> = source.map(|id| (id, rows.to_vec())).collect();
-    let evaluation = evaluate(program, &files, &mut Recorded::default(), &mut EvalContext::new(&mut native_closures()));
+    let evaluation =
+        evaluate(program, &files, &mut Recorded::default(), &mut EvalContext::new(&mut Evaluated::default()));
     evaluation.expect("it runs").epochs.into_iter().flat_map(|epoch| epoch.results.into_values()).collect()
+}
+
+/// Draws the steps of a program, and the rows of its file.
+fn generate(random: &mut Seeded) -> (Vec<(usize, usize)>, Vec<Value>) {
+    let steps: Vec<_> = (0..4).map(|_| (random.choose(STEPS.len()), random.choose(4))).collect();
+    let rows: Vec<Value> =
+        (0..8).map(|at| Value::pair(Value::number(at / 2), Value::number(random.choose(3) as u64))).collect();
+    (steps, rows)
+}
+
+/// Checks random plans of random programs with epochs, and returns the number of those that use `rule`.
+pub fn check_plans_with(rule: &str) -> usize {
+    let mut random = Seeded::new((rule.bytes().map(u64::from).sum::<u64>() << 32) | u64::from(setting("SUKI_SEED", 1)));
+    let (mut rules, mut uses) = (BTreeSet::new(), 0);
+    for number in 0..setting("SUKI_PROGRAMS", 20).max(20) {
+        let (steps, rows) = generate(&mut random);
+        let spread = read(&text(&steps, ".send(b).send(a)"));
+        let (expected, streams) = (results(&spread, &rows), suki_ir::infer(&spread).0);
+        let written = certificate_as_written(&spread, &streams);
+        let space = Space::of(&spread, &streams, &Vocabulary::of(&spread).open(), false);
+        let (mut choice, retreats) = (space.widest(spread.location_ids().collect(), number % 2 == 0), space.retreats());
+        for parts in 2..5 {
+            let (plan, certificate) = space.draft(&choice, &|_| parts).finish(&written);
+            assert_eq!(suki_verification::check(&spread, &plan, &certificate).err(), None, "{plan}");
+            assert_eq!(results(&plan, &rows), expected, "{plan}");
+            uses += usize::from(certificate.placements.iter().any(|placement| placement.rule == rule));
+            rules.extend(certificate.placements.into_iter().map(|placement| placement.rule));
+            for _ in 0..12 {
+                choice = space.after(&choice, retreats[random.choose(retreats.len())]).unwrap_or(choice);
+            }
+        }
+    }
+    let expected = [rule, "combine-before-send", "push-down", "partition", "gather"];
+    assert!(expected.iter().all(|rule| rules.contains(*rule)), "{rules:?}");
+    uses
 }
 
 #[test]
 fn plans_with_epochs_have_the_results_of_their_programs() {
     let (target, mut with_rows) = (Target::shipped("emulated-cluster").expect("it is shipped"), 0);
-    let mut rules = BTreeSet::new();
     for seed in 0..40 {
-        let mut random = Seeded::new(seed);
-        let steps: Vec<_> = (0..4).map(|_| (random.choose(STEPS.len()), random.choose(4))).collect();
-        let rows: Vec<Value> =
-            (0..8).map(|at| Value::pair(Value::number(at / 2), Value::number(random.choose(3) as u64))).collect();
-        let [local, spread] = ["", ".send(b).send(a)"].map(|hop| read(&text(&steps, hop)).expect("it is well typed"));
+        let (steps, rows) = generate(&mut Seeded::new(seed));
+        let [local, spread] = ["", ".send(b).send(a)"].map(|hop| read(&text(&steps, hop)));
         let expected = results(&local, &rows);
         assert_eq!(results(&spread, &rows), expected, "{spread}");
         with_rows += usize::from(!expected.concat().is_empty());
@@ -77,17 +111,6 @@ fn plans_with_epochs_have_the_results_of_their_programs() {
         assert_eq!(results(&outcome.plan, &rows), expected, "{}", outcome.plan);
         let streams = suki_ir::infer(&spread).0;
         let written = certificate_as_written(&spread, &streams);
-        let space = Space::of(&spread, &streams, &Vocabulary::of(&spread).open(), false);
-        let (mut choice, retreats) = (space.widest(spread.location_ids().collect(), seed % 2 == 0), space.retreats());
-        for parts in 2..5 {
-            let (plan, certificate) = space.draft(&choice, &|_| parts).finish(&written);
-            assert_eq!(suki_verification::check(&spread, &plan, &certificate).err(), None, "{plan}");
-            assert_eq!(results(&plan, &rows), expected, "{plan}");
-            rules.extend(certificate.placements.into_iter().map(|placement| placement.rule));
-            for _ in 0..12 {
-                choice = space.after(&choice, retreats[random.choose(retreats.len())]).unwrap_or(choice);
-            }
-        }
         let check = |plan: &Program| suki_verification::check(&spread, plan, &written);
         assert!(check(&spread).is_ok(), "{:?}", check(&spread));
         for (old, new) in [
@@ -96,11 +119,9 @@ fn plans_with_epochs_have_the_results_of_their_programs() {
             ("process b;", "process b; process c;"),
             ("process b;", "process b; fuse(a, b);"),
         ] {
-            let changed = read(&text(&steps, ".send(b).send(a)").replace(old, new)).expect("it is well typed");
+            let changed = read(&text(&steps, ".send(b).send(a)").replace(old, new));
             assert!(check(&changed).is_err(), "{new}");
         }
     }
     assert!(with_rows > 20, "{with_rows}");
-    let expected = ["split-epoch", "split-file", "combine-before-send", "push-down", "partition", "gather"];
-    assert!(expected.iter().all(|rule| rules.contains(*rule)), "{rules:?}");
 }

@@ -1,15 +1,12 @@
-//! Mutation tests of the refinement check: it must reject a wrong variant of each rule, and a plan that violates each
-//! condition.
+//! Mutation tests of the refinement check: it must reject a plan that violates each assumption of the design.
 //!
-//! `SUKI_BLESS=1` regenerates the two tables of `README.md`.
+//! `SUKI_BLESS=1` regenerates the table of `README.md`.
 
-mod order;
+mod mutant;
 mod round_trip;
-mod shares;
-mod table;
 mod traps;
 
-use std::collections::BTreeSet;
+use mutant::{Mutant, text};
 use std::path::Path;
 use suki_ir::Program;
 use suki_meaning::refine::{RunStep, Segment, Violation, ViolationKind};
@@ -17,57 +14,27 @@ use suki_meaning::{
     Bounds, Budget, EvalContext, Event, InterpretError, Machine, NativeClosures, Outputs, State, Step, Value, Verdict,
     known, refines,
 };
-use table::{Mutant, RULES, text};
 use traps::{ELSEWHERE, TRAPS};
 
 const HEAD: &str = "process a; process b; process c; cluster m[2]; external clients;";
 
-#[allow(clippy::manual_is_multiple_of, reason = "closures are looked up by their text")]
 fn native_closures() -> NativeClosures {
     NativeClosures::of([
         known!(|x: own u64| x + 1),
-        known!(|x: own u64| x * 10),
-        known!(|x: own u64| (x + 1) * 10),
-        known!(|x: own(u64, u64)| x.0 + x.1),
         known!(|x: own(u64, u64)| x.0 * 100 + x.1),
         (String::from("|x| x.0 * 100 + *x.1"), known!(|x: own(u64, u64)| x.0 * 100 + x.1).1),
         known!(|x: own u64| (0, x)),
-        known!(|x: own(u64, u64)| (0, x.0 * 100 + x.1)),
-        known!(|x: own(u64, (u64, u64))| (0, x.1.0 * 100 + x.1.1)),
         known!(|x: own u64| vec![x, x + 10]),
         known!(|x: lend u64| *x < 3),
         known!(|x: lend u64| *x < 2),
         known!(|x: lend u64| *x > 1),
-        known!(|x: lend u64| *x > 2),
-        known!(|x: lend u64| x / 10),
-        known!(|x: own(u64, u64)| x.0 + 1),
-        known!(|x: own(u64, u64)| (x.0, ())),
-        known!(|x: own(u64, u64)| (x.1, ())),
-        known!(|x: lend(u64, u64)| x.1 > 2),
-        known!(|x: lend(u64, (u64, u64))| x.1.0 > 2),
         known!(|all: own Value| (0, all)),
         known!(|| 0),
-        known!(|x: own u64| vec![x]),
-        known!(|acc: change u64, x: own u64| *acc += x),
         known!(|| vec![1, 2]),
         known!(|acc: change u64, x: own u64| *acc = *acc * 10 + x),
         known!(|acc: change u64, x: own u64, out: change Vec<u64>| { *acc = *acc * 10 + x; out.push(*acc); }),
-        known!(|| (0, 0)),
-        known!(|x: lend u64| x % 2),
-        known!(|sums: change(u64, u64), x: own u64, out: change Vec<u64>| {
-            let sum = if x % 2 == 0 { &mut sums.0 } else { &mut sums.1 };
-            *sum = *sum * 10 + x;
-            out.push(*sum);
-        }),
-        known!(|| Vec::<u64>::new()),
-        (String::from("|(_, packed)| packed"), known!(|x: own(Value, Value)| x.1).1),
-        (String::from("|(key, _)| key.clone()"), known!(|x: own(Value, Value)| x.0).1),
-        known!(|packed: change Vec<u64>, partial: own u64| packed.push(partial)),
-        (String::from("|partial| [partial]"), known!(|partial: own Vec<u64>| vec![partial]).1),
         (String::from("|x| SetUnion::from_one(x)"), known!(|x: own u64| vec![x]).1),
-        (String::from("|x| Max::new(x.len() as u64)"), known!(|x: own Vec<u64>| x.len() as u64).1),
         (String::from("|_| 7"), known!(|_beat: own()| 7).1),
-        (String::from("|x| x + self_id().index() as u64"), known!(|me: own u64, x: own u64| x + me).1),
     ])
 }
 
@@ -79,14 +46,8 @@ fn program(rest: &str, common: &str) -> Program {
     program
 }
 
-/// Numbers, or pairs of digits if the input takes pairs.
 fn bounds(mutant: &Mutant) -> Bounds {
-    let pairs = mutant.common.contains("<(u64, u64)>");
-    let element = |n: u64| {
-        let digits = || Value::pair(Value::number(n / 10), Value::number(n % 10));
-        if pairs { digits() } else { Value::number(n) }
-    };
-    let sent = mutant.sent.iter().map(|list| list.iter().map(|n| (String::from("in"), element(*n))).collect());
+    let sent = mutant.sent.iter().map(|list| list.iter().map(|n| (String::from("in"), Value::number(*n))).collect());
     Bounds {
         inputs: sent.collect(),
         beats_max: 1,
@@ -102,22 +63,11 @@ fn verdict(mutant: &Mutant, plan: &str, context: &mut EvalContext) -> Result<Ver
 }
 
 #[test]
-fn each_rule_has_a_mutant_and_each_mutant_is_killed() {
-    // The refinement check has no scopes. The forged plans with epochs are in `optimizer/tests/plans/epochs.rs`.
-    let names = suki_rewrites::rules().iter().map(|rule| rule.name);
-    let rules: Vec<&str> = names
-        .filter(|name| {
-            ![suki_rewrites::analyses::epochs::NAME, suki_rewrites::analyses::epochs::FILE_NAME].contains(name)
-        })
-        .collect();
-    let have: BTreeSet<&str> = RULES.iter().map(|mutant| mutant.rule).collect();
-    let missing: Vec<_> = rules.iter().filter(|rule| !have.contains(*rule)).collect();
-    assert!(missing.is_empty(), "rules without a mutant: {missing:?}");
-    assert!(have.iter().all(|name| rules.contains(name)), "mutants of rules that are not there");
+fn each_mutant_is_killed() {
     let mut faults = Vec::new();
     let mut native_closures = native_closures();
     let mut context = EvalContext::new(&mut native_closures);
-    for mutant in RULES.iter().chain(TRAPS) {
+    for mutant in TRAPS {
         let name = mutant.rule;
         match verdict(mutant, mutant.right, &mut context) {
             Ok(Verdict::Proven { .. }) => {}
@@ -148,7 +98,7 @@ fn partitions_may_merge_their_shares() {
         };
         let source = program(&text("let y = x.map(|x| x);"), "");
         let plan = program(&text("helper h of a[2]; let y = x.unordered().exchange(h, |x| x);"), "");
-        let (bounds, mut closures) = (bounds(&Mutant { sent: &[&[1, 2]], ..table::NONE }), native_closures());
+        let (bounds, mut closures) = (bounds(&Mutant { sent: &[&[1, 2]], ..mutant::NONE }), native_closures());
         let verdict = refines(&source, &plan, &bounds, &Budget::default(), &mut EvalContext::new(&mut closures));
         assert!(matches!(verdict, Ok(Verdict::Proven { .. })), "{order}: {verdict:?}");
     };
@@ -194,8 +144,6 @@ fn is_a_run_of_the_source(violation: &Violation, mutant: &Mutant, context: &mut 
     let showable: Vec<String> = showable.iter().map(|event| event.line(&context.store)).collect();
     let ends = match next {
         Some(next) => showable.contains(&next.what) && Some(&next.what) != violation.shown.as_ref(),
-        // The report of a withheld join names no output.
-        None if mutant.common.contains("lattice") => violation.shown.is_none(),
         None => violation.flaw != ViolationKind::Withheld && machine.is_quiet(&state, context),
     };
     match () {
@@ -210,9 +158,7 @@ fn is_a_run_of_the_source(violation: &Violation, mutant: &Mutant, context: &mut 
 }
 
 #[test]
-fn the_readme_lists_every_wrong_rule() {
-    let rules = RULES.iter().map(|mutant| format!("| `{}` | {} |\n", mutant.rule, mutant.wrong));
-    check_page("| rule | wrong variant |\n| --- | --- |\n", &rules.collect::<String>());
+fn the_readme_lists_every_mutant() {
     let traps = TRAPS.iter().map(|mutant| format!("| {} | {} | refinement |\n", mutant.rule, mutant.wrong));
     let elsewhere =
         ELSEWHERE.iter().map(|(condition, wrong, file, _)| format!("| {condition} | {wrong} | `{file}` |\n"));

@@ -1,6 +1,6 @@
 //! Wrong plans that rules would make without their conditions, and the tests for conditions that traces do not show.
 
-use crate::table::{Mutant, NONE};
+use crate::mutant::{Mutant, NONE};
 
 /// By condition: a plan that rules without it would make.
 pub const TRAPS: &[Mutant] = &[
@@ -259,7 +259,7 @@ pub const ELSEWHERE: &[(&str, &str, &str, &str)] = &[
     (
         "every placement rule preserves order",
         "two deposits to one account are partitioned by amount, and reordered before the `scan`",
-        "verification/semantics/tests/mutants/table.rs",
+        "verification/semantics/tests/generated/rules/partition.toml",
         "a stream that is ordered per account is partitioned by amount",
     ),
     (
