@@ -21,7 +21,10 @@ const TLS: &str = "# TCP connections with certificates, for `--tls`.\ntls = [\"s
 const DYNAMIC: &str = "\n[features]\n# The closures as functions of values, for interpreters.\ndynamic = []\n";
 
 /// Settings of every workspace: no lints for the embedded runtime, and short build times without losing much speed.
-const WORKSPACE: &str = "\n[workspace.lints]\n\n[profile.release]\ncodegen-units = 4\npanic = \"abort\"\n\n\
+///
+/// Panics unwind in `release`, so that programs with and without guards share one build of their dependencies. Panic hooks end the
+/// executables instead.
+const WORKSPACE: &str = "\n[workspace.lints]\n\n[profile.release]\ncodegen-units = 4\n\n\
     [profile.dev]\ndebug = false\n\n\
     # A plan may compute a closure earlier than its program does, so arithmetic wraps in every profile.\n\
     [profile.dev.package.closures]\noverflow-checks = false\n\n\
@@ -97,7 +100,7 @@ pub(crate) fn files(plan: &Plan, form: Form) -> Files {
         add("client/Cargo.toml".into(), connecting("client", &format!("{code}{crates}")));
         add("client/src/lib.rs".into(), client::file(plan));
         if has_processes {
-            add("client/src/main.rs".into(), client::main());
+            add("client/src/main.rs".into(), client::main(plan));
             let name = client::application::name(plan.source.stem());
             add(format!("{name}/Cargo.toml"), connecting(&name, &format!("{CLIENT}{MESSAGES}")));
             add(format!("{name}/src/lib.rs"), client::application::file(plan));
@@ -139,10 +142,13 @@ pub(crate) fn files(plan: &Plan, form: Form) -> Files {
     let members: Vec<String> = members.iter().map(|member| format!("\"{member}\"")).collect();
     let head = format!("[workspace]\nresolver = \"3\"\nmembers = [{}]\n", members.join(", "));
     let panics = matches!(form, Form::Simulation | Form::Closures { .. });
+    let with_abort = |header: &str| WORKSPACE.replace(header, &format!("{header}{ABORT}"));
     let profile = match (panics, uses_guards(plan.written())) {
         (true, _) => format!("\n[workspace.lints]\n{}", simulation::PROFILE),
-        (false, true) => WORKSPACE.replace(ABORT, ""),
-        (false, false) => WORKSPACE.into(),
+        (false, true) => WORKSPACE.into(),
+        // The user's event loop has no panic hook.
+        (false, false) if form == Form::Library => with_abort("[profile.release]\n"),
+        (false, false) => with_abort("[profile.measure]\n"),
     };
     let server = if matches!(form, Form::Closures { .. }) { closure_server::PROFILE } else { "" };
     add("Cargo.toml".into(), format!("{head}{profile}{server}"));

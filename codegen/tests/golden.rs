@@ -185,3 +185,13 @@ fn applications_say_what_clients_do_not_know() {
     let member = "asked(&self, member: MemberId<::messages::members>, key: u64, value: Option<u64>) -> Result<::messages::Put, Error>";
     check_call(&echo("(MemberId<members>, Put)", chosen, "|(_, a), b| a.id == b.id"), member);
 }
+
+#[test]
+fn programs_with_and_without_guards_share_the_release_profile() {
+    let release = |text: &str, library: bool| {
+        let manifest = &generated(text, library)["Cargo.toml"];
+        manifest.split("\n\n").find(|table| table.starts_with("[profile.release]")).expect("it is there").to_string()
+    };
+    assert_eq!(release(VOTING, false), release(&format!("{VOTING}\nuse suki_runtime::poison;"), false));
+    assert!(release(VOTING, true).contains("panic = \"abort\""), "a library has no panic hook");
+}

@@ -34,6 +34,22 @@ fn a_global_profile_does_not_change_panics() {
     assert!(ran.code == 0 && ran.stdout.contains("[true,255]"), "{ran:?}");
 }
 
+/// Panics unwind in the profiles `dev` and `release`, so only a hook can end the executable.
+#[test]
+fn a_panic_aborts_the_load_driver() {
+    let folder = project("toolchain-abort");
+    let workload = r#"
+        struct Witness;
+        impl Drop for Witness { fn drop(&mut self) { panic!("the stack was unwound") } }
+        fn fail() -> u8 { let _witness = Witness; panic!("no request") }
+        workload { drive("n", |_, _| fail()); }"#;
+    let program = format!("{PROGRAM}{workload}");
+    std::fs::write(folder.join("settings.ir"), program).expect("a file");
+    let mut runner = command(&["run", "settings.ir", "--plan", "source", "--build", "dev", "--requests", "1"]);
+    let ran = run(runner.current_dir(&folder).env("SUKI_CACHE", cache()));
+    assert!(ran.code != 0 && ran.stderr.contains("no request") && !ran.stderr.contains("unwound"), "{ran:?}");
+}
+
 #[test]
 fn a_missing_linker_is_named() {
     let folder = project("toolchain-linker");

@@ -36,6 +36,7 @@ fn main(plan: &Plan, client: &str) -> String {
     });
     let outputs = ports.outputs.iter().map(|port| port.name);
     let readers = ports.inputs.iter().map(|port| read(plan, port));
+    let hook = super::abort_on_panic(plan);
     let docs = format!(" Serves `{}` over HTTP and JSON.", plan.source.stem());
     print::file(
         quote! {
@@ -46,6 +47,7 @@ fn main(plan: &Plan, client: &str) -> String {
             use ::messages::*;
 
             fn main() -> ::std::process::ExitCode {
+                #hook
                 ::suki_gateway::main(
                     Clients, ::#client::number, &[#(#inputs),*], &[#(#outputs),*], include_str!("../openapi.json")
                 )
@@ -69,7 +71,7 @@ pub(crate) fn load_driver(plan: &Plan) -> (String, String) {
         let (read, element) = plan.forms.reader(element);
         quote!(#name => Ok(::client::ClientOutput::#variant(::suki_runtime::client::json::read::<#read>(json)? #element)))
     });
-    let imports = plan.imports();
+    let (imports, hook) = (plan.imports(), super::abort_on_panic(plan));
     let code = quote! {
         #![doc = " Runs the workload through HTTP gateways, and checks the replies."]
         #![allow(unused, clippy::all, reason = "names and types are those of the program")]
@@ -77,6 +79,7 @@ pub(crate) fn load_driver(plan: &Plan) -> (String, String) {
         #imports
 
         fn main() -> ::std::process::ExitCode {
+            #hook
             let codec = ::suki_gateway::load::Codec::<::client::Clients> {
                 write: |_, request| match *request { #(#writes,)* },
                 read: |_, output, json| match output { #(#reads,)* _ => Err(format!("unknown output `{output}`")) },

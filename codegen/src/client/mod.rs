@@ -63,16 +63,33 @@ pub(crate) fn file(plan: &Plan) -> String {
 }
 
 /// `client/src/main.rs`.
-pub(crate) fn main() -> String {
+pub(crate) fn main(plan: &Plan) -> String {
+    let hook = abort_on_panic(plan);
     let docs = " Sends requests, measures performance, and checks the replies.";
     print::file(
         quote! {
             #![doc = #docs]
 
             fn main() -> std::process::ExitCode {
+                #hook
                 suki_runtime::client::main(client::Clients, client::spec())
             }
         },
         &[],
     )
+}
+
+/// Returns the statements that make a panic end a load driver or a gateway, and not only one of its tasks.
+///
+/// A program with guards gets none, because its functions may catch panics. Processes have the hook of the runtime.
+fn abort_on_panic(plan: &Plan) -> Option<proc_macro2::TokenStream> {
+    (!crate::workspace::uses_guards(plan.written())).then(|| {
+        quote! {
+            let report_panic = ::std::panic::take_hook();
+            ::std::panic::set_hook(::std::boxed::Box::new(move |panic_info| {
+                report_panic(panic_info);
+                ::std::process::abort()
+            }));
+        }
+    })
 }
