@@ -15,6 +15,8 @@ use suki_supervisor::{IoContext, RunDirectory};
 /// It prints JSON. `cargo run -- admin --help` describes the items, and that command also reaches a service on this host.
 #[derive(Debug, clap::Args)]
 #[group(id = "admin")]
+#[command(override_usage = "suki-opt admin [OPTIONS] <ACTION> --deployed <NAME> [ID]...")]
+#[command(mut_args = describe_deployment)]
 pub struct Args {
     /// The items to list, or the change to make
     #[arg(value_parser = ["keys", "timers", "messages", "effects", "failed", "overdue", "cancel", "retry"])]
@@ -47,6 +49,15 @@ pub struct Args {
     /// Time limit of each request [default: 10]
     #[arg(long, value_name = "S")]
     timeout: Option<String>,
+}
+
+/// Removes the data directory from the help of [`Target`], because this command takes only a deployment.
+fn describe_deployment(arg: clap::Arg) -> clap::Arg {
+    match arg.get_id().as_str() {
+        "service" => arg.value_name("NAME").help("The name of the deployment, or the deployed file"),
+        "deployed" => arg.help("Required: the service runs on Kubernetes"),
+        _ => arg,
+    }
 }
 
 /// Runs the command in a pod, and fails like it.

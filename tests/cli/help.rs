@@ -58,3 +58,9 @@ fn migrate_promises_an_unchanged_directory_only_with_out() {
     assert!(matches!(promises[..], [only] if only.starts_with("With --out")), "{help}");
     assert!(help.contains("this modifies DIR"), "{help}");
 }
+
+#[test]
+fn admin_offers_no_data_directory() {
+    let help = help(&["help", "admin"]);
+    assert!(help.contains("--deployed <NAME>") && !help.contains("DIR") && !help.contains("data directory"), "{help}");
+}

@@ -11,8 +11,8 @@ use serde::Serialize;
 pub enum Strength {
     /// Both sides denote the same histories for every schedule: a union in the e-graph.
     Equal,
-    /// Every schedule of the right side maps to one of the left with the same outputs. The rule holds in one direction, so it is never
-    /// a union. No algebraic rule is of this kind.
+    /// Every schedule of the right side maps to one of the left with the same outputs. The rule holds in one direction, so it never
+    /// unites logical classes: its right side only joins the located class that it implements. No algebraic rule is of this kind.
     Refines,
 }
 
