@@ -66,3 +66,48 @@ fn a_page_stands_alone() {
     let twins = operators.iter().filter(|operator| operator["twin"].is_u64()).count();
     assert_eq!(twins, data["sides"][0]["operators"].as_array().map_or(0, Vec::len), "all but moves have a twin");
 }
+
+/// Returns points along an SVG path of absolute `M`, `L`, `Q` and `C` commands.
+fn points(path: &str) -> Vec<[f64; 2]> {
+    let mut points: Vec<[f64; 2]> = Vec::new();
+    for command in path.split(['M', 'L', 'Q', 'C']).skip(1) {
+        let numbers: Vec<f64> = command.split(' ').map(|it| it.parse().expect("it is a number")).collect();
+        let controls: Vec<_> =
+            points.last().copied().into_iter().chain(numbers.chunks(2).map(|it| [it[0], it[1]])).collect();
+        points.extend((0..=40).map(|step| {
+            let (t, mut level) = (f64::from(step) / 40.0, controls.clone());
+            while level.len() > 1 {
+                level =
+                    level.windows(2).map(|it| [0, 1].map(|axis| it[0][axis] * (1.0 - t) + it[1][axis] * t)).collect();
+            }
+            level[0]
+        }));
+    }
+    points
+}
+
+#[test]
+fn no_edge_passes_behind_a_box() {
+    fn attribute<'a>(tag: &'a str, name: &str) -> &'a str {
+        tag.split(&format!(" {name}=\"")).nth(1).and_then(|rest| rest.split('"').next()).expect("the tag has it")
+    }
+    for (example, product, class) in
+        [("paxos", "machines", "box"), ("voting", "svg", "card"), ("multipaxos", "svg", "card")]
+    {
+        let svg = suki_opt(&[&format!("examples/{example}.ir"), "--emit", product]).stdout;
+        // In a picture of machines, the last group is the plan.
+        let tags = svg.rsplit("<g transform").next().unwrap_or_default().lines();
+        let boxes = tags.clone().filter(|tag| tag.starts_with(&format!("<rect class=\"{class}")));
+        let rectangle = |tag| ["x", "y", "width", "height"].map(|name| attribute(tag, name).parse().expect("a number"));
+        let boxes: Vec<[f64; 4]> = boxes.map(rectangle).collect();
+        let edges: Vec<&str> = tags.filter(|tag| tag.starts_with("<path")).collect();
+        assert!(boxes.len() > 4 && edges.len() > 4, "{svg}");
+        for edge in edges {
+            // Coordinates are rounded to pixels.
+            let is_within = |at: f64, low: f64, size: f64| low + 2.0 < at && at < low + size - 2.0;
+            let is_hidden =
+                |[x, y]: &[f64; 2]| boxes.iter().any(|it| is_within(*x, it[0], it[2]) && is_within(*y, it[1], it[3]));
+            assert_eq!(points(attribute(edge, "d")).into_iter().find(is_hidden), None, "{example}: {edge}");
+        }
+    }
+}

@@ -1,12 +1,14 @@
 //! The program and its plan as machines: a box for each kind with its number and load, and arrows with the messages for
 //! each request.
 
+mod arrows;
 mod layout;
 
 use super::number::{grouped, per_s, percent};
-use layout::{HEIGHT_PX, Layout, Link, Point, WIDTH_PX};
+use arrows::Arrow;
+use layout::{HEIGHT_PX, MARGIN_PX, Point, WIDTH_PX};
 use std::fmt::Write;
-use suki_driver::machines::{MachineKind, Machines};
+use suki_driver::machines::{MachineKind, Machines, Messages};
 use suki_driver::{CheckedPlan, CostedProgram};
 
 const STYLE: &str = "\
@@ -20,8 +22,6 @@ text{font:13px system-ui,-apple-system,Segoe UI,Helvetica,Arial,sans-serif;fill:
 
 /// Height of a title.
 const TITLE_PX: f64 = 34.0;
-/// Between the middles of the two arrows of a connection.
-const APART_PX: f64 = 18.0;
 /// Messages for each request below which there is no arrow: elections, heartbeats.
 const SELDOM: f64 = 0.02;
 /// Load from which on a bar is that of the bottleneck.
@@ -33,7 +33,8 @@ pub fn svg(plan: &CheckedPlan) -> String {
     let (mut width, mut height, mut body) = (0.0_f64, 0.0, String::new());
     for (name, costed) in &sides {
         let machines = Machines::of(costed).without_rare(SELDOM);
-        let layout = Layout::of(&machines);
+        let boxes = layout::boxes(&machines);
+        let arrows = arrows::route(&boxes, &machines.messages);
         let rate = per_s(Some(costed.estimate.throughput_per_s).filter(|rate| rate.is_finite()));
         let count = costed.estimate.machines;
         let plural = if count == 1 { "machine" } else { "machines" };
@@ -41,11 +42,14 @@ pub fn svg(plan: &CheckedPlan) -> String {
         let _ = writeln!(body, "<g transform=\"translate(0 {height:.0})\">");
         let _ = writeln!(body, "<text class=\"title\" x=\"16\" y=\"26\">{title}</text>");
         let _ = writeln!(body, "<g transform=\"translate(0 {TITLE_PX:.0})\">");
-        layout.links.iter().for_each(|link| line(&mut body, &layout, link));
-        machines.kinds.iter().zip(&layout.boxes).for_each(|(kind, middle)| machine(&mut body, kind, *middle));
+        machines.kinds.iter().zip(&boxes).for_each(|(kind, middle)| machine(&mut body, kind, *middle));
+        connections(&mut body, &arrows, &machines.messages);
         body.push_str("</g>\n</g>\n");
-        width = width.max(layout.width);
-        height += layout.height + TITLE_PX;
+        let corners = boxes.iter().map(|(x, y)| (x + WIDTH_PX / 2.0, y + HEIGHT_PX / 2.0));
+        let extremes = corners.chain(arrows.iter().map(|arrow| arrow.at(0.5)));
+        let (right, bottom) = extremes.fold((0.0, 0.0), |(right, bottom), (x, y)| (x.max(right), y.max(bottom)));
+        width = width.max(right + MARGIN_PX);
+        height += bottom + MARGIN_PX + TITLE_PX;
     }
     let (width, legend) = (width.max(430.0), "numbers: messages per request (rare ones omitted); bars: load");
     let _ = writeln!(body, "<text class=\"what\" x=\"16\" y=\"{:.0}\">{legend}</text>", height + 10.0);
@@ -99,65 +103,25 @@ fn machine(text: &mut String, kind: &MachineKind, (x, y): Point) {
     );
 }
 
-/// The arrows of a connection, one for each direction, with the number of messages.
-fn line(text: &mut String, layout: &Layout, link: &Link) {
-    let both = link.messages.iter().all(Option::is_some);
-    for (back, messages) in link.messages.iter().enumerate() {
-        let Some(messages) = messages else { continue };
-        let shift = match (both, back) {
-            (false, _) => 0.0,
-            (true, 0) => -APART_PX / 2.0,
-            (true, _) => APART_PX / 2.0,
-        };
-        let mut points = points(layout, link, shift);
-        if back == 1 {
-            points.reverse();
-        }
-        let seldom = *messages < SELDOM;
-        let class = if seldom { "line seldom" } else { "line" };
-        let _ = writeln!(text, "<path class=\"{class}\" d=\"{}\" marker-end=\"url(#tip)\"/>", curve(&points));
-        if !seldom {
-            let [(x0, y0), (x1, y1)] = [points[0], points[1]];
-            let (x, y) = ((x0 + x1) / 2.0, (y0 + y1) / 2.0 + 4.0);
-            let count = format!("{messages:.2}");
-            let count = count.trim_end_matches('0').trim_end_matches('.');
-            let _ = writeln!(text, "<text class=\"count\" x=\"{x:.0}\" y=\"{y:.0}\">{count}</text>");
-        }
+/// Draws the arrows, and then their numbers of messages. A number moves along its arrow to avoid the others.
+fn connections(text: &mut String, arrows: &[Arrow], messages: &[Messages]) {
+    for (arrow, between) in arrows.iter().zip(messages) {
+        let class = if between.per_request < SELDOM { "line seldom" } else { "line" };
+        let [start, first, second, end] = arrow.0.map(|(x, y)| format!("{x:.0} {y:.0}"));
+        let _ =
+            writeln!(text, "<path class=\"{class}\" d=\"M{start}C{first} {second} {end}\" marker-end=\"url(#tip)\"/>");
     }
-}
-
-/// From the border of one box to that of the other.
-fn points(layout: &Layout, link: &Link, shift: f64) -> Vec<Point> {
-    let (one, other) = (layout.boxes[link.one], layout.boxes[link.other]);
-    let half = WIDTH_PX / 2.0;
-    if link.one == link.other {
-        // Among themselves: a loop at the lower side.
-        let (x, y) = (one.0 + half - 28.0, one.1 + HEIGHT_PX / 2.0);
-        return vec![(x - 16.0, y), (x, y + 16.0), (x + 16.0, y)];
+    let mut taken: Vec<Point> = Vec::new();
+    for (arrow, between) in arrows.iter().zip(messages).filter(|(_, between)| between.per_request >= SELDOM) {
+        let is_free =
+            |(x, y): &Point| taken.iter().all(|other| (x - other.0).abs() > 28.0 || (y - other.1).abs() > 14.0);
+        let places = [0.5, 0.3, 0.7, 0.15].map(|t| arrow.at(t));
+        let (x, y) = places.into_iter().find(is_free).unwrap_or(places[0]);
+        taken.push((x, y));
+        let count = format!("{:.2}", between.per_request);
+        let count = count.trim_end_matches('0').trim_end_matches('.');
+        let _ = writeln!(text, "<text class=\"count\" x=\"{x:.0}\" y=\"{:.0}\">{count}</text>", y + 4.0);
     }
-    if one.0 == other.0 {
-        // In one column, one below the other.
-        let x = one.0 + shift * 2.0;
-        let down = if one.1 < other.1 { 1.0 } else { -1.0 };
-        return vec![(x, one.1 + down * HEIGHT_PX / 2.0), (x, other.1 - down * HEIGHT_PX / 2.0)];
-    }
-    let passes = link.passes.iter().map(|(x, y)| (*x, y + shift));
-    std::iter::once((one.0 + half, one.1 + shift)).chain(passes).chain([(other.0 - half, other.1 + shift)]).collect()
-}
-
-/// A smooth line through points, level at each.
-fn curve(points: &[Point]) -> String {
-    let mut d = format!("M{:.0} {:.0}", points[0].0, points[0].1);
-    for pair in points.windows(2) {
-        let [(x0, y0), (x1, y1)] = [pair[0], pair[1]];
-        if x0 == x1 {
-            let _ = write!(d, "L{x1:.0} {y1:.0}");
-            continue;
-        }
-        let middle = (x0 + x1) / 2.0;
-        let _ = write!(d, "C{middle:.0} {y0:.0} {middle:.0} {y1:.0} {x1:.0} {y1:.0}");
-    }
-    d
 }
 
 fn escaped(text: &str) -> String {

@@ -3,10 +3,12 @@
 //! A layered layout after Sugiyama, Tagawa and Toda (1981) whose columns are locations: cards get layers (`layers`), an
 //! order within their layer and lane (`order`), places as close to their neighbours as their lane allows (`columns`), and
 //! last they fall upwards as far as nothing is in their way (`rows`). No step takes more than a few passes over the edges.
+//! Edges are then led around the cards (`route`).
 
 mod columns;
 mod layers;
 mod order;
+mod route;
 mod rows;
 
 use super::label::in_short;
@@ -108,14 +110,13 @@ impl Layout {
         let (source, target) = (self.cards[from], self.cards[to]);
         let line = picture.cards[to].operators.iter().position(|id| *id == edge.to).unwrap_or(0);
         let (x, y) = (source.center(), source.y + source.height);
+        // Routes from different cards keep different distances, so that few of them coincide.
+        let distance = 5.0 + 2.0 * (from % 4) as f64;
         if line == 0 && edge.argument == 0 {
             let bend = ((target.y - y).abs() / 2.0).clamp(16.0, 90.0);
             let (end_x, end_y) = (target.center(), target.y);
-            return format!(
-                "M{x:.0} {y:.0}C{x:.0} {:.0} {end_x:.0} {:.0} {end_x:.0} {end_y:.0}",
-                y + bend,
-                end_y - bend
-            );
+            let curve = [(x, y), (x, y + bend), (end_x, end_y - bend), (end_x, end_y)];
+            return route::path(curve, (0.0, -1.0), distance, &self.cards);
         }
         let from_left = source.center() <= target.center();
         let end_x = if from_left { target.x } else { target.x + target.width };
@@ -125,7 +126,8 @@ impl Layout {
         let is_above = target.x - SIDE_PX < x && x < target.x + target.width + SIDE_PX;
         let bend = ((end_y - y).abs() / 2.0).clamp(16.0, 90.0);
         let (first_x, first_y) = if is_above { (side, y + GAP_Y_PX_MIN / 2.0) } else { (x, y + bend) };
-        format!("M{x:.0} {y:.0}C{first_x:.0} {first_y:.0} {side:.0} {end_y:.0} {end_x:.0} {end_y:.0}")
+        let curve = [(x, y), (first_x, first_y), (side, end_y), (end_x, end_y)];
+        route::path(curve, ((side - end_x).signum(), 0.0), distance, &self.cards)
     }
 }
 
