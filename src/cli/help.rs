@@ -14,11 +14,11 @@ type Entry = (&'static str, &'static str, &'static [&'static str]);
 #[rustfmt::skip]
 const TASKS: &[(&str, &[Entry])] = &[
     ("Plan", &[
-        ("plan", "Find a faster plan for a program, or generate its code (the default)", &[
+        ("plan", "Find a faster plan for a program (the default)", &[
             "examples/paxos.ir",
             "app.ir --max-machines 8 --emit plan,ir=plan.ir,html=plan.html",
-            "app.ir --flush turn --routed --emit rust=code",
         ]),
+        ("generate", "Generate the Rust workspace of that plan", &["app.ir code", "app.ir code --max-machines 8"]),
         ("explain", "Explain a plan, an error code or a rewrite rule", &["app.ir", "S0010", "partition", "join"]),
         ("pareto", "List the trade-offs between throughput, latency and machines", &["app.ir --svg front.svg"]),
         ("diff", "Compare two programs or plans", &["app.ir plan.ir"]),
@@ -87,7 +87,7 @@ const TASKS: &[(&str, &[Entry])] = &[
 type Heading = (&'static str, &'static [&'static str], &'static [&'static str]);
 
 const PLANNERS: &[&str] =
-    &["plan", "explain", "pareto", "verify", "simulate", "run", "upgrade", "migrate", "restore", "deploy"];
+    &["plan", "generate", "explain", "pareto", "verify", "simulate", "run", "upgrade", "migrate", "restore", "deploy"];
 
 #[rustfmt::skip]
 const HEADINGS: &[Heading] = &[

@@ -1,5 +1,9 @@
 //! From a program to a Cargo workspace.
 
+mod command;
+
+pub use command::{Args, run};
+
 use super::read::{Text, reason};
 use super::run::build;
 use super::{cache, dependencies};
@@ -212,12 +216,12 @@ fn compiled(probe: &TypeProbe, crates: &[String], source: &Text, cache: &Path, u
     };
     let folder = cache.join(format!("probe-{}", std::process::id()));
     std::fs::create_dir_all(&folder).map_err(io)?;
-    let printed = run(probe, source, &folder);
+    let printed = run_probe(probe, source, &folder);
     std::fs::remove_dir_all(&folder).map_err(io)?;
     printed
 }
 
-fn run(probe: &TypeProbe, source: &Text, folder: &Path) -> Result<String, Untyped> {
+fn run_probe(probe: &TypeProbe, source: &Text, folder: &Path) -> Result<String, Untyped> {
     let (file, program) = (folder.join("probe.rs"), folder.join("probe"));
     std::fs::write(&file, &probe.text).map_err(|error| Problem::could_not_run(reason(&error)))?;
     let mut rustc = Command::new(std::env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()));

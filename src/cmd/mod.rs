@@ -92,6 +92,7 @@ verbs! {
     diff: Diff,
     explain: Explain,
     fmt: Fmt,
+    generate: Generate,
     import: Import,
     library: Library,
     lsp: Lsp,

@@ -56,6 +56,13 @@ pub struct Args {
 }
 
 impl Args {
+    /// Returns the arguments that write the workspace of `file` to `directory`, and then print the summary.
+    pub fn for_workspace(file: &Path, directory: &Path, form: Option<Form>, search: Search) -> Self {
+        let emit =
+            vec![Emit { kind: Product::Rust, path: Some(directory.into()) }, Emit { kind: Product::Plan, path: None }];
+        Self { file: Some(file.into()), emit, out: None, form, as_placed: false, watch: false, verbose: false, search }
+    }
+
     /// The program; clap has seen to it that there is one.
     pub fn file(&self) -> &Path {
         self.file.as_deref().unwrap_or(Path::new("-"))
@@ -106,7 +113,7 @@ fn product(kind: Product, plan: &CheckedPlan, file: &FileRequest, args: &Args, u
         Product::Ir if plan.goal().keeps_closures => {
             recheck::stamped(&read::program(&file.source()).program, plan.program())
         }
-        Product::Ir => plan.program().to_string(),
+        Product::Ir => suki_ir::text::wrap_long_lines(&plan.program().to_string()),
         Product::Json => suki_ir::json::write(plan.program()),
         Product::Certificate => plan.certificate_json() + "\n",
         Product::Egraph => plan.egraph_json().map_err(|error| file.problem(error))? + "\n",

@@ -18,6 +18,7 @@ mod editors;
 mod egraph_picture;
 mod errors;
 mod fmt;
+mod generate;
 mod generated;
 mod help;
 mod json;

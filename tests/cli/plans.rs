@@ -80,7 +80,14 @@ fn plans_change_only_when_someone_means_it() {
         let page = plan(&format!("examples/{name}.ir"), machines, &["--emit", &emit]).stdout;
         check_golden(&format!("tests/golden/{name}.plan"), &page);
         let text = std::fs::read_to_string(text).expect("it was written");
-        check_golden(&format!("tests/golden/{name}.plan.ir"), &text);
+        // The golden file is the canonical text, which hashes and stored plans depend on.
+        check_golden(&format!("tests/golden/{name}.plan.ir"), &parse(&text).0.to_string());
+        let is_long_code = |line: &&str| line.len() > 140 && !line.trim_start().starts_with("//");
+        assert_eq!(text.lines().find(is_long_code), None, "{name}");
+        assert!(
+            suki_ir::text::format(&text).is_ok_and(|formatted| formatted == text),
+            "`fmt` changes the plan of {name}"
+        );
     }
 }
 
@@ -173,8 +180,10 @@ fn the_pages_are_true() {
     let advice = page.lines().skip_while(|line| !line.starts_with("  obstacle"));
     let advice: Vec<&str> = advice.take_while(|line| !line.contains("diagram:")).collect();
     check_block("book/src/plan.md", "obstacle", &format!("```text\n{}\n```\n", advice.join("\n")));
-    let machines = plan("examples/paxos.ir", "20", &["--emit", "machines"]).stdout;
-    check_golden("book/src/paxos.svg", &machines);
+    for name in ["paxos", "multipaxos"] {
+        let machines = plan(&format!("examples/{name}.ir"), "20", &["--emit", "machines"]).stdout;
+        check_golden(&format!("book/src/{name}.svg"), &machines);
+    }
     let error = suki_opt(&["tests/errors/missing_send.ir"]).stderr;
     let excerpt = error.split("\n\n").next().unwrap_or_default();
     check_block("book/src/commands.md", "error", &format!("```text\n{excerpt}\n```\n"));
@@ -211,10 +220,10 @@ fn predicted_gain(quoted: &str) -> f64 {
 
 #[test]
 fn the_caption_of_the_paxos_figure_counts_its_machines() {
-    let report = &REPORTS[EXAMPLES.iter().position(|(name, ..)| *name == "paxos").expect("it is an example")][1];
-    let [before, after] = ["before", "after"].map(|side| &report[side]["machines"]);
-    let caption = format!("as written on {before} machines, and as planned on {after}]");
-    for page in ["README.md", "book/src/plan.md"] {
+    for (page, example) in [("README.md", "multipaxos"), ("book/src/plan.md", "paxos")] {
+        let report = &REPORTS[EXAMPLES.iter().position(|(name, ..)| *name == example).expect("it is an example")][1];
+        let [before, after] = ["before", "after"].map(|side| &report[side]["machines"]);
+        let caption = format!("as written on {before} machines, and as planned on {after}]");
         assert!(std::fs::read_to_string(root().join(page)).expect("it exists").contains(&caption), "{page}: {caption}");
     }
 }

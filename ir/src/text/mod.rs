@@ -45,7 +45,7 @@ pub use crate::reading::{Reading, read};
 use crate::source::Sources;
 use crate::{Diagnostic, Program};
 pub use canonicalize::canonicalize;
-pub use format::format;
+pub use format::{format, wrap_long_lines};
 pub(crate) use fragment::{Fragment, canonical_text};
 pub use includes::Load;
 pub use lex::{Delimiter, Lexeme, Lexical, lexemes};

@@ -90,7 +90,7 @@ fn open_up(text: &Leaves, from: usize, to: usize, indent: usize, breaks: &mut [u
 }
 
 /// The commas between the arguments of a group, and its end unless a comma stands there.
-fn separators(text: &Leaves, open: usize, close: usize) -> Vec<usize> {
+pub(super) fn separators(text: &Leaves, open: usize, close: usize) -> Vec<usize> {
     let mut in_pipes = false;
     let mut found = Vec::new();
     for at in open + 1..close {

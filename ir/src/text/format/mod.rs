@@ -10,12 +10,14 @@ mod block;
 mod breaks;
 mod chain;
 mod leaf;
+mod long_lines;
 #[cfg(test)]
 mod tests;
 mod write;
 
 use crate::{Code, Diagnostic};
 use leaf::Leaves;
+pub use long_lines::wrap_long_lines;
 
 /// Columns of a line that chains are wrapped at.
 const WIDTH_CHARS: usize = 110;

@@ -1,0 +1,41 @@
+//! `suki-opt generate`: writes the workspace of the plan that `suki-opt plan` shows.
+
+use crate::args::{Form, Search};
+use crate::cmd::plan;
+use crate::problem::Problem;
+use crate::ui::Ui;
+use std::path::PathBuf;
+
+/// Generate the Rust workspace of the plan that `suki-opt plan` shows, and print its summary
+///
+/// The README.md of the workspace explains how to build it and start each process. `plan --emit rust` writes such a workspace too,
+/// but by default for a plan with `--flush each --fixed-addresses`.
+#[derive(Debug, clap::Args)]
+#[group(id = "generate")]
+pub struct Args {
+    /// The program (.ir or JSON); `-` reads standard input
+    #[arg(value_name = "FILE")]
+    file: PathBuf,
+
+    /// A new or empty directory, or a workspace that was generated before
+    #[arg(value_name = "DIR")]
+    directory: PathBuf,
+
+    /// Kind of workspace; a library may get another plan, because its user may check for overflows [default: programs]
+    #[arg(long = "as", value_name = "WHAT")]
+    form: Option<Form>,
+
+    /// The planning flags.
+    #[command(flatten)]
+    search: Search,
+}
+
+/// Plans the program, writes the workspace, and prints the summary.
+pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
+    // Explicit flags take precedence over the defaults of `--emit rust`.
+    let search =
+        Search { flush: Some(args.search.flush()), routed: !args.search.fixed_addresses, ..args.search.clone() };
+    plan::run(&plan::Args::for_workspace(&args.file, &args.directory, args.form, search), ui)?;
+    ui.say(&format!("wrote the workspace; {} explains how to run it", args.directory.join("README.md").display()));
+    Ok(())
+}

@@ -1,0 +1,47 @@
+//! `suki-opt generate` writes the workspace of the plan that `suki-opt plan` shows.
+
+use crate::support::{Run, fresh, root, run, without_compiler};
+use std::path::Path;
+
+fn suki_opt(args: &[&str]) -> Run {
+    run(&mut without_compiler("generate", args))
+}
+
+fn read(path: &Path) -> String {
+    std::fs::read_to_string(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
+}
+
+#[test]
+fn the_workspace_has_the_plan_of_the_summary() {
+    for flags in [&[][..], &["--fixed-addresses"], &["--flush", "each", "--max-machines", "8"]] {
+        let out = fresh("generate-voting");
+        let generated = suki_opt(&[&["generate", "examples/voting.ir", &out.to_string_lossy()], flags].concat());
+        let plan = |product| suki_opt(&[&["plan", "examples/voting.ir", "--emit", product], flags].concat()).stdout;
+        assert!(generated.code == 0 && !generated.stderr.contains("warning"), "{generated:?}");
+        assert_eq!(generated.stdout, plan("plan"), "{flags:?}");
+        assert_eq!(read(&out.join("voting.plan.ir")), suki_ir::parse(&plan("ir")).0.to_string(), "{flags:?}");
+    }
+}
+
+#[test]
+fn a_directory_with_other_files_is_refused() {
+    let out = fresh("generate-occupied");
+    std::fs::create_dir(&out).expect("it can be created");
+    std::fs::write(out.join("README.md"), "mine").expect("it can be written");
+    let run = suki_opt(&["generate", "examples/echo.ir", &out.to_string_lossy()]);
+    assert_eq!((run.code, read(&out.join("README.md")).as_str()), (2, "mine"), "{run:?}");
+    assert!(run.stderr.contains("cannot go to"), "{run:?}");
+}
+
+#[test]
+fn the_readme_quotes_generated_code() {
+    let readme = read(&root().join("README.md"));
+    let (name, program) = crate::support::files(&readme).remove(0);
+    let (file, out) = (crate::support::scratch(name, program), fresh("generate-readme"));
+    let run = suki_opt(&["generate", &file.to_string_lossy(), &out.to_string_lossy()]);
+    assert_eq!(run.code, 0, "{run:?}");
+    let quoted = readme.split("```rust\n").nth(1).and_then(|rest| rest.split("```").next()).expect("it quotes Rust");
+    let unindented = |text: &str| text.lines().map(str::trim).collect::<Vec<_>>().join("\n");
+    let code = read(&out.join("leader_part/src/lib.rs"));
+    assert!(unindented(&code).contains(&unindented(quoted)), "{code}");
+}
