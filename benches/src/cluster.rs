@@ -229,5 +229,5 @@ fn load_average() -> Result<f64, Error> {
 }
 
 /// The former name of [`RunOptions`].
-#[deprecated(note = "renamed to `RunOptions`")]
+#[deprecated(since = "0.1.1", note = "renamed to `RunOptions`")]
 pub type Watch<'a> = RunOptions<'a>;

@@ -24,7 +24,7 @@ pub fn algorithm() -> Option<&'static str> {
 
 /// A guard that selects CUBIC for all new connections of the host. The previous setting is restored when this is dropped, or when this
 /// process ends for any reason.
-#[deprecated = "set `algorithm()` on each socket instead, which needs no privilege"]
+#[deprecated(since = "0.1.5", note = "set `algorithm()` on each socket instead, which needs no privilege")]
 #[derive(Debug)]
 pub struct CubicCongestionControl {
     _restorer: CleanupShell,
@@ -46,7 +46,7 @@ impl CubicCongestionControl {
 }
 
 /// The former name of [`CubicCongestionControl`].
-#[deprecated = "set `algorithm()` on each socket instead, which needs no privilege"]
+#[deprecated(since = "0.1.1", note = "set `algorithm()` on each socket instead, which needs no privilege")]
 #[allow(deprecated)]
 pub type Usual = CubicCongestionControl;
 

@@ -143,13 +143,13 @@ pub fn mode<'a>(names: impl Iterator<Item = &'a str>) -> String {
 }
 
 /// The former name of [`median_roles`].
-#[deprecated(note = "renamed to `median_roles`")]
+#[deprecated(since = "0.1.1", note = "renamed to `median_roles`")]
 pub fn middle(runs: &[&Run]) -> Vec<Role> {
     median_roles(runs)
 }
 
 /// The former name of [`mode`].
-#[deprecated(note = "renamed to `mode`")]
+#[deprecated(since = "0.1.1", note = "renamed to `mode`")]
 pub fn most_often<'a>(names: impl Iterator<Item = &'a str>) -> String {
     mode(names)
 }

@@ -62,5 +62,5 @@ impl Usage {
 }
 
 /// The former name of [`Snapshot`].
-#[deprecated(note = "renamed to `Snapshot`")]
+#[deprecated(since = "0.1.1", note = "renamed to `Snapshot`")]
 pub type Moment = Snapshot;

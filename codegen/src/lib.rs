@@ -105,7 +105,7 @@ pub fn simulations(plans: &[(&str, &std::path::Path)]) -> Files {
 pub use closure_server::NAME as CLOSURE_SERVER;
 
 /// The former name of [`CLOSURE_SERVER`].
-#[deprecated(note = "renamed to `CLOSURE_SERVER`")]
+#[deprecated(since = "0.1.1", note = "renamed to `CLOSURE_SERVER`")]
 pub const CLOSURES_ON_REQUEST: &str = CLOSURE_SERVER;
 
 /// The workspace of a server that calls the closures of a checked program, runs turns of its processes, and draws
@@ -171,15 +171,15 @@ pub fn compiled_annex(program: &Program, source: Source<'_>) -> suki_ir::state::
 }
 
 /// The former name of [`ResourceRequest`].
-#[deprecated(note = "renamed to `ResourceRequest`")]
+#[deprecated(since = "0.1.2", note = "renamed to `ResourceRequest`")]
 pub type MachineWishes = ResourceRequest;
 
 /// The former name of [`TypeProbe`].
-#[deprecated(note = "renamed to `TypeProbe`")]
+#[deprecated(since = "0.1.1", note = "renamed to `TypeProbe`")]
 pub type Mirror = TypeProbe;
 
 /// The former name of [`type_probe`].
-#[deprecated(note = "renamed to `type_probe`")]
+#[deprecated(since = "0.1.1", note = "renamed to `type_probe`")]
 pub fn mirror(program: &Program) -> TypeProbe {
     type_probe(program)
 }

@@ -71,16 +71,16 @@ pub struct Extracted {
     /// The reason why the search ended.
     pub stop: Stop,
     /// An empty claim.
-    #[deprecated = "bounds no longer have proofs; use `bound`"]
+    #[deprecated(since = "0.1.2", note = "bounds no longer have proofs; use `bound`")]
     pub claim: crate::bound_checker::Claim,
     /// The proof of the empty claim.
-    #[deprecated = "bounds no longer have proofs; use `bound`"]
+    #[deprecated(since = "0.1.2", note = "bounds no longer have proofs; use `bound`")]
     pub proof: crate::bound_checker::Proof,
 }
 
 impl Extracted {
     /// Returns the result unchanged.
-    #[deprecated = "bounds no longer have proofs"]
+    #[deprecated(since = "0.1.1", note = "bounds no longer have proofs")]
     pub fn proved(self, _: &Problem, _: &Constraints) -> Self {
         self
     }

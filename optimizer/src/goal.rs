@@ -176,7 +176,7 @@ impl Interrupt {
     }
 
     /// Asks the search to stop soon.
-    #[deprecated = "renamed to `cancel`"]
+    #[deprecated(since = "0.1.1", note = "renamed to `cancel`")]
     pub fn pull(&self) {
         self.cancel();
     }
@@ -187,7 +187,7 @@ impl Interrupt {
     }
 
     /// Returns whether the search has been cancelled.
-    #[deprecated = "renamed to `is_cancelled`"]
+    #[deprecated(since = "0.1.1", note = "renamed to `is_cancelled`")]
     pub fn is_pulled(&self) -> bool {
         self.is_cancelled()
     }

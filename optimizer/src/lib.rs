@@ -8,7 +8,7 @@
 
 pub mod alternatives;
 pub mod bound;
-#[deprecated = "extraction no longer produces proofs of its bounds"]
+#[deprecated(since = "0.1.2", note = "extraction no longer produces proofs of its bounds")]
 #[allow(deprecated)]
 pub mod bound_checker;
 pub mod charge;

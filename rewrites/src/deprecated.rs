@@ -8,7 +8,7 @@ use suki_ir::{Fact, LocationId, OperatorId, Program, Stream};
 macro_rules! moved {
     ($($name:ident => $note:literal { $($path:tt)* })*) => {$(
         #[doc(hidden)]
-        #[deprecated = $note]
+        #[deprecated(since = "0.1.5", note = $note)]
         pub mod $name {
             pub use crate::{$($path)*};
         }
@@ -40,7 +40,7 @@ pub mod encode {
 }
 
 #[doc(hidden)]
-#[deprecated = "moved to `analyses::ticks`"]
+#[deprecated(since = "0.1.5", note = "moved to `analyses::ticks`")]
 pub mod ticks {
     pub use crate::analyses::ticks::*;
 
@@ -52,7 +52,7 @@ pub mod ticks {
 }
 
 #[doc(hidden)]
-#[deprecated = "moved to `analyses::barrier` and `decode`"]
+#[deprecated(since = "0.1.5", note = "moved to `analyses::barrier` and `decode`")]
 pub mod barrier {
     pub use crate::analyses::barrier::*;
     pub use crate::decode::is_degenerate;
@@ -62,7 +62,7 @@ pub mod barrier {
     use crate::analyses::lineage::Unknown;
 
     /// Finds the places for barriers in a program without errors. `rate` predicts the elements of a stream per unit of workload.
-    #[deprecated(note = "use `Encoded::find_barriers`, which does not encode the program again")]
+    #[deprecated(since = "0.1.4", note = "use `Encoded::find_barriers`, which does not encode the program again")]
     pub fn find(program: &Program, streams: &[Stream], rate: &dyn Fn(OperatorId) -> f64) -> Barriers {
         match unsupported(program, streams) {
             Some(_) => Barriers::default(),
@@ -71,7 +71,7 @@ pub mod barrier {
     }
 
     /// Lists the [`barrier_obstacles`](crate::Encoded::barrier_obstacles) of a program without errors.
-    #[deprecated(note = "use `Encoded::barrier_obstacles`, which does not encode the program again")]
+    #[deprecated(since = "0.1.4", note = "use `Encoded::barrier_obstacles`, which does not encode the program again")]
     pub fn obstacles(
         program: &Program,
         streams: &[Stream],
@@ -87,7 +87,7 @@ pub mod barrier {
 }
 
 /// Returns the first lossy network operator, or else the operator that [`unsupported`] finds.
-#[deprecated(note = "lossy hops are planned around: `unsupported` says what is not")]
+#[deprecated(since = "0.1.1", note = "lossy hops are planned around: `unsupported` says what is not")]
 pub fn unplanned(program: &Program, streams: &[Stream]) -> Option<OperatorId> {
     let is_lossy = |id: &OperatorId| program.operator(*id).facts.contains(&Fact::Lossy);
     program.operator_ids().find(is_lossy).or_else(|| unsupported(program, streams))
@@ -95,7 +95,7 @@ pub fn unplanned(program: &Program, streams: &[Stream]) -> Option<OperatorId> {
 
 impl Role {
     /// Returns [`Role::domain`].
-    #[deprecated = "renamed to `domain`"]
+    #[deprecated(since = "0.1.5", note = "renamed to `domain`")]
     pub fn family(self) -> LocationId {
         self.domain()
     }
@@ -104,6 +104,6 @@ impl Role {
 /// The former name of [`HELPERS_PER_DOMAIN`](crate::limits::HELPERS_PER_DOMAIN), which `limits` exports.
 pub(crate) mod limit_names {
     /// The number of helpers of each kind that the e-graph has for one fault domain.
-    #[deprecated = "renamed to `HELPERS_PER_DOMAIN`"]
+    #[deprecated(since = "0.1.5", note = "renamed to `HELPERS_PER_DOMAIN`")]
     pub const HELPERS_PER_FAMILY: u8 = crate::limits::HELPERS_PER_DOMAIN;
 }

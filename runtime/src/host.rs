@@ -118,7 +118,7 @@ impl Host {
     /// Runs a turn of a durable process that becomes block `current` of its log, which is on disk up to block `written`.
     ///
     /// Returns whether another turn is needed, and the answers of files and programs, which the host logs with the turn.
-    #[deprecated(note = "`simulation::Process` runs the recovery of a real process")]
+    #[deprecated(since = "0.1.3", note = "`simulation::Process` runs the recovery of a real process")]
     pub fn logged_turn(
         &mut self,
         current: u64,
@@ -131,7 +131,7 @@ impl Host {
     }
 
     /// Repeats a [`logged_turn`](Self::logged_turn) after a crash. Returns whether another turn is needed.
-    #[deprecated(note = "`simulation::Process` runs the recovery of a real process")]
+    #[deprecated(since = "0.1.3", note = "`simulation::Process` runs the recovery of a real process")]
     pub fn replay_turn(&mut self, logged: &[Vec<u8>], sent: impl FnMut(Receiver, Frame<'_>)) -> bool {
         answers::begin_repeating();
         logged.iter().for_each(|answer| answers::repeat(answer));
@@ -199,7 +199,7 @@ impl Host {
     ///
     /// # Errors
     /// Fails if the snapshot belongs to another program, or if the feature `durable` is off.
-    #[deprecated(note = "`simulation::Process` runs the recovery of a real process")]
+    #[deprecated(since = "0.1.3", note = "`simulation::Process` runs the recovery of a real process")]
     pub fn restore(&mut self, node: Box<dyn Node>, snapshot: &[u8]) -> Result<(), KeepError> {
         (self.node, self.net) = (node, Net::hosted(self.net.cx.plan, self.net.cx.me, self.net.cx.incarnation));
         #[cfg(feature = "durable")]

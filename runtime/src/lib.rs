@@ -98,5 +98,5 @@ pub use suki_runtime_client as client;
 pub use unique_ids::UniqueIds;
 
 /// The former name of [`ExitReason`].
-#[deprecated(note = "renamed to `ExitReason`")]
+#[deprecated(since = "0.1.1", note = "renamed to `ExitReason`")]
 pub type Ended = ExitReason;

@@ -5,7 +5,7 @@ use crate::limits::{GAP_TOLERANCE, THROUGHPUT_MAX};
 macro_rules! unused {
     ($($name:ident: $type:ty = $value:expr;)*) => {$(
         /// A limit of an earlier search.
-        #[deprecated = "the search no longer has this limit"]
+        #[deprecated(since = "0.1.2", note = "the search no longer has this limit")]
         pub const $name: $type = $value;
     )*};
 }
@@ -66,8 +66,8 @@ unused! {
 }
 
 /// The former name of [`GAP_TOLERANCE`].
-#[deprecated = "renamed to `GAP_TOLERANCE`"]
+#[deprecated(since = "0.1.1", note = "renamed to `GAP_TOLERANCE`")]
 pub const ENOUGH: f64 = GAP_TOLERANCE;
 /// The former name of [`THROUGHPUT_MAX`].
-#[deprecated = "renamed to `THROUGHPUT_MAX`"]
+#[deprecated(since = "0.1.1", note = "renamed to `THROUGHPUT_MAX`")]
 pub const PACE_MAX: f64 = THROUGHPUT_MAX;

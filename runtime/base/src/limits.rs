@@ -133,7 +133,7 @@ pub const SILENCE_DOUBLINGS_MAX: u32 = 8;
 /// Rounds without a connection to a peer that comes first in the plan, and so connects, before this process does it.
 pub const DIAL_ROUNDS_MAX: u32 = 4;
 /// Rounds without a connection to any other peer before it was declared failed.
-#[deprecated(note = "peers are waited for until their queue is full")]
+#[deprecated(since = "0.1.1", note = "peers are waited for until their queue is full")]
 pub const AWAY_ROUNDS_MAX: u32 = 40;
 /// Rounds without a connection to a client before a durable process forgets its session: an hour.
 pub const CLIENT_AWAY_ROUNDS_MAX: u32 = 14_400;
@@ -190,25 +190,25 @@ pub const TURNS_PER_TIMED: u64 = 64;
 pub const TURN_NS_MAX: u64 = 20_000;
 
 /// The former name of [`MAINTENANCE_MS`].
-#[deprecated(note = "renamed to `MAINTENANCE_MS`")]
+#[deprecated(since = "0.1.1", note = "renamed to `MAINTENANCE_MS`")]
 pub const BEAT_MS: u64 = MAINTENANCE_MS;
 /// The former name of [`SILENT_ROUNDS_MAX`].
-#[deprecated(note = "renamed to `SILENT_ROUNDS_MAX`")]
+#[deprecated(since = "0.1.1", note = "renamed to `SILENT_ROUNDS_MAX`")]
 pub const SILENT_BEATS_MAX: u32 = SILENT_ROUNDS_MAX;
 /// The former name of [`FAMILY_AWAY_ROUNDS_MAX`].
-#[deprecated(note = "renamed to `FAMILY_AWAY_ROUNDS_MAX`")]
+#[deprecated(since = "0.1.1", note = "renamed to `FAMILY_AWAY_ROUNDS_MAX`")]
 pub const FAMILY_AWAY_BEATS_MAX: u32 = FAMILY_AWAY_ROUNDS_MAX;
 /// The former name of [`AWAY_ROUNDS_MAX`].
-#[deprecated(note = "peers are waited for until their queue is full")]
+#[deprecated(since = "0.1.1", note = "peers are waited for until their queue is full")]
 pub const AWAY_BEATS_MAX: u32 = 40;
 /// The former name of [`FRAME_ROUNDS_MAX`].
-#[deprecated(note = "renamed to `FRAME_ROUNDS_MAX`")]
+#[deprecated(since = "0.1.1", note = "renamed to `FRAME_ROUNDS_MAX`")]
 pub const FRAME_BEATS_MAX: u32 = FRAME_ROUNDS_MAX;
 /// The former name of [`STALLED_ROUNDS_MAX`].
-#[deprecated(note = "renamed to `STALLED_ROUNDS_MAX`")]
+#[deprecated(since = "0.1.1", note = "renamed to `STALLED_ROUNDS_MAX`")]
 pub const STALLED_BEATS_MAX: u32 = STALLED_ROUNDS_MAX;
 /// The former name of [`REFUSAL_LINES_PER_ROUND_MAX`].
-#[deprecated(note = "renamed to `REFUSAL_LINES_PER_ROUND_MAX`")]
+#[deprecated(since = "0.1.1", note = "renamed to `REFUSAL_LINES_PER_ROUND_MAX`")]
 pub const REFUSAL_LINES_PER_BEAT_MAX: u32 = REFUSAL_LINES_PER_ROUND_MAX;
 /// Steps after the start during which the tables of a split `scan` are checked after each step, while they are small.
 pub const GUARD_EAGER_STEPS: u64 = 256;

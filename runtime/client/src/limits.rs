@@ -70,5 +70,5 @@ pub const REJOIN_REDIAL_MAX: Duration = Duration::from_millis(200);
 pub const UNWRITTEN_NS_MAX: u64 = 500_000;
 
 /// The former name of [`CONFIGURATIONS_MAX`].
-#[deprecated(note = "renamed to `CONFIGURATIONS_MAX`")]
+#[deprecated(since = "0.1.1", note = "renamed to `CONFIGURATIONS_MAX`")]
 pub const WAYS_MAX: usize = CONFIGURATIONS_MAX;

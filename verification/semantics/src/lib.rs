@@ -52,35 +52,35 @@ pub use trace::{Event, format_trace};
 pub use value::Value;
 
 /// The former name of [`CallResult`].
-#[deprecated(note = "renamed to `CallResult`")]
+#[deprecated(since = "0.1.1", note = "renamed to `CallResult`")]
 pub type Called = CallResult;
 
 /// The former name of [`Comparison`].
-#[deprecated(note = "renamed to `Comparison`")]
+#[deprecated(since = "0.1.1", note = "renamed to `Comparison`")]
 pub type Compared = Comparison;
 
 /// The former name of [`Message`].
-#[deprecated(note = "renamed to `Message`")]
+#[deprecated(since = "0.1.1", note = "renamed to `Message`")]
 pub type Letter = Message;
 
 /// The former name of [`ProcessId`].
-#[deprecated(note = "renamed to `ProcessId`")]
+#[deprecated(since = "0.1.1", note = "renamed to `ProcessId`")]
 pub type Place = ProcessId;
 
 /// The former name of [`NativeClosures`].
-#[deprecated(note = "renamed to `NativeClosures`")]
+#[deprecated(since = "0.1.1", note = "renamed to `NativeClosures`")]
 pub type Registry = NativeClosures;
 
 /// The former name of [`InterpretError`].
-#[deprecated(note = "renamed to `InterpretError`")]
+#[deprecated(since = "0.1.1", note = "renamed to `InterpretError`")]
 pub type Trouble = InterpretError;
 
 /// The former name of [`EvalContext`].
-#[deprecated(note = "renamed to `EvalContext`")]
+#[deprecated(since = "0.1.1", note = "renamed to `EvalContext`")]
 pub type World<'c> = EvalContext<'c>;
 
 /// The former name of [`format_trace`].
-#[deprecated(note = "renamed to `format_trace`")]
+#[deprecated(since = "0.1.1", note = "renamed to `format_trace`")]
 pub fn written(trace: &[Event], store: &Store) -> String {
     format_trace(trace, store)
 }

@@ -48,10 +48,10 @@ pub use processes::Companions;
 pub use random::random;
 pub use report::{FailedSeed, Report};
 /// The former name of [`FailedSeed`].
-#[deprecated(note = "renamed to `FailedSeed`")]
+#[deprecated(since = "0.1.1", note = "renamed to `FailedSeed`")]
 pub type Violated = FailedSeed;
 /// The former name of [`SimulatedProgram`].
-#[deprecated(note = "renamed to `SimulatedProgram`")]
+#[deprecated(since = "0.1.1", note = "renamed to `SimulatedProgram`")]
 pub type Subject = SimulatedProgram;
 
 pub use program::{Claim, SimulatedProgram, encoded, hexadecimal, text};

@@ -98,7 +98,7 @@ impl Subset {
     }
 
     /// Returns whether the initial state that `init` creates contains a table.
-    #[deprecated(note = "use `scan_has_table`, which also reads the type that the step states")]
+    #[deprecated(since = "0.1.3", note = "use `scan_has_table`, which also reads the type that the step states")]
     pub fn has_table(&self, init: &str) -> bool {
         self.scan_has_table(init, "|_, _, _| ()")
     }

@@ -106,7 +106,7 @@ pub fn find_with(program: &Program, streams: &[Stream], scope: Scope<'_>, condit
 }
 
 /// Returns `combiners`, with each moved before the `send` that it follows if that is allowed.
-#[deprecated = "`Combiners` offers each combiner both at its receiver and at its sender"]
+#[deprecated(since = "0.1.5", note = "`Combiners` offers each combiner both at its receiver and at its sender")]
 pub fn at_senders(program: &Program, streams: &[Stream], scope: Scope<'_>, combiners: &[Combiner]) -> Vec<Combiner> {
     let finder = Finder::new(program, streams, scope);
     combiners.iter().map(|combiner| finder.at_sender(combiner.clone()).unwrap_or_else(|| combiner.clone())).collect()

@@ -24,13 +24,13 @@ pub use violation::{Violation, ViolationKind};
 pub use witness::RunStep;
 
 /// The former name of [`RunStep`].
-#[deprecated(note = "renamed to `RunStep`")]
+#[deprecated(since = "0.1.1", note = "renamed to `RunStep`")]
 pub type Act = RunStep;
 /// The former name of [`ViolationKind`].
-#[deprecated(note = "renamed to `ViolationKind`")]
+#[deprecated(since = "0.1.1", note = "renamed to `ViolationKind`")]
 pub type Flaw = ViolationKind;
 /// The former name of [`Segment`].
-#[deprecated(note = "renamed to `Segment`")]
+#[deprecated(since = "0.1.1", note = "renamed to `Segment`")]
 pub type Moment = Segment;
 
 use crate::layout::Role;
