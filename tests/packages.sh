@@ -27,7 +27,7 @@ unpack() {
     local archive directory file
     mkdir -p "$1"
     rm -rf "$CARGO_TARGET_DIR/package" "$1"/suki-*
-    (cd "$repository" && cargo package --quiet --locked --workspace --no-verify --allow-dirty)
+    (cd "$repository" && cargo package --quiet --locked --workspace --exclude 'suki-*-tests' --no-verify --allow-dirty)
     # These two are never published.
     rm "$CARGO_TARGET_DIR"/package/suki-{baselines,examples}-*.crate
     for archive in "$CARGO_TARGET_DIR"/package/*.crate; do

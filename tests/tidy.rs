@@ -174,7 +174,7 @@ fn the_witnesses_do_not_depend_on_the_physical_plan() {
 fn the_list_of_crates_is_complete() {
     let workspace = std::fs::read_to_string(root().join("Cargo.toml")).expect("it is there");
     let members = workspace.lines().find(|line| line.starts_with("members")).expect("it has members");
-    assert_eq!(members.matches('"').count() / 2, ARROWS.len());
+    assert_eq!(members.matches('"').count() / 2 - members.matches("\"tests/").count(), ARROWS.len());
     for (krate, _) in ARROWS {
         assert!(members.contains(&format!("\"{krate}\"")), "{krate}");
         assert!(manifest(krate).contains("[lints]\nworkspace = true"), "{krate} does not have the lints of all");

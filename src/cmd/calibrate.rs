@@ -37,6 +37,12 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     let out = args.out.as_deref().unwrap_or(Path::new("-"));
     deliver::check_file("--out", out)?;
     let disk = disk_directory(args)?;
+    if cfg!(debug_assertions) {
+        ui.warning(
+            "this build of suki-opt is not optimized, so the measured costs will be too high",
+            "use `cargo run --release -- calibrate`, or an installed suki-opt",
+        );
+    }
     let live = ui.live();
     let measured = measure(&disk, &mut |what| live.say(what));
     drop(live);

@@ -8,7 +8,11 @@ fn a_target_comes_out() {
     let path = scratch("calibrated.toml", "");
     let word = path.to_str().expect("it is UTF-8");
     let run = suki_opt(&["calibrate", "--out", word, "--name", "here", "--data", env!("CARGO_TARGET_TMPDIR")]);
-    assert_eq!((run.code, run.stdout.as_str(), run.stderr.as_str()), (0, "", ""));
+    assert_eq!((run.code, run.stdout.as_str()), (0, ""));
+    assert!(
+        if cfg!(debug_assertions) { run.stderr.contains("is not optimized") } else { run.stderr.is_empty() },
+        "{run:?}"
+    );
     let target = Target::parse(&std::fs::read_to_string(&path).expect("it was written")).expect("it is a target");
     assert_eq!((target.name.as_str(), target.isolation, target.machine.share), ("here", Isolation::Process, 1.0));
     assert!(target.machine.cores >= 1.0);

@@ -19,7 +19,6 @@ mod egraph_picture;
 mod errors;
 mod fmt;
 mod generate;
-mod generated;
 mod help;
 mod json;
 mod lsp;

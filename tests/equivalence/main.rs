@@ -34,7 +34,7 @@ const PROGRAMS_PER_USE: u64 = 50;
 const SEEDS_PER_PROGRAM: u64 = 10;
 
 fn root() -> &'static Path {
-    Path::new(env!("CARGO_MANIFEST_DIR"))
+    Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../.."))
 }
 
 fn read(file: &str) -> String {

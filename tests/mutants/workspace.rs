@@ -9,8 +9,19 @@ use std::process::Command;
 use std::sync::LazyLock;
 
 /// The folders that are copied, with the crates that are nested in them.
-const FOLDERS: [&str; 8] =
-    ["ir", "rewrites", "cost-model", "optimizer", "runtime", "verification", "codegen/physical", "codegen/calls"];
+const FOLDERS: [&str; 9] = [
+    "ir",
+    "rewrites",
+    "cost-model",
+    "optimizer",
+    "runtime",
+    "verification",
+    "codegen/physical",
+    "codegen/calls",
+    TESTS,
+];
+/// The package that builds the integration tests of these crates.
+const TESTS: &str = "tests/planner";
 /// A file and a folder outside these crates that they include.
 const INCLUDED: (&str, &str) = ("book/src/library.md", "tests/errors");
 /// Optimizing would take longer than the few tests that are run.
@@ -26,7 +37,11 @@ static EXECUTABLES: LazyLock<BTreeMap<(String, String), PathBuf>> = LazyLock::ne
 /// Returns a command that runs the test that `mutant` names, with no bug switched on. The first call builds the workspace.
 pub fn test_of(mutant: &Mutant) -> Command {
     let (target, test) = target_and_test(mutant);
-    let folder = if planner::is_here(mutant) { "" } else { mutant.tested_in.as_deref().unwrap_or(mutant.package()) };
+    let folder = match target {
+        _ if planner::is_here(mutant) => "",
+        "lib" => mutant.tested_in.as_deref().unwrap_or(mutant.package()),
+        _ => TESTS,
+    };
     let executable = EXECUTABLES.get(&(folder.to_string(), target.to_string()));
     let mut command = Command::new(executable.unwrap_or_else(|| panic!("`{folder}` has no test target {target}")));
     command
@@ -81,9 +96,10 @@ fn copy(mutants: &[Mutant]) {
 fn manifest() -> String {
     let text = read(&root().join("Cargo.toml"));
     let (head, _) = text.split_once("\n[package]\n").expect("the workspace comes first");
-    let line = |line: &str| match line.starts_with("members = ") {
-        true => format!("members = {CRATES:?}\ndefault-members = {:?}\n", [&["."], &CRATES[..]].concat()),
-        false => format!("{line}\n"),
+    let members = [&[".", TESTS], &CRATES[..]].concat();
+    let line = |line: &str| match line.split_once(" = ") {
+        Some((key @ ("members" | "default-members"), _)) => format!("{key} = {members:?}\n"),
+        _ => format!("{line}\n"),
     };
     let inherited = ["suki-driver", "suki-ir", "suki-subset", "serde_json", "syn", "mimalloc"]
         .map(|name| format!("{name}.workspace = true\n"));
@@ -96,12 +112,10 @@ fn manifest() -> String {
     )
 }
 
-/// Removes our own crates from the dev-dependencies, since not all are copied. Tests that kill bugs need only the planner.
+/// Removes our own crates from the dev-dependencies, since not all are copied.
 fn without_test_crates(manifest: &str) -> String {
     let (own, tests) = manifest.split_once("[dev-dependencies]\n").unwrap_or((manifest, ""));
-    let is_planner = |line: &str| line.starts_with("suki-cost-model") || line.starts_with("suki-optimizer");
-    let tests =
-        tests.lines().filter(|line| !line.starts_with("suki-") || is_planner(line)).map(|line| format!("{line}\n"));
+    let tests = tests.lines().filter(|line| !line.starts_with("suki-")).map(|line| format!("{line}\n"));
     format!("{own}[dev-dependencies]\n{}", tests.collect::<String>())
 }
 

@@ -22,7 +22,7 @@ fn is_linearizable(report: &Value) {
     assert_eq!((&checked["verdict"], &checked["operations"]), (&"holds".into(), &2_000.into()), "{report}");
 }
 
-/// `tests/cli/generated.rs` runs the plan.
+/// `tests/system/generated.rs` runs the plan.
 #[test]
 fn voting() {
     let source = check("voting", &["examples/voting.ir", "--plan", "source", "--tcp", "--flush", "each"]);

@@ -16,6 +16,7 @@ mod emit;
 mod epochs;
 mod examples;
 mod faults;
+mod generated;
 mod hosts;
 mod instructions;
 mod interrupt;

@@ -2,12 +2,14 @@
 
 use super::root;
 use serde_json::Value;
+use std::collections::BTreeSet;
+use std::path::Path;
 use std::process::Command;
 
-/// Runs cargo without the network, and returns its output.
+/// Runs cargo, and returns its output. After a plain `cargo test`, it may have to download the dependencies of other members.
 fn cargo(args: &[&str]) -> String {
     let mut cargo = Command::new(env!("CARGO"));
-    let output = cargo.args(args).args(["--offline", "--locked"]).current_dir(root()).output().expect("cargo starts");
+    let output = cargo.args(args).arg("--locked").current_dir(root()).output().expect("cargo starts");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).expect("cargo prints UTF-8")
 }
@@ -67,4 +69,46 @@ fn rust_programs_compile_rustls_only_with_the_tls_feature() {
         tree.lines().any(|line| line.starts_with("rustls ") || line.starts_with("ring "))
     };
     assert_eq!([has_rustls(""), has_rustls("tls")], [false, true]);
+}
+
+/// Returns each package below the selected members with its features, once for each set of features that it is built with.
+fn features(selection: &[&str]) -> BTreeSet<String> {
+    let tree = cargo(&[&["tree", "--prefix", "none", "--format", "{p}: {f}"], selection].concat());
+    tree.lines().map(|line| line.trim_end_matches(" (*)").to_string()).collect()
+}
+
+/// One more feature of a dependency would compile it again, and every crate above it.
+#[test]
+fn the_commands_of_the_readme_and_the_gate_resolve_equal_features() {
+    let package = |line: &String| line.rsplit_once(':').map(|(package, _)| package.to_string());
+    let [run, test, all] = [&["--edges", "no-dev"][..], &[], &["--workspace"]].map(features);
+    let (binary, tests) = (["-p", "suki-opt", "--edges", "no-dev"], ["-p", "suki-opt", "-p", "suki-planner-tests"]);
+    for (first, second, built) in [(&run, &test, binary), (&test, &all, tests)] {
+        let built: BTreeSet<_> = features(&built).iter().map(package).collect();
+        assert!(built.len() > 100 && first.len() > 100);
+        let changed: BTreeSet<_> = first.difference(second).map(package).filter(|it| built.contains(it)).collect();
+        let lines: Vec<_> = first.symmetric_difference(second).filter(|it| changed.contains(&package(it))).collect();
+        assert!(lines.is_empty(), "enable the missing features in tests/compiled/Cargo.toml: {lines:#?}");
+    }
+}
+
+/// Cargo does not find the tests of a package that has `autotests = false`.
+#[test]
+fn every_integration_test_is_the_source_of_one_target() {
+    let metadata = cargo(&["metadata", "--format-version", "1", "--no-deps"]);
+    let metadata: Value = serde_json::from_str(&metadata).expect("it is JSON");
+    let packages = metadata["packages"].as_array().expect("it lists packages");
+    let path = |value: &Value| Path::new(value.as_str().expect("it is a path")).canonicalize().expect("it exists");
+    let targets = packages.iter().flat_map(|package| package["targets"].as_array().expect("it lists targets"));
+    let sources: Vec<_> = targets.map(|target| path(&target["src_path"])).collect();
+    for package in packages {
+        let entries = std::fs::read_dir(path(&package["manifest_path"]).with_file_name("tests"));
+        for entry in entries.into_iter().flatten().flatten().map(|entry| entry.path()) {
+            let file = if entry.is_dir() { entry.join("main.rs") } else { entry };
+            if file.exists() && file.extension().is_some_and(|it| it == "rs") {
+                let count = sources.iter().filter(|source| **source == file).count();
+                assert_eq!(count, 1, "list {} once, in Cargo.toml or tests/planner/Cargo.toml", file.display());
+            }
+        }
+    }
 }

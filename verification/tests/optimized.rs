@@ -15,7 +15,7 @@ fn program(text: &str) -> Program {
 }
 
 fn example(name: &str) -> Program {
-    let path = format!("{}/../examples/{name}.ir", env!("CARGO_MANIFEST_DIR"));
+    let path = format!("{}/../../examples/{name}.ir", env!("CARGO_MANIFEST_DIR"));
     program(&std::fs::read_to_string(path).expect("the examples are there"))
 }
 

@@ -175,7 +175,7 @@ impl Source {
 impl Corpus {
     /// The examples, and the wrong programs of the tests.
     pub fn load() -> Self {
-        let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+        let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
         let mut programs = Vec::new();
         for folder in ["examples", "tests/errors"] {
             let entries = std::fs::read_dir(root.join(folder)).expect("the folder is there").flatten();

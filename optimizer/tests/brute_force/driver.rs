@@ -83,7 +83,7 @@ fn examples_are_closed() {
 #[test]
 fn wide_programs_are_closed() {
     for name in ["payload", "papers", "ballots", "prices"] {
-        let path = format!("{}/tests/programs/{name}.ir", env!("CARGO_MANIFEST_DIR"));
+        let path = format!("{}/../../optimizer/tests/programs/{name}.ir", env!("CARGO_MANIFEST_DIR"));
         check(name, &std::fs::read_to_string(path).expect("the programs are there"));
     }
 }

@@ -1,6 +1,6 @@
 //! The search against all plans of small random programs. A campaign checks a given number of programs, starting at a seed:
 //!
-//! `SUKI_PROGRAMS=10000 SUKI_SEED=1000 cargo test -p suki-optimizer --release --test brute_force campaign -- --ignored --nocapture`
+//! `SUKI_PROGRAMS=10000 SUKI_SEED=1000 cargo test --release --test brute_force campaign -- --ignored --nocapture`
 #![allow(missing_docs)]
 
 #[path = "../support/mod.rs"]

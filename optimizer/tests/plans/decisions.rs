@@ -91,7 +91,7 @@ fn a_store_grows_with_its_machines() {
 /// A helper that would gain one percent is not worth its machine.
 #[test]
 fn every_machine_adds_throughput() {
-    let path = format!("{}/../benches/programs/paxos_steady.ir", env!("CARGO_MANIFEST_DIR"));
+    let path = format!("{}/../../benches/programs/paxos_steady.ir", env!("CARGO_MANIFEST_DIR"));
     let text = std::fs::read_to_string(path).expect("it is there");
     let found = plan(&text, &cluster(), &goal(20));
     let fewer = plan(&text, &cluster(), &goal(found.after.machines as u32 - 1));

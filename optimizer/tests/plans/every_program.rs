@@ -1,7 +1,7 @@
 //! Every valid program gets a plan that the checker accepts, and never one that is predicted to be slower than the program.
 //! A campaign checks a given number of programs, starting at a seed:
 //!
-//! `SUKI_PROGRAMS=10000 SUKI_SEED=1000 cargo test -p suki-optimizer --test plans every_program -- --ignored --nocapture`
+//! `SUKI_PROGRAMS=10000 SUKI_SEED=1000 cargo test --test plans every_program -- --ignored --nocapture`
 
 use crate::support::random::Random;
 use crate::support::written::{ROWS, Step, text};

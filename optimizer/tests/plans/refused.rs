@@ -39,7 +39,7 @@ fn prove(program: &Program, outcome: &Outcome) -> Result<(), Vec<Objection>> {
 
 #[test]
 fn a_program_may_replace_itself() {
-    let folders = ["../examples", "tests/programs"];
+    let folders = ["../../examples", "../../optimizer/tests/programs"];
     let mut count = 0;
     for file in folders.into_iter().flat_map(|folder| std::fs::read_dir(folder).unwrap()) {
         let path = file.unwrap().path();

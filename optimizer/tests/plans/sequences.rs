@@ -10,7 +10,7 @@ use suki_optimizer::Outcome;
 use suki_rewrites::Distribution;
 
 pub fn program(name: &str) -> String {
-    let path = format!("{}/tests/programs/{name}.ir", env!("CARGO_MANIFEST_DIR"));
+    let path = format!("{}/../../optimizer/tests/programs/{name}.ir", env!("CARGO_MANIFEST_DIR"));
     std::fs::read_to_string(path).expect("the programs are there")
 }
 

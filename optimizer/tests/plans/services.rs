@@ -11,7 +11,7 @@ const MEAN_MIN: f64 = 8.0;
 
 /// The programs of a folder beside this one, with their names.
 fn programs(folder: &str) -> Vec<(String, String)> {
-    let folder = format!("{}/tests/{folder}", env!("CARGO_MANIFEST_DIR"));
+    let folder = format!("{}/../../optimizer/tests/{folder}", env!("CARGO_MANIFEST_DIR"));
     let files =
         std::fs::read_dir(folder).expect("the programs are there").map(|file| file.expect("it can be read").path());
     let mut files: Vec<_> = files.collect();
@@ -44,7 +44,8 @@ fn programs_gain_without_advice() {
 #[test]
 fn state_behind_logs_and_slots_is_split_by_key() {
     let check = |file: &str, least: f64| {
-        let text = std::fs::read_to_string(format!("{}/{file}.ir", env!("CARGO_MANIFEST_DIR"))).expect("it is there");
+        let text = std::fs::read_to_string(format!("{}/../../optimizer/{file}.ir", env!("CARGO_MANIFEST_DIR")))
+            .expect("it is there");
         let outcome = checked(&Ask { flush: Flush::Turn, ..Ask::machines(20) }, &text);
         assert!(gain(&outcome) > least, "{}\n{}", gain(&outcome), outcome.plan);
     };

@@ -9,7 +9,7 @@ use suki_verification::check;
 /// The plan of a program of `tests/programs`, checked.
 #[track_caller]
 fn plan(name: &str, machines: u32) -> Outcome {
-    let path = format!("{}/tests/programs/{name}.ir", env!("CARGO_MANIFEST_DIR"));
+    let path = format!("{}/../../optimizer/tests/programs/{name}.ir", env!("CARGO_MANIFEST_DIR"));
     let text = std::fs::read_to_string(path).expect("the programs are there");
     let outcome = Ask::machines(machines).of(&text);
     if let Err(refusals) = check(&read(&text).0, &outcome.plan, &outcome.certificate) {

@@ -11,7 +11,8 @@ fn planned(text: &str) -> Outcome {
 }
 
 fn case(name: &str) -> String {
-    std::fs::read_to_string(format!("{}/tests/cases/{name}.ir", env!("CARGO_MANIFEST_DIR"))).expect("read the case")
+    std::fs::read_to_string(format!("{}/../../optimizer/tests/cases/{name}.ir", env!("CARGO_MANIFEST_DIR")))
+        .expect("read the case")
 }
 
 #[track_caller]
@@ -83,7 +84,7 @@ fn traps_keep_their_state_on_one_instance() {
 
 #[test]
 fn tables_are_partitioned_without_a_stated_key() {
-    let folder = format!("{}/tests/untuned", env!("CARGO_MANIFEST_DIR"));
+    let folder = format!("{}/../../optimizer/tests/untuned", env!("CARGO_MANIFEST_DIR"));
     for file in std::fs::read_dir(folder).expect("list the programs") {
         let text = std::fs::read_to_string(file.expect("list the programs").path()).expect("read the program");
         let outcome = planned(&text);

@@ -43,7 +43,7 @@ pub fn target(name: &str) -> Target {
 
 /// The text of a program of the folder of examples.
 pub fn example(name: &str) -> String {
-    let path = format!("{}/../examples/{name}.ir", env!("CARGO_MANIFEST_DIR"));
+    let path = format!("{}/../../examples/{name}.ir", env!("CARGO_MANIFEST_DIR"));
     std::fs::read_to_string(path).expect("the examples are there")
 }
 

@@ -171,7 +171,7 @@ const OF_THE_DESIGN: usize = 22;
 
 #[test]
 fn every_trap_is_shown() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let traps = super::all();
     let mut missing = Vec::new();
     for (what, shown) in INVENTORY {

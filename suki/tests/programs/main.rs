@@ -23,6 +23,7 @@ mod freeing;
 mod guards;
 mod identity;
 mod members;
+mod open_orders;
 mod outside;
 mod plans;
 mod protocols;

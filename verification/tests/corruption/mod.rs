@@ -22,7 +22,7 @@ pub struct Proof {
 impl Proof {
     /// What the optimizer finds for an example.
     pub fn of(name: &str) -> Proof {
-        let path = format!("{}/../examples/{name}.ir", env!("CARGO_MANIFEST_DIR"));
+        let path = format!("{}/../../examples/{name}.ir", env!("CARGO_MANIFEST_DIR"));
         let (source, _) = parse(&std::fs::read_to_string(path).expect("the examples are there"));
         let target = Target::shipped("emulated-cluster").expect("it is shipped");
         let found = optimize(&source, &Profile::default(), &target, &Goal::default()).expect("a plan");

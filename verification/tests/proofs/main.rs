@@ -38,7 +38,7 @@ fn conditions() -> Vec<String> {
 }
 
 fn folder() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("proofs")
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../verification/proofs")
 }
 
 /// Builds the proofs in `folder` with some goals, in the directory `out`, which keeps what is built.
@@ -157,7 +157,7 @@ fn copy_folder(from: &Path, to: &Path) {
 /// What the book names is there: `File.theorem` in words of code.
 #[test]
 fn the_book_names_theorems() {
-    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../book/src/proofs.md");
+    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../book/src/proofs.md");
     let page = std::fs::read_to_string(page).expect("read the page");
     let sources = source::read(&folder());
     let file_of = |source: &source::Source| source.module.rsplit('.').next().unwrap_or_default().to_string();

@@ -16,7 +16,7 @@ pub fn program(text: &str) -> Program {
 
 /// A program of the folder of examples.
 pub fn example(name: &str) -> String {
-    let path = format!("{}/../examples/{name}.ir", env!("CARGO_MANIFEST_DIR"));
+    let path = format!("{}/../../examples/{name}.ir", env!("CARGO_MANIFEST_DIR"));
     std::fs::read_to_string(path).expect("the examples are there")
 }
 

@@ -51,7 +51,7 @@ fn accepted_plans_refine_their_sources() {
     campaign(200);
 }
 
-/// `SUKI_PROGRAMS=5000 SUKI_SEED=1 cargo test --release -p suki-meaning --test generated -- --ignored --nocapture`
+/// `SUKI_PROGRAMS=5000 SUKI_SEED=1 cargo test --release --test generated -- --ignored --nocapture`
 #[test]
 #[ignore = "campaign: runs as long as SUKI_PROGRAMS specifies"]
 fn a_long_campaign_finds_that_accepted_plans_refine_their_sources() {

@@ -190,9 +190,5 @@ fn check_page(head: &str, rows: &str) {
         std::fs::write(&path, format!("{}{rows}{}", &page[..start], &page[end..])).expect("it can be written");
         return;
     }
-    assert_eq!(
-        &page[start..end],
-        rows,
-        "README.md is outdated: SUKI_BLESS=1 cargo test -p suki-meaning --test mutants"
-    );
+    assert_eq!(&page[start..end], rows, "README.md is outdated: SUKI_BLESS=1 cargo test --test mutants");
 }

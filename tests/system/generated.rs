@@ -1,4 +1,4 @@
-//! The one program that the default tier builds, so that it covers the whole path from the source text to real processes.
+//! The gate runs this test, because it covers the whole path from the source text to real processes.
 
 use crate::support::runs::{check, instances};
 
