@@ -5,6 +5,8 @@ mod build;
 mod campaign;
 mod coverage;
 mod edits;
+#[path = "../support/executables.rs"]
+mod executables;
 mod fragments;
 mod generated;
 mod generator;

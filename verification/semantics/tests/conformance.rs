@@ -60,3 +60,14 @@ fn a_difference_is_found_and_made_small() {
         );
     }
 }
+
+#[test]
+fn a_difference_behind_an_open_order_is_neither_a_match_nor_a_violation() {
+    let program = program(&TEXT.replace("y.map(", "y.cross_product(y).arrival_order().map(|x| x.0).map("));
+    let [send, output] = ["send", "output"]
+        .map(|name| program.operator_ids().find(|id| program.operator(*id).op.name() == name).expect(name));
+    let (mut code, mut closures) = (ByHand { send, output, mistake: None }, native_closures());
+    let error = compare(&program, &numbers("in", &[1, 2]), 0, 100, &mut code, &mut EvalContext::new(&mut closures))
+        .unwrap_err();
+    assert!(error.needs_compiled_code() && error.to_string().contains("`cross_product`"), "{error}");
+}

@@ -5,6 +5,7 @@
 
 mod schedule;
 
+use crate::layout::{InstanceIx, Layout, reached};
 use crate::machine::{Machine, Sent};
 use crate::shrink::{self, Recording};
 use crate::{Bounds, Choices, EvalContext, InterpretError, Recorded, Seeded, Value};
@@ -156,6 +157,13 @@ fn side_by_side(
         comparison.turns += 1;
         comparison.letters += reference.len();
         if reference != generated_messages {
+            if let Some(op) = next.instances.iter().find_map(|instance| open_order(&machine.layout, *instance)) {
+                return Err(InterpretError::needing_compiled_code(format!(
+                    "they differ at {}, where an `arrival_order` may take the results of a `{}` in any order",
+                    name(program, place),
+                    op.name()
+                )));
+            }
             let turn = described(program, comparison.turns, place, arrivals);
             let (reference, generated) = (written(program, &reference), written(program, &generated_messages));
             comparison.difference = Some(Difference { turn, reference, generated });
@@ -163,6 +171,24 @@ fn side_by_side(
         }
     }
     Ok(comparison)
+}
+
+/// Returns an operator whose results an `arrival_order` of the same instance observes, in an order that each implementation may choose.
+fn open_order<'p>(layout: &Layout<'p>, instance: InstanceIx) -> Option<&'p Op> {
+    let is_observer = |id: &OperatorId| {
+        *layout.op(*id) == Op::ArrivalOrder && layout.runs_at(*id) == layout.instances[instance].location
+    };
+    let inputs =
+        |id| if layout.op(id).target().is_some() { Vec::new() } else { layout.program.operator(id).inputs.clone() };
+    let is_open = |id: &OperatorId| {
+        let operator = &layout.operators[id.index()];
+        matches!(operator.op, Op::Join { .. } | Op::CrossProduct)
+            || operator.keyed && operator.op.kind() == Kind::Aggregate
+    };
+    reached(layout.program.operator_ids().filter(is_observer).collect(), inputs)
+        .into_iter()
+        .find(is_open)
+        .map(|id| layout.op(id))
 }
 
 /// Describes a turn by its process and its arrivals.
