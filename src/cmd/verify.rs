@@ -73,7 +73,7 @@ pub struct Args {
     beats: u32,
 
     /// A process or member that may crash at any time, together with its helpers, or the location of the clients, of which any one may
-    /// crash; may be repeated [default: none in the model checks, and any one in the random schedules]
+    /// crash; may be repeated [default: none in the model checks, and all in the random schedules]
     #[arg(long, value_name = "NAME|NAME[MEMBER]")]
     crash: Vec<String>,
 

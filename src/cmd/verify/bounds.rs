@@ -29,13 +29,13 @@ pub fn explored(args: &Args, source: &Server) -> Result<Bounds, InterpretError> 
     })
 }
 
-/// Returns the bounds of the random schedules. Without `--crash`, any one member or client that both programs have may crash.
+/// Returns the bounds of the random schedules. Without `--crash`, a client and all members that both programs have may crash.
 pub fn scheduled(args: &Args, source: &Program, plan: &Program) -> Bounds {
     let (mut bounds, mut random) = (with_crashes(args, source, CLIENTS), Seeded::new(args.seed));
     if args.crash.is_empty() {
         let of_plan = members(plan, 1);
         bounds.crashes = members(source, 1).into_iter().filter(|member| of_plan.contains(member)).collect();
-        bounds.crashes_max = 1;
+        bounds.crashes_max = u32::MAX;
     }
     let randoms = (0..8).map(|small| if small < 4 { small } else { random.next_u64() }).collect();
     Bounds { inputs: vec![Vec::new(); CLIENTS as usize], beats_max: u32::MAX, randoms, ..bounds }

@@ -39,16 +39,20 @@ fn a_wrong_plan_is_refuted_with_few_states_of_the_source() {
     }
 }
 
-/// Replays six requests, while `a` or a member may crash. The statements compute `out` from the numbers `x`.
+/// Replays six requests, while `a` or two members may crash. The statements compute `out` from the numbers `x`.
 fn replayed(source: &str, plan: &str) -> Replayed {
+    replayed_with(2, source, plan)
+}
+
+fn replayed_with(crashes_max: u32, source: &str, plan: &str) -> Replayed {
     let [source, plan] = [source, plan].map(|statements| {
         program(&format!(
             "process a; process b; cluster m[3]; external clients; let x = clients.input::<u64>(\"in\").send(a).map(|x| x.1);
             {statements} clients.output(\"out\", out.map(|x| (0, x)));"
         ))
     });
-    let crashes = vec![("a".into(), 0), ("m".into(), 1)];
-    let bounds = Bounds { crashes, crashes_max: 1, beats_max: 2, ..numbers("in", &[1, 2, 3, 4, 5, 6]) };
+    let crashes = vec![("a".into(), 0), ("m".into(), 0), ("m".into(), 1), ("m".into(), 2)];
+    let bounds = Bounds { crashes, crashes_max, beats_max: 2, ..numbers("in", &[1, 2, 3, 4, 5, 6]) };
     let budget = Budget { schedules: 60, source_states_max: 2_000, ..Budget::default() };
     replay(&source, &plan, &bounds, None, &budget, &mut EvalContext::new(&mut native_closures()))
         .expect("no closure fails")
@@ -94,9 +98,12 @@ fn a_replicated_watermark_is_followed() {
 }
 
 #[test]
-fn a_lower_quorum_needs_one_request_and_one_crash() {
+fn another_quorum_is_refuted_with_the_fewest_crashes() {
     let quorum = |count: u32| format!("let out = x.broadcast(m).send(b).quorum(|key| *key, {count});");
     check_refuted(&quorum(3), &quorum(2), 2);
+    check_refuted(&quorum(2), &quorum(1), 3);
+    let at_members = |count: u32| quorum(count).replace("send(b)", "broadcast(m)");
+    check_refuted(&at_members(2), &at_members(3), 2);
 }
 
 #[test]
@@ -161,7 +168,8 @@ fn an_outage_shows_a_quorum_that_survives_too_much() {
     let quorum =
         |count: u32| format!("#[lossy] let sent = x.broadcast(m); let out = sent.send(b).quorum(|key| *key, {count});");
     check_matches(&quorum(2), &quorum(2));
-    check_refuted(&quorum(2), &quorum(1), 1);
+    let violation = replayed_with(0, &quorum(2), &quorum(1)).violation.expect("the plan is wrong");
+    assert_eq!(violation.trace.len(), 1, "{violation}");
 }
 
 #[test]

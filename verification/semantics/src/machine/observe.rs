@@ -143,6 +143,16 @@ impl Machine<'_> {
         self.layout.outputs.iter().all(|port| shown(port) || self.lost_some(state, port, context))
     }
 
+    /// Returns the state without the elements that were sent and not observed. The joins of lattices stay.
+    pub(crate) fn without_unobserved(&self, state: &State, store: &mut Store) -> State {
+        let mut state = state.clone();
+        for port in self.layout.outputs.iter().filter(|port| port.view != View::Lattice) {
+            let seen = store.part(state.0[port.slot], 0);
+            state.0[port.slot] = if seen == Store::EMPTY { seen } else { store.list(&[seen, Store::EMPTY]) };
+        }
+        state
+    }
+
     /// The outputs that may be observed next.
     ///
     /// # Errors

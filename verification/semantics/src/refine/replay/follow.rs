@@ -179,6 +179,12 @@ impl<'a, 'p> Follower<'a, 'p> {
                 node.moves = moves.into_iter().rev().map(|step| (step, 0)).collect();
                 break;
             }
+            // A crash may lose the outputs of its own phase, but the other members must still send theirs later.
+            let cleared = self.pair.source.machine.without_unobserved(&node.state, &mut context.store);
+            if cleared != *node.state && phase.crashes().next().is_none() {
+                break;
+            }
+            node.state = Rc::new(cleared);
             (node.position, node.used) = ((node.position.0 + 1, 0), UsedHints::default());
             node.offered = self.phases.get(node.position.0).map(|next| next.issued.clone()).unwrap_or_default();
         }
@@ -189,20 +195,15 @@ impl<'a, 'p> Follower<'a, 'p> {
     fn has_extra_output(&self, node: &Node, context: &EvalContext) -> bool {
         let (machine, phase) = (&self.pair.source.machine, &self.phases[node.position.0]);
         let is_extra = |event: &StepEvent| {
-            let &StepEvent::Output { id, element, .. } = event else { return false };
+            let &StepEvent::Output { id, from, element } = event else { return false };
             let layout = &machine.layout;
             let is_counted =
                 layout.outputs.iter().any(|port| port.id == id && !matches!(port.view, View::Set | View::Lattice));
             let is_sent = |(it, _): &(Observation, usize)| matches!(it, Observation::Output(Event::Out { element: sent, .. }) if *sent == element);
-            let mut ends = layout.at[layout.runs_at(id).index()].iter().copied().chain(machine.receiver(
-                id,
-                element,
-                &context.store,
-            ));
-            let crashes = || self.phases[..=node.position.0].iter().flat_map(Phase::crashes);
+            let mut ends = [from].into_iter().chain(machine.receiver(id, element, &context.store));
             is_counted
                 && !phase.observations[node.position.1..].iter().any(is_sent)
-                && !ends.any(|end| crashes().any(|who| layout.instances[end].crashed_by.contains(&who)))
+                && !ends.any(|end| phase.crashes().any(|who| layout.instances[end].crashed_by.contains(&who)))
         };
         phase.is_settled && node.events.iter().any(is_extra)
     }

@@ -53,12 +53,14 @@ impl Faults {
         let own: Vec<usize> =
             lossy.iter().copied().filter(|ix| plan.link(*ix).0 == member || plan.link(*ix).1 == member).collect();
         match random.choose(9) {
-            0..3 if !bounds.crashes.is_empty() => {
+            0..3 if !bounds.crashes.is_empty() && bounds.crashes_max > 0 => {
                 let preferred = entry.and_then(|instance| layout.instances[instance].crashed_by.first().copied());
-                let drawn = std::iter::repeat_with(|| random.choose(bounds.crashes.len()));
-                faults.victims = preferred.into_iter().chain(drawn).take(bounds.crashes_max as usize).collect();
-                faults.victims.sort_unstable();
-                faults.victims.dedup();
+                let has_several = bounds.crashes_max > 1 && random.choose(3) == 0;
+                faults.victims = if has_several {
+                    several_victims(bounds, random)
+                } else {
+                    vec![preferred.unwrap_or(random.choose(bounds.crashes.len()))]
+                };
             }
             3 | 4 if !own.is_empty() => {
                 // A quorum that is too small shows when a member reaches only one of its peers.
@@ -78,6 +80,22 @@ impl Faults {
         }
         faults
     }
+}
+
+/// Draws members that crash together: at least two of a cluster, but not all, which shows the size of its quorums. If no cluster has three
+/// members that may crash, draws two of any location.
+fn several_victims(bounds: &Bounds, random: &mut Seeded) -> Vec<usize> {
+    let all: Vec<usize> = (0..bounds.crashes.len()).collect();
+    let clusters: Vec<&[usize]> =
+        all.chunk_by(|a, b| bounds.crashes[*a].0 == bounds.crashes[*b].0).filter(|it| it.len() > 2).collect();
+    let (mut victims, count) = match clusters.get(random.choose(clusters.len())) {
+        Some(cluster) => (cluster.to_vec(), 2 + random.choose(cluster.len() - 2)),
+        None => (all.clone(), 2),
+    };
+    while victims.len() > count.min(bounds.crashes_max as usize) {
+        victims.swap_remove(random.choose(victims.len()));
+    }
+    victims
 }
 
 fn is_client(pair: &Pair, instance: InstanceIx) -> bool {
