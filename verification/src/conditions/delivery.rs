@@ -9,6 +9,7 @@ pub(super) mod claims;
 mod commits;
 mod items;
 mod key_order;
+mod released;
 mod senders;
 mod siblings;
 

@@ -6,6 +6,7 @@
 //! could pass between siblings at different partitions.
 
 use super::claims::has_one_result;
+use super::released::is_library_step;
 use super::{Broken, Classes, Flow, Graph, items, reached};
 use crate::conditions::{Keys, Placing};
 use crate::packing::{KEYED_RULE, RULE};
@@ -76,10 +77,11 @@ fn observes(source: &Graph<'_>, id: OperatorId) -> bool {
         let passes = matches!(source.flow(at), Flow::Choice | Flow::Each | Flow::Inspect);
         if passes { next(source, at) } else { Vec::new() }
     };
+    let is_exempt = |at| shape(source, at) == Shape::Keyed && is_library_step(source.op(at));
     // A sequence keeps its siblings adjacent, and a tick has taken them together.
     source.is_outside_ticks(id)
         && source.inputs(id).iter().all(|input| source.view.streams[input.index()].order == Order::None)
-        && reached([id], in_order).into_iter().any(|at| source.flow(at) == Flow::Scan)
+        && reached([id], in_order).into_iter().any(|at| source.flow(at) == Flow::Scan && !is_exempt(at))
 }
 
 /// Returns whether the entries of a keyed aggregate behind `id` are grouped again, so that one result may cover several keys.

@@ -1,0 +1,19 @@
+//! The steps of the library's Paxos, as programs of releases up to 0.1.4 contain them.
+//!
+//! These steps treat each event separately, so they do not need siblings together. Today's library says so with `unordered()`. Earlier
+//! ones did not, because a keyed `scan` had no such guarantee, and their stored plans must stay valid. The planner does not use this list.
+
+use suki_ir::Op;
+
+const STEPS: [&str; 5] = [
+    "replica.step(shard, news, out)",
+    "sequencer.step(shard, task, out)",
+    "proxy.step(shard, task, out)",
+    "log.step(shard, call, out)",
+    "tally.step(said, out)",
+];
+
+/// Returns whether the last closure of an operator calls one of these steps.
+pub(super) fn is_library_step(op: &Op) -> bool {
+    op.closures().last().is_some_and(|closure| STEPS.iter().any(|step| closure.text().contains(step)))
+}
