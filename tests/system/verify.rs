@@ -307,7 +307,7 @@ let audits = server.interval(1s).map(|_| Event::Audit(ClientId::new(0)));
 let results: (ClientId, (u64, u64)) = visits.union(audits).arrival_order()
     .scan(|| (BTreeMap::<u64, u64>::new(), 0u64, 1u64), |s, event, out| match event {
         Event::Visit(client, page) => { s.1 += s.2; s.0.insert(page, 1); out.push((client, (9, s.2))); }
-        Event::Audit(client) => { out.push((client, (s.1, s.0.len() as u64))); s.2 *= 10; }
+        Event::Audit(client) => { out.push((client, (s.1, s.0.len() as u64))); s.2 = s.2 * 10 % 1_000_003; }
     });
 clients.output("results", results.unordered());
 workload { drive("visits", |i, rng| i); observe("results", bag); }

@@ -108,6 +108,11 @@ fn a_supplied_plan_runs_its_own_items_on_real_values() {
         "{first}"
     );
 
+    assert_eq!(
+        with(["amount.min(CAP)", "amount.min(CAP) - 1 + 1"], "1")["verdict"],
+        "passed",
+        "a plan's arithmetic wraps"
+    );
     let panicked = with(["amount.min(CAP)", "assert!(amount < 900, \"too much\"); amount.min(CAP)"], "1");
     let text = panicked["refinement"]["violation"].as_str().unwrap_or_default();
     assert!(

@@ -178,7 +178,7 @@ impl<'r> Guide<'r> {
         match self.hint(decision, used, pair, &context.store) {
             Some(decided) => Rank::Hinted(decided, hint.unwrap_or(usize::MAX)),
             None if is_doomed => Rank::Contrary,
-            None if pair.is_endless => Rank::Late,
+            None if pair.is_endless || pair.source.keeps_extremum(decision.label) => Rank::Late,
             None => Rank::Unhinted,
         }
     }

@@ -234,6 +234,12 @@ impl Side<'_> {
         self.labels.contains(&Some(label))
     }
 
+    /// Returns whether a label is that of the snapshot of a `max` or `min`. The inputs that a combiner has removed may enter it last.
+    pub fn keeps_extremum(&self, label: usize) -> bool {
+        let own = self.labels.iter().zip(&self.machine.layout.operators).filter(|(other, _)| **other == Some(label));
+        own.filter_map(|(_, operator)| operator.running.as_ref()).any(|running| matches!(running.op, Op::Max | Op::Min))
+    }
+
     /// Returns whether a schedule may lose the messages of a queue although their sender is alive. That excludes the channels of a
     /// `#[rejoin]` member, because the interpreter would not report the loss to the program.
     pub fn is_lossy(&self, channel: ChannelIx) -> bool {

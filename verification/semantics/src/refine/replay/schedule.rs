@@ -20,7 +20,7 @@ const WAITING_ROUNDS_MAX: usize = 48;
 /// The most rounds between two events of a timer.
 const PERIOD_ROUNDS_MAX: u64 = 24;
 /// The durations of pauses and outages, in rounds.
-const FAULT_ROUNDS: [usize; 4] = [1, 3, 8, 28];
+const FAULT_ROUNDS: [usize; 4] = [2, 8, 32, 32];
 /// The most rounds before a member that can recover restarts.
 const DOWN_ROUNDS_MAX: usize = 3;
 
@@ -44,10 +44,11 @@ impl Faults {
             rounds: first_round..first_round + FAULT_ROUNDS[random.choose(FAULT_ROUNDS.len())],
             ..Faults::default()
         };
-        // The member that gets the first request is often a leader, whose failure is the most interesting one.
+        // The member that gets the first request is often a leader, whose failure begins an election if there are timers.
         let entry =
             layout.channels.iter().find(|channel| is_client(pair, channel.from) && !is_client(pair, channel.to));
-        let entry = entry.map(|channel| channel.to).filter(|_| random.choose(2) == 0);
+        let entry =
+            entry.map(|channel| channel.to).filter(|_| random.choose(4) < if pair.clocks.is_empty() { 1 } else { 3 });
         let member = entry.map_or(random.choose(pair.source_members), |instance| plan.members[instance]);
         let lossy: Vec<usize> = (0..layout.channels.len()).filter(|ix| plan.is_lossy(*ix)).collect();
         let own: Vec<usize> =
