@@ -84,7 +84,7 @@ fn announced(program: &Program, consumers: &[Vec<OperatorId>]) -> Vec<bool> {
     let mut open: Vec<OperatorId> = program.operator_ids().filter(|id| is_announcement(program, *id)).collect();
     while let Some(id) = open.pop() {
         if !std::mem::replace(&mut found[id.index()], true) {
-            let passes = |op: &Op| *op == Op::Union || op.kind() == Kind::Aggregate;
+            let passes = |op: &Op| matches!(op, Op::Union | Op::FlatMap(_)) || op.kind() == Kind::Aggregate;
             open.extend(
                 consumers[id.index()]
                     .iter()

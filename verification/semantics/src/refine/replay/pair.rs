@@ -200,7 +200,8 @@ fn describe(layout: &Layout) -> Vec<Option<Label>> {
             _ if layout.decides(id) => {
                 let only_reader =
                     |id: &OperatorId| Some(&consumers[id.index()]).filter(|all| all.len() == 1).map(|all| all[0]);
-                let chain = std::iter::successors(Some(id), only_reader).take(2);
+                let running = layout.operators[id.index()].running.as_ref().map(|_| layout.input(id, 0));
+                let chain = running.into_iter().chain(std::iter::successors(Some(id), only_reader).take(2));
                 let closure = chain.filter_map(|id| layout.op(id).closures().pop()).next();
                 let place = op.tick().map_or(here, |tick| program.tick(tick).name.clone());
                 (op.name(), place, format!("{} {}", element(), closure.map_or("", |it| it.text())))

@@ -11,6 +11,7 @@ use crate::layout::InstanceIx;
 use crate::machine::StepEvent;
 use crate::unique_ids::Issue;
 use crate::{Event, Step, Store};
+use suki_ir::barrier::is_announcement;
 use suki_ir::{Op, OperatorId, TickId};
 
 /// An event that is the same in both runs.
@@ -85,7 +86,7 @@ impl PhaseRecorder {
     pub fn add(&mut self, plan: &Side, events: &[StepEvent], issued: Vec<Issue>, store: &mut Store) {
         let layout = &plan.machine.layout;
         let parts = |instance: InstanceIx| layout.program.parts(layout.instances[instance].location) as usize;
-        let mut is_copy = false;
+        let (mut is_copy, mut is_rare) = (false, false);
         self.phase.issued.extend(issued);
         for (at, event) in events.iter().enumerate() {
             match (event, plan.choice(event, store)) {
@@ -99,18 +100,25 @@ impl PhaseRecorder {
                 }
                 (StepEvent::Take { channel, .. }, choice) => {
                     is_copy = matches!(layout.op(layout.channels[*channel].id), Op::Replicate { .. });
+                    is_rare = is_copy && is_announcement(layout.program, layout.channels[*channel].id);
                     self.phase.hints.extend(choice);
                 }
                 (StepEvent::Tick { tick, instance }, choice) => {
                     let entered = self.entered.extract_if(.., |(at, _)| *at == (*tick, *instance));
-                    self.phase.hints.extend(entered.map(|(_, choice)| choice).chain(choice));
+                    let is_earlier =
+                        |it: &&mut Replicated| layout.op(it.id).tick() == Some(*tick) && it.takers.contains(instance);
+                    let hints =
+                        self.replicated.iter_mut().rfind(is_earlier).map_or(&mut self.phase.hints, |it| &mut it.held);
+                    hints.extend(entered.map(|(_, choice)| choice).chain(choice));
                 }
                 (&StepEvent::Decided { id, position, instance, .. }, Some(choice)) if parts(instance) > 1 => {
                     let has_watermark = matches!(layout.op(id), Op::Join { .. } | Op::Quorum { .. });
                     let is_watermark = has_watermark && position + 1 == layout.program.operator(id).inputs.len();
                     let is_affected = !has_watermark || events.get(at + 1) == Some(&StepEvent::Ignored);
                     let earlier = self.replicated.iter().rposition(|it| it.id == id && it.takers.contains(&instance));
-                    if let Some(tick) = layout.op(id).tick() {
+                    if let Some(tick) =
+                        layout.op(id).tick().filter(|_| !is_rare || matches!(layout.op(id), Op::Batch(_)))
+                    {
                         self.entered.push(((tick, instance), choice));
                     } else if is_watermark || is_copy && !has_watermark {
                         self.add_copy(id, choice, instance, parts(instance));
