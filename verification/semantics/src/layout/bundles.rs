@@ -20,6 +20,10 @@ pub(super) fn share_queues(
     let is_outside = |id: &OperatorId| streams[id.index()].group().is_none();
     // A tick runs when it likes. It may delay a watermark, but data that passes one cannot stay in step.
     for bundle in delivery.bundles.iter().filter(|bundle| data_streams(program, bundle).iter().all(is_outside)) {
+        // A partition applies a rare event in the step in which it signals it.
+        if bundle.roots.iter().any(|root| suki_ir::barrier::is_announcement(program, *root)) {
+            continue;
+        }
         for id in bundle.local.iter().filter(|id| is_outside(id)) {
             let on_path = |reader: &OperatorId| bundle.streams.contains(reader) || bundle.ends.contains(reader);
             edges.extend(readers[id.index()].iter().map(|reader| reader.id).filter(on_path).map(|to| (*id, to)));
