@@ -3,7 +3,7 @@
 pub struct Mutant {
     /// The condition that excludes the plan.
     pub rule: &'static str,
-    /// What is wrong with the plan.
+    /// The mistake in the plan.
     pub wrong: &'static str,
     /// Statements that all three programs share.
     pub common: &'static str,
@@ -13,7 +13,7 @@ pub struct Mutant {
     pub right: &'static str,
     /// The rest of the wrong plan.
     pub mutant: &'static str,
-    /// What each client sends.
+    /// The requests of each client.
     pub sent: &'static [&'static [u64]],
     /// Who may crash.
     pub crash: Option<(&'static str, u32)>,
