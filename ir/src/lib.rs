@@ -40,6 +40,8 @@ mod explain;
 mod fact;
 #[doc(hidden)]
 pub mod guarantees;
+#[doc(hidden)]
+pub mod handler_part;
 mod hash;
 mod hop_facts;
 mod id;

@@ -20,6 +20,8 @@ pub mod export;
 pub mod extract;
 mod goal;
 mod groupings;
+#[doc(hidden)]
+pub mod handlers;
 mod helpers;
 mod inference;
 mod latency;

@@ -13,6 +13,7 @@ mod price;
 mod refused;
 mod report;
 mod search;
+mod splits;
 mod traffic;
 
 pub use as_written::certificate_as_written;
@@ -24,6 +25,7 @@ use crate::bound::{Effort, Resources};
 use crate::charge::NetworkWeights;
 
 use crate::goal::{ConstraintViolation, Goal};
+use crate::handlers::split_programs;
 use crate::inference::Inference;
 use crate::limits::CANDIDATES_MAX;
 use crate::outcome::Outcome;
@@ -35,7 +37,7 @@ use given::{machines_max, well_formed};
 use refused::Forbidden;
 use std::cell::OnceCell;
 use suki_cost_model::{Estimate, Flush, Profile, Rates, Target, estimate_by, piggyback, rates_by};
-use suki_ir::{Affinity, AffinityKind, Diagnostic, Fact, LocationId, OperatorId, Program, Span};
+use suki_ir::{Affinity, AffinityKind, Diagnostic, Fact, LocationId, OperatorId, Program, Span, Stream};
 use suki_rewrites::analyses::combiner::{Combiners, RATE_MIN, Scope};
 use suki_rewrites::analyses::encode::encode_with_combiners;
 use suki_rewrites::analyses::hoist_stages;
@@ -194,8 +196,32 @@ fn optimize_with(
         check(&mut outcome).map_err(as_written_is_refused)?;
         return Ok((outcome, Vec::new()));
     }
-    let hoisted = hoist_stages(program, &streams).and_then(|it| Some((well_formed(&it, &inference).ok()?, it)));
-    let (streams, program) = hoisted.as_ref().map_or((&streams, program), |(streams, program)| (streams, program));
+    // These two purposes report on the operators of the source.
+    let split = match purpose {
+        Purpose::Inspect(_) | Purpose::Obstacles { .. } => Vec::new(),
+        _ => split_programs((program, &streams, profile), rules, goal.keeps_closures),
+    };
+    if split.is_empty() {
+        return search(rules, (program, &streams, inference), (written, profile, target), (goal, purpose), check);
+    }
+    let search = |program: &Program, purpose: Purpose<'_>, check: &mut Check<'_>| {
+        let inference = Inference::default();
+        let streams = well_formed(program, &inference)?;
+        search(rules, (program, &streams, inference), (written, profile, target), (goal, purpose), check)
+    };
+    splits::best(program, &split, (goal, purpose), &search, check)
+}
+
+/// Searches the e-graph of `program`, which is the source or has some of its handlers split.
+fn search(
+    rules: &[Rule],
+    (program, streams, inference): (&Program, &[Stream], Inference),
+    (written, profile, target): (AsWritten<'_>, &Profile, &Target),
+    (goal, purpose): (&Goal, Purpose<'_>),
+    check: &mut Check<'_>,
+) -> splits::Planned {
+    let hoisted = hoist_stages(program, streams).and_then(|it| Some((well_formed(&it, &inference).ok()?, it)));
+    let (streams, program) = hoisted.as_ref().map_or((streams, program), |(streams, program)| (streams, program));
     let conditions = purpose.conditions();
     let mut fusions = fusions(program, goal, conditions)?;
     let rates = inference.read(program, |items, _| rates_by(program, streams, items, profile));
@@ -208,7 +234,7 @@ fn optimize_with(
         let keeps_closures = goal.keeps_closures || goal.checks_overflow;
         let scope = Scope { keeps_closures, with_keys: true, is_busy: &|id| rates.of(id).total >= RATE_MIN };
         let combiners = Combiners::of((program, streams), (scope, conditions), &|it| {
-            traffic::partial_rates(it, &rates, &before, target)
+            traffic::partial_rates(it, &rates, written.estimate, target)
         });
         let mut encoded = encode_with_combiners(program, streams, conditions, combiners);
         (encoded.keeps_closures, encoded.has_gateway) = (goal.keeps_closures, target.has_gateway());

@@ -12,6 +12,8 @@ mod audit;
 pub(crate) mod epochs;
 mod fields;
 #[cfg(feature = "durable")]
+pub(crate) mod handlers;
+#[cfg(feature = "durable")]
 mod image;
 #[cfg(feature = "durable")]
 pub(crate) mod loading;
@@ -200,7 +202,7 @@ impl<'a> Parts<'a> {
                 }
                 Mode::Load(from) => {
                     let mut found = None;
-                    from.each(&title, true, &mut |entry: T, _| {
+                    from.each_state(&title, from.initial(&title, value)?, &mut |entry: T| {
                         found.get_or_insert(entry);
                         true
                     })?;
@@ -314,7 +316,7 @@ impl<'a> Parts<'a> {
         let (own, mut merge) = (from.part, merge::Merge::new(state, from.was_split(&title), partitioned.clone()));
         let (mut audit, mut totals) = (audit::Audit::new(state), accumulators::Totals::new(from.accumulators(&title)?));
         let mut ids = accumulators::LastIds::default();
-        from.each(&title, true, &mut |saved: T, _| {
+        from.each_state(&title, from.initial(&title, state)?, &mut |saved: T| {
             audit.add(&saved);
             totals.add(&saved);
             ids.add(&saved);

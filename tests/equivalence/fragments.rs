@@ -14,7 +14,7 @@ pub struct Fragment {
 
 pub static FRAGMENTS: LazyLock<Vec<Fragment>> = LazyLock::new(|| {
     let mut all: Vec<Fragment> = Vec::new();
-    for file in ["tables", "transport", "functions", "stores", "state", "epochs"] {
+    for file in ["tables", "transport", "functions", "handlers", "stores", "state", "epochs"] {
         let text = crate::read(&format!("tests/equivalence/fragments/{file}.txt")).leak();
         for line in text.lines().filter(|line| !line.is_empty() && !line.starts_with("//")) {
             match line.split(' ').collect::<Vec<_>>()[..] {

@@ -12,7 +12,7 @@ use crate::layouts::{Claims, kept};
 use crate::limits;
 use crate::promises::Compared;
 use crate::refusal::{Refusal, Side, Site};
-use crate::{barrier, combiner, hoisting, locks, packing, scopes, ticks, well_formed};
+use crate::{barrier, combiner, handlers, hoisting, locks, packing, scopes, ticks, well_formed};
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::borrow::Cow;
 use suki_ir::check::{Memo, Vocabulary, parsed_items};
@@ -99,6 +99,11 @@ fn verdict(
     }
     // What closures cost is no part of what they do: a plan may have learnt it from a profile.
     let (source, plan) = (&*without_costs(source), &*without_costs(plan));
+    if let Some((split, replaced)) = handlers::apply(source, plan, layouts)? {
+        let (checked, mut equated) = verdict_around_scopes(&split, plan, (certificate, layouts), permissions)?;
+        equated.retain(|(_, original)| original.index() < source.operators.len() && !replaced.contains(original));
+        return Ok((checked, equated));
+    }
     // A plan that changes only the inside of epochs gives each operator an origin.
     let is_by_origins = certificate.origins.len() >= plan.operators.len()
         && source.affinities == plan.affinities

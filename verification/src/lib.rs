@@ -20,6 +20,7 @@ mod check;
 mod combiner;
 mod conditions;
 mod encode;
+mod handlers;
 mod hoisting;
 mod kernel;
 mod layouts;

@@ -2,6 +2,7 @@
 
 use crate::{PhysicalPlan, Storage};
 use suki_ir::combiner::partial_of;
+use suki_ir::handler_part::{HandlerPart, PartRole};
 use suki_ir::state::{Meanings, copied_state, is_spread, key_text};
 use suki_ir::{Op, OperatorId, unique_ids};
 
@@ -26,7 +27,7 @@ pub struct State<'a> {
     pub location: &'a str,
     /// The semantic hash of its stream, which does not depend on names or placement.
     pub meaning: u64,
-    /// The text of the closure that computes its keys; empty if there is none.
+    /// The text of the closure that computes its keys; empty if there is none. A part of a split handler lists its fields here.
     pub key: String,
     /// The side of which every partition has a copy, see [`copied_state`].
     pub copied: Option<u8>,
@@ -63,7 +64,13 @@ impl StateLayout {
         let is_copy = || plan.scope(id).is_none() && program.parts(plan.at(id)) > 1 && !is_spread(program, streams, id);
         let copied = copied_state(program, streams, id).or_else(|| (section != WAITING && is_copy()).then_some(0));
         let stages = plan.stages.as_ref().filter(|_| plan.scope(id).is_some());
-        State { op, location, meaning: stages.map_or_else(|| self.0.get(id), |it| it.meaning(id)), key, copied }
+        let meaning = stages.map_or_else(|| self.0.get(id), |it| it.meaning(id));
+        let (meaning, key) = match HandlerPart::of(plan.op(id)) {
+            Some(part) if part.role == PartRole::Hold => (meaning, part.share()),
+            Some(part) => (part.split.meaning, part.share()),
+            None => (meaning, key),
+        };
+        State { op, location, meaning, key, copied }
     }
 }
 

@@ -3,7 +3,7 @@
 use super::Items;
 use crate::connectors::is_function;
 use crate::membership::SELF_INCARNATION;
-use crate::{Op, OperatorId, Program, text};
+use crate::{Closure, Op, OperatorId, Program, text};
 use quote::ToTokens;
 
 /// Returns whether the operator is a `scan` whose initializer uses no external program or file, directly or through a function.
@@ -18,10 +18,15 @@ pub fn has_pure_initializer(program: &Program, id: OperatorId) -> bool {
             return false;
         }
     }
+    is_pure(program, init)
+}
+
+/// Returns whether a closure uses no external program or file, directly or through a function.
+pub fn is_pure(program: &Program, closure: &Closure) -> bool {
     if !program.items.iter().any(|item| calls_connector(program, &item.text)) {
-        return !calls_connector(program, init.text());
+        return !calls_connector(program, closure.text());
     }
-    let reached = Items::of(program).with_items(init.closure().into_token_stream());
+    let reached = Items::of(program).with_items(closure.closure().into_token_stream());
     !reached.into_iter().any(|tokens| calls_connector(program, &text::tokens(tokens)))
 }
 

@@ -5,6 +5,7 @@ use super::fragment::{self, Expression};
 use super::lex::{Delimiter, Lexical};
 use super::literal::text;
 use super::reader::Reader;
+use crate::handler_part;
 use crate::key_order;
 use crate::limits::{CPU_MILLI_MAX, MEMBERS_MAX};
 use crate::suggest::closest;
@@ -327,6 +328,14 @@ pub(super) fn closure_attributes(
         let path = attribute.path();
         let text = path.segments.last().map(|segment| segment.ident.to_string()).unwrap_or_default();
         let name = Name { text, span: place(path.span()) };
+        if path.is_ident(handler_part::ATTRIBUTE) {
+            let error = || {
+                wrong(place(attribute.span()), "malformed `#[part]` attribute")
+                    .help("only `suki-opt plan` writes it: plan the program again")
+            };
+            handler_part::HandlerPart::parse(attribute).ok_or_else(error)?;
+            continue;
+        }
         if path.segments.len() != 1 || !HINTS.iter().chain(&[DISTINCT, key_order::ATTRIBUTE]).any(|it| *it == name.text)
         {
             return Err(unknown(&name, HINTS, "a closure"));

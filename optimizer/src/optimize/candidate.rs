@@ -25,6 +25,7 @@ use suki_rewrites::{Certificate, Origin};
 const PRICED_OPERATORS_MAX: usize = 25_000;
 
 /// The unchanged source program, which is itself a plan.
+#[derive(Clone, Copy)]
 pub(super) struct AsWritten<'a> {
     pub program: &'a Program,
     pub streams: &'a [Stream],
@@ -107,7 +108,7 @@ impl DecodedPlan {
     ) -> Candidate {
         let DecodedPlan { plan, streams, certificate, estimate: after, fused, made_of, errors } = self;
         let outcome = Outcome {
-            rules: uses(&certificate, fused),
+            rules: uses(&plan, &certificate, fused),
             egraph,
             extraction,
             assumptions: declarations(&plan, &streams)
@@ -246,7 +247,11 @@ impl Planner<'_> {
         }
         let is_copy = |it: &&Origin| {
             !encoded.is_added(it.source)
-                && source.program.operator(it.source).op == decoded.program.operator(it.plan).op
+                && source
+                    .program
+                    .operators
+                    .get(it.source.index())
+                    .is_some_and(|own| own.op == decoded.program.operator(it.plan).op)
         };
         let twins = decoded.origins.iter().filter(is_copy).map(|it| (it.source, it.plan));
         if !keeps_ends(encoded.program(), &decoded.program, twins) {

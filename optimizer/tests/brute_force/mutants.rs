@@ -446,9 +446,10 @@ fn plans(mutant: &Mutant) -> (usize, Vec<String>) {
 #[test]
 fn every_rule_has_a_mutant_and_every_mutant_is_killed() {
     // The mutants of the rules that add operators are in `verification/tests/refused/{barriers,channels}.rs`, and those of
-    // the two rules for keys are in `optimizer/tests/plans/{locks,key_orders}.rs`.
+    // the rules for keys and handlers are in `optimizer/tests/plans/{locks,key_orders,handlers}.rs`.
     let barrier = suki_rewrites::analyses::barrier::NAME;
     let elsewhere = [barrier, SEND_BY_KEY, GATHER_TOGETHER, PARTITION_TOGETHER, "order-by-key", "lock-keys"];
+    let elsewhere = [&elsewhere[..], &suki_ir::handler_part::SplitRule::ALL.map(|rule| rule.name())].concat();
     let of_table: Vec<&str> = rules().iter().map(|rule| rule.name).filter(|name| !elsewhere.contains(name)).collect();
     let mut with_mutant: Vec<&str> = MUTANTS
         .iter()

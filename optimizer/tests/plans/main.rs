@@ -20,6 +20,7 @@ mod gains;
 mod gathering;
 mod grounded;
 mod guarantees;
+mod handlers;
 mod key_orders;
 mod keys;
 mod large;

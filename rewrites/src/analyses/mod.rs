@@ -27,6 +27,8 @@ pub mod encode;
 pub mod epochs;
 pub mod facts;
 mod gaps;
+#[doc(hidden)]
+pub mod handlers;
 mod hoisting;
 mod key_order;
 mod key_width;

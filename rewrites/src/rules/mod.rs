@@ -86,6 +86,9 @@ table! {
     partitioning::combine_before_send,
     partitioning::split_epoch,
     partitioning::split_file,
+    decoupling::split_handler,
+    decoupling::split_counter,
+    decoupling::split_with_copies,
     fusion::fuse,
 }
 

@@ -4,6 +4,7 @@ use crate::analyses::Encoded;
 use crate::language::condition::Condition;
 use crate::language::{Demand, Derived, Node, Offer, Sort, Sorts};
 use serde::Serialize;
+use suki_ir::handler_part::SplitRule;
 
 /// The relation between the two sides of a rule, which decides whether they may share a class.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -45,7 +46,7 @@ pub struct Rule {
 }
 
 /// The rules that may add closures to a program. Partitioning keys do not count, because they only select fields.
-const INVENTIVE: [&str; 8] = [
+const INVENTIVE: [&str; 10] = [
     "push-down-tagged",
     "project-early",
     "project-before-join",
@@ -54,6 +55,8 @@ const INVENTIVE: [&str; 8] = [
     "reorder-joins",
     "combine-early",
     crate::language::LOCK_KEYS,
+    SplitRule::Counter.name(),
+    SplitRule::Copies.name(),
 ];
 
 impl Rule {

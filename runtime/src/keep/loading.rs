@@ -2,11 +2,14 @@
 //! another plan.
 
 use crate::keep::accumulators::{self, Accumulator};
+use crate::keep::handlers::{self, PartKey};
 use crate::keep::sections::Saved;
 use crate::keep::{CLIENTS_FORM, FORM, GUARDED, KeepError, SectionHeader, Stream};
 use crate::msgpack;
 use crate::stored::closure_text::is_same_closure;
 use crate::stored::report::{Outcome, StateMigration};
+use crate::wire::named::Verbatim;
+use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 /// The snapshots that a process loads.
@@ -274,6 +277,28 @@ impl Loading {
         self.read(title, is_needed, &mut |input, repeated| Ok(add(msgpack::decode(input)?, repeated)))
     }
 
+    /// Returns the encoding of an initial `state`, if it is that of a handler's part which is being migrated.
+    pub(super) fn initial(&self, title: &SectionHeader, state: &impl Serialize) -> Result<Option<Verbatim>, KeepError> {
+        let encoded = self.part.and(PartKey::of(&title.key)).map(|_| handlers::encoded(state));
+        encoded.transpose().map_err(|error| KeepError::new(error.to_string()))
+    }
+
+    /// Passes each saved value of a state to `add`, like [`Self::each`]. A handler's part keeps the [`Self::initial`] value of its unused fields.
+    pub(super) fn each_state<T: Serialize + DeserializeOwned>(
+        &mut self,
+        title: &SectionHeader,
+        initial: Option<Verbatim>,
+        add: &mut dyn FnMut(T) -> bool,
+    ) -> Result<(), KeepError> {
+        self.read(title, true, &mut |input, _| {
+            let saved = msgpack::decode(input)?;
+            Ok(add(match PartKey::of(&title.key).zip(initial.as_ref()) {
+                Some((key, initial)) => handlers::restricted(key, &saved, initial)?,
+                None => saved,
+            }))
+        })
+    }
+
     fn read(&mut self, title: &SectionHeader, is_needed: bool, add: Add<'_>) -> Result<(), KeepError> {
         let taken = self.taken.iter_mut().find(|taken| title.is_stream() && is_of(title, &taken.stream));
         let old = match &taken {
@@ -310,6 +335,7 @@ impl Loading {
             };
         };
         taken.entries = entries;
+        let has_parts = [&old, &taken.stream].iter().any(|title| PartKey::of(&title.key).is_some());
         let refused = if let Err(error) = read {
             let types = if old.entry == taken.stream.entry {
                 format!("`{}`", old.entry)
@@ -317,7 +343,9 @@ impl Loading {
                 format!("`{}` is now `{}`", old.entry, taken.stream.entry)
             };
             format!("{types}: {error}")
-        } else if entries > 0 && !has_same_key(&old, &taken.stream) {
+        } else if has_parts && old.key != taken.stream.key && !(self.part.is_some() && old.key.is_empty()) {
+            "its fields are now divided in another way: run `suki-opt upgrade`".into()
+        } else if entries > 0 && !has_parts && !has_same_key(&old, &taken.stream) {
             format!("its key was `{}` and is now `{}`", old.key, taken.stream.key)
         } else if !is_known {
             "it cannot be partitioned: its location's partitions receive elements by a different key than its own"
@@ -366,13 +394,19 @@ fn matched(old: &[SectionHeader], new: &[&'static Stream]) -> Vec<Option<usize>>
     let means =
         |old: &SectionHeader, new: &Stream| is_there(old, new) && old.meaning == new.meaning && old.op == new.op;
     let is_called = |old: &SectionHeader, new: &Stream| is_there(old, new) && old.name == new.name && old.op == new.op;
+    let is_part = |old: &SectionHeader, new: &Stream| {
+        is_there(old, new) && old.op == new.op && PartKey::of(new.key).and_then(PartKey::handler) == Some(&old.name)
+    };
     let mut found = vec![None; new.len()];
-    let rounds: [(Fits<'_>, bool); 4] = [
+    let rounds: [(Fits<'_>, bool); 6] = [
         (&|old, new| means(old, new) && is_called(old, new), true),
+        // Both parts of a split handler continue its state.
+        (&|old, new| means(old, new) && is_part(old, new), false),
         (&means, true),
         (&is_called, true),
         // Streams that mean the same are one in some plans, and several in others.
         (&means, false),
+        (&is_part, false),
     ];
     for (fits, is_alone) in rounds {
         for (at, stream) in new.iter().enumerate() {

@@ -31,7 +31,9 @@ impl Image {
     pub fn take_over(all: &[Image], part: u32, node: &mut dyn Node) -> Result<(), KeepError> {
         let mut streams = Vec::new();
         node.keep(&mut Parts::check(&mut streams))?;
-        let mut loading = Loading::take_over(all.iter().map(Image::saved).collect::<Result<_, _>>()?, part, &streams);
+        let mut files = all.iter().map(Image::saved).collect::<Result<_, _>>()?;
+        crate::keep::handlers::assemble(&mut files)?;
+        let mut loading = Loading::take_over(files, part, &streams);
         node.keep(&mut Parts::load(&mut loading))?;
         loading.misfit().map_or(Ok(()), |why| Err(KeepError::new(why)))
     }

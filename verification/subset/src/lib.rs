@@ -28,6 +28,7 @@ mod exclusion;
 mod fields;
 mod forms;
 mod gather;
+mod handler;
 mod items;
 pub mod limits;
 mod locks;
@@ -48,6 +49,8 @@ mod value;
 #[doc(hidden)]
 pub use fields::FieldKind;
 pub use gather::Gathering;
+#[doc(hidden)]
+pub use handler::{Case, FieldSet, Handler, SplitRates};
 #[doc(hidden)]
 pub use locks::{LockCases, Locking};
 pub use lower::has_plain_names;

@@ -17,12 +17,15 @@ pub struct Cases {
     /// Whether the programs come from [`crate::scopes`] instead.
     #[serde(default)]
     pub epochs: bool,
+    /// Whether the programs and the mutants come from [`crate::handlers`] instead.
+    #[serde(default)]
+    pub handlers: bool,
     /// Whether all plans have combiners.
     #[serde(default)]
     pub combiners: bool,
     #[serde(default, rename = "condition")]
     pub conditions: Vec<Counterexample>,
-    #[serde(rename = "mutant")]
+    #[serde(default, rename = "mutant")]
     pub mutants: Vec<Mutant>,
 }
 

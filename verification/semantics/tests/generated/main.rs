@@ -6,6 +6,7 @@ mod cases;
 mod closures;
 mod conditions;
 mod expression;
+mod handlers;
 mod locks;
 mod observable;
 mod opaque;

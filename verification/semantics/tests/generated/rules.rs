@@ -77,11 +77,14 @@ tests! {
     send_by_key,
     split_behind_barrier,
     split_by_key,
+    split_counter,
     split_epoch,
     split_file,
+    split_handler,
     split_log,
     split_merge,
     split_stateless_tick,
+    split_with_copies,
     stateless_across_all_ticks,
     stateless_before_union,
     unique_early,
@@ -94,6 +97,9 @@ fn check(rule: &str) {
     cases.conditions.iter().for_each(|case| check_counterexample(rule, case));
     cases.mutants.iter().for_each(check_mutant);
     cases.fragments.iter().for_each(|fragment| check_fragment(rule, fragment, &cases));
+    if cases.handlers {
+        crate::handlers::check(rule);
+    }
     if cases.epochs {
         println!("== {} plans have the results of their programs\n", scopes::check_plans_with(rule));
     }
@@ -136,8 +142,8 @@ fn every_rule_has_a_test() {
     for rule in rules() {
         assert!(TESTED.contains(&rule.name.replace('-', "_").as_str()), "add `{}` to {}", rule.name, file!());
         let cases = Cases::of(rule.name);
-        assert!(cases.epochs || !cases.fragments.is_empty(), "`{}` has no fragment", rule.name);
-        assert!(!cases.mutants.is_empty(), "`{}` has no mutant", rule.name);
+        assert!(cases.epochs || cases.handlers || !cases.fragments.is_empty(), "`{}` has no fragment", rule.name);
+        assert!(cases.handlers || !cases.mutants.is_empty(), "`{}` has no mutant", rule.name);
     }
     let files = std::fs::read_dir(Cases::folder()).expect("it exists").count();
     assert_eq!([TESTED.len(), files], [rules().len(); 2], "a test or a file belongs to no rule");

@@ -14,7 +14,7 @@ use crate::unknown;
 use crate::value::Value;
 
 /// Methods of standard types that cannot change their receiver.
-const READS: &str = "and_then binary_search expect map_or_else partition_point unwrap_or_else \
+pub(crate) const READS: &str = "and_then binary_search expect map_or_else partition_point unwrap_or_else \
                      binary_search_by binary_search_by_key chunks concat difference intersection is_disjoint is_subset \
                      is_superset join split_first split_last union windows \
                      as_deref as_ref as_slice as_str back chars contains contains_key copied ends_with first first_key_value front get \

@@ -14,7 +14,7 @@ use crate::unknown::{self, Unknown};
 use crate::value::Value;
 
 /// The methods of maps and of sets that touch only the entry for their first argument.
-const OF_MAPS: &str = "contains_key entry get get_key_value get_mut insert remove remove_entry";
+pub(crate) const OF_MAPS: &str = "contains_key entry get get_key_value get_mut insert remove remove_entry";
 const OF_SETS: &str = "contains get insert remove replace take";
 
 /// The state, or one of its fields.

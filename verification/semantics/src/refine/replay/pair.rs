@@ -6,6 +6,7 @@ use crate::refine::machines;
 use crate::{Bounds, EvalContext, InterpretError, Machine, Store, ValueId};
 use rustc_hash::FxHashMap;
 use std::collections::BTreeSet;
+use suki_ir::handler_part::{SplitRule, splits};
 use suki_ir::{Fact, Kind, LocationKind, Op, OperatorId, Program};
 
 /// The number of a process, cluster member or client, which includes its helpers. Those of the source come first.
@@ -140,7 +141,9 @@ impl<'p> Pair<'p> {
             let labels = deciders.filter_map(|id| side.labels[id.index()]).map(|label| &self.labels[label]);
             labels.map(|label| (label.kind, &label.place)).collect()
         });
-        source == plan && !suki_ir::locks::are_used(self.plan.machine.layout.program)
+        let program = self.plan.machine.layout.program;
+        let delays_steps = splits(program).iter().any(|split| split.rule != SplitRule::Independent);
+        source == plan && !suki_ir::locks::are_used(program) && !delays_steps
     }
 }
 

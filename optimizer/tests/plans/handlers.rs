@@ -1,0 +1,158 @@
+//! Handlers that plans split, and the edits that must prevent a split.
+
+use crate::sequences::planned;
+use crate::support::plan::gain;
+use crate::support::read;
+use suki_ir::handler_part::{HandlerSplit, SplitRule, splits};
+use suki_optimizer::certificate_as_written;
+use suki_rewrites::analyses::handlers::{SplitRates, check_streams, movable};
+use suki_rewrites::analyses::lineage::Memo;
+
+/// `REQUEST` and `VOTE` stand for further statements of these cases.
+const LEADER: &str = r#"
+use std::collections::BTreeMap;
+cluster leaders[2]; cluster acceptors[3]; external clients;
+enum Event { Request(ClientId), Vote { slot: u64, client: ClientId }, Timeout }
+enum Effect { Accept(u64, ClientId), Chosen(u64, ClientId) }
+#[derive(Default)] struct Term { ballot: u64, history: Vec<u64> }
+#[derive(Default)] struct Leader { next: u64, term: Term, votes: BTreeMap<u64, u32> }
+impl Term { fn raise(&mut self) { self.ballot += 1; } fn current(&self) -> u64 { self.ballot } }
+impl Leader {
+    fn on_vote(&mut self, slot: u64, client: ClientId, out: &mut Vec<Effect>) {
+        VOTE
+        let count = self.votes.entry(slot).or_insert(0);
+        *count += 1;
+        if *count == 2 { out.push(Effect::Chosen(slot, client)); }
+    }
+}
+let requests = clients.input::<(MemberId<leaders>, u64)>("in").demux(leaders).map(|(client, _)| Event::Request(client));
+let events = requests.union(votes.map(|(_, (slot, client))| Event::Vote { slot, client })).union(leaders.interval(1s).map(|_| Event::Timeout));
+#[rate(2.0)]
+let effects: Effect = events.arrival_order().scan(|| Leader::default(), |leader, event, out| match event {
+    Event::Request(client) => { let slot = leader.next; leader.next += 1; REQUEST out.push(Effect::Accept(slot, client)); }
+    Event::Vote { slot, client } => leader.on_vote(slot, client, out),
+    Event::Timeout => leader.term.raise(),
+});
+let accepts = effects.filter_map(|it| match it { Effect::Accept(slot, client) => Some((slot, client)), _ => None }).broadcast(acceptors);
+let votes: (MemberId<acceptors>, (u64, ClientId)) = accepts.map(|(leader, accept)| (leader, accept)).demux(leaders);
+clients.output("out", effects.filter_map(|it| match it { Effect::Chosen(slot, client) => Some((client, slot)), _ => None }).unordered());
+"#;
+
+/// Returns the program that needs `rule`, with some replacements.
+#[track_caller]
+fn leader(rule: SplitRule, edits: &[(&str, &str)]) -> String {
+    let edited = edits.iter().fold(LEADER.to_string(), |text, (from, to)| {
+        assert!(text.contains(from), "{from}");
+        text.replace(from, to)
+    });
+    let (request, vote) = match rule {
+        SplitRule::Independent => ("", ""),
+        SplitRule::Counter => ("leader.votes.insert(slot, 0);", ""),
+        SplitRule::Copies => ("if leader.term.ballot > 9 { return; }", "if self.term.current() > slot { return; }"),
+    };
+    edited.replace("REQUEST", request).replace("VOTE", vote)
+}
+
+/// Returns whether the planner and the checker allow `rule` to move just the votes.
+fn allows(rule: SplitRule, text: &str) -> [bool; 2] {
+    let source = read(text).0;
+    let (streams, memo) = (suki_ir::infer(&source).0, Memo::of(&source));
+    let scan =
+        source.operator_ids().find(|id| source.operator(*id).name.as_deref() == Some("effects")).expect("it exists");
+    let Some(handler) = memo.subset().handler(&source, &streams, scan) else { return [false; 2] };
+    let split = HandlerSplit { rule, scan, moved: vec!["Event::Vote".into()], name: "effects".into(), meaning: 0 };
+    let is_offered = check_streams(&source, &streams, scan).is_ok() && movable(&handler, rule, 1) == Some([1].into());
+    let is_accepted =
+        handler.split(&split, &SplitRates { stream: &|_| 1.0, case: &|_, _| 1.0 }).is_some_and(|(plan, _)| {
+            suki_verification::check(&source, &plan, &certificate_as_written(&plan, &suki_ir::infer(&plan).0)).is_ok()
+        });
+    [is_offered, is_accepted]
+}
+
+#[track_caller]
+fn check_prevented(rule: SplitRule, all: &[&[(&str, &str)]]) {
+    assert_eq!(allows(rule, &leader(rule, &[])), [true; 2]);
+    all.iter().for_each(|edits| assert_eq!(allows(rule, &leader(rule, edits)), [false; 2], "{edits:?}"));
+}
+
+#[test]
+fn each_rule_lets_partitions_count_the_votes() {
+    for rule in SplitRule::ALL {
+        let outcome = planned(&leader(rule, &[]), false);
+        assert_eq!(Vec::from_iter(splits(&outcome.plan).iter().map(|it| it.rule)), [rule], "{}", outcome.plan);
+        assert!(outcome.rules.iter().any(|it| it.name == rule.name()) && gain(&outcome) > 2.0, "{}x", gain(&outcome));
+    }
+}
+
+#[test]
+fn a_program_in_rust_gets_only_the_split_that_keeps_its_closures() {
+    let is_used = |rule| splits(&planned(&leader(rule, &[]), true).plan).iter().any(|split| split.rule == rule);
+    assert_eq!(SplitRule::ALL.map(is_used), [true, false, false]);
+}
+
+#[test]
+fn every_use_of_a_changed_field_ties_two_cases() {
+    let uses = [
+        "if self.next == 0 { return; }",
+        "let Leader { next, .. } = self; *next = 0;",
+        "let whole = &*self; let _copy = whole.clone();",
+        "let check = || self.next > 0; assert!(check());",
+        r#"let next = &self.next; println!("{next}");"#,
+        "match self.next { 0 => return, _ => {} }",
+        "for _ in 0..1 { if slot > 0 { continue; } self.term.raise(); }",
+        "'checked: { if true { break 'checked; } return; } self.next = 0;",
+    ];
+    let edits = uses.map(|code| [("VOTE", code)]);
+    check_prevented(SplitRule::Independent, &edits.each_ref().map(|it| &it[..]));
+}
+
+#[test]
+fn a_copy_is_only_read() {
+    let changes = [
+        "self.term.raise();",
+        "let ref mut ballot = self.term.ballot; *ballot = 0;",
+        "(self.term.ballot, _) = (1, 2);",
+        "self.term.ballot.clone_from(&slot);",
+        "std::mem::take(&mut self.term);",
+        "let Term { ballot, .. } = &mut self.term; *ballot.max(&mut 0) = 1;",
+    ];
+    let edits = changes.map(|code| [("VOTE", code)]);
+    check_prevented(SplitRule::Copies, &edits.each_ref().map(|it| &it[..]));
+}
+
+#[test]
+fn no_event_may_reach_an_entry_in_flight() {
+    check_prevented(
+        SplitRule::Counter,
+        &[
+            &[("VOTE", "self.votes.remove(&(slot / 2));")],
+            &[("VOTE", "self.votes.retain(|other, _| *other >= slot);")],
+            &[("| (leader, accept))", "| (leader, (accept.0 + 1, accept.1)))")],
+            &[("| (leader, accept))", "| (MemberId::new(leader.index() ^ 1), accept))")],
+            &[("| (leader, accept)).demux", "| accept).broadcast")],
+            &[("leader.term.raise()", "leader.next = 0")],
+            &[("leader.term.raise()", "out.push(Effect::Accept(leader.next, ClientId::new(0)))")],
+            &[("leader.next += 1;", "if slot < 9 { leader.next += 1; }")],
+            &[("leader.next += 1; REQUEST", "REQUEST if slot > 9 { return; } leader.next += 1;")],
+            &[("Effect::Accept(slot, client)); }", "Effect::Accept(leader.next, client)); }")],
+            &[("REQUEST", "if leader.votes.insert(slot, 0).is_some() { return; }")],
+        ],
+    );
+}
+
+#[test]
+fn orders_siblings_and_stored_forms_prevent_a_split() {
+    check_prevented(
+        SplitRule::Independent,
+        &[
+            &[("requests.union(", "requests.flat_map(|it| [it.clone(), it]).union(")],
+            &[("requests.union(", "requests.union(requests).union(")],
+            &[("requests.union(", "requests.arrival_order().ordered_by(|_| ()).union(")],
+            &[("leaders.interval(1s)", "leaders.source_iter(|| [0u8]).unordered()")],
+            &[("accepts.map(", "accepts.arrival_order().map(")],
+            &[("}).unordered());", "}));")],
+            &[("next: u64,", r#"#[serde(rename = "n")] next: u64,"#)],
+            &[("history: Vec<u64>", "ids: UniqueIds")],
+        ],
+    );
+}
