@@ -1,6 +1,6 @@
 //! The obstacles of a plan in words: where each one is, its cause, and a change that removes it.
 
-use super::{expression, obstacles, words};
+use super::{expression, handlers, obstacles, words};
 use serde::Serialize;
 use std::cell::LazyCell;
 use std::fmt;
@@ -60,7 +60,7 @@ impl Limit {
     pub fn all(plan: &CheckedPlan, sources: &dyn Fn() -> Option<Sources>) -> Vec<Limit> {
         let writer = LazyCell::new(|| Writer::new(plan, sources));
         let mut found = Vec::from_iter(explain::new_closure(plan).map(|it| writer.new_closure(&it)));
-        found.extend(explain::obstacles(plan).into_iter().map(|it| writer.obstacle(it)));
+        found.extend(explain::obstacles(plan).into_iter().flat_map(|it| writer.limits(it)));
         let is_for_throughput = plan.goal().objective == Objective::Throughput;
         if found.is_empty() && has_spare_budget(plan) && is_for_throughput && plan.after().throughput_per_s.is_finite()
         {
@@ -129,6 +129,7 @@ impl<'a> Writer<'a> {
                 "aggregate at the sender, with one aggregate for each stream, no filter inside the tick, and only numbers and \
                  unsigned sums in a plain tuple or struct"
             }
+            "split-handler" | "split-counter" | "split-with-copies" => "handle the busiest events in a second `scan`",
             barrier::NAME => BARRIER_IN_RUST,
             _ => "compute the key in a `map` at the sender, and use that field as the key",
         };
@@ -137,6 +138,17 @@ impl<'a> Writer<'a> {
             "`{rule}` would gain another {gain:.2}x, but needs a new closure{place}, which a program in Rust cannot get"
         );
         self.at(operator, cause, fix)
+    }
+
+    /// Describes an obstacle, and the ties between the cases if it is the state of a handler. In a protocol, these come first.
+    fn limits(&self, obstacle: explain::Obstacle) -> Vec<Limit> {
+        let (id, is_state) = (obstacle.operator, obstacle.cause == Cause::Rejected(Rejection::State));
+        let mut found = vec![self.obstacle(obstacle)];
+        if let Some((cause, fix)) = is_state.then(|| handlers::obstacle(self.plan, id)).flatten() {
+            let position = usize::from(!handlers::is_on_cycle(self.plan.source(), id));
+            found.insert(position, self.at(Some(id), format!("{}: {cause}", self.named(id)), fix));
+        }
+        found
     }
 
     fn obstacle(&self, explain::Obstacle { operator, cause, detail, .. }: explain::Obstacle) -> Limit {

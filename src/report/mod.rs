@@ -6,6 +6,7 @@ mod edits;
 mod explanation;
 mod expression;
 mod front;
+mod handlers;
 mod key_names;
 mod limit;
 mod obstacles;

@@ -43,6 +43,18 @@ fn check(name: &str, text: &str, [old, new]: [&str; 2], blamed: &str, [cause, fi
 }
 
 #[test]
+fn a_handler_that_stays_whole_is_told_the_events_and_fields() {
+    let leader = include_str!("../../book/src/handlers.md").split("```").nth(1).expect("it has an example");
+    let leader = leader.trim_start_matches("ir");
+    assert!(report("handler", leader)["gain"].as_f64() > Some(2.0));
+    let cause = |old: &str, new: &str| report("handler", &leader.replace(old, new))["obstacle"]["cause"].to_string();
+    let tied = cause("remove(&slot)", "retain(|other, _| *other > slot)");
+    assert!(tied.contains("`Event::Vote` is 75 % of its events, and shares `open` with `Event::Request`"), "{tied}");
+    let ordered = cause(".unordered()", "");
+    assert!(ordered.contains("could have a `scan` of its own, but the order of the results"), "{ordered}");
+}
+
+#[test]
 fn a_shared_counter_is_blamed_on_its_line() {
     let change = ["out.push", "state.0 += 1; out.push"];
     check("counter", TABLE, change, "state.0 += 1", ["`state.0` may change a value", "make it an accumulator"]);

@@ -1,0 +1,78 @@
+//! The cases and fields that keep a handler from being split.
+
+use std::collections::BTreeSet;
+use suki_driver::{CheckedPlan, CostedProgram};
+use suki_ir::handler_part::SplitRule;
+use suki_ir::{OperatorId, Program};
+use suki_optimizer::handlers::CaseRates;
+use suki_rewrites::analyses::handlers::{StreamObstacle, check_streams, movable};
+use suki_rewrites::analyses::lineage::Memo;
+
+/// The number of names that one list shows.
+const NAMED_MAX: usize = 4;
+
+/// Returns why the busiest case of the handler `scan` stays with the others, and what the author would have to move.
+pub fn obstacle(plan: &CheckedPlan, scan: OperatorId) -> Option<(String, String)> {
+    let (program, source, memo) = (plan.source(), CostedProgram::source(plan), Memo::of(plan.source()));
+    let handler = memo.subset().handler(program, &source.streams, scan)?;
+    let (rates, all) =
+        (CaseRates::of(program, &source.streams, &plan.options().profile, &handler)?, handler.possible_cases());
+    let rate = |case: usize| rates.sum(|other| other == case);
+    let busiest =
+        all.iter().copied().max_by(|one, other| rate(*one).total_cmp(&rate(*other))).filter(|it| rate(*it) > 0.0)?;
+    let case = &handler.cases[busiest];
+    let name = |case: &usize| handler.cases[*case].name.rsplit('/').next().unwrap_or_default();
+    let fields = |set: &BTreeSet<usize>| listed(set.iter().map(|field| handler.field_name(*field)));
+    let load = format!("`{}` is {:.0} % of its events", name(&busiest), 100.0 * rate(busiest) / rates.sum(|_| true));
+    let can_move = |rule: &SplitRule| movable(&handler, *rule, busiest).is_some_and(|moved| moved.len() == 1);
+    if let Err(obstacle) = check_streams(program, &source.streams, scan)
+        && SplitRule::ALL.iter().any(can_move)
+    {
+        let (cause, fix) = match obstacle {
+            StreamObstacle::Results => (
+                "the order of the results may be observed",
+                "add `.unordered()` after the `scan` if that order does not matter",
+            ),
+            StreamObstacle::Events => (
+                "the events have an order, or arrive together",
+                "add `.unordered()` to each stream of events if neither matters",
+            ),
+            StreamObstacle::Location => ("its location allows no split", "handle these events in a second `scan`"),
+        };
+        return Some((format!("{load} and could have a `scan` of its own, but {cause}"), fix.into()));
+    }
+    let ties =
+        |other: &usize| &(&handler.cases[*other].uses & &case.changes) | &(&handler.cases[*other].changes & &case.uses);
+    let tied = Vec::from_iter(all.into_iter().filter(|other| *other != busiest && !ties(other).is_empty()));
+    let shared = Some(BTreeSet::from_iter(tied.iter().flat_map(ties))).filter(|shared| !shared.is_empty())?;
+    let cause = format!("{load}, and shares {} with {}", fields(&shared), listed(tied.iter().map(name)));
+    let own = fields(if case.changes.is_empty() { &case.uses } else { &case.changes });
+    let fix = format!(
+        "a second `scan` for `{}` would have to own {own}, which the other cases could then reach only by messages",
+        name(&busiest)
+    );
+    Some((cause, fix))
+}
+
+/// Returns whether the results of an operator lead to its own input, as in a protocol.
+pub fn is_on_cycle(program: &Program, id: OperatorId) -> bool {
+    let (mut upstream, mut open) = (BTreeSet::new(), program.operator(id).inputs.clone());
+    while let Some(next) = open.pop() {
+        if upstream.insert(next) {
+            open.extend(&program.operator(next).inputs);
+        }
+    }
+    upstream.contains(&id)
+}
+
+fn listed<'a>(names: impl Iterator<Item = &'a str>) -> String {
+    let mut names = Vec::from_iter(names.map(|name| format!("`{name}`")));
+    if names.len() > NAMED_MAX + 1 {
+        let others = names.drain(NAMED_MAX..).count();
+        names.push(format!("{others} more"));
+    }
+    match names.split_last() {
+        Some((last, before @ [_, ..])) => format!("{} and {last}", before.join(", ")),
+        _ => names.concat(),
+    }
+}
