@@ -1,6 +1,7 @@
 //! Every wrong program in `tests/errors` gets the text in the `.stderr` beside it, nothing on standard output, exit 1.
 
-use crate::support::{check_golden, root, suki_opt, with_stdin};
+use crate::support::runs::cache;
+use crate::support::{check_golden, command, root, run, scratch, suki_opt, with_stdin};
 use serde_json::Value;
 use suki_ir::{Code, explain};
 
@@ -150,4 +151,26 @@ fn strange_texts_are_no_defects() {
             assert!(!run.stderr.is_empty() && run.stderr.len() < 20_000, "{} bytes", run.stderr.len());
         }
     }
+}
+
+#[test]
+fn a_misspelled_field_in_a_method_is_marked_and_corrected() {
+    let text = r#"struct Counter { total: u64 }
+impl Counter {
+    /// Adds to the total.
+    pub(crate) fn add(&mut self, n: u64) -> u64 {
+        self.totl += n;
+        self.get()
+    }
+    fn get(&self) -> u64 { self.total }
+}
+process server; external clients;
+let sums = clients.input::<u64>("in").send(server).arrival_order()
+    .scan(|| Counter { total: 0 }, |counter: &mut Counter, (client, n), out| out.push((client, counter.add(n))));
+clients.output("out", sums);
+workload { drive("in", |i, _| i); }
+"#;
+    let file = scratch("misspelled_field.ir", text).display().to_string();
+    let errors = run(command(&["simulate", &file]).env("SUKI_CACHE", cache())).stderr;
+    assert!(errors.contains("misspelled_field.ir:5:14") && errors.contains("name exists: `total`"), "{errors}");
 }

@@ -3,7 +3,7 @@
 use super::TypeProbe;
 use crate::program_items::Declared;
 use crate::shadow::is_shadowed;
-use crate::stamp::lex;
+use crate::stamp::{Token, lex};
 use crate::types::Types;
 use std::collections::BTreeSet;
 use suki_ir::{Code, Diagnostic, OperatorId, Program, Sources, Span};
@@ -84,8 +84,8 @@ impl TypeProbe {
             });
         }
         let help = message["children"].as_array().into_iter().flatten().find(|child| child["level"] == "help");
-        if let Some(help) = help.and_then(|help| help["message"].as_str()) {
-            diagnostic = diagnostic.help(help.to_string());
+        if let Some(help) = help.and_then(help_text) {
+            diagnostic = diagnostic.help(help);
         }
         Some(diagnostic)
     }
@@ -97,7 +97,28 @@ impl TypeProbe {
     }
 }
 
-/// Finds the tokens that rustc highlights within `origin`, the closure that a line of the probe was printed from.
+/// Returns the text of rustc's help. A similar name is added, because rustc shows it only as an edit.
+fn help_text(help: &serde_json::Value) -> Option<String> {
+    let text = help["message"].as_str()?;
+    let name = help["spans"][0]["suggested_replacement"].as_str().filter(|_| text.ends_with("similar name exists"));
+    Some(name.map_or_else(|| text.to_string(), |name| format!("{text}: `{name}`")))
+}
+
+/// Returns the tokens of `text` without attributes and visibilities, which the probe changes.
+fn comparable_tokens(text: &str) -> Option<Vec<Token<'_>>> {
+    let (mut tokens, _) = lex(text)?;
+    let changed =
+        Vec::from_iter(tokens.windows(3).filter_map(|next| match [next[0].text, next[1].text, next[2].text] {
+            ["#", "[", _] | ["pub", "(", "crate" | "super" | "self" | "in"] => {
+                Some(next[0].range.start..next[1].range.end)
+            }
+            _ => None,
+        }));
+    tokens.retain(|token| token.text != "pub" && !changed.iter().any(|range| range.contains(&token.range.start)));
+    Some(tokens)
+}
+
+/// Finds the tokens that rustc highlights within `origin`, the closure or item that a line of the probe was printed from.
 fn narrowed(origin: Span, span: &serde_json::Value, sources: &Sources) -> Option<Span> {
     let [line] = span["text"].as_array()?.as_slice() else { return None };
     let text = line["text"].as_str()?;
@@ -105,9 +126,8 @@ fn narrowed(origin: Span, span: &serde_json::Value, sources: &Sources) -> Option
         |field: &str| Some(text.char_indices().nth(usize::try_from(line[field].as_u64()?).ok()?.checked_sub(1)?)?.0);
     let highlighted = byte("highlight_start")?..byte("highlight_end")?;
     let (file, local) = sources.locate(origin)?;
-    let (printed, _) = lex(text.strip_suffix(',')?)?;
-    let (written, _) = lex(file.text.get(local.start as usize..local.end as usize)?)?;
-    // The probe omits the attributes before a closure.
+    let printed = comparable_tokens(text.strip_suffix(',').unwrap_or(text))?;
+    let written = comparable_tokens(file.text.get(local.start as usize..local.end as usize)?)?;
     let written = &written[written.len().checked_sub(printed.len())?..];
     let pairs = || printed.iter().zip(written);
     if pairs().any(|(printed, written)| printed.text != written.text) {
