@@ -177,7 +177,7 @@ fn check_running(cluster: &Cluster, servers: &mut [Process], options: &RunOption
     }
     let mut ended = servers.iter_mut().filter_map(|server| {
         let (status, name) = (server.ended()?, server.spec.name.clone());
-        Some((format!("{status}{}", last_log_lines(cluster, &name)), name))
+        Some((format!("{status}{}", last_log_lines(cluster, &name)), server.spec.label()))
     });
     let Some((how, name)) = ended.next() else { return Ok(()) };
     // The processes of a fault domain end together, and any of them may be the cause.
@@ -202,7 +202,7 @@ fn last_log_lines(cluster: &Cluster, name: &str) -> String {
 fn location(spec: &Spec, used: &Usage, seconds: f64) -> Location {
     let quota = spec.quota.map(|quota| quota.share());
     Location {
-        name: spec.name.clone(),
+        name: spec.label(),
         role: spec.role.clone(),
         quota,
         utilisation: used.cpu_ns as f64 / 1e9 / seconds / quota.unwrap_or(1.0),

@@ -247,6 +247,7 @@ mod tests {
         let names: Vec<&str> = cluster.servers.iter().map(|spec| spec.name.as_str()).collect();
         let helpers = ["0-0", "0-1", "1-0", "1-1", "2-0", "2-1"].map(|which| format!("acceptors_helper-{which}"));
         assert_eq!((names[0], &names[1..]), ("leader-0-0", &helpers.each_ref().map(String::as_str)[..]));
+        assert_eq!(cluster.servers[3].label(), "acceptors_helper/1/0");
         assert_eq!(generated.locations(), 7);
         assert!(cluster.client.args.join(" ").contains("--flush each --connections 2 --outstanding 3 --think 0.02"));
         assert!(cluster.client.args.join(" ").ends_with("--rate 70.5"));

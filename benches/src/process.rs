@@ -36,6 +36,11 @@ impl Spec {
     pub fn machine(&self) -> &str {
         self.host.as_ref().unwrap_or(&self.name)
     }
+
+    /// Returns its name for messages: `leader/1/0` for the process whose files are called `leader-1-0`.
+    pub(crate) fn label(&self) -> String {
+        if self.name.matches('-').count() == 2 { self.name.replace('-', "/") } else { self.name.clone() }
+    }
 }
 
 /// How a quota is enforced.
@@ -122,7 +127,7 @@ impl Process {
     /// # Errors
     /// It does not answer.
     pub fn counters(&self) -> Result<metrics::Counters, Error> {
-        let counters = self.spec.admin.map(|address| metrics::ask(&self.spec.name, address)).transpose()?;
+        let counters = self.spec.admin.map(|address| metrics::ask(&self.spec.label(), address)).transpose()?;
         Ok(counters.unwrap_or_default())
     }
 

@@ -65,11 +65,14 @@ pub fn is_overloaded(run: &Run) -> bool {
 /// Checks whether no process used up its quota.
 #[must_use]
 pub fn is_unsaturated(run: &Run) -> bool {
-    let least = match run.kept_by {
+    run.bottleneck.utilisation < utilisation_min(run)
+}
+
+fn utilisation_min(run: &Run) -> f64 {
+    match run.kept_by {
         Quotas::Processes => SLOW_CPU_UTILISATION_MIN,
         Quotas::Kernel | Quotas::None => BOTTLENECK_UTILISATION_MIN,
-    };
-    run.bottleneck.utilisation < least
+    }
 }
 
 fn retried_share(run: &Run) -> f64 {
@@ -105,8 +108,9 @@ fn faults(run: &Run, cores: usize, paced: bool) -> Vec<String> {
     if !paced && is_unsaturated(run) {
         let percent = run.bottleneck.utilisation * 100.0;
         faults.push(format!(
-            "the busiest location, {}, used {percent:.1} % of its quota: it is not the bottleneck",
-            run.bottleneck.name
+            "the busiest location, {}, used {percent:.1} % of its quota, less than {:.0} %: it is not the bottleneck",
+            run.bottleneck.name,
+            utilisation_min(run) * 100.0
         ));
     }
     if run.kept_by == Quotas::Processes && run.bottleneck.utilisation > SLOW_CPU_UTILISATION_MAX {
@@ -162,7 +166,7 @@ mod tests {
         );
         check(
             |run| run.bottleneck.utilisation = 0.9,
-            &["the busiest location, leader-0, used 90.0 % of its quota: it is not the bottleneck"],
+            &["the busiest location, leader-0, used 90.0 % of its quota, less than 97 %: it is not the bottleneck"],
         );
         check(|run| run.client_cores = 0.95, &["the client used 0.95 cores: it may be the bottleneck"]);
         check(

@@ -28,10 +28,20 @@ use std::path::Path;
 use std::sync::Once;
 use suki_supervisor::{RunDirectory, StopSignal};
 
+/// The smallest ratio that is not printed as 1.00.
+const GAIN_MIN: f64 = 1.005;
+
 /// Plans, builds, measures, says what came of it.
 pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     let mut bench = Bench::new(args, ui)?;
     let cells = bench.plan()?;
+    for cell in cells.iter().filter(|cell| cell.optimised.throughput_per_s < GAIN_MIN * cell.source.throughput_per_s) {
+        let which = page::label(cell.budget, cell.flush.as_str());
+        ui.warning(
+            &format!("{which}: the plan is predicted to be no faster than the program"),
+            "`suki-opt explain` shows what limits the plan; both are measured anyway",
+        );
+    }
     let report = bench.measure(&cells)?;
     if let Some(out) = &args.out {
         write(out, &report)?;

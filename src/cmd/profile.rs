@@ -107,5 +107,10 @@ fn destination(args: &Args) -> PathBuf {
 
 fn write(args: &Args, text: &str, ui: &Ui) -> Result<(), Problem> {
     let path = destination(args);
-    deliver::put(&path, text, ui).map_err(|error| Problem::cannot_write(&path, &error))
+    deliver::put(&path, text, ui).map_err(|error| Problem::cannot_write(&path, &error))?;
+    if path != Path::new("-") {
+        let (program, path) = (args.file.display(), path.display());
+        ui.say(&format!("wrote {path}; plan with it: suki-opt plan {program} --profile {path}"));
+    }
+    Ok(())
 }

@@ -33,3 +33,14 @@ fn a_workload_without_requests_is_not_measured() {
     check(&["bench", &file], "it has no workload");
     check(&["profile", &file], "it has no workload");
 }
+
+#[test]
+fn bench_warns_of_a_plan_without_gain_before_it_builds() {
+    let warning = "at most 1 machine, flush turn: the plan is predicted to be no faster";
+    for (budget, warns) in [("1", true), ("4", false)] {
+        let profile = scratch("no_gain.profile.toml", "").display().to_string();
+        let args = ["bench", "examples/echo.ir", "--flush", "turn", "--budget", budget, "--profile", &profile];
+        let errors = run(&mut without_compiler("early-refusals", &args)).stderr;
+        assert_eq!([errors.contains(warning), errors.contains("no faster")], [warns; 2], "{errors}");
+    }
+}

@@ -15,6 +15,8 @@ fn voting_has_three_votes_for_a_request() {
     let cache = Path::new(env!("CARGO_TARGET_TMPDIR")).join("cache");
     let run = run(command.env("SUKI_CACHE", cache).env("TMPDIR", runs));
     assert_eq!((run.code, run.stdout.as_str()), (0, ""), "{run:?}");
+    let next = format!("wrote {out}; plan with it: suki-opt plan examples/voting.ir --profile {out}");
+    assert!(run.stderr.contains(&next), "{run:?}");
     let profile = Profile::parse(&std::fs::read_to_string(&path).expect("it was written")).expect("it is a profile");
     let of = |name: &str| (profile.streams[name].rate, profile.streams[name].bytes);
     // A request that is asked again is counted again, and so are its votes.

@@ -65,7 +65,7 @@ pub fn all<'a>(
                     One { args, cell, clients, rate_per_s, asked, progress, remaining }.measure([&source, &plan])?
                 }
             };
-            progress.print(&page::summary(&report::Cell::new(&one)));
+            progress.print(&format!("at most {}", page::summary(&report::Cell::new(&one))));
             measured.push(one);
         }
     }
@@ -112,7 +112,7 @@ impl<'a> One<'a, '_> {
             let done = runs.replace(runs.get() + 1);
             // Each rejection adds a pair.
             let total = pairs.max(done / 2 + 1);
-            let what = format!("{}: pair {} of {total}, {}", self.name(), done / 2 + 1, SIDES[side]);
+            let what = format!("{}: {}, {}", self.name(), page::pair(done / 2 + 1, pairs), SIDES[side]);
             self.progress.start_run(&what, run_s, later.and(2 * total - done - 1, run_s));
             let run = self.run(sides[side], quota, clients[side].get(), args.seconds())?;
             if chooses_load && !args.keep_unsound {
@@ -129,7 +129,7 @@ impl<'a> One<'a, '_> {
     }
 
     fn name(&self) -> String {
-        format!("{} machines, flush {}", self.cell.budget, self.cell.flush.as_str())
+        page::label(self.cell.budget, self.cell.flush.as_str())
     }
 
     /// Returns the usual number of trial runs for each side, and their measured duration.

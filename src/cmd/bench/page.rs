@@ -1,6 +1,7 @@
 //! What measurements have shown: a page, one line for each plan, Markdown, charts.
 
 use super::report::{Cell, Report, SPEED_UNKNOWN, Side};
+use crate::text::counted;
 use crate::ui::chart::{Chart, Line};
 use crate::ui::number::{grouped, percent, time};
 use crate::ui::{Paint, Render, json};
@@ -13,6 +14,9 @@ const CELLS: [&str; 8] =
     ["machines", "flush", "load", "source", "optimised", "ratio", "predicted", "bottleneck (predicted)"];
 const ROLES: [&str; 8] =
     ["plan", "location", "processes", "total CPU", "busiest", "reads and writes", "messages", "bytes"];
+
+/// The factor by which measured messages must exceed the prediction for a note.
+const MESSAGES_FACTOR_MAX: f64 = 1.5;
 
 impl Render for Report {
     fn page(&self, _: Paint) -> String {
@@ -32,6 +36,20 @@ impl Render for Report {
 
     fn json(&self) -> String {
         json::object(self)
+    }
+}
+
+/// Names a comparison by its budget, which the plan need not use up.
+pub fn label(budget: u32, flush: &str) -> String {
+    format!("at most {}, flush {flush}", counted(budget as usize, "machine"))
+}
+
+/// Names a pair of runs, counted from 1. Pairs beyond the `wanted` number replace rejected ones.
+pub fn pair(number: usize, wanted: usize) -> String {
+    if number <= wanted {
+        format!("pair {number} of {wanted}")
+    } else {
+        format!("replacement pair {}", number - wanted)
     }
 }
 
@@ -217,14 +235,17 @@ fn notes(report: &Report) -> Vec<String> {
         ));
     }
     for cell in &report.cells {
-        let which = format!("{} machines, flush {}", cell.budget, cell.flush);
+        let which = label(cell.budget, cell.flush);
         if let Some(budget) = cell.same_as_budget {
             notes.push(format!("{which}: same plan and results as for {budget} machines"));
         } else if let Some(first) = cell.rejected.first() {
-            notes.push(format!("{which}: {} faults in rejected runs, first: {first}", cell.rejected.len()));
+            notes.push(format!("{which}: {} in rejected runs, first: {first}", counted(cell.rejected.len(), "fault")));
         }
         if let (None, Some(first)) = (cell.same_as_budget, cell.unsound.first()) {
-            notes.push(format!("{which}: UNSOUND, {} faults in the included runs: {first}", cell.unsound.len()));
+            notes.push(format!(
+                "{which}: UNSOUND, {} in the included runs: {first}",
+                counted(cell.unsound.len(), "fault")
+            ));
         }
         if cell.same_as_budget.is_none() && cell.pairs_of_unknown_speed > 0 {
             notes.push(format!("{which}: {SPEED_UNKNOWN}"));
@@ -233,7 +254,21 @@ fn notes(report: &Report) -> Vec<String> {
             notes.push(format!("{which}: NOT VERIFIED, no wrong reply was found but a check is undecided: {first}"));
         }
     }
+    if report.cells.iter().any(|cell| !cell.undecided.is_empty()) {
+        notes.push("to decide the check, lower the load with --clients or --rate, spread the workload over more keys, or give `linearizable` its `place` argument".into());
+    }
+    notes.extend(report.cells.iter().find_map(|Cell { source, .. }| {
+        let measured = source.roles.iter().map(|role| role.messages_per_command).sum();
+        excess_messages(measured, source.predicted_roles.iter().map(|role| role.messages).sum())
+    }));
     notes
+}
+
+/// Returns a note if the source sent far more messages per request than the planner assumed.
+fn excess_messages(measured: f64, predicted: f64) -> Option<String> {
+    (measured > MESSAGES_FACTOR_MAX * predicted).then(|| {
+        format!("the source sent {measured:.1} messages per request, but {predicted:.1} were predicted: measure its rates with `suki-opt profile`, and plan with --profile")
+    })
 }
 
 fn table(header: &[&str], rows: &[Vec<String>], is_markdown: bool) -> String {
@@ -248,4 +283,20 @@ fn table(header: &[&str], rows: &[Vec<String>], is_markdown: bool) -> String {
     }
     let indent = if is_markdown { "" } else { " " };
     table.lines().map(|line| format!("{indent}{}\n", line.trim_end())).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_repeated_pair_does_not_raise_the_total() {
+        assert_eq!([pair(1, 1), pair(2, 1)], ["pair 1 of 1", "replacement pair 1"]);
+    }
+
+    #[test]
+    fn only_a_large_excess_of_messages_suggests_a_profile() {
+        assert!(excess_messages(8.0, 4.0).is_some_and(|note| note.contains("`suki-opt profile`")));
+        assert_eq!([excess_messages(4.5, 4.0), excess_messages(0.0, 4.0)], [None, None]);
+    }
 }

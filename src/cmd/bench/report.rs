@@ -149,7 +149,7 @@ impl Report {
         let mut notes: Vec<String> = Vec::new();
         for cell in &lacking {
             let (budget, flush, pairs) = (cell.budget, cell.flush, cell.pairs);
-            notes.push(format!("{budget} machines, flush {flush}: {pairs} of {wanted} pairs were valid"));
+            notes.push(format!("{}: {pairs} of {wanted} pairs were valid", super::page::label(budget, flush)));
             notes.extend(cell.rejected.first().cloned());
         }
         let has_fault = |end: &str| lacking.iter().flat_map(|cell| &cell.rejected).any(|why| why.ends_with(end));
