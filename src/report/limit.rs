@@ -177,12 +177,13 @@ impl<'a> Writer<'a> {
 
     fn order(&self, stream: OperatorId, observer: OperatorId) -> Limit {
         const BY_KEY: &str = "use `key_by` before `arrival_order` if only the order of each key matters";
-        const KEEP_KEYS: &str = "add `.ordered_by(key)` after the `scan` if only the order of each key matters";
+        let producer = written_name(self.op(stream));
+        let keep_keys = format!("add `.ordered_by(key)` after the `{producer}` if only the order of each key matters");
         let op = self.op(observer);
         let discard = format!("add `.unordered()` before `{}`", written_name(op));
         let (verb, fix) = match op.kind() {
-            Kind::Sink => ("shows", format!("{KEEP_KEYS}, or {discard} if clients rely on no order")),
-            Kind::Hop => ("sends", format!("{KEEP_KEYS}, or {discard} if neither order nor gaps after a crash matter")),
+            Kind::Sink => ("shows", format!("{keep_keys}, or {discard} if clients rely on no order")),
+            Kind::Hop => ("sends", format!("{keep_keys}, or {discard} if neither order nor gaps after a crash matter")),
             _ if suki_ir::key_order::key(op).is_some() => {
                 let fix = "order by the key of the state's entries, or replace `ordered_by` with `unordered()` if no order matters";
                 ("reads", fix.to_string())

@@ -285,7 +285,7 @@ fn reasons(planned: &CheckedPlan, report: &Report, verbose: bool, rows_max: usiz
         table.add_row([Cell::new(name), times, Cell::new(words::of(name).unwrap_or_default())]);
     }
     let advice = advice(report);
-    let rows_max = rows_max.saturating_sub(usize::from(!report.assumptions.is_empty()) + advice.len());
+    let rows_max = rows_max.saturating_sub(caveats(&planned.outcome().assumptions, 0).len() + advice.len());
     let last = Vec::from_iter(regions(report).into_iter().chain(costliest(report)).take(rows_max));
     for (name, line) in caveats(&planned.outcome().assumptions, rows_max - last.len()) {
         table.add_row([name, "", &line]);
@@ -303,7 +303,7 @@ fn reasons(planned: &CheckedPlan, report: &Report, verbose: bool, rows_max: usiz
     table
 }
 
-/// Returns a row for the first assumption. Up to `spare` further rows name the unpriced closures, and complete that assumption.
+/// Returns the start of the first assumption. Up to `spare` further rows name the unpriced closures, and complete that assumption.
 fn caveats(all: &[Assumption], spare: usize) -> Vec<(&'static str, String)> {
     let Some((first, others)) = all.split_first() else { return Vec::new() };
     let closures = others.iter().find(|other| other.lists_closures() && spare > 0);
@@ -314,17 +314,17 @@ fn caveats(all: &[Assumption], spare: usize) -> Vec<(&'static str, String)> {
     };
     let mut lines = wrapped(&format!("{first}{more}"));
     if lines.len() + shown > 1 + spare || first.lists_closures() {
-        lines = vec![first_clauses(&first.sentence, REASON_CHARACTERS_MAX - more.len()) + &more];
+        lines = wrapped(&(first_clauses(&first.sentence, REASON_CHARACTERS_MAX - more.len()) + &more));
     }
     let closures = closures.map(|closures| ("caveat", first_clauses(&closures.sentence, REASON_CHARACTERS_MAX)));
     labelled("caveat", lines).chain(closures).collect()
 }
 
-/// Shortens a text to `width` characters, after a comma or semicolon if it has one.
+/// Shortens a text to `width` characters, after a comma or semicolon. The first clause stays whole, even if it is longer.
 fn first_clauses(text: &str, width: usize) -> String {
     let ends = text.rmatch_indices(' ').map(|(at, _)| &text[..at]).filter(|start| start.ends_with([',', ';']));
-    let mut forms = std::iter::once(text.to_string()).chain(ends.map(|start| format!("{start} ..")));
-    forms.find(|form| form.chars().count() <= width).unwrap_or_else(|| in_short(text, width))
+    let forms = std::iter::once(text.to_string()).chain(ends.map(|start| format!("{start} ..")));
+    forms.reduce(|form, shorter| if form.chars().count() <= width { form } else { shorter }).unwrap_or_default()
 }
 
 /// Returns rows for `lines`, of which only the first has the name.
@@ -416,4 +416,15 @@ fn closing(planned: &CheckedPlan, report: &Report) -> String {
     // With a verdict, the plan is the program itself.
     let start = if verdict.is_empty() { "print it: --emit ir; " } else { verdict };
     format!("{INDENT}{start}diagram: --emit html=p.html; details: suki-opt explain {name}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::first_clauses;
+
+    #[test]
+    fn a_caveat_is_cut_only_between_clauses() {
+        let text = "one two, three; four five";
+        assert_eq!([25, 20, 5].map(|width| first_clauses(text, width)), [text, "one two, three; ..", "one two, .."]);
+    }
 }

@@ -36,8 +36,8 @@ impl Render for Explanation {
         let hidden = self.operators.len().saturating_sub(OPERATORS_SHOWN_MAX);
         if hidden > 0 {
             page.push_str(&format!(
-                "  {} cheaper: --message-format json\n",
-                count(hidden, "operator is", "operators are")
+                "  {} not shown; `--message-format json` lists all\n",
+                count(hidden, "cheaper operator is", "cheaper operators are")
             ));
         }
         for rule in &self.rules {

@@ -185,3 +185,21 @@ fn the_condition_that_prevents_a_barrier_is_named() {
     check("tariff", ".persist()", "", "how the rare events are batched");
     check("quota", "0.0001", "0.0002", "null");
 }
+
+#[test]
+fn the_help_for_an_order_names_the_operator_of_the_obstacle() {
+    let text = r#"process server; cluster copies[3]; external clients;
+        let log = clients.input::<u64>("in").send(server).arrival_order().broadcast(copies);
+        clients.output("out", log);"#;
+    let page = suki_opt(&["explain", &scratch("why_order.ir", text).display().to_string()]).stdout;
+    assert!(page.contains("the results of `arrival_order`") && page.contains("after the `arrival_order`"), "{page}");
+}
+
+#[test]
+fn omitted_operators_are_counted() {
+    let maps = ".map(|(client, n)| (client, n + 1))".repeat(40);
+    let text = format!(r#"process p; external c; c.output("out", c.input::<u64>("in").send(p){maps});"#);
+    let file = scratch("why_omitted.ir", text).display().to_string();
+    let page = suki_opt(&["explain", &file, "--max-machines", "1"]).stdout;
+    assert!(page.contains("cheaper operators are not shown; `--message-format json` lists all"), "{page}");
+}
