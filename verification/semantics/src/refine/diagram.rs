@@ -1,4 +1,4 @@
-//! Draws runs as sequence diagrams in SVG: one run alone, or those of a source and its plan with equal observations side by side.
+//! Draws runs as sequence diagrams in SVG: one run alone, or that of a source above that of its plan.
 
 use super::side_by_side::LEGEND;
 use super::{Line, Segment, Violation};
@@ -7,12 +7,12 @@ use suki_ir::view::in_short;
 
 /// Pixels between two rows.
 const ROW: usize = 30;
-/// Pixels around everything, and of the gap between both sides.
+/// Pixels around everything.
 const MARGIN: usize = 24;
 /// Pixels between two lifelines.
 const GAP_MIN: usize = 110;
 const GAP_MAX: usize = 210;
-/// The largest gap if a run has the whole width.
+/// The largest gap in a diagram of one run.
 const GAP_ALONE_MAX: usize = 270;
 /// Pixels of one character.
 const LETTER: usize = 7;
@@ -35,7 +35,6 @@ struct RunDiagram<'a> {
     name: &'static str,
     /// The instances, each with the position of its lifeline.
     lifelines: Vec<(&'a str, usize)>,
-    left: usize,
     right: usize,
 }
 
@@ -44,49 +43,47 @@ impl Violation {
     /// the violation another.
     pub fn diagram(&self) -> String {
         let groups = groups(self.source.iter().chain(&self.plan));
-        let source = RunDiagram::new("source", &self.source, &groups, MARGIN, GAP_MAX);
-        let plan = RunDiagram::new("plan", &self.plan, &groups, source.right + MARGIN, GAP_MAX);
+        let source = RunDiagram::new("source", &self.source, &groups, GAP_MAX);
+        let plan = RunDiagram::new("plan", &self.plan, &groups, GAP_MAX);
         let mut body = String::new();
         let mut y = MARGIN + 4;
-        let width = (plan.right + MARGIN).max(WIDTH_MIN);
+        let width = (source.right.max(plan.right) + MARGIN).max(WIDTH_MIN);
         y = heading(&mut body, y, "head", &self.headline(), width);
         text(&mut body, (MARGIN, y), "faint", LEGEND, usize::MAX);
-        y += ROW;
-        for side in [&source, &plan] {
-            text(&mut body, (side.left, y), "head", side.name, usize::MAX);
-        }
-        let names = y + ROW;
-        y = names + ROW;
-        for (number, (in_source, in_plan)) in self.source.iter().zip(&self.plan).enumerate() {
-            for row in 0..in_source.before.len().max(in_plan.before.len()) {
-                for (side, segment) in [(&source, in_source), (&plan, in_plan)] {
-                    segment.before.get(row).iter().for_each(|line| side.step(&mut body, y, line, ""));
+        let mut lifelines = String::new();
+        for (run, segments, last, others) in
+            [(&source, &self.source, "good", Vec::from_iter(self.others())), (&plan, &self.plan, "bad", Vec::new())]
+        {
+            text(&mut body, (MARGIN, y + ROW), "head", run.name, usize::MAX);
+            let (names, room) = (y + 2 * ROW, run.right - MARGIN);
+            y = names + ROW;
+            for (number, segment) in segments.iter().enumerate() {
+                for line in &segment.before {
+                    run.step(&mut body, y, line, "");
+                    y += ROW;
                 }
+                let (mark, class) = if number < self.trace.len() { ("=", "both") } else { ("≠", last) };
+                run.highlight(&mut body, y, class);
+                match &segment.seen {
+                    Some(line) => run.step(&mut body, y, line, "seen"),
+                    None => text(&mut body, (MARGIN + 8, y), "seen", "(nothing more)", room),
+                }
+                text(&mut body, (run.right + MARGIN / 2 - 4, y), "head", mark, usize::MAX);
                 y += ROW;
             }
-            let (mark, classes) = if number < self.trace.len() { ("=", ["both"; 2]) } else { ("≠", ["good", "bad"]) };
-            for ((side, segment), class) in [(&source, in_source), (&plan, in_plan)].into_iter().zip(classes) {
-                side.highlight(&mut body, y, class);
-                match &segment.seen {
-                    Some(line) => side.step(&mut body, y, line, "seen"),
-                    None => text(&mut body, (side.left + 8, y), "seen", "(nothing more)", side.right - side.left),
-                }
+            lifelines += &run.draw_lifelines(names, y - ROW + 8);
+            for other in others {
+                text(&mut body, (MARGIN + 8, y), "seen", &other, room);
+                y += ROW / 2;
             }
-            text(&mut body, (source.right + MARGIN / 2 - 4, y), "head", mark, usize::MAX);
-            y += ROW;
         }
-        let end = y - ROW + 8;
-        for other in self.others() {
-            text(&mut body, (source.left + 8, y), "seen", &other, source.right - source.left);
-            y += ROW / 2;
-        }
-        document((width, y + MARGIN / 2), &[source, plan], (names, end), &body)
+        document((width, y), &(lifelines + &body))
     }
 }
 
 /// Draws one run below a `headline`. Observable events are highlighted, and the last one as the violation if it ends the run.
 pub fn run_diagram(headline: &str, segments: &[Segment]) -> String {
-    let run = RunDiagram::new("run", segments, &groups(segments.iter()), MARGIN, GAP_ALONE_MAX);
+    let run = RunDiagram::new("run", segments, &groups(segments.iter()), GAP_ALONE_MAX);
     let (mut body, mut y) = (String::new(), MARGIN + 4);
     let width = (run.right + MARGIN).max(WIDTH_MIN);
     for (number, part) in headline.split("; ").enumerate() {
@@ -106,7 +103,7 @@ pub fn run_diagram(headline: &str, segments: &[Segment]) -> String {
             y += ROW;
         }
     }
-    document((width, y), &[run], (names, y - ROW + 8), &body)
+    document((width, y), &(run.draw_lifelines(names, y - ROW + 8) + &body))
 }
 
 /// Returns the delivery of the request that ends segment `number`, if it is the very next step. One arrow then shows both.
@@ -125,21 +122,16 @@ fn heading(svg: &mut String, y: usize, class: &str, words: &str, width: usize) -
     y + lines.len() * pitch
 }
 
-/// Wraps `body` in an SVG document, on top of lifelines that lead from their names down to `end`.
-fn document((width, height): (usize, usize), runs: &[RunDiagram], (names, end): (usize, usize), body: &str) -> String {
-    let mut svg = format!(
+/// Wraps `body` in an SVG document.
+fn document((width, height): (usize, usize), body: &str) -> String {
+    format!(
         "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {width} {height}\" width=\"{width}\" height=\"{height}\" \
-         style=\"max-width:100%;height:auto\">\n<style>{STYLE}</style>\n"
-    );
-    for (name, x) in runs.iter().flat_map(|run| &run.lifelines) {
-        let _ = writeln!(svg, "<path class=\"life\" d=\"M{x} {}V{end}\"/>", names + 6);
-        text(&mut svg, (*x, names), "who middle", name, usize::MAX);
-    }
-    svg + body + "</svg>\n"
+         style=\"max-width:100%;height:auto\">\n<style>{STYLE}</style>\n{body}</svg>\n"
+    )
 }
 
 impl<'a> RunDiagram<'a> {
-    fn new(name: &'static str, segments: &'a [Segment], groups: &[&str], left: usize, gap_max: usize) -> Self {
+    fn new(name: &'static str, segments: &'a [Segment], groups: &[&str], gap_max: usize) -> Self {
         let lines = || lines(segments.iter());
         let mut names: Vec<&str> = Vec::new();
         for name in lines().flat_map(|line| [line.from.as_str(), line.to.as_str()]) {
@@ -162,18 +154,28 @@ impl<'a> RunDiagram<'a> {
                 *gap = (*gap).max(pixels(&line.what) / 2 + 70).min(gap_max);
             }
         }
-        let mut x = left + names.first().map_or(0, |name| pixels(name) / 2 + 8);
+        let mut x = MARGIN + names.first().map_or(0, |name| pixels(name) / 2 + 8);
         let mut lifelines = Vec::new();
         for (name, gap) in names.iter().zip(gaps) {
             lifelines.push((*name, x));
             x += gap;
         }
-        RunDiagram { name, lifelines, left, right: x.max(left + GAP_MIN) }
+        RunDiagram { name, lifelines, right: x.max(MARGIN + GAP_MIN) }
+    }
+
+    /// Draws the names of the instances at the height `names`, and their lifelines down to `end`.
+    fn draw_lifelines(&self, names: usize, end: usize) -> String {
+        let mut svg = String::new();
+        for (name, x) in &self.lifelines {
+            let _ = writeln!(svg, "<path class=\"life\" d=\"M{x} {}V{end}\"/>", names + 6);
+            text(&mut svg, (*x, names), "who middle", name, usize::MAX);
+        }
+        svg
     }
 
     /// Colors the background of a row.
     fn highlight(&self, svg: &mut String, y: usize, class: &str) {
-        let (x, top, width, height) = (self.left, y + 8 - ROW, self.right - self.left, ROW - 2);
+        let (x, top, width, height) = (MARGIN, y + 8 - ROW, self.right - MARGIN, ROW - 2);
         let _ = writeln!(
             svg,
             "<rect class=\"{class}\" x=\"{x}\" y=\"{top}\" width=\"{width}\" height=\"{height}\" rx=\"4\"/>"
@@ -182,7 +184,7 @@ impl<'a> RunDiagram<'a> {
 
     /// Draws a row: an arrow between two lifelines, or a dot on one.
     fn step(&self, svg: &mut String, y: usize, line: &Line, class: &str) {
-        let at = |name: &str| self.lifelines.iter().find(|(other, _)| *other == name).map_or(self.left, |(_, x)| *x);
+        let at = |name: &str| self.lifelines.iter().find(|(other, _)| *other == name).map_or(MARGIN, |(_, x)| *x);
         let (from, to) = (at(&line.from), at(&line.to));
         if from == to {
             // Observations have a row of their own, without lifelines.
