@@ -2,6 +2,7 @@
 
 use super::error::JsonError;
 use crate::barrier::Step;
+use crate::scope::split::MARK;
 use crate::text::{Fragment, canonical_text};
 use crate::{Op, Program};
 use serde_json::{Map, Value};
@@ -82,7 +83,12 @@ fn resolved(field: &str, value: &Value, program: &Program) -> Result<Value, Stri
                 "count" => Fragment::Expression,
                 _ => Fragment::Closure,
             };
-            canonical_text(text, fragment).map(Value::String).map_err(|error| error.message)
+            // Only connectors may have `#[split]`. The attributes up to it are checked when the whole program is read.
+            let (marked, rest) =
+                text.split_at(text[..text.find('|').unwrap_or(0)].find(MARK).map_or(0, |at| at + MARK.len()));
+            canonical_text(rest, fragment)
+                .map(|rest| Value::String([marked, &rest].concat()))
+                .map_err(|error| error.message)
         }
     }
 }

@@ -98,6 +98,19 @@ fn the_examples_survive_and_fit_the_schema() {
     }
 }
 
+#[test]
+fn only_connectors_may_be_split() {
+    let (program, _) = parse(
+        r#"process p; helper h of p[2]; epoch job at p: whole;
+        let rows = h.read_from::<u32>(#[split] csv("in.csv")).batch(job).map(|n| n);
+        let _saved = rows.gather(p).write_to(#[cost_ns(5)] #[split] csv("out.csv"));"#,
+    );
+    let json = write(&program);
+    assert_eq!((valid(&json), read(&json)), (None, Ok(program)));
+    let error = read(&json.replace("|n| n", "#[split] |n| n")).expect_err("a `map` has no file");
+    assert!(error.message.contains("unknown attribute `split`"), "{error}");
+}
+
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(150))]
 

@@ -14,7 +14,8 @@ use std::collections::BTreeSet;
 
 /// The name of the attribute.
 pub(crate) const ATTRIBUTE: &str = "split";
-const MARK: &str = "#[split] ";
+/// The attribute in the canonical text of a connector.
+pub(crate) const MARK: &str = "#[split] ";
 
 /// Returns whether an operator has a connector with `#[split]`.
 pub fn is_marked(op: &Op) -> bool {
