@@ -294,8 +294,8 @@ pub(crate) fn is_connector(ty: &str) -> bool {
 /// ```
 pub fn calls_program(op: &Op) -> bool {
     let closures = op.closures();
-    let has = |text: &str| closures.iter().any(|closure| closure.text().contains(text));
-    closures.iter().any(|closure| closure.mentions(PROGRAM)) && (has(").call") || has(".step::<"))
+    closures.iter().any(|closure| closure.mentions(PROGRAM))
+        && closures.iter().any(|closure| closure.may_call(&["call", "step"]))
 }
 
 /// How the text calls an operator that may have been written as another.
@@ -317,7 +317,7 @@ pub fn written_name(op: &Op) -> &'static str {
         _ if crate::slots::is_in_order(op) => "in_order",
         _ if crate::key_order::key(op).is_some() => "ordered_by",
         Op::Scan { init, step } if is_connector(init.text()) => {
-            if step.text().contains(".read::<") {
+            if step.may_call(&["read"]) {
                 "read_from"
             } else {
                 "through"

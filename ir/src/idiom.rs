@@ -72,6 +72,25 @@ impl Closure {
             && self.parsed().is_none_or(|closure| mentions(Code::Closure(&closure), self.text(), name))
     }
 
+    /// Returns whether the closure may call one of these methods, on any receiver.
+    pub(crate) fn may_call(&self, methods: &[&str]) -> bool {
+        let Some(closure) = self.parsed() else { return true };
+        let mut is_found = false;
+        suki_names::walk(Code::Closure(&closure), &mut |event, _| {
+            is_found |= match event {
+                Event::Member(name) => methods.iter().any(|method| name == method),
+                Event::UnknownMacro(_) => methods.iter().any(|method| self.text().contains(method)),
+                Event::Name(_) | Event::Glob | Event::Argument(_) => false,
+            };
+        });
+        is_found
+    }
+
+    /// Returns whether the body of the closure is `None`, whatever its parameters and attributes are.
+    pub(crate) fn is_always_none(&self) -> bool {
+        self.parsed().is_some_and(|closure| is_none(&closure.body))
+    }
+
     /// Returns the path of the field that a closure of the form `|x| x.a.b.clone()` selects.
     #[doc(hidden)]
     pub fn cloned_field(&self) -> Option<Vec<String>> {
@@ -99,6 +118,14 @@ impl Item {
     pub fn mentions(&self, name: &str) -> bool {
         self.text.contains(name)
             && syn::parse_file(&self.text).ok().is_none_or(|file| mentions(Code::File(&file), &self.text, name))
+    }
+}
+
+fn is_none(expr: &Expr) -> bool {
+    match expr {
+        Expr::Block(it) => matches!(&it.block.stmts[..], [syn::Stmt::Expr(result, None)] if is_none(result)),
+        Expr::Path(it) => it.path.segments.last().is_some_and(|last| last.ident == "None"),
+        _ => false,
     }
 }
 
@@ -133,6 +160,20 @@ mod tests {
         for text in ["|myself_id| myself_id", "|self_id| self_id + 1", "|x| x.self_id", "|x| (x, \"self_id\")"] {
             assert!(!closure(text).mentions("self_id"), "{text}");
         }
+    }
+
+    #[test]
+    fn a_call_of_a_program_is_found_in_any_spelling() {
+        let calls = |text| crate::connectors::calls_program(&crate::Op::Map(closure(text)));
+        assert!(calls(r#"|x| program("wc").call::<u64>(&x)"#));
+        assert!(calls(r#"|x| { let counter = program("wc"); counter.call::<u64>(&x) }"#));
+        assert!(!calls("|x| program(x).callers") && !calls("|program| program.call()"));
+    }
+
+    #[test]
+    fn a_closure_that_drops_everything_is_found_in_any_spelling() {
+        let texts = ["|()| None", "#[cost_ns(5)] |_beat| { None::<u8> }", "|x| x.or(None)", "|x| { return x; None }"];
+        assert_eq!(texts.map(|text| closure(text).is_always_none()), [true, true, false, false]);
     }
 
     #[test]

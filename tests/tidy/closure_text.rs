@@ -34,4 +34,5 @@ fn only_their_writers_test_the_text_of_closures() {
     let mut files = all_sources();
     files.retain(|(path, _)| !READERS.iter().flat_map(|(_, paths)| *paths).any(|it| path.starts_with(root().join(it))));
     forbid(&files, &tests.each_ref().map(String::as_str), "use `Op::idiom`, `Closure::mentions` or `Closure::parsed`");
+    forbid(&files, &["].contains(&closure.text())"], "compare syntax trees, not a list of spellings");
 }

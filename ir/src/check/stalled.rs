@@ -79,7 +79,7 @@ fn never_runs(graph: &Graph, tick: TickId, entries: &[OperatorId]) -> Option<Dia
 
 /// Returns whether an operator is the `filter_map` by which a timer runs a tick without adding elements.
 fn drops_all(op: &Op) -> bool {
-    matches!(op, Op::FilterMap(closure) if ["|()| None", "|_| None"].contains(&closure.text()))
+    matches!(op, Op::FilterMap(closure) if closure.is_always_none())
 }
 
 /// A local tick that runs.
