@@ -59,6 +59,11 @@ fn join(graph: &Graph, keys: &Keys, id: OperatorId) -> Option<Diagnostic> {
     let side = graph.describe(repeating);
     let (cause, fix) = if keys.has_retries(repeating) {
         (format!("clients may retry the elements of {side}"), "remove the retries with `.unique()`")
+    } else if let Some(flaw) = keys.loss_before(graph, repeating) {
+        (
+            format!("a channel before {side} may change a unique key: {flaw}"),
+            "declare `#[unique(..)]` behind the channel",
+        )
     } else {
         (format!("the keys of {side} are not declared unique"), "declare `#[unique(..)]` where the key originates")
     };

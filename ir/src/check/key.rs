@@ -7,13 +7,13 @@ use super::closure::copies::{Copies, Passing};
 use super::closure::lineage::Path;
 use super::graph::Graph;
 use super::place::{Clock, Place};
-use super::transparency::Cause;
+use super::transparency::Opaque;
 use super::{Transparency, Vocabulary};
 use crate::guarantees::restarting;
 use crate::guarantees::transfer::{KeyEffect, Transfer};
 use crate::{Closure, Fact, LocationId, LocationKind, OperatorId, Shape, Ty};
-use std::cell::OnceCell;
-use std::collections::BTreeSet;
+use std::cell::{OnceCell, RefCell};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The largest number of keys of one stream.
 const KEYS_MAX: usize = 4;
@@ -66,14 +66,20 @@ impl StreamKeys {
     }
 }
 
+/// The network operators that have lost a key because of its type.
+type Losses = BTreeMap<OperatorId, Opaque>;
+
 /// The keys of every stream. Those of a stream in a tick may hold only for that tick.
-pub(super) struct Keys(Vec<StreamKeys>);
+pub(super) struct Keys {
+    streams: Vec<StreamKeys>,
+    losses: Losses,
+}
 
 impl Keys {
     /// Reads the facts of a program, and follows them through its operators.
     pub fn of(graph: &Graph, vocabulary: &Vocabulary, places: &[Place], types: &[Ty]) -> Self {
         let (restarting, transparency) = (restarting(graph.program), OnceCell::new());
-        let pass = Pass { graph, vocabulary, places, types, restarting, transparency };
+        let pass = Pass { graph, vocabulary, places, types, restarting, transparency, losses: RefCell::default() };
         let mut all = vec![StreamKeys::default(); places.len()];
         for id in graph.order.iter().copied() {
             let derived = graph.input(id, 0).map(|input| pass.derived(&all, id, input)).unwrap_or_default();
@@ -82,22 +88,28 @@ impl Keys {
                 has_retries: derived.has_retries || graph.op(id).facts.contains(&Fact::AtLeastOnce),
             };
         }
-        Self(all)
+        Self { streams: all, losses: pass.losses.into_inner() }
+    }
+
+    /// Returns the flaw of a type for which a network operator on the way to `id` has lost a key.
+    pub fn loss_before(&self, graph: &Graph, id: OperatorId) -> Option<&Opaque> {
+        let mut path = std::iter::successors(Some(id), |id| graph.input(*id, 0)).take(self.streams.len());
+        path.find_map(|hop| self.losses.get(&hop))
     }
 
     /// Returns whether no two elements agree on their component `part`.
     pub fn are_unique(&self, id: OperatorId, part: &str) -> bool {
-        !self.has_retries(id) && self.0[id.index()].scope_of(part).is_some()
+        !self.has_retries(id) && self.streams[id.index()].scope_of(part).is_some()
     }
 
     /// Returns whether no two elements are equal, apart from retries.
     pub fn are_different(&self, id: OperatorId) -> bool {
-        !self.0[id.index()].keys.is_empty()
+        !self.streams[id.index()].keys.is_empty()
     }
 
     /// Returns whether the stream is known to have the retries of clients.
     pub fn has_retries(&self, id: OperatorId) -> bool {
-        self.0[id.index()].has_retries
+        self.streams[id.index()].has_retries
     }
 
     /// Returns whether no member sends two of the `votes` for which `quorum_key` gives the same result.
@@ -105,14 +117,14 @@ impl Keys {
         let vote = field_type(vocabulary, &types[votes.index()], "1");
         quorum_key.parsed().filter(|_| !self.has_retries(votes)).is_some_and(|closure| {
             let copies = Copies::of(vocabulary, &vote, &closure, Passing::Borrowed);
-            self.0[votes.index()].keys.iter().any(|key| copies.find(&for_one_member(&key.fields)).is_some())
+            self.streams[votes.index()].keys.iter().any(|key| copies.find(&for_one_member(&key.fields)).is_some())
         })
     }
 
     /// Returns whether `function` gives a different result for each distinct element of the stream `id`, whose type is `ty`.
     pub fn identifies(&self, vocabulary: &Vocabulary, ty: &Ty, id: OperatorId, function: &syn::ExprClosure) -> bool {
         let is_copied = |key: &Key| Copies::of(vocabulary, ty, function, Passing::Borrowed).find(&key.fields).is_some();
-        self.0[id.index()].keys.iter().any(is_copied)
+        self.streams[id.index()].keys.iter().any(is_copied)
     }
 }
 
@@ -122,8 +134,8 @@ struct Pass<'a> {
     places: &'a [Place],
     types: &'a [Ty],
     restarting: BTreeSet<LocationId>,
-    /// `None` if no item can change a codec.
-    transparency: OnceCell<Option<Transparency>>,
+    transparency: OnceCell<Transparency>,
+    losses: RefCell<Losses>,
 }
 
 impl Pass<'_> {
@@ -196,20 +208,20 @@ impl Pass<'_> {
                 LocationKind::Cluster { .. } => [within("1", fields), vec![vec![String::from("0")]]].concat(),
                 LocationKind::Process | LocationKind::Helper { .. } => fields.clone(),
             };
-            (!fields.iter().any(|path| self.has_lossy_codec(hop, path))).then_some(fields)
+            let Some(flaw) = fields.iter().find_map(|path| self.flaw_in_transit(hop, path)) else {
+                return Some(fields);
+            };
+            self.losses.borrow_mut().insert(hop, flaw);
+            None
         })
     }
 
-    /// Returns whether the program gives a field's type a codec under which different values may arrive as equal ones.
-    fn has_lossy_codec(&self, id: OperatorId, path: &Path) -> bool {
-        let program = self.graph.program;
-        let names_serde = || program.items.iter().any(|item| item.text.contains("serde"));
-        let transparency =
-            self.transparency.get_or_init(|| names_serde().then(|| Transparency::of(program, self.vocabulary)));
-        let opaque = transparency
-            .as_ref()
-            .and_then(|it| it.check(&type_at(self.vocabulary, &self.types[id.index()], path)).err());
-        opaque.is_some_and(|opaque| matches!(opaque.cause, Cause::Attribute(_) | Cause::OwnCodec))
+    /// Returns the reason why different values of a field may arrive as equal ones, unless they are known not to.
+    fn flaw_in_transit(&self, hop: OperatorId, path: &Path) -> Option<Opaque> {
+        let transparency = self.transparency.get_or_init(|| Transparency::of(self.graph.program, self.vocabulary));
+        let part = |depth: usize| type_at(self.vocabulary, &self.types[hop.index()], &path[..depth]);
+        let outer = path.iter().enumerate().find_map(|(depth, field)| transparency.flaw_at(&part(depth), field));
+        outer.or_else(|| transparency.check(&part(path.len())).err())
     }
 }
 

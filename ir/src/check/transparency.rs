@@ -43,7 +43,7 @@ const INERT: &str = "doc derive default was allow expect warn deny repr non_exha
 const INERT_SERDE: &str = "rename rename_all rename_all_fields alias default deny_unknown_fields bound crate";
 
 fn has(list: &str, word: &str) -> bool {
-    list.split_whitespace().any(|listed| listed == word)
+    list.split_ascii_whitespace().any(|listed| listed == word)
 }
 
 /// The part of a type that may not survive encoding.
@@ -98,6 +98,8 @@ struct Named {
     flaw: Option<Cause>,
     /// The types of fields, with `u8` in place of each type parameter.
     parts: Vec<Ty>,
+    /// The fields of a struct whose encoding no attribute changes.
+    plain_fields: Vec<String>,
 }
 
 /// The transparency of the types of one program.
@@ -177,6 +179,14 @@ impl Transparency {
         self.check_without(ty, "HashMap HashSet")
     }
 
+    /// Returns the reason why `ty` may not encode its `field` with the codec of that field's type.
+    pub(super) fn flaw_at(&self, ty: &Ty, field: &String) -> Option<Opaque> {
+        let Ty::Path(name, _) = ty else { return None };
+        let named = self.names.get(name).filter(|named| !named.is_declared)?;
+        let is_elsewhere = matches!(named.flaw, Some(Cause::Attribute(_))) && named.plain_fields.contains(field);
+        Some(Opaque { name: name.clone(), cause: named.flaw.clone().filter(|_| !is_elsewhere)? })
+    }
+
     fn check_without(&self, ty: &Ty, tables: &str) -> Result<BTreeSet<String>, Opaque> {
         let (mut declared, mut seen, mut open) = (BTreeSet::new(), BTreeSet::new(), vec![ty]);
         while let Some(ty) = open.pop() {
@@ -241,6 +251,10 @@ impl Transparency {
                 let attributes = item.attrs.iter().chain(item.fields.iter().flat_map(|field| &field.attrs));
                 let types = item.fields.iter().map(|field| &field.ty);
                 self.define(&item.ident, &item.generics, &item.attrs, attributes, types);
+                let members = item.fields.members().zip(&item.fields);
+                let plain = members.filter(|(_, field)| item.attrs.iter().chain(&field.attrs).all(is_inert));
+                let names = plain.map(|(member, _)| member.to_token_stream().to_string());
+                self.names.entry(item.ident.to_string()).or_default().plain_fields.extend(names);
             }
             syn::Item::Enum(item) => {
                 let fields = || item.variants.iter().flat_map(|variant| &variant.fields);
@@ -322,12 +336,13 @@ impl Transparency {
     }
 
     /// Notes the types that a text names by a path through modules, such as `std::cmp::Ordering`.
-    fn read_paths(&mut self, text: &str) {
-        if !text.contains("::") {
-            return;
-        }
-        for word in text.split(|letter: char| !letter.is_alphanumeric() && !"_:".contains(letter)) {
-            let path: Vec<&str> = word.split("::").filter(|segment| !segment.is_empty()).collect();
+    fn read_paths(&mut self, mut text: &str) {
+        let is_in_path = |letter: char| letter.is_alphanumeric() || matches!(letter, '_' | ':');
+        while let Some(colon) = text.find(':') {
+            let rest = text[colon..].trim_start_matches(is_in_path);
+            let word = &text[text[..colon].trim_end_matches(is_in_path).len()..text.len() - rest.len()];
+            text = rest;
+            let path: Vec<&str> = word.split(':').filter(|segment| !segment.is_empty()).collect();
             let end = path.iter().position(|segment| segment.starts_with(char::is_uppercase));
             if let Some(end) = end.filter(|end| *end > 0 && !has("crate self super", path[0])) {
                 self.refer(&path[..=end]);

@@ -84,6 +84,24 @@ fn a_join_frees_nothing_on_a_key_that_may_repeat() {
 }
 
 #[test]
+fn only_transparent_keys_pass_a_channel() {
+    let check = |items: &str, flaw: Option<&str>| {
+        let (program, _) = parse(&format!(
+            r#"{items} process a; external clients; #[unique(id)] let asked = clients.input::<Ask>("in");
+            let pairs = asked.send(a).map(|(_, ask)| (ask.id, ())); let met = pairs.join(pairs);"#
+        ));
+        assert_eq!(joins_that_free(&program).contains(&true), flaw.is_none(), "{items}");
+        let warnings = format!("{:?}", infer(&program).1);
+        assert!(flaw.is_none_or(|flaw| warnings.contains(&format!("a unique key: {flaw}"))), "{warnings}");
+    };
+    check("struct Ask { id: u64, #[serde(skip)] note: u64, body: other::Body }", None);
+    check("#[transparent] use other::Id; struct Ask { id: Id }", None);
+    check("use other::Id; struct Ask { id: Id }", Some("the encoding of `Id` is not known"));
+    check("struct Ask { #[serde(skip)] id: u64, note: u64 }", Some("`Ask` has `#[serde(skip)]`"));
+    check("struct Ask { id: u64 } impl Serialize for Ask {}", Some("`Ask` has a custom encoding"));
+}
+
+#[test]
 fn a_unique_input_must_declare_its_retries() {
     let warns = |facts: &str| {
         let (program, _) = parse(&format!(

@@ -147,6 +147,8 @@ impl Reader<'_> {
                 possible.iter().filter_map(|it| it.scope.tests.iter().find(|test| !variants.contains(test)));
             match undecided.find(|(subject, _)| !reads_item(subject) && matches!(self.type_of(subject), Type::Own(_))) {
                 Some((subject, variant)) => {
+                    // The cases of another enum would exclude every call, and might exclude every access too.
+                    self.subset.items.constructor(variant).ok_or_else(|| unknown::SYNTAX.at(keys))?;
                     let cases = self.subset.variants(variant).into_iter();
                     open.extend(cases.map(|case| [&variants[..], &[(subject.clone(), case.into())]].concat()));
                 }
@@ -187,14 +189,37 @@ impl Reader<'_> {
     /// Normalizes a key: structs become tuples, which have the same encoding, and `items` are numbered by their first occurrence.
     fn encoding(&self, key: &Value, items: &RefCell<Vec<Value>>) -> Value {
         key.rewritten(&|value| match value {
-            Value::Made(name, _) if !name.contains("::") => Some(Value::tuple(
-                self.subset.fields_of(name).iter().map(|it| self.encoding(&value.field(it), items)).collect(),
-            )),
+            Value::Made(name, _) if !name.contains("::") && self.subset.items.constructor(name).is_some() => {
+                Some(Value::tuple(
+                    self.subset.fields_of(name).iter().map(|it| self.encoding(&value.field(it), items)).collect(),
+                ))
+            }
             _ => {
                 let list = self.encoding(list_of(value)?, items);
                 items.borrow_mut().push(value.clone());
                 Some(crate::eval::item(items.borrow().iter().position(|item| item == value)?, list))
             }
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::Subset;
+    use suki_ir::Ty;
+    use suki_ir::locks::closure;
+
+    #[test]
+    fn a_variant_of_an_unknown_enum_covers_nothing() {
+        let subset = Subset::of(&suki_ir::parse("use std::collections::BTreeSet; enum Event { Add(u64), Idle }").0);
+        let covers = |variant: &str| {
+            let step =
+                "|all, event, out| match event { Event::Add(key) => out.push(all.insert(key)), Event::Idle => {} }";
+            let keys = format!("|x, keys| match &x {{ {variant} {{ 0: key, .. }} => keys.lock(&key), _ => {{}} }}");
+            let closures = ["|| BTreeSet::<u64>::new()", step, &keys].map(closure);
+            subset.over(&Ty::path("Event")).check_listed_keys(closures.each_ref(), &[Default::default()])
+        };
+        assert_eq!(covers("Event::Add"), Ok(()));
+        assert!(covers("Other::Add").is_err());
     }
 }
