@@ -1,4 +1,4 @@
-//! The modules of `ir`, of the runtime and of the binary use one another in one direction.
+//! The modules of `ir`, of the analyses, of the runtime and of the binary use one another in one direction.
 
 use super::{root, sources};
 use std::collections::{BTreeMap, BTreeSet};
@@ -140,6 +140,56 @@ fn the_runtime_has_no_import_cycle() {
     assert_acyclic(imports_of("runtime/base/src"));
 }
 
+/// The files of `rewrites/src/analyses` that define `Encoded`, fill it, or work on the finished e-graph. All others are analyses.
+const USERS_OF_ENCODED: [&str; 11] = [
+    "mod.rs",
+    "stages.rs",
+    "queries.rs",
+    "demands.rs",
+    "encode/mod.rs",
+    "combiner/alternatives.rs",
+    "epochs/classes.rs",
+    "ticks/mod.rs",
+    "siblings/choices.rs",
+    "space.rs",
+    "spread.rs",
+];
+
+/// An analysis that got `Encoded` could read the result of any other. Without it, its imports show all of its inputs.
+#[test]
+fn the_analyses_have_no_cycle() {
+    let below = root().join("rewrites/src/analyses");
+    let parent = std::fs::read_to_string(below.join("mod.rs")).expect("it exists");
+    let mut exported = BTreeMap::new();
+    for (module, names) in parent.lines().filter_map(|line| line.split_once("use ")?.1.split_once("::")) {
+        exported.extend(names.split(|sign: char| !sign.is_alphanumeric() && sign != '_').map(|name| (name, module)));
+    }
+    exported.retain(|_, module| parent.contains(&format!("mod {module};")));
+    let mut imports: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+    for (path, text) in sources(&below) {
+        let inside = path.strip_prefix(&below).expect("it is below");
+        if USERS_OF_ENCODED.iter().any(|user| inside.as_os_str() == *user) || inside.ends_with("tests.rs") {
+            continue;
+        }
+        let module = inside.iter().next().expect("it has a name").to_string_lossy().replace(".rs", "");
+        let depth = inside.iter().count() - usize::from(inside.ends_with("mod.rs"));
+        let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap_or(&text);
+        let names = taken_from_the_crate(
+            &code.replace("crate::analyses::", "crate::").replace(&"super::".repeat(depth), "crate::"),
+        );
+        let used = names.iter().map(|name| exported.get(name.as_str()).map_or(name.clone(), ToString::to_string));
+        let used = BTreeSet::from_iter(used.filter(|used| *used != module));
+        assert!(
+            !used.contains("Encoded") && !used.contains("stages"),
+            "{} must get its inputs as arguments",
+            inside.display()
+        );
+        imports.entry(module).or_default().extend(used);
+    }
+    assert!(imports["barrier"].contains("observed"), "the imports were not read: {imports:#?}");
+    assert_acyclic(imports);
+}
+
 fn assert_acyclic(mut imports: BTreeMap<String, BTreeSet<String>>) {
     // A module is on no cycle if it uses none of the remaining ones, or if none of them uses it.
     loop {
@@ -152,7 +202,7 @@ fn assert_acyclic(mut imports: BTreeMap<String, BTreeSet<String>>) {
             break;
         }
     }
-    assert!(imports.is_empty(), "these modules of the runtime import one another: {imports:#?}");
+    assert!(imports.is_empty(), "these modules import one another: {imports:#?}");
 }
 
 /// A part of the network gets the parts below it as arguments, so its signatures show what it can change.

@@ -72,6 +72,22 @@ fn an_interleaved_sequence_is_sent_without_gaps() {
 }
 
 #[test]
+fn an_arrival_order_does_not_hide_a_fixed_order_from_a_tick() {
+    let with = |stages: &str| {
+        format!(
+            r#"tick t at a; let numbered: (u64, u64) = asked.arrival_order().enumerate().map(|(n, x)| (x.1.0, n));
+        let sums = numbered.{stages}.arrival_order().batch(t).key_by(|x| x.0)
+            .fold(|| 0u64, #[cost_ns(50_000)] |sum, x| *sum += x.1).entries().all_ticks();
+        clients.output("out", sums.map(|(key, sum)| (ClientId::new(key), sum)));"#
+        )
+    };
+    let is_split = |it: &Outcome| uses(it, "split-by-key");
+    assert!(is_split(&plan(&with("unordered()"))) && is_split(&plan(&with("ordered_by(|x| x.0)"))));
+    assert!(!is_split(&plan(&with("arrival_order()"))));
+    check_edit(&with("key_by(|_| ()).values()"), KEEPS_ORDER, is_split, "may take different routes");
+}
+
+#[test]
 fn an_interleaved_sequence_is_logged_without_gaps() {
     let text = format!(
         r#"{NUMBERED} let all = merged.persist_to("log").union(a.recover::<(ClientId, u64)>("log"));

@@ -3,7 +3,7 @@
 //! A commit waits only for the logs of the processes that its element has passed through. So if an input has several results, of which one
 //! may be committed, the others must reach their durable state without leaving the process.
 
-use super::logs::reached;
+use super::reached;
 use super::source::Source;
 use crate::language::condition::Condition;
 use rustc_hash::FxHashSet;
@@ -14,7 +14,7 @@ type Operators = FxHashSet<OperatorId>;
 
 /// The restrictions under which the commits of a plan cover the same state as those of its source.
 #[derive(Default)]
-pub(super) struct Commits {
+pub(crate) struct Commits {
     /// The streams that are read in the process that computes them.
     pub unmoved: Operators,
     /// The streams that are computed once. Each copy would have a log of its own.

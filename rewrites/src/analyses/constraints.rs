@@ -3,18 +3,13 @@
 //! The rules are proved for total functions with fixed types, and for channels that change no value. This module finds the operators for
 //! which Rust does not guarantee that, and the facts on which a join relies to free its pairs.
 
-use super::Encoded;
-use crate::Logical;
-use crate::language::Node;
 use crate::language::condition::{Condition, Conditions};
 use crate::limits::IMPLIED_FACTS_MAX;
 use egg::Id;
 use rustc_hash::FxHashMap;
-use std::rc::Rc;
 use suki_ir::check::transparency::{Cause, Opaque};
-use suki_ir::check::{Closedness, Memo, Transparency, Vocabulary, closedness, operators_that_free, stage_type};
-use suki_ir::{Fact, Kind, LocationId, Op, OperatorId, Program, Stream, Ty, is_enumerate};
-use suki_subset::{Passed, Reader};
+use suki_ir::check::{Closedness, Memo, Transparency, Vocabulary, closedness, operators_that_free};
+use suki_ir::{Fact, Kind, LocationId, Op, OperatorId, Program, Stream, is_enumerate};
 
 /// The constraints on one stream.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -153,7 +148,7 @@ pub(super) fn unneeded_reader(
 }
 
 /// Returns whether `conditions` let a plan send a type with this flaw. An unknown type calls for an annotation, not for a declaration.
-fn permits(conditions: Conditions, flaw: Option<Opaque>) -> bool {
+pub(super) fn permits(conditions: Conditions, flaw: Option<Opaque>) -> bool {
     flaw.is_none_or(|flaw| {
         !conditions.hold(if flaw.cause == Cause::Unknown {
             Condition::ClosedTypes
@@ -169,84 +164,4 @@ pub fn opaque_hops(program: &Program, conditions: Conditions) -> Vec<[LocationId
     let hops = program.operators.iter().zip(&streams).filter(|(operator, _)| operator.op.kind() == Kind::Hop);
     let opaque = hops.filter(|(_, stream)| !permits(conditions, transparency.check_channel(&stream.element).err()));
     opaque.filter_map(|(hop, stream)| Some([streams[hop.inputs.first()?.index()].at, stream.at])).collect()
-}
-
-impl Encoded {
-    /// Returns the constraints on a stream.
-    pub fn constraints(&self, stream: Id) -> Constraints {
-        self.graph[stream].data.stream().constraints
-    }
-
-    /// Returns whether a plan may send the stream where the program does not.
-    pub(crate) fn is_transparent(&self, stream: Id) -> bool {
-        self.is_transparent_type(self.checked_type(stream))
-    }
-
-    /// Returns whether the key of an element is the same before and after encoding.
-    pub(crate) fn is_routable(&self, stream: Id) -> bool {
-        self.is_transparent(stream) || self.source_facts.transparency.check(self.checked_type(stream)).is_ok()
-    }
-
-    /// Returns the element type as the checker knows it. For an open stream, that is only the type that inference found in the source.
-    fn checked_type(&self, stream: Id) -> &Rc<Ty> {
-        let facts = self.graph[stream].data.stream();
-        if facts.constraints.closedness == Closedness::Open { &facts.element } else { &facts.inferred }
-    }
-
-    /// Returns whether values of a type survive encoding.
-    pub(crate) fn is_transparent_type(&self, ty: &Rc<Ty>) -> bool {
-        self.caches
-            .transparent
-            .get(ty, || permits(self.conditions, self.source_facts.transparency.check_channel(ty).err()))
-    }
-
-    /// Returns whether stateless operators cannot panic on any value of the type of `input`.
-    pub(crate) fn are_total(&self, stages: &[Op], input: Id) -> bool {
-        let element = self.graph[input].data.stream().inferred.clone();
-        let is_total = |stage: &Op, element: &Ty| {
-            let reader = self.graph.analysis.lineage.subset().over(element);
-            let passed =
-                if matches!(stage, Op::Filter(_) | Op::KeyBy(_)) { Passed::ByReference } else { Passed::ByValue };
-            let may_overflow = self.keeps_closures || self.checks_overflow;
-            let check = if may_overflow { Reader::total_with_overflow_checks } else { Reader::total };
-            stage.closures().iter().all(|closure| check(&reader, closure.text(), passed).is_ok())
-        };
-        let find = || {
-            let next = |ty: Ty, stage| is_total(stage, &ty).then(|| stage_type(&self.vocabulary, stage, &ty));
-            stages.iter().try_fold((*element).clone(), next).is_some()
-        };
-        !self.conditions.hold(Condition::TotalClosures)
-            || self.caches.total.get(&(stages.to_vec(), element.clone()), find)
-    }
-
-    /// Returns whether a node reads an open stream, whose type it may decide.
-    pub(crate) fn reads_open(&self, node: &Node) -> bool {
-        node.children.iter().any(|child| self.constraints(*child).closedness == Closedness::Open)
-    }
-
-    /// Returns how far the closure of a stateless operator decides its own result type.
-    pub(crate) fn closedness(&self, op: &Op) -> Closedness {
-        self.undecided.get(op).copied().unwrap_or_default()
-    }
-
-    /// Returns whether an algebraic rule may move or rewrite a node: it is closed, and reads no open stream.
-    pub(crate) fn is_closed(&self, node: &Node) -> bool {
-        let stages = match self.logical(node) {
-            Some(Logical::Stateless(stages)) => stages.as_slice(),
-            Some(Logical::InTick(op)) => std::slice::from_ref(op),
-            _ => &[],
-        };
-        !self.reads_open(node) && stages.iter().all(|stage| self.closedness(stage) == Closedness::Closed)
-    }
-
-    /// Returns whether a plan may do without the stream, and so without its annotation and its facts.
-    pub(crate) fn may_bypass(&self, stream: Id) -> bool {
-        let constraints = self.constraints(stream);
-        constraints.closedness == Closedness::Closed && !constraints.has_needed_fact
-    }
-
-    /// Adds constraints to a stream.
-    pub(crate) fn constrain(&mut self, stream: Id, more: Constraints) {
-        crate::analyses::update(self, stream, |facts| facts.constraints = facts.constraints.and(more));
-    }
 }

@@ -1,12 +1,20 @@
 //! Functional dependencies between fields: their propagation through closures, and the fields that a group determines.
 
-use crate::analyses::facts::Dependency;
 use crate::analyses::lineage;
 use crate::analyses::lineage::{Memo, Value};
 use suki_ir::{Op, Ty};
 
 /// A set of fields, each given by its path.
 pub type Fields = Vec<Vec<String>>;
+
+/// A functional dependency: elements that agree on `determinant` also agree on `dependent`.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Dependency {
+    /// The paths of the determining fields.
+    pub determinant: Vec<Vec<String>>,
+    /// The path of the determined field.
+    pub dependent: Vec<String>,
+}
 
 /// Returns the dependencies of a stateless operator's output that follow from those of its input.
 pub fn image(dependencies: &[Dependency], stage: &Op) -> Vec<Dependency> {

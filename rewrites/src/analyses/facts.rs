@@ -1,6 +1,7 @@
 //! The e-class analysis. Every fact is a property of a stream's history, so it holds for all terms of a class.
 
 use crate::analyses::Constraints;
+pub use crate::analyses::dependency::Dependency;
 use crate::analyses::dependency::{Fields, confirmed_image, keys_image};
 use crate::analyses::lineage::{Known, Memo, Value};
 use crate::language::{Head, Node, Payloads, PlaceId};
@@ -100,15 +101,6 @@ pub struct StreamFacts {
     /// True if a rule has already projected the elements to the fields that are read. Another projection would save nothing, and saturation
     /// would not terminate. This is a hint, like `kept`.
     pub pared: bool,
-}
-
-/// A functional dependency: elements that agree on `determinant` also agree on `dependent`.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Dependency {
-    /// The paths of the determining fields.
-    pub determinant: Vec<Vec<String>>,
-    /// The path of the determined field.
-    pub dependent: Vec<String>,
 }
 
 impl Facts {

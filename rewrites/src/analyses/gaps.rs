@@ -4,18 +4,19 @@
 //! share. That is allowed if the order is *free*: the guarantees of its stream say so, and no other operator has observed it.
 //! The program could then have produced these elements first.
 
-use super::logs::reached;
-use super::{Encoded, Observed};
+use super::reached;
+use super::view::View;
 use crate::Logical;
 use crate::analyses::keys::entries;
 use crate::language::Node;
 use crate::language::condition::Condition;
 use egg::Id;
 use rustc_hash::FxHashSet;
+use suki_ir::guarantees::Guarantees;
 use suki_ir::{Kind, LocationId, LocationKind, Op, OperatorId, Order};
 
 /// A `send` of a sequence whose order is free.
-pub(super) struct FreeSend {
+struct FreeSend {
     hop: OperatorId,
     /// The `arrival_order`, which may be at an earlier process.
     order: OperatorId,
@@ -23,9 +24,30 @@ pub(super) struct FreeSend {
     scan: Option<OperatorId>,
 }
 
+/// The `send` operators of the source whose order is free.
+#[derive(Default)]
+pub(crate) struct FreeSends(Vec<FreeSend>);
+
+impl FreeSends {
+    /// Finds the free orders of a program that has just been encoded.
+    pub(super) fn of(view: View<'_>, guarantees: &Guarantees, readers: &[Vec<OperatorId>]) -> Self {
+        Self(view.program().operator_ids().filter_map(|hop| free_send(view, guarantees, readers, hop)).collect())
+    }
+
+    /// Lists the operators.
+    pub(super) fn hops(&self) -> impl Iterator<Item = OperatorId> {
+        self.0.iter().map(|send| send.hop)
+    }
+
+    /// Returns whether the source sends `stream` in a free order.
+    pub(crate) fn has_free_order(&self, view: View<'_>, stream: Id) -> bool {
+        self.hops().any(|hop| view.is_class_of(view.program().operator(hop).inputs[0], stream))
+    }
+}
+
 /// The streams and channels that free orders affect, computed after the algebraic rules.
 #[derive(Default)]
-pub(super) struct Gaps {
+pub(crate) struct Gaps {
     /// The streams between the `arrival_order` and the `send`.
     free: FxHashSet<Id>,
     /// The streams between the first `scan` and the `send`.
@@ -35,70 +57,68 @@ pub(super) struct Gaps {
 }
 
 impl Gaps {
-    pub(super) fn of(encoded: &Encoded) -> Self {
+    pub(super) fn of(view: View<'_>, free: &FreeSends) -> Self {
         let behind = |first: fn(&FreeSend) -> Option<OperatorId>| -> FxHashSet<Id> {
-            let sends = encoded.free_sends.iter();
-            sends
-                .filter_map(|send| Some(up_to_hop(encoded, encoded.class(first(send)?)?, send.hop)))
-                .flatten()
-                .collect()
+            let sends = free.0.iter();
+            sends.filter_map(|send| Some(up_to_hop(view, view.class(first(send)?)?, send.hop))).flatten().collect()
         };
-        let is_spread = |hop: &OperatorId| encoded.free_sends.iter().any(|it| it.hop == *hop && it.scan.is_none());
-        let ends = |hop: OperatorId| Some((sender_of_sequence(encoded, hop)?, encoded.streams()[hop.index()].at));
+        let is_spread = |hop: &OperatorId| free.0.iter().any(|it| it.hop == *hop && it.scan.is_none());
+        let ends = |hop: OperatorId| Some((sender_of_sequence(view, hop)?, view.streams()[hop.index()].at));
         Self {
             free: behind(|send| Some(send.order)),
             in_place: behind(|send| send.scan),
-            single_channels: encoded.program().operator_ids().filter(|id| !is_spread(id)).filter_map(ends).collect(),
+            single_channels: view.program().operator_ids().filter(|id| !is_spread(id)).filter_map(ends).collect(),
         }
+    }
+
+    /// Returns whether a plan may send `stream` in shares, as far as crashes are concerned.
+    pub(crate) fn may_send_shares(&self, stream: Id) -> bool {
+        self.free.contains(&stream)
+    }
+
+    /// Returns whether a stream must reach its `send` in the order in which each partition of a scan has produced it.
+    pub(crate) fn is_sent_in_place(&self, stream: Id) -> bool {
+        self.in_place.contains(&stream)
+    }
+
+    /// Returns whether the sequences that `from` sends to `to` must each arrive at one instance.
+    pub(crate) fn needs_single_channel(&self, from: LocationId, to: LocationId) -> bool {
+        self.single_channels.contains(&(from, to))
     }
 }
 
 /// Returns the sender, if `hop` is a needed and reliable network operator by which a process sends a sequence.
-fn sender_of_sequence(encoded: &Encoded, hop: OperatorId) -> Option<LocationId> {
-    let operator = encoded.program().operator(hop);
-    let is_reliable = operator.op.kind() == Kind::Hop && !encoded.may_be_lost(hop) && encoded.is_needed(hop);
-    let sent = &encoded.streams()[operator.inputs.first().filter(|_| is_reliable)?.index()];
-    (sent.order == Order::Total && encoded.program().location(sent.at).kind == LocationKind::Process).then_some(sent.at)
+fn sender_of_sequence(view: View<'_>, hop: OperatorId) -> Option<LocationId> {
+    let operator = view.program().operator(hop);
+    let is_reliable = operator.op.kind() == Kind::Hop && !view.may_be_lost(hop) && view.is_needed(hop);
+    let sent = &view.streams()[operator.inputs.first().filter(|_| is_reliable)?.index()];
+    (sent.order == Order::Total && view.program().location(sent.at).kind == LocationKind::Process).then_some(sent.at)
 }
 
-/// Finds the free orders of a program that has just been encoded.
-pub(super) fn free_sends(encoded: &Encoded) -> Vec<FreeSend> {
-    encoded.program().operator_ids().filter_map(|hop| free_send(encoded, hop)).collect()
-}
-
-/// Returns each free `send` whose receiver does not read the order, and the stages behind it, which may move to the sender.
-pub(super) fn unread_orders(encoded: &Encoded) -> FxHashSet<OperatorId> {
-    let is_unread = |hop: &OperatorId| {
-        encoded.class(*hop).is_some_and(|class| *encoded.observed(class) == Observed::None)
-            && encoded.definition(*hop).is_none()
-    };
-    let is_stage = |id: &OperatorId| {
-        encoded.program().operator(*id).op.kind() == Kind::Stateless
-            && encoded.streams()[id.index()].order == Order::Total
-    };
-    let stages = |id: OperatorId| encoded.needed_readers()[id.index()].iter().copied().filter(is_stage).collect();
-    reached(encoded.free_sends.iter().map(|send| send.hop).filter(is_unread), stages)
-}
-
-fn free_send(encoded: &Encoded, hop: OperatorId) -> Option<FreeSend> {
-    let (program, guarantees) = (encoded.program(), &encoded.source_facts.guarantees);
+fn free_send(
+    view: View<'_>,
+    guarantees: &Guarantees,
+    readers: &[Vec<OperatorId>],
+    hop: OperatorId,
+) -> Option<FreeSend> {
+    let program = view.program();
     let (op, input) = (|id| &program.operator(id).op, |id| program.operator(id).inputs[0]);
-    let mut senders = FxHashSet::from_iter([sender_of_sequence(encoded, hop)?]);
-    if !encoded.conditions.hold(Condition::GapsUnobservable) {
+    let mut senders = FxHashSet::from_iter([sender_of_sequence(view, hop)?]);
+    if !view.conditions.hold(Condition::GapsUnobservable) {
         return matches!(op(hop), Op::Send { .. }).then(|| FreeSend { hop, order: input(hop), scan: None });
     }
     let order = guarantees[hop].free_order?;
     let path = Vec::from_iter(std::iter::successors(Some(input(hop)), |id| (*id != order).then(|| input(*id))));
-    let is_private = path.iter().all(|id| encoded.needed_readers()[id.index()].len() == 1);
+    let is_private = path.iter().all(|id| readers[id.index()].len() == 1);
     let is_acyclic = path.iter().filter(|id| op(**id).kind() == Kind::Hop).all(|id| {
-        encoded.definition(*id).is_none() && sender_of_sequence(encoded, *id).is_some_and(|from| senders.insert(from))
+        view.definition(*id).is_none() && sender_of_sequence(view, *id).is_some_and(|from| senders.insert(from))
     });
     let scans = Vec::from_iter(path.into_iter().filter(|id| matches!(op(*id), Op::Scan { .. })));
     // A scan that stays on one instance gains nothing.
     let has_tables = |scan: &OperatorId| {
         let operator = program.operator(*scan);
         let head = Logical::Scan { op: operator.op.clone(), keyed: false };
-        encoded.class(operator.inputs[0]).is_some_and(|input| entries(encoded, &head, &[input]).is_some())
+        view.class(operator.inputs[0]).is_some_and(|input| entries(view, &head, &[input]).is_some())
     };
     (is_private && is_acyclic && scans.iter().all(has_tables)).then(|| FreeSend {
         hop,
@@ -108,45 +128,13 @@ fn free_send(encoded: &Encoded, hop: OperatorId) -> Option<FreeSend> {
 }
 
 /// Returns the streams from `first` to the input of `hop`, including those that the algebra has derived.
-fn up_to_hop(encoded: &Encoded, first: Id, hop: OperatorId) -> FxHashSet<Id> {
-    let (graph, last) = (&encoded.graph, sender_of_sequence(encoded, hop));
+fn up_to_hop(view: View<'_>, first: Id, hop: OperatorId) -> FxHashSet<Id> {
+    let (graph, last) = (view.graph, sender_of_sequence(view, hop));
     reached([first], |class| {
         let continues = |node: &Node| {
             node.children.iter().any(|child| graph.find(*child) == class)
-                && !matches!(encoded.logical(node), Some(Logical::Hop { from, .. }) if Some(*from) == last)
+                && !matches!(view.logical(node), Some(Logical::Hop { from, .. }) if Some(*from) == last)
         };
-        encoded.readers(class).filter(|reader| graph[*reader].nodes.iter().any(continues)).collect()
+        view.readers(class).filter(|reader| graph[*reader].nodes.iter().any(continues)).collect()
     })
-}
-
-impl Encoded {
-    /// Returns whether the source sends `stream` in a free order.
-    pub(crate) fn has_free_order(&self, stream: Id) -> bool {
-        self.free_sends.iter().any(|send| self.is_class_of(self.program().operator(send.hop).inputs[0], stream))
-    }
-
-    /// Returns whether `received` arrives in an order that the sender may discard.
-    pub(crate) fn has_unread_order(&self, received: Id) -> bool {
-        self.unread_orders.iter().any(|id| self.is_class_of(*id, received))
-    }
-
-    /// Returns whether a plan may send `stream` in shares, as far as crashes are concerned.
-    pub(crate) fn may_send_shares(&self, stream: Id) -> bool {
-        self.settled.gaps.free.contains(&stream)
-    }
-
-    /// Returns whether a stream must reach its `send` in the order in which each partition of a scan has produced it.
-    pub(crate) fn is_sent_in_place(&self, stream: Id) -> bool {
-        self.settled.gaps.in_place.contains(&stream)
-    }
-
-    /// Returns whether the sequences that `from` sends to `to` must each arrive at one instance.
-    pub(crate) fn needs_single_channel(&self, from: LocationId, to: LocationId) -> bool {
-        self.settled.gaps.single_channels.contains(&(from, to))
-    }
-
-    /// Returns for each operator the readers that some output needs.
-    pub(crate) fn needed_readers(&self) -> &[Vec<OperatorId>] {
-        &self.source_facts.readers
-    }
 }

@@ -2,9 +2,10 @@
 //!
 //! The algebraic rules leave these streams as they are written, so each of their classes is that of an operator of the source.
 
-use super::Encoded;
+use super::barrier::Barriers;
 use super::keys::entries;
 use super::lineage::{apply, components};
+use super::view::View;
 use crate::language::Demand;
 use crate::language::condition::Condition;
 use crate::{Distribution, Logical};
@@ -15,7 +16,9 @@ use suki_subset::{Passed, Subset, Value};
 
 /// The classes that `ordered_by` restricts.
 #[derive(Default)]
-pub(super) struct KeyOrders {
+pub(crate) struct KeyOrders {
+    /// For each operator, whether its stream carries the order of an `ordered_by` to an observer.
+    keys_in_order: Vec<bool>,
     /// The streams that carry such an order, with their operators.
     kept: FxHashMap<Id, Vec<OperatorId>>,
     /// The `key_by` operators to which `order-by-key` applies.
@@ -25,72 +28,67 @@ pub(super) struct KeyOrders {
 }
 
 impl KeyOrders {
-    pub(super) fn of(encoded: &Encoded) -> Self {
-        let (program, mut found) = (encoded.program(), Self::default());
+    pub(super) fn of(view: View<'_>, keys_in_order: &[bool], barriers: &Barriers) -> Self {
+        let (program, mut found) = (view.program(), Self { keys_in_order: keys_in_order.to_vec(), ..Self::default() });
         for id in program.operator_ids() {
-            for class in encoded.classes_of(id).filter(|_| encoded.source_facts.keys_in_order[id.index()]) {
+            for class in view.classes_of(id).filter(|_| keys_in_order[id.index()]) {
                 found.kept.entry(class).or_default().push(id);
             }
             if key_order::key(&program.operator(id).op).is_none() {
                 continue;
             }
-            found.unmoved.extend(encoded.class(id));
-            if let Some((scan, stages)) = Subset::scan_before(program, id).filter(|it| fixes_partition(encoded, id, it))
+            found.unmoved.extend(view.class(id));
+            if let Some((scan, stages)) =
+                Subset::scan_before(program, id).filter(|it| fixes_partition(view, barriers, id, it))
             {
-                found.in_place.extend(encoded.class(id));
-                found.unmoved.extend(stages.into_iter().chain([scan]).filter_map(|id| encoded.class(id)));
+                found.in_place.extend(view.class(id));
+                found.unmoved.extend(stages.into_iter().chain([scan]).filter_map(|id| view.class(id)));
             }
         }
         found
     }
-}
-
-/// Returns whether the key of an `ordered_by` determines each key by which the `scan` before it may be partitioned.
-fn fixes_partition(encoded: &Encoded, key_by: OperatorId, (scan, stages): &(OperatorId, Vec<OperatorId>)) -> bool {
-    let (program, streams, subset) = (encoded.program(), encoded.streams(), encoded.graph.analysis.lineage.subset());
-    let input = |id: OperatorId| program.operator(id).inputs[0];
-    let reader = |id: OperatorId| subset.over(&streams[input(id).index()].element);
-    let head = Logical::Scan { op: program.operator(*scan).op.clone(), keyed: false };
-    let keys = encoded.class(input(*scan)).and_then(|input| entries(encoded, &head, &[input]));
-    let (Some(keys), Some(key)) = (keys, key_order::key(&program.operator(key_by).op)) else { return false };
-    let key = reader(key_by).result(key.text(), Passed::ByReference, &Value::Element);
-    let is_fixed = |route: Value| subset.fixes_route_of_scan((program, streams), (*scan, stages), &key, &route);
-    let is_plain = encoded.class(*scan).is_some_and(|it| encoded.shared_scan(it).is_none());
-    is_plain
-        && streams[scan.index()].group().is_none()
-        && (!encoded.conditions.hold(Condition::KeyDetermined)
-            || keys.keys.iter().all(|entry| is_fixed(apply(&reader(*scan), &entry.key, &Value::Element))))
-}
-
-impl Encoded {
-    /// Lists the streams whose readers must stay as they are written: those around each `ordered_by`, and those that carry its order.
-    pub(super) fn ordered_by_key(&self) -> Vec<OperatorId> {
-        let program = self.program();
-        let key_bys = program.operator_ids().filter(|id| key_order::key(&program.operator(*id).op).is_some());
-        let kept = program.operator_ids().filter(|id| self.source_facts.keys_in_order[id.index()]);
-        key_bys.flat_map(|id| [program.operator(id).inputs[0], id]).chain(kept).collect()
-    }
 
     /// Returns whether `order-by-key` applies to the `key_by` that yields `stream`.
     pub(crate) fn is_ordered_in_place(&self, stream: Id) -> bool {
-        self.settled.key_orders.in_place.contains(&stream)
+        self.in_place.contains(&stream)
     }
 
     /// Returns whether a demand leaves at one partition all elements that an `ordered_by` keeps in order.
-    pub(crate) fn keeps_keys_together(&self, demand: &Demand) -> bool {
-        let (Distribution::Hash(key), Some(operators)) =
-            (&demand.place.distribution, self.settled.key_orders.kept.get(&demand.stream))
+    pub(crate) fn keeps_keys_together(&self, view: View<'_>, demand: &Demand) -> bool {
+        let (Distribution::Hash(key), Some(operators)) = (&demand.place.distribution, self.kept.get(&demand.stream))
         else {
             return true;
         };
-        let (program, streams, subset) = (self.program(), self.streams(), self.graph.analysis.lineage.subset());
-        let is_kept = |id: OperatorId| self.source_facts.keys_in_order[id.index()];
-        !self.conditions.hold(Condition::SenderOrder)
+        let (program, streams, subset) = (view.program(), view.streams(), view.graph.analysis.lineage.subset());
+        let is_kept = |id: OperatorId| self.keys_in_order[id.index()];
+        !view.conditions.hold(Condition::SenderOrder)
             || operators.iter().all(|id| {
                 let route = apply(&subset.over(&streams[id.index()].element), key, &Value::Element);
                 subset.is_fixed_by_order_key((program, streams), &is_kept, *id, &route)
             })
     }
+}
+
+/// Returns whether the key of an `ordered_by` determines each key by which the `scan` before it may be partitioned.
+fn fixes_partition(
+    view: View<'_>,
+    barriers: &Barriers,
+    key_by: OperatorId,
+    (scan, stages): &(OperatorId, Vec<OperatorId>),
+) -> bool {
+    let (program, streams, subset) = (view.program(), view.streams(), view.graph.analysis.lineage.subset());
+    let input = |id: OperatorId| program.operator(id).inputs[0];
+    let reader = |id: OperatorId| subset.over(&streams[input(id).index()].element);
+    let head = Logical::Scan { op: program.operator(*scan).op.clone(), keyed: false };
+    let keys = view.class(input(*scan)).and_then(|input| entries(view, &head, &[input]));
+    let (Some(keys), Some(key)) = (keys, key_order::key(&program.operator(key_by).op)) else { return false };
+    let key = reader(key_by).result(key.text(), Passed::ByReference, &Value::Element);
+    let is_fixed = |route: Value| subset.fixes_route_of_scan((program, streams), (*scan, stages), &key, &route);
+    let is_plain = view.class(*scan).is_some_and(|it| barriers.shared_scan(view, it).is_none());
+    is_plain
+        && streams[scan.index()].group().is_none()
+        && (!view.conditions.hold(Condition::KeyDetermined)
+            || keys.keys.iter().all(|entry| is_fixed(apply(&reader(*scan), &entry.key, &Value::Element))))
 }
 
 /// Returns the fields of the elements of `stream` that copy the partitioning key of the `scan` before `reader`, for advice.
@@ -112,4 +110,11 @@ pub fn order_key(program: &Program, streams: &[Stream], reader: OperatorId) -> V
     };
     let parts = if let Value::Tuple(parts) = &route { parts.as_slice() } else { std::slice::from_ref(&route) };
     parts.iter().map(field).collect::<Option<_>>().unwrap_or_default()
+}
+
+/// Lists the streams whose readers must stay as they are written: those around each `ordered_by`, and those that carry its order.
+pub(super) fn ordered_by_key(program: &Program, keys_in_order: &[bool]) -> Vec<OperatorId> {
+    let key_bys = program.operator_ids().filter(|id| key_order::key(&program.operator(*id).op).is_some());
+    let kept = program.operator_ids().filter(|id| keys_in_order[id.index()]);
+    key_bys.flat_map(|id| [program.operator(id).inputs[0], id]).chain(kept).collect()
 }

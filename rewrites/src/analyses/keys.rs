@@ -1,9 +1,9 @@
 //! The candidate keys for partitioning a keyed operator.
 
 use super::lineage::{self, Entries, EntryKey};
+use super::view::View;
 use crate::Key;
 use crate::Logical;
-use crate::analyses::Encoded;
 use crate::language::Demand;
 use crate::language::condition::Condition;
 use crate::limits::{KEY_COMPONENTS_MAX, KEY_DEPTH_MAX, KEYS_PER_OPERATOR_MAX};
@@ -16,17 +16,17 @@ use suki_ir::Ty;
 /// several fields.
 ///
 /// A stream that is already partitioned by one of them needs no further exchange.
-pub(crate) fn candidates(encoded: &Encoded, element: &Ty, path: &[&str]) -> Vec<Key> {
+pub(crate) fn candidates(view: View<'_>, element: &Ty, path: &[&str]) -> Vec<Key> {
     let group: Vec<String> = path.iter().map(ToString::to_string).collect();
     // Equal group keys must have equal fields, which a handwritten equality does not guarantee.
-    let Some(ty) = type_at(encoded, element, &group).filter(|ty| is_key(encoded, ty)) else { return Vec::new() };
+    let Some(ty) = type_at(view, element, &group).filter(|ty| is_key(view, ty)) else { return Vec::new() };
     let mut found = vec![(group, ty)];
     let mut level = 0..1;
     for _ in 0..KEY_DEPTH_MAX {
         for position in level.clone() {
             let (path, ty) = found[position].clone();
-            for (name, field) in fields(encoded, &ty) {
-                if is_key(encoded, &field) && found.len() < KEYS_PER_OPERATOR_MAX {
+            for (name, field) in fields(view, &ty) {
+                if is_key(view, &field) && found.len() < KEYS_PER_OPERATOR_MAX {
                     found.push(([path.clone(), vec![name]].concat(), field));
                 }
             }
@@ -50,78 +50,78 @@ fn proper_subsets(components: &[Key]) -> Vec<Key> {
 
 /// Returns whether elements of type `element` can be partitioned by `key`: the checker can analyze it, it cannot panic, and equal keys have
 /// equal hashes.
-pub(crate) fn spreads(encoded: &Encoded, element: &Ty, key: &Key) -> bool {
-    if encoded.has_gateway && is_client_id(encoded, element, key) {
+pub(crate) fn spreads(view: View<'_>, element: &Ty, key: &Key) -> bool {
+    if view.has_gateway && is_client_id(view, element, key) {
         return false;
     }
-    if !encoded.conditions.hold(Condition::CanonicalKey) {
-        let reader = encoded.graph.analysis.lineage.subset().over(element);
+    if !view.conditions.hold(Condition::CanonicalKey) {
+        let reader = view.graph.analysis.lineage.subset().over(element);
         return !matches!(key, Key::Closure(key) if reader.total(key.text(), suki_subset::Passed::ByReference).is_err());
     }
-    let is_allowed = match encoded.keeps_closures {
-        true => encoded.graph.analysis.lineage.is_projection(encoded.program(), key, element),
-        false => encoded.graph.analysis.lineage.subset().can_serialize_key(element, || key.to_closure_text()),
+    let is_allowed = match view.keeps_closures {
+        true => view.graph.analysis.lineage.is_projection(view.program(), key, element),
+        false => view.graph.analysis.lineage.subset().can_serialize_key(element, || key.to_closure_text()),
     };
     is_allowed
-        && !(encoded.checks_overflow && may_overflow(encoded, element, key))
-        && encoded.graph.analysis.lineage.can_route(key, element)
+        && !(view.checks_overflow && may_overflow(view, element, key))
+        && view.graph.analysis.lineage.can_route(key, element)
 }
 
 /// Returns whether computing `key` may panic in a build with overflow checks.
-pub(crate) fn may_overflow(encoded: &Encoded, element: &Ty, key: &Key) -> bool {
+pub(crate) fn may_overflow(view: View<'_>, element: &Ty, key: &Key) -> bool {
     match key {
         Key::Path(_) => false,
-        Key::Tuple(keys) => keys.iter().any(|key| may_overflow(encoded, element, key)),
+        Key::Tuple(keys) => keys.iter().any(|key| may_overflow(view, element, key)),
         Key::Closure(key) => {
-            let reader = encoded.graph.analysis.lineage.subset().over(element);
+            let reader = view.graph.analysis.lineage.subset().over(element);
             reader.total_with_overflow_checks(key.text(), suki_subset::Passed::ByReference).is_err()
         }
     }
 }
 
 /// Returns whether `key` consists of nothing but the `ClientId` of an element.
-fn is_client_id(encoded: &Encoded, element: &Ty, key: &Key) -> bool {
+fn is_client_id(view: View<'_>, element: &Ty, key: &Key) -> bool {
     match key {
-        Key::Path(path) => type_at(encoded, element, path).is_some_and(|ty| ty == Ty::path("ClientId")),
-        Key::Tuple(keys) => !keys.is_empty() && keys.iter().all(|key| is_client_id(encoded, element, key)),
+        Key::Path(path) => type_at(view, element, path).is_some_and(|ty| ty == Ty::path("ClientId")),
+        Key::Tuple(keys) => !keys.is_empty() && keys.iter().all(|key| is_client_id(view, element, key)),
         Key::Closure(_) => false,
     }
 }
 
 /// Returns whether the group key at `path` of the demanded elements may be hashed as a whole. State is split by one of its fields only then.
-pub(crate) fn is_group_key(encoded: &Encoded, demand: &Demand, path: &[&str]) -> bool {
-    has_key_at(encoded, demand.stream, path)
+pub(crate) fn is_group_key(view: View<'_>, demand: &Demand, path: &[&str]) -> bool {
+    has_key_at(view, demand.stream, path)
 }
 
 /// Returns whether the field at `path` of a stream's elements may be hashed.
-pub(crate) fn has_key_at(encoded: &Encoded, stream: egg::Id, path: &[&str]) -> bool {
+pub(crate) fn has_key_at(view: View<'_>, stream: egg::Id, path: &[&str]) -> bool {
     let path: Vec<String> = path.iter().map(ToString::to_string).collect();
-    let group = type_at(encoded, &encoded.graph[stream].data.stream().element, &path);
-    group.is_some_and(|ty| is_key(encoded, &ty))
+    let group = type_at(view, &view.graph[stream].data.stream().element, &path);
+    group.is_some_and(|ty| is_key(view, &ty))
 }
 
 /// Returns the type of the field at `path`, or `None` if it is not known.
-pub(crate) fn type_at(encoded: &Encoded, ty: &Ty, path: &[String]) -> Option<Ty> {
+pub(crate) fn type_at(view: View<'_>, ty: &Ty, path: &[String]) -> Option<Ty> {
     path.iter().try_fold(ty.peeled().clone(), |ty, name| {
-        fields(encoded, &ty).into_iter().find(|(field, _)| field == name).map(|(_, ty)| ty.peeled().clone())
+        fields(view, &ty).into_iter().find(|(field, _)| field == name).map(|(_, ty)| ty.peeled().clone())
     })
 }
 
 /// Returns the fields of a tuple or struct with their types.
-pub(crate) fn fields(encoded: &Encoded, ty: &Ty) -> Vec<(String, Ty)> {
+pub(crate) fn fields(view: View<'_>, ty: &Ty) -> Vec<(String, Ty)> {
     match ty.peeled() {
         Ty::Tuple(items) => items.iter().enumerate().map(|(i, item)| (i.to_string(), item.clone())).collect(),
-        Ty::Path(name, _) => encoded.vocabulary.structs.get(name).cloned().unwrap_or_default(),
+        Ty::Path(name, _) => view.vocabulary.structs.get(name).cloned().unwrap_or_default(),
         _ => Vec::new(),
     }
 }
 
 /// Returns whether values of the type are equal exactly if their canonical encodings are.
-pub(crate) fn is_key(encoded: &Encoded, ty: &Ty) -> bool {
-    if !encoded.conditions.hold(Condition::CanonicalKey) {
+pub(crate) fn is_key(view: View<'_>, ty: &Ty) -> bool {
+    if !view.conditions.hold(Condition::CanonicalKey) {
         return *ty != Ty::Unknown;
     }
-    encoded.graph.analysis.lineage.is_key(ty)
+    view.graph.analysis.lineage.is_key(ty)
 }
 
 /// Returns whether a key of `(K, V)` elements depends only on `K`.
@@ -130,11 +130,11 @@ pub(crate) fn within_group_key(key: &Key) -> bool {
 }
 
 /// Returns the candidate keys of an unkeyed scan with these `inputs`, if its state consists of tables that may be partitioned.
-pub(crate) fn entries(encoded: &Encoded, logical: &Logical, inputs: &[Id]) -> Option<Rc<Entries>> {
+pub(crate) fn entries(view: View<'_>, logical: &Logical, inputs: &[Id]) -> Option<Rc<Entries>> {
     let Logical::Scan { op: Op::Scan { init, step }, keyed: false } = logical else { return None };
-    let (lineage, element) = (&encoded.graph.analysis.lineage, &encoded.graph[inputs[0]].data.stream().element);
+    let (lineage, element) = (&view.graph.analysis.lineage, &view.graph[inputs[0]].data.stream().element);
     let found = lineage.table_keys(init, step, element);
     let is_allowed =
-        |entry: &EntryKey| !encoded.keeps_closures || lineage.is_projection(encoded.program(), &entry.key, element);
+        |entry: &EntryKey| !view.keeps_closures || lineage.is_projection(view.program(), &entry.key, element);
     found.keys.iter().any(is_allowed).then_some(found)
 }

@@ -2,16 +2,18 @@
 //!
 //! These hints keep the e-graph small. No rule relies on them for its correctness.
 
-use super::logs::reached;
-use super::{Encoded, live_fields};
+use super::view::View;
+use super::{live_fields, reached, variables};
 use crate::Logical;
 use crate::language::Node;
 use crate::limits::WIDENING_BYTES_MIN;
 use rustc_hash::FxHashSet;
-use suki_ir::check::Vocabulary;
-use suki_ir::{Kind, Op, OperatorId, Program, Stream, Ty};
+use std::cell::LazyCell;
+use suki_ir::check::{Vocabulary, may_disclose_input};
+use suki_ir::{Kind, LocationKind, Op, OperatorId, Program, Stream, Ty};
+use suki_subset::{Passed, Subset};
 
-pub(super) struct Motion {
+pub(crate) struct Motion {
     /// The operators before a network operator that have a declared cost or widen their elements, and those between the two.
     delayed: FxHashSet<Op>,
     /// The operators between a `union` and the `arrival_order` of a `scan`.
@@ -55,6 +57,36 @@ impl Motion {
         }
         Self { delayed: delayed.into_iter().filter(is_stateless).map(|id| op(id).clone()).collect(), before_scan }
     }
+
+    /// Returns whether a node is one stateless operator that may be cheaper behind a network operator.
+    pub(crate) fn may_gain_by_delay(&self, view: View<'_>, node: &Node) -> bool {
+        is_among(view, &self.delayed, node)
+    }
+
+    /// Returns whether a node is one stateless operator that hides a `union` from a barrier.
+    pub(crate) fn hides_union(&self, view: View<'_>, node: &Node) -> bool {
+        is_among(view, &self.before_scan, node)
+    }
+}
+
+/// Lists the operators that may gain by running at a receiver of their results, but whose input a plan may not send there.
+pub fn private_stages(program: &Program, streams: &[Stream]) -> Vec<OperatorId> {
+    let (vocabulary, subset) = (Vocabulary::of(program), LazyCell::new(|| Subset::of(program)));
+    let delayed = Motion::of(program, streams, &vocabulary, &variables(program, streams)).delayed;
+    let is_private = |id: &OperatorId| {
+        let op = &program.operator(*id).op;
+        let (closure, passed) = match op {
+            Op::Map(closure) | Op::FilterMap(closure) => (closure, Passed::ByValue),
+            Op::Filter(closure) => (closure, Passed::ByReference),
+            _ => return false,
+        };
+        let input = &streams[program.operator(*id).inputs[0].index()];
+        delayed.contains(op)
+            && program.location(input.at).kind == LocationKind::Process
+            && !may_disclose_input(&vocabulary, op, &input.element)
+            && subset.over(&input.element).total(closure.text(), passed).is_ok()
+    };
+    program.operator_ids().filter(is_private).collect()
 }
 
 /// Counts the arrays of unknown length in a type. Each of them may be large.
@@ -67,19 +99,7 @@ fn unmeasured_arrays(ty: &Ty) -> usize {
     }
 }
 
-impl Encoded {
-    /// Returns whether a node is one stateless operator that may be cheaper behind a network operator.
-    pub(crate) fn may_gain_by_delay(&self, node: &Node) -> bool {
-        self.is_among(&self.source_facts.motion.delayed, node)
-    }
-
-    /// Returns whether a node is one stateless operator that hides a `union` from a barrier.
-    pub(crate) fn hides_union(&self, node: &Node) -> bool {
-        self.is_among(&self.source_facts.motion.before_scan, node)
-    }
-
-    fn is_among(&self, ops: &FxHashSet<Op>, node: &Node) -> bool {
-        !ops.is_empty()
-            && matches!(self.logical(node), Some(Logical::Stateless(stages)) if stages.len() == 1 && ops.contains(&stages[0]))
-    }
+fn is_among(view: View<'_>, ops: &FxHashSet<Op>, node: &Node) -> bool {
+    !ops.is_empty()
+        && matches!(view.logical(node), Some(Logical::Stateless(stages)) if stages.len() == 1 && ops.contains(&stages[0]))
 }

@@ -2,8 +2,6 @@
 //!
 //! A rule that cannot meet a demand records why, and advice is derived from these records.
 
-use super::Encoded;
-use crate::language::Demand;
 use crate::language::condition::Condition;
 use suki_ir::OperatorId;
 
@@ -66,12 +64,5 @@ impl Rejection {
     /// Returns whether it restricts the channels of a stream, wherever that is computed.
     pub fn is_about_channel(self) -> bool {
         matches!(self, Rejection::Order { .. } | Rejection::OpaqueType | Rejection::NewPacking | Rejection::Promise(_))
-    }
-}
-
-impl Encoded {
-    /// Records why a rule does not meet `demand`.
-    pub(crate) fn reject(&self, demand: &Demand, reason: Rejection) {
-        self.progress.rejected.borrow_mut().insert((demand.stream, reason));
     }
 }

@@ -1,18 +1,12 @@
-//! The analyses of the operators of the source. They read no e-class, so saturation does not change their results.
+//! The common input of the analyses that read only the operators of the source.
 
-use super::commits::Commits;
-use super::motion::Motion;
-use super::siblings::Siblings;
 use crate::language::condition::Conditions;
-use suki_ir::check::{Transparency, Vocabulary};
-use suki_ir::delivery::{Delivery, keys_in_order};
-use suki_ir::guarantees::Guarantees;
 use suki_ir::{Idiom, Op, OperatorId, Program, Stream};
 use suki_subset::Subset;
 
-/// The inputs of these analyses.
+/// A program with its streams, and the conditions that are in force.
 #[derive(Clone, Copy)]
-pub(super) struct Source<'a> {
+pub(crate) struct Source<'a> {
     pub program: &'a Program,
     pub streams: &'a [Stream],
     pub subset: &'a Subset,
@@ -38,38 +32,6 @@ impl Source<'_> {
             Op::FlatMap(closure) => op.idiom() == Some(Idiom::Lift) || self.subset.returns_option(closure.text()),
             Op::Scan { step, .. } => self.subset.emits_at_most_one(step.text()),
             _ => false,
-        }
-    }
-}
-
-/// The results of these analyses. None of them reads another.
-pub(super) struct SourceFacts {
-    pub guarantees: Guarantees,
-    pub delivery: Delivery,
-    /// For each operator, whether its stream carries the order of an `ordered_by` to an observer.
-    pub keys_in_order: Vec<bool>,
-    pub siblings: Siblings,
-    pub commits: Commits,
-    pub motion: Motion,
-    pub transparency: Transparency,
-    /// For each operator, the readers that some output needs.
-    pub readers: Vec<Vec<OperatorId>>,
-}
-
-impl SourceFacts {
-    /// Runs the analyses. The encoder has found `delivery`, and the feedback `variables`.
-    pub fn of(source: Source<'_>, vocabulary: &Vocabulary, delivery: Delivery, variables: &[bool]) -> Self {
-        let (Source { program, streams, .. }, mut readers) = (source, source.program.consumers());
-        readers.iter_mut().for_each(|readers| readers.retain(|reader| source.is_needed(*reader)));
-        Self {
-            guarantees: Guarantees::of(program, streams, &|op| source.has_one_result(op)),
-            delivery,
-            keys_in_order: keys_in_order(program, streams),
-            siblings: Siblings::of(source),
-            commits: Commits::of(source),
-            motion: Motion::of(program, streams, vocabulary, variables),
-            transparency: Transparency::of(program, vocabulary),
-            readers,
         }
     }
 }

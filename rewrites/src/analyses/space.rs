@@ -78,24 +78,6 @@ fn implementation_of(encoded: &Encoded, node: &Node, input: Option<Id>) -> Imple
     }
 }
 
-impl Encoded {
-    /// Unites a located class with a node that `rule` offers. Of two rules that offer the same node, the first counts.
-    #[doc(hidden)]
-    pub fn implement(&mut self, class: Id, node: Node, rule: &'static str) {
-        let added = self.graph.add(node);
-        if self.graph.union(class, added) {
-            self.progress.offered_by.resize(usize::from(added), "");
-            self.progress.offered_by.push(rule);
-        }
-    }
-
-    /// Lists the located nodes that implement a class, each with the name of the rule that has added it.
-    #[doc(hidden)]
-    pub fn implementations(&self) -> impl Iterator<Item = (&Node, &'static str)> {
-        self.graph.nodes().iter().zip(self.progress.offered_by.iter().copied()).filter(|(_, rule)| !rule.is_empty())
-    }
-}
-
 /// A located class as extraction sees it: a stream at a place.
 #[derive(Clone, Debug)]
 pub struct Site {

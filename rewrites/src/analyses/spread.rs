@@ -99,7 +99,7 @@ impl Tracer<'_> {
         let encoded = self.encoded;
         let path = self.known.paths[number as usize].clone();
         let path = path.as_slice();
-        let ty = keys::type_at(encoded, &encoded.graph[stream].data.stream().element, path);
+        let ty = keys::type_at(encoded.view(), &encoded.graph[stream].data.stream().element, path);
         if ty.is_some_and(|ty| self.has_few_values(&ty)) {
             return true;
         }

@@ -124,7 +124,8 @@ impl Decoder<'_> {
         let (encoded, mut planned) = (self.encoded, BTreeMap::new());
         let is_exit = |id: &OperatorId| matches!(encoded.program().operator(*id).op, Op::AllTicks | Op::EndAtomic);
         for (written, _) in shared.flows.iter().filter(|(id, flow)| flow.is_shared() && !is_exit(id)) {
-            let yields = |id: &OperatorId| self.streams[id.index()].is_some_and(|it| encoded.is_class_of(*written, it));
+            let yields =
+                |id: &OperatorId| self.streams[id.index()].is_some_and(|it| encoded.view().is_class_of(*written, it));
             for id in self.plan.operator_ids().filter(yields).collect::<Vec<_>>() {
                 self.placements[id.index()] = Placement { rule: NAME.into(), distribution: Distribution::Replicated };
                 planned.entry(*written).or_insert(id);

@@ -41,8 +41,10 @@ pub fn certify(
             }
             Implementation::Move | Implementation::Widen | Implementation::Refer(_) => continue,
         };
-        let barrier =
-            encoded.shared_scan(space.sites[site].stream).filter(|_| choice.rule == crate::analyses::barrier::NAME);
+        let barrier = encoded
+            .barriers
+            .shared_scan(encoded.view(), space.sites[site].stream)
+            .filter(|_| choice.rule == crate::analyses::barrier::NAME);
         barrier.iter().flat_map(|scan| &scan.derived_union).for_each(|union| writer.justify(union));
         for node in writer.nodes(space.sites[site].stream, head) {
             writer.justify(&node);

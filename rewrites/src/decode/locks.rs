@@ -15,7 +15,8 @@ impl Decoder<'_> {
         let (encoded, space, selection) = (self.encoded, self.space, self.selection);
         for site in selection.sites().filter(|site| selection.at(space, *site).is_some_and(|it| it.rule == LOCK_KEYS)) {
             let (stream, helper) = (space.sites[site].stream, self.helpers.location(space.sites[site].place.role));
-            let (Some(locks), Some(Wire::Operator(scan))) = (encoded.locks(stream), self.done.get(&site).copied())
+            let (Some(locks), Some(Wire::Operator(scan))) =
+                (encoded.settled.locks.get(stream), self.done.get(&site).copied())
             else {
                 continue;
             };

@@ -272,9 +272,8 @@ impl Decoder<'_> {
             return wire;
         }
         let (distribution, encoded) = (self.spread(site), self.encoded);
-        if let Some(scan) =
-            encoded.shared_scan(self.space.sites[site].stream).filter(|_| choice.rule == crate::analyses::barrier::NAME)
-        {
+        let shared = encoded.barriers.shared_scan(encoded.view(), self.space.sites[site].stream);
+        if let Some(scan) = shared.filter(|_| choice.rule == crate::analyses::barrier::NAME) {
             inputs = vec![self.events(scan, &inputs, &distribution)];
         }
         let id = match logical {

@@ -1,7 +1,7 @@
 //! Transfers the names and facts of the source to the equal streams of a plan.
 
 use crate::analyses::Encoded;
-use crate::analyses::logs::reached;
+use crate::analyses::reached;
 use crate::{Logical, Origin};
 use egg::Id;
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -36,7 +36,7 @@ impl Names {
                     encoded.logical(node) == Some(&Logical::Forget) && encoded.graph.find(node.children[0]) == *class
                 })
             };
-            encoded.readers(*class).find(is_without)
+            encoded.view().readers(*class).find(is_without)
         };
         let without: Vec<_> = by_class.iter().filter_map(|(class, of)| Some((forgotten(class)?, of.clone()))).collect();
         for (class, of) in without {

@@ -60,7 +60,7 @@ impl crate::Encoded {
         let plan = &decoded.program;
         plan.operators.iter().zip(&decoded.streams).any(|(operator, stream)| {
             matches!(operator.op, Op::Exchange { to, .. } if plan.parts(to) == 1)
-                && stream.is_some_and(|stream| self.has_siblings(stream))
+                && stream.is_some_and(|stream| self.settled.restricted.has_siblings(stream))
         })
     }
 }

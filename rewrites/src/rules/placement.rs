@@ -18,7 +18,11 @@ pub(crate) fn operators<'a>(
     encoded: &'a Encoded,
     demand: &Demand,
 ) -> impl Iterator<Item = (LogicalId, &'a Logical, &'a [Id])> + use<'a> {
-    let promise = encoded.promise_at_root(demand.stream).filter(|_| !matches!(demand.place.role, Role::Home(_)));
+    let promise = encoded
+        .settled
+        .restricted
+        .promise_at_root(demand.stream)
+        .filter(|_| !matches!(demand.place.role, Role::Home(_)));
     let promise = promise.inspect(|promise| encoded.reject(demand, Rejection::Promise(*promise)));
     let nodes = if promise.is_some() { &[] } else { encoded.graph[demand.stream].nodes.as_slice() };
     nodes.iter().filter_map(|node| match node.head {
@@ -84,7 +88,8 @@ pub fn admissible(encoded: &Encoded, demand: &Demand) -> bool {
     }
     // An operator on bags that has moved to the sender would not keep the order of each partition.
     let is_on_bags = |logical: &Logical| matches!(logical, Logical::Keyed(_) | Logical::Whole(_));
-    if encoded.is_sent_in_place(demand.stream) && operators(encoded, demand).any(|(_, logical, _)| is_on_bags(logical))
+    if encoded.settled.gaps.is_sent_in_place(demand.stream)
+        && operators(encoded, demand).any(|(_, logical, _)| is_on_bags(logical))
     {
         return false;
     }
@@ -96,7 +101,7 @@ pub fn admissible(encoded: &Encoded, demand: &Demand) -> bool {
         encoded.reject(demand, Rejection::Tick);
         return false;
     }
-    if !encoded.keeps_keys_together(demand) {
+    if !encoded.settled.key_orders.keeps_keys_together(encoded.view(), demand) {
         encoded.reject(demand, Rejection::Promise(Condition::SenderOrder));
         return false;
     }
@@ -138,5 +143,5 @@ pub(crate) fn outside_ticks(encoded: &Encoded, facts: &StreamFacts) -> bool {
 
 /// Returns whether state that is keyed by the first component of the demanded elements may be partitioned by `key`.
 pub(crate) fn is_by_group(encoded: &Encoded, demand: &Demand, key: &Key) -> bool {
-    within_group_key(key) && keys::is_group_key(encoded, demand, &["0"])
+    within_group_key(key) && keys::is_group_key(encoded.view(), demand, &["0"])
 }

@@ -3,10 +3,10 @@
 //! Demands start at the outputs, so one rejection can hide others further upstream. [`Encoded::rejections`] therefore also demands each
 //! remaining stream at partitions.
 
+use crate::analyses::Encoded;
 use crate::analyses::Rejection;
-use crate::analyses::logs::reached;
+use crate::analyses::reached;
 use crate::analyses::space::{Site, Space};
-use crate::analyses::{Encoded, Observed};
 use crate::language::{Implementation, Need};
 use crate::rules::placement::{admissible, operators};
 use crate::rules::{Apply, Rule, rules};
@@ -20,9 +20,9 @@ impl Encoded {
     ///
     /// `space` is the result of saturating this program. The operators of epochs and loops have their own rules, and are left out.
     pub fn rejections(&self, space: &Space) -> Vec<(OperatorId, Rejection)> {
-        let (program, readers) = (self.program(), self.needed_readers());
+        let (program, readers) = (self.program(), &self.source_facts.readers);
         let outside = || program.operator_ids().filter(|id| !self.is_inside[id.index()] && self.is_needed(*id));
-        outside().flat_map(|id| self.classes_of(id)).for_each(|stream| self.probe(stream));
+        outside().flat_map(|id| self.view().classes_of(id)).for_each(|stream| self.probe(stream));
         let partitioned: FxHashSet<Id> = space.sites.iter().filter(is_partitioned).map(|site| site.stream).collect();
         let mut recorded: Vec<(Id, Rejection)> = self.progress.rejected.borrow().iter().copied().collect();
         // A rule may reject one key, and accept another.
@@ -43,14 +43,21 @@ impl Encoded {
             let order = self.order_observer(readers, id).map(|observer| Rejection::Order { observer });
             let applies = |reason: &Rejection| match reason {
                 // A barrier can share this state. Its rare events or its results have the real reason.
-                Rejection::State if self.classes_of(id).any(|stream| self.shared_scan(stream).is_some()) => false,
-                Rejection::State => order.is_none() || !self.needs_only_bag(id),
+                Rejection::State
+                    if self
+                        .view()
+                        .classes_of(id)
+                        .any(|stream| self.barriers.shared_scan(self.view(), stream).is_some()) =>
+                {
+                    false
+                }
+                Rejection::State => order.is_none() || !self.barriers.needs_only_bag(id),
                 // Outside ticks, the events of a timer only pass on to some state, which has its own reason.
                 Rejection::Timer => self.streams()[id.index()].group().is_some() || is_keyed_state(id),
                 Rejection::FewKeys => is_keyed_state(id),
                 _ => true,
             };
-            Some((id, self.classes_of(id).flat_map(recorded_for).filter(applies).chain(order).min()?))
+            Some((id, self.view().classes_of(id).flat_map(recorded_for).filter(applies).chain(order).min()?))
         };
         outside().filter_map(foremost).collect()
     }
@@ -84,7 +91,9 @@ impl Encoded {
         let passes_on = |at: OperatorId| {
             let is_free = || {
                 op(at).kind() == Kind::Hop
-                    && self.class(self.program().operator(at).inputs[0]).is_some_and(|sent| self.has_free_order(sent))
+                    && self
+                        .class(self.program().operator(at).inputs[0])
+                        .is_some_and(|sent| self.written_facts.free_sends.has_free_order(self.view(), sent))
             };
             at == id
                 || self.streams()[at.index()].order == Order::Total && (op(at).kind() == Kind::Stateless || is_free())
@@ -93,7 +102,9 @@ impl Encoded {
         let is_observer = |at: &OperatorId| {
             // These need only the order of each key, which every operator but a `scan` can give them at their partitions.
             let is_keyed = matches!(op(*at), Op::Scan { .. } | Op::KeyBy(_)) && !matches!(op(id), Op::Scan { .. });
-            !passes_on(*at) && !is_keyed && self.observed_by(*at) != Observed::None
+            !passes_on(*at)
+                && !is_keyed
+                && self.settled.observed.is_observer(self.view(), &self.written_facts.free_sends, *at)
         };
         behind.into_iter().filter(is_observer).min()
     }

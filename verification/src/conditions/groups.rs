@@ -102,7 +102,8 @@ pub(super) fn heard_in_order(source: &View<'_>) -> BTreeSet<OperatorId> {
             let operator = program.operator(stream);
             match &operator.op {
                 _ if readers[stream.index()].len() != 1 => return true,
-                Op::ArrivalOrder => return false,
+                Op::ArrivalOrder if source.streams[operator.inputs[0].index()].order != Order::Total => return false,
+                Op::ArrivalOrder => stream = operator.inputs[0],
                 op if matches!(op.kind(), Kind::Stateless | Kind::Effect) => stream = operator.inputs[0],
                 _ => return true,
             }

@@ -13,7 +13,7 @@ impl Subset {
         let input = &streams[operator.inputs.first()?.index()];
         match operator.op.kind() {
             Kind::Move | Kind::Effect => Some(Value::Element),
-            Kind::Stateless if operator.op == Op::Union => Some(Value::Element),
+            _ if matches!(operator.op, Op::Union | Op::ArrivalOrder) => Some(Value::Element),
             Kind::Stateless => self.over(&input.element).yielded(&operator.op, Value::Element),
             Kind::Hop => {
                 let payload =

@@ -1,7 +1,6 @@
 //! The conditions that prevent a barrier, for explanations.
 
-use super::Finder;
-use crate::analyses::Encoded;
+use super::{Barriers, Finder};
 use suki_ir::{Op, OperatorId, Shape};
 use suki_subset::Unknown;
 
@@ -102,27 +101,23 @@ impl Obstacle {
     }
 }
 
-impl Encoded {
+impl Barriers {
     /// Returns whether a `scan` has a barrier as soon as nothing observes the order of its results.
     pub(crate) fn needs_only_bag(&self, scan: OperatorId) -> bool {
-        self.barriers.obstacles.contains(&(scan, Obstacle::OrderObserved))
+        self.obstacles.contains(&(scan, Obstacle::OrderObserved))
     }
 
-    /// Lists the scans and ticks with a state that partitions might share, each with the operator and the condition that prevent a
-    /// barrier. `rate` is the one that [`Self::find_barriers`] got.
-    ///
-    /// Finding the expression behind a condition is slow, so only the operators that are `wanted` are listed.
-    pub fn barrier_obstacles(
+    /// Describes the obstacles at the operators that are `wanted`.
+    pub(in crate::analyses) fn describe(
         &self,
-        rate: &dyn Fn(OperatorId) -> f64,
+        finder: &Finder<'_>,
         wanted: &dyn Fn(OperatorId) -> bool,
     ) -> Vec<(OperatorId, Unknown)> {
-        let finder = Finder::new(self, rate);
         let described = |&(id, obstacle): &(OperatorId, Obstacle)| {
             let id = if let Obstacle::Operator(at) = obstacle { at } else { id };
             Some((id, wanted(id).then(|| finder.describe(id, obstacle))??))
         };
-        self.barriers.obstacles.iter().filter_map(described).collect()
+        self.obstacles.iter().filter_map(described).collect()
     }
 }
 

@@ -24,8 +24,8 @@ type Trace = (OperatorId, Vec<(Op, Id)>);
 impl Finder<'_> {
     /// Returns a `union` in the class of the stream `input`, and its operands in the order of the source.
     pub(super) fn union(&self, input: OperatorId) -> Option<(Node, Vec<Operand>)> {
-        let nodes = self.encoded.graph[self.encoded.class(input)?].nodes.iter();
-        nodes.filter(|node| self.encoded.logical(node) == Some(&Logical::Union)).find_map(|union| {
+        let nodes = self.view.graph[self.view.class(input)?].nodes.iter();
+        nodes.filter(|node| self.view.logical(node) == Some(&Logical::Union)).find_map(|union| {
             let upstream = self.upstream(input);
             let traced =
                 union.children.iter().map(|child| Some((self.trace(*child, &upstream, BARRIER_STAGES_MAX)?, *child)));
@@ -49,11 +49,11 @@ impl Finder<'_> {
 
     /// Returns the shortest way to compute `class` from one of the `written` streams, with at most `depth` nodes.
     fn trace(&self, class: Id, written: &[OperatorId], depth: usize) -> Option<Trace> {
-        if let Some(id) = written.iter().find(|id| self.encoded.is_class_of(**id, class)) {
+        if let Some(id) = written.iter().find(|id| self.view.is_class_of(**id, class)) {
             return Some((*id, Vec::new()));
         }
-        let traces = self.encoded.graph[class].nodes.iter().filter_map(|node| {
-            let stage = match self.encoded.logical(node)? {
+        let traces = self.view.graph[class].nodes.iter().filter_map(|node| {
+            let stage = match self.view.logical(node)? {
                 Logical::Forget => None,
                 Logical::Stateless(stages) if stages.len() == 1 => Some((stages[0].clone(), class)),
                 _ => return None,
@@ -75,14 +75,14 @@ impl Finder<'_> {
         // The checker finds the forms in the plan, so they are read from a program with the same operators.
         let (mut program, mut streams, mut last) = (self.program.clone(), self.streams.to_vec(), written);
         for (op, result) in stages {
-            let element = (*self.encoded.graph[result].data.stream().inferred).clone();
+            let element = (*self.view.graph[result].data.stream().inferred).clone();
             streams.push(Stream { element, ..streams[last.index()].clone() });
             program.operators.push(Operator::new(op, vec![last]));
             last = OperatorId::new(streams.len() - 1);
         }
         vec![Operand {
             written,
-            derived: Some(self.encoded.graph.find(class)),
+            derived: Some(self.view.graph.find(class)),
             forms: subset.forms(&program, &streams, last),
         }]
     }

@@ -3,11 +3,12 @@
 use super::operands::Operand;
 use super::{Finder, Obstacle, require};
 use crate::analyses::lineage::{Entries, EntryKey, Memo, apply};
-use crate::analyses::{Encoded, Observed, reached};
-use crate::language::{Demand, Need, Node};
+use crate::analyses::observed::ObservedOrders;
+use crate::analyses::{Observed, reached};
+use crate::language::Node;
 use crate::limits::{ACCUMULATING_SHARE_MIN, FEW_KEYS_MAX, GATHERING_SHARE};
-use crate::{Distribution, Rejection};
 use egg::Id;
+use std::ops::Deref;
 use std::rc::Rc;
 use suki_ir::{Closure, Fact, Kind, Op, OperatorId, Order, Program, Shape, Span, Stream};
 use suki_subset::{Accumulator, Gathering, Passed, Sharing, Value};
@@ -25,12 +26,12 @@ pub(crate) struct SharedScan {
     pub frequent: Vec<OperatorId>,
     pub rare: Vec<OperatorId>,
     /// The classes of the frequent and then the rare operands, where they differ from those streams.
-    derived: Vec<Option<Id>>,
+    pub derived: Vec<Option<Id>>,
     pub results: Results,
     /// True if it has accumulators. `may_overflow` is true if one of them may overflow where the source does not.
     accumulates: bool,
     pub(super) may_overflow: bool,
-    keys: Rc<Entries>,
+    pub keys: Rc<Entries>,
 }
 
 /// The way in which each result of a rare event is emitted once.
@@ -94,7 +95,11 @@ fn forms<'a>(operands: impl IntoIterator<Item = &'a Operand>) -> Vec<Value> {
 
 impl Finder<'_> {
     /// Lists the barriers of a `scan`, the cheapest first.
-    pub(super) fn scan(&self, scan: OperatorId) -> Result<Vec<SharedScan>, Obstacle> {
+    pub(super) fn scan(
+        &self,
+        scan: OperatorId,
+        observed: &dyn Deref<Target = ObservedOrders>,
+    ) -> Result<Vec<SharedScan>, Obstacle> {
         let (Op::Scan { init, step }, stream) = (self.op(scan), &self.streams[scan.index()]) else {
             return Err(Obstacle::NothingShared);
         };
@@ -104,7 +109,7 @@ impl Finder<'_> {
         let union = private_input(order).ok_or(Obstacle::NoUnion)?;
         let (node, operands) = self.union(union).ok_or(Obstacle::NoUnion)?;
         let derived_union = Some(node).filter(|_| *self.op(union) != Op::Union);
-        require(!self.encoded.restarts(stream.at), Obstacle::Restarts)?;
+        require(!self.view.restarts(stream.at), Obstacle::Restarts)?;
         // Nothing is rarer than an idle stream, and the analysis of a large step is slow.
         require((self.rate)(union) > 0.0, Obstacle::NotRare)?;
         let (lineage, element) = (self.lineage, &self.streams[order.index()].element);
@@ -130,9 +135,9 @@ impl Finder<'_> {
         found.iter_mut().for_each(|it| it.derived_union.clone_from(&derived_union));
         found.sort_by(|one, other| cost(one).total_cmp(&cost(other)));
         require(!found.is_empty(), first_obstacle.unwrap_or(Obstacle::NothingShared))?;
-        require(!self.encoded.observes_siblings(order), Obstacle::Siblings)?;
+        require(!self.siblings.is_observer(order), Obstacle::Siblings)?;
         // This comes last, so that the obstacle means that only the order prevents a barrier.
-        require(self.is_read_as_bag(scan), Obstacle::OrderObserved).map(|()| found)
+        require(self.is_read_as_bag(scan, observed), Obstacle::OrderObserved).map(|()| found)
     }
 
     /// Returns the barrier whose frequent operands are those that are keyed in `proposed`.
@@ -187,8 +192,8 @@ impl Finder<'_> {
     ) -> Result<Results, Obstacle> {
         let (subset, element) = (self.lineage.subset(), |id: OperatorId| &self.streams[id.index()].element);
         if let Some(gathering) = sharing.gathering(rare) {
-            let is_transparent = self.encoded.source_facts.transparency.check_channel(element(scan)).is_ok();
-            require(is_transparent && self.encoded.can_name(element(scan)), Obstacle::OpaqueResults)?;
+            let is_transparent = self.types.facts.transparency.check_channel(element(scan)).is_ok();
+            require(is_transparent && self.types.can_name(element(scan)), Obstacle::OpaqueResults)?;
             return require(subset.can_gather(), Obstacle::TakenName).map(|()| Results::Gathered(gathering));
         }
         let (emits, reader) = (sharing.emits(rare).unwrap_or_default(), subset.over(element(order)));
@@ -222,12 +227,12 @@ impl Finder<'_> {
     }
 
     /// Returns whether the order of a stream is discarded before anything can observe it.
-    fn is_read_as_bag(&self, id: OperatorId) -> bool {
+    fn is_read_as_bag(&self, id: OperatorId, observed: &dyn Deref<Target = ObservedOrders>) -> bool {
         let is_ordered = |id: OperatorId| self.streams[id.index()].order != Order::None;
         // The checker also counts readers that no output needs.
         let readers = reached([id], |id| if is_ordered(id) { self.readers[id.index()].clone() } else { Vec::new() });
-        readers.into_iter().all(|id| self.encoded.is_needed(id))
-            && self.encoded.class(id).is_some_and(|class| *self.encoded.observed(class) == Observed::None)
+        readers.into_iter().all(|id| self.view.is_needed(id))
+            && self.view.class(id).is_some_and(|class| *observed.get(self.view, class) == Observed::None)
     }
 }
 
@@ -241,31 +246,7 @@ impl SharedScan {
     }
 
     /// Returns whether its plans need code beyond the program's closures, to filter events or to merge partial values.
-    pub(super) fn needs_new_code(&self) -> bool {
+    pub fn needs_new_code(&self) -> bool {
         self.accumulates || !matches!(self.results, Results::Own | Results::Muted(None))
-    }
-
-    /// Lists the ways to feed the partitions of the scan: the frequent operands by one key, then the rare ones.
-    pub(crate) fn needs(&self, encoded: &Encoded, demand: &Demand) -> Vec<Vec<Need>> {
-        if demand.place.distribution != Distribution::Any {
-            return Vec::new();
-        }
-        if encoded.keeps_closures && self.needs_new_code() {
-            encoded.reject(demand, Rejection::NewClosure);
-            return Vec::new();
-        }
-        let operands = self.frequent.iter().chain(&self.rare).zip(&self.derived);
-        let classes: Vec<Id> = operands.filter_map(|(id, derived)| derived.or(encoded.class(*id))).collect();
-        let (role, (frequent, rare)) = (demand.place.role, classes.split_at(self.frequent.len()));
-        let rare: Option<Vec<Need>> = rare.iter().map(|it| encoded.announced(role, *it)).collect();
-        let Some(rare) = rare else { return Vec::new() };
-        let needs = self.keys.keys.iter().map(|entry| {
-            let spread =
-                if entry.tables.is_empty() { Distribution::Any } else { Distribution::Hash(entry.key.clone()) };
-            let frequent =
-                frequent.iter().map(|class| encoded.need(role, spread.clone(), encoded.without_order(*class)));
-            frequent.chain(rare.iter().copied()).collect()
-        });
-        needs.collect()
     }
 }

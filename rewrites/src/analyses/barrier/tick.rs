@@ -1,12 +1,8 @@
 //! Barriers for a tick whose frequent elements read values that depend only on rare inputs, or on one maximum.
 
 use super::{Finder, Obstacle, require};
-use crate::analyses::ticks::split_distribution;
-use crate::analyses::{Encoded, reached};
-use crate::language::{Demand, Need};
+use crate::analyses::reached;
 use crate::limits::SHARED_SOURCES_MAX;
-use crate::{Distribution, Key};
-use egg::Id;
 use std::collections::{BTreeMap, BTreeSet};
 use suki_ir::{Kind, Op, OperatorId, Order, Program, Shape, TickId, Ty};
 
@@ -69,7 +65,7 @@ impl Finder<'_> {
     /// Returns the barrier of a tick that reads a value.
     pub(super) fn tick(&self, tick: TickId) -> Result<SharedTick, Obstacle> {
         let is_inside = |id: &OperatorId| self.streams[id.index()].group() == Some(tick);
-        require(!self.encoded.restarts(self.program.tick(tick).at), Obstacle::Restarts)?;
+        require(!self.view.restarts(self.program.tick(tick).at), Obstacle::Restarts)?;
         let waits = |op: &Op| !matches!(op, Op::Batch(_) | Op::DeferTick { .. }) && op.kind() != Kind::Hop;
         let mut group = suki_ir::dataflow::inputs_first(self.program, waits);
         group.retain(|id| is_inside(id) || self.inputs(*id).iter().any(is_inside));
@@ -86,12 +82,11 @@ impl Finder<'_> {
             Err(Obstacle::NothingShared | Obstacle::Operator(_)) => Err(obstacle),
             found => found,
         })?;
-        require(!found.flows.keys().any(|id| self.encoded.observes_siblings(*id)), Obstacle::Siblings)?;
+        require(!found.flows.keys().any(|id| self.siblings.is_observer(*id)), Obstacle::Siblings)?;
         // One sender's elements must enter the tick in order, by whichever path.
         let is_apart =
             |end: &OperatorId| found.flows.contains_key(end) && (!found.has_keys || found.sources.contains(end));
-        let is_reordered =
-            self.encoded.source_facts.delivery.bundles.iter().flat_map(|bundle| &bundle.ends).any(is_apart);
+        let is_reordered = self.delivery.bundles.iter().flat_map(|bundle| &bundle.ends).any(is_apart);
         let is_sequence = |batch: OperatorId| self.streams[batch.index()].order != Order::None;
         let is_reordered = is_reordered || found.requests(self.program).into_iter().any(is_sequence);
         require(!is_reordered && !self.raises_in_order(&found), Obstacle::OrderedInput).map(|()| found)
@@ -126,9 +121,8 @@ impl Finder<'_> {
             self.inputs(id).iter().copied().filter(|input| tick.flows.contains_key(input) && !is_batch(id)).collect()
         });
         let requests = before.into_iter().filter(|id| is_batch(*id) && tick.flows[id] == Flow::Fresh);
-        let is_ordered = |id: OperatorId| {
-            self.streams[id.index()].order != Order::None || self.encoded.source_facts.delivery.by_sender[id.index()]
-        };
+        let is_ordered =
+            |id: OperatorId| self.streams[id.index()].order != Order::None || self.delivery.by_sender[id.index()];
         requests.map(|id| self.inputs(id)[0]).any(is_ordered)
     }
 
@@ -285,58 +279,5 @@ impl SharedTick {
         let readers = self.flows.keys().copied().filter(is_fresh).filter(reads_value);
         let before = reached(readers, |id| inputs(id).filter(is_fresh).collect());
         before.into_iter().filter(|id| matches!(program.operator(*id).op, Op::Batch(_))).collect()
-    }
-
-    /// Returns whether an unkeyed entry or exit reads another `input` than in the source, because stages have left the tick.
-    fn has_lost_stages(&self, encoded: &Encoded, boundary: OperatorId, input: Id) -> bool {
-        self.unkeyed().any(|id| id == boundary)
-            && !encoded.is_partial(input)
-            && !encoded.is_class_of(encoded.program().operator(boundary).inputs[0], input)
-    }
-
-    /// Lists the ways to provide the `region` for one of its exits. `split-by-key` offers the exits that have a key.
-    pub(crate) fn needs_of_exit(
-        &self,
-        encoded: &Encoded,
-        demand: &Demand,
-        exit: OperatorId,
-        [body, region]: [Id; 2],
-    ) -> Vec<Vec<Need>> {
-        if self.has_lost_stages(encoded, exit, body) {
-            return Vec::new();
-        }
-        match (&demand.place.distribution, self.has_keys) {
-            (Distribution::Any, false) => vec![vec![demand.beside(region)]],
-            (Distribution::Any, true) if self.flows.get(&exit) == Some(&Flow::Events) => {
-                let ways = 0..encoded.splits(self.tick).len();
-                ways.map(|number| vec![encoded.need(demand.place.role, split_distribution(number), region)]).collect()
-            }
-            _ => Vec::new(),
-        }
-    }
-
-    /// Lists the ways to provide the `stream` that enters the tick. `split-by-key` offers the entries that have a key.
-    pub(crate) fn needs_of_entry(
-        &self,
-        encoded: &Encoded,
-        demand: &Demand,
-        entry: OperatorId,
-        stream: Id,
-    ) -> Vec<Vec<Need>> {
-        let distribution = match self.flows.get(&entry) {
-            _ if self.has_lost_stages(encoded, entry, stream) => return Vec::new(),
-            Some(Flow::Events) => {
-                return Vec::from_iter(encoded.announced(demand.place.role, stream).map(|it| vec![it]));
-            }
-            Some(Flow::Value) => Distribution::Replicated,
-            // One partition takes all of them, if that is the only way to keep the order of each sender.
-            Some(Flow::Candidates) if encoded.keeps_senders(stream) && encoded.sender_keys(stream).is_empty() => {
-                Distribution::Hash(Key::Tuple(Vec::new()))
-            }
-            Some(Flow::Candidates) => Distribution::Any,
-            _ if self.has_keys => return Vec::new(),
-            _ => Distribution::Any,
-        };
-        vec![vec![encoded.need(demand.place.role, distribution, stream)]]
     }
 }

@@ -5,9 +5,12 @@
 //! That node only refines the first, so it is added after the algebra has ended.
 
 use super::{Combiner, Finder, PartialRates, Rewritten, Scope, insert};
+use crate::analyses::delivery::Restricted;
 use crate::analyses::encode::encode_with;
+use crate::analyses::senders::{has_sender_order, sender_keys};
+use crate::analyses::siblings::has_merged_siblings;
 use crate::analyses::space::{Choice, Selection, Site, Space};
-use crate::analyses::{Encoded, reached};
+use crate::analyses::{Encoded, reached, ticks};
 use crate::language::condition::Conditions;
 use crate::language::{Head, Implementation, Node};
 use crate::{Distribution, Logical};
@@ -31,7 +34,7 @@ pub struct Alternative {
     combiner: Combiner,
     rates: PartialRates,
     /// The program with only this combiner, to which no rule is applied. All IDs here refer to it.
-    pub(crate) written: Encoded,
+    written: Encoded,
     /// The `all_ticks` of each of its ticks.
     pub(crate) exits: Vec<OperatorId>,
     /// The operators from the exits up to the consumers, with their classes.
@@ -78,8 +81,7 @@ impl Combiners {
         let distinct = found.iter().enumerate().filter(|(position, it)| !found[..*position].contains(it));
         let all = distinct.filter_map(|(_, combiner)| {
             let Rewritten { program, exits, .. } = insert(source, streams, std::slice::from_ref(combiner), rates)?;
-            let mut written = encode_with(&program, &suki_ir::infer(&program).0, conditions);
-            written.settle();
+            let written = encode_with(&program, &suki_ir::infer(&program).0, conditions);
             let (partials, consumers, ordered) = Default::default();
             let (combiner, rates, is_needed) = (combiner.clone(), rates(combiner), written.is_needed(exits[0]));
             is_needed.then_some(Alternative { combiner, rates, written, exits, partials, consumers, ordered })
@@ -168,7 +170,7 @@ impl Alternative {
                 // Partial results without a key are still at the partition that has made them.
 needs.any(|need| self.carries(need.stream) && need.place.distribution != Distribution::Any) }
             Implementation::Widen if self.ordered.contains(&site.stream) => needs.all(|need| {
-                matches!(&need.place.distribution, Distribution::Hash(key) if encoded.sender_keys(site.stream).contains(key))
+                matches!(&need.place.distribution, Distribution::Hash(key) if sender_keys(encoded.view(), site.stream).contains(key))
             }),
             _ => true,
         }
@@ -195,7 +197,22 @@ needs.any(|need| self.carries(need.stream) && need.place.distribution != Distrib
         self.combiner.inputs(source)
     }
 
-    pub(crate) fn tick(&self, number: usize) -> Option<suki_ir::TickId> {
+    /// Returns whether every partition may run its tick with this number.
+    pub(crate) fn is_stateless(&self, number: usize) -> bool {
+        self.tick(number).is_some_and(|tick| ticks::is_stateless(self.written.program(), self.written.streams(), tick))
+    }
+
+    /// Gives its partial results the restrictions that they have in the program with the combiner.
+    pub(crate) fn restrict_partials(&self, restricted: &mut Restricted) {
+        let (view, facts) = (self.written.view(), &self.written.source_facts);
+        let written = Restricted::of(view, &facts.delivery, &facts.siblings, &facts.commits);
+        for (id, class) in self.partials() {
+            let is_merged = || has_merged_siblings(view, &facts.siblings, self.exits[0], id);
+            restricted.add_partial(class, &written, &Vec::from_iter(view.classes_of(id)), is_merged);
+        }
+    }
+
+    fn tick(&self, number: usize) -> Option<suki_ir::TickId> {
         self.written.streams()[self.written.program().operator(self.exits[number]).inputs[0].index()].clock
     }
 
@@ -258,8 +275,8 @@ needs.any(|need| self.carries(need.stream) && need.place.distribution != Distrib
         let hoisted = self.combiner.hoist.batches().iter().map(|id| (*id, last));
         let consumers: Vec<_> = entries.chain(running).map(|id| (id, id)).chain(hoisted).collect();
         let is_ordered = |id: &OperatorId| {
-            self.written.has_sender_order(*id)
-                && !encoded.has_sender_order(*id)
+            has_sender_order(self.written.view(), &self.written.source_facts.delivery, *id)
+                && !has_sender_order(encoded.view(), &encoded.source_facts.delivery, *id)
                 && streams[id.index()].shape == suki_ir::Shape::Collection
         };
         self.ordered = source.operator_ids().filter(is_ordered).filter_map(|id| encoded.class(id)).collect();

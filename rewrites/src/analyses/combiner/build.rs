@@ -130,7 +130,7 @@ impl Builder<'_> {
             let mut copy = self.operator(*id).clone();
             copy.inputs.iter_mut().for_each(|input| *input = *copies.get(input).unwrap_or(input));
             copy.name = copy.name.map(|name| self.fresh(format!("{name}_{}", self.rewritten.exits.len() + 1)));
-            copy.facts.retain(crate::analyses::epochs::is_estimate);
+            copy.facts.retain(super::is_estimate);
             self.rewritten.program.operators.push(copy);
         }
         let [entry, exit] = ends.map(|id| copies[&id]);

@@ -202,8 +202,7 @@ impl Finder<'_> {
             (id == root || self.readers[id.index()].len() == 1).then_some(())?;
         }
         let is_private = |id: &OperatorId| (*id == root || self.readers[id.index()].len() == 1) && self.is_closed(*id);
-        let has_no_facts =
-            |id: &OperatorId| self.program.operator(*id).facts.iter().all(crate::analyses::epochs::is_estimate);
+        let has_no_facts = |id: &OperatorId| self.program.operator(*id).facts.iter().all(super::is_estimate);
         let fits = branches.len() <= UNION_INPUTS_MAX
             && unions.iter().chain(branches.iter().flatten()).all(is_private)
             && unions.iter().all(has_no_facts);
@@ -220,7 +219,7 @@ impl Finder<'_> {
                 && !(program.rejoins(at) || program.is_lazy(at) || is_restartable(program, program.operator_ids(), at))
         };
         matches!(self.op(hop), Op::Send { .. })
-            && program.operator(hop).facts.iter().all(crate::analyses::epochs::is_estimate)
+            && program.operator(hop).facts.iter().all(super::is_estimate)
             && is_plain(hop)
             && is_plain(self.input(hop))
     }

@@ -30,7 +30,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use suki_ir::check::{Closedness, Memo, Vocabulary, closedness};
 use suki_ir::delivery::Delivery;
-use suki_ir::{Kind, LocationKind, Op, OperatorId, Order, Program, Shape, Stream, Ty};
+use suki_ir::{Fact, Kind, LocationKind, Op, OperatorId, Order, Program, Shape, Stream, Ty};
 use suki_subset::{Combine, FieldPath, Subset, Value};
 
 /// The name of the rule.
@@ -184,6 +184,11 @@ fn merge(
 /// Returns whether a stateless operator may yield nothing, or several elements, for one element.
 fn selects(op: &Op) -> bool {
     matches!(op, Op::Filter(_) | Op::FilterMap(_) | Op::FlatMap(_))
+}
+
+/// Returns whether a fact only informs the cost model.
+pub(crate) fn is_estimate(fact: &Fact) -> bool {
+    matches!(fact, Fact::Rate(_) | Fact::Selectivity(_) | Fact::Bytes(_) | Fact::Keys(_) | Fact::HotKey(_))
 }
 
 pub(crate) fn has_watermark(op: &Op) -> bool {

@@ -13,9 +13,10 @@ mod unsupported;
 pub use structure::variables;
 pub use unsupported::unsupported;
 
-use super::placement_index::PlacementIndex;
-use super::source::{Source, SourceFacts};
-use super::{Encoded, constraints, gaps, live_fields};
+use super::source::Source;
+use super::stages::{PlacementIndex, SourceFacts};
+use super::types::TypeFacts;
+use super::{Encoded, constraints, live_fields};
 use crate::analyses::combiner::Combiners;
 use crate::analyses::facts::{Context, Graph};
 use crate::analyses::ticks::Edges;
@@ -113,7 +114,8 @@ pub fn encode_with_combiners(
     let edges = Edges::of(&encoder.program, streams, lineage, &encoder.constraints, conditions);
     let source =
         Source { program: &encoder.program, streams, subset: lineage.subset(), conditions, classes: &encoder.classes };
-    let source_facts = SourceFacts::of(source, &encoder.vocabulary, encoder.delivery, &encoder.variables);
+    let types = TypeFacts::of(&encoder.program, &encoder.vocabulary, undecided);
+    let source_facts = SourceFacts::of(source, &encoder.vocabulary, types, encoder.delivery, &encoder.variables);
     let mut encoded = Encoded {
         written: encoder.graph.nodes().len(),
         graph: encoder.graph,
@@ -127,7 +129,6 @@ pub fn encode_with_combiners(
         fusable: Vec::new(),
         colocated: Vec::new(),
         own_equality: own_equality(&encoder.program),
-        undecided,
         vocabulary: encoder.vocabulary,
         edges,
         barriers: Default::default(),
@@ -137,14 +138,9 @@ pub fn encode_with_combiners(
         scopes: None,
         source_facts,
         progress: Default::default(),
-        caches: Default::default(),
-        unread_orders: FxHashSet::default(),
-        frozen: Vec::new(),
-        free_sends: Vec::new(),
+        written_facts: Default::default(),
         settled: PlacementIndex::default(),
     };
-    encoded.restrict_delivery();
-    encoded.free_sends = gaps::free_sends(&encoded);
-    encoded.unread_orders = gaps::unread_orders(&encoded);
+    encoded.analyze_written();
     encoded
 }

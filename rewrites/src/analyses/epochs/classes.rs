@@ -6,8 +6,8 @@
 use super::{Choice, FILE_NAME, Space, Step};
 use crate::analyses::space::Selection;
 use crate::analyses::{Encoded, combiner, space};
-use crate::language::{Demand, Implementation, LogicalId};
-use crate::{Distribution, HopKind, Key, Logical, Role};
+use crate::language::{Implementation, LogicalId};
+use crate::{Distribution, HopKind, Logical, Role};
 use egg::Id;
 use rustc_hash::FxHashMap;
 use std::collections::BTreeMap;
@@ -35,7 +35,7 @@ pub enum Form {
 pub(crate) struct Scopes {
     pub space: Space<'static>,
     pub classes: BTreeMap<(OperatorId, Form), Id>,
-    operators: FxHashMap<Id, (OperatorId, Form)>,
+    pub operators: FxHashMap<Id, (OperatorId, Form)>,
     /// The head of each network operator, and of the channel to itself by which an operator carries elements.
     pub channels: FxHashMap<OperatorId, LogicalId>,
     pub readers: Vec<Vec<OperatorId>>,
@@ -54,60 +54,36 @@ pub(crate) fn adjacent_inputs<'a>(program: &'a Program, is_inside: &[bool], id: 
     }
 }
 
-impl Encoded {
+impl Scopes {
     /// Analyzes the scopes of `source`, and adds the classes of their other forms.
-    pub(crate) fn add_scopes(&mut self, source: &Program) {
-        let vocabulary = self.vocabulary.clone().open();
+    pub(crate) fn add_to(encoded: &mut Encoded, source: &Program) -> Self {
+        let vocabulary = encoded.vocabulary.clone().open();
         let space =
-            Space::of(source, self.streams(), &vocabulary, self.keeps_closures || self.checks_overflow).into_owned();
+            Space::of(source, encoded.streams(), &vocabulary, encoded.keeps_closures || encoded.checks_overflow)
+                .into_owned();
         let (mut classes, mut channels) = (BTreeMap::new(), FxHashMap::default());
         let domain = |id: OperatorId| source.family(space.streams[id.index()].at);
-        for id in Vec::from_iter(source.operator_ids().filter(|id| self.is_inside[id.index()])) {
+        for id in Vec::from_iter(source.operator_ids().filter(|id| encoded.is_inside[id.index()])) {
             let op = space.op(id);
             let is_carried = matches!(op, Op::NextRound | Op::DeferTick { .. });
-            classes.extend(self.class(id).map(|class| ((id, Form::Written), class)));
+            classes.extend(encoded.class(id).map(|class| ((id, Form::Written), class)));
             if let Some(hop) = space.crossed_by(Step { id, is_partial: false }) {
-                classes.insert((id, Form::Early), self.add_opaque(op.clone(), domain(space.inputs(hop)[0])));
+                classes.insert((id, Form::Early), encoded.add_opaque(op.clone(), domain(space.inputs(hop)[0])));
             } else if is_carried || matches!(op, Op::Read { .. }) {
                 classes.insert(
                     (id, if is_carried { Form::Carried } else { Form::Blocks }),
-                    self.add_opaque(op.clone(), domain(id)),
+                    encoded.add_opaque(op.clone(), domain(id)),
                 );
             }
             if let Some(kind) = HopKind::of(op).or(is_carried.then_some(HopKind::Send)) {
                 let hop = Logical::Hop { kind, from: domain(space.inputs(id)[0]), to: domain(id) };
-                channels.insert(id, self.graph.analysis.payloads.intern_logical(hop));
+                channels.insert(id, encoded.graph.analysis.payloads.intern_logical(hop));
             }
         }
         let operators = classes.iter().map(|(operator, class)| (*class, *operator)).collect();
-        self.scopes = Some(Scopes { space, classes, operators, channels, readers: source.consumers() });
+        Self { space, classes, operators, channels, readers: source.consumers() }
     }
 
-    /// Returns the operator of a scope that a class stands for.
-    pub fn scoped(&self, stream: Id) -> Option<(OperatorId, Form)> {
-        self.scopes.as_ref()?.operators.get(&stream).copied()
-    }
-
-    /// Returns the key by which a stream of a scope is routed to partitions that need no particular one.
-    pub fn spreading_key(&self, stream: Id) -> Option<&Key> {
-        self.scopes.as_ref()?.space.allowed[self.scoped(stream)?.0.index()].spreading_key.as_ref()
-    }
-
-    /// Lists the classes of the operators of scopes.
-    pub fn scoped_classes(&self) -> impl Iterator<Item = (OperatorId, Form, Id)> + '_ {
-        self.scopes.iter().flat_map(|scopes| &scopes.classes).map(|((id, form), class)| (*id, *form, *class))
-    }
-
-    /// Returns whether only the rules for scopes may meet a demand. A stream that leaves a scope is ordinary from its root process on.
-    pub(crate) fn is_within_scope(&self, demand: &Demand) -> bool {
-        self.scoped(demand.stream).is_some() && {
-            let role = demand.place.role;
-            matches!(role, Role::Home(_)) || role == helper(role.domain())
-        }
-    }
-}
-
-impl Scopes {
     /// Derives the decisions about scopes from a selection.
     pub fn choice(&self, space: &space::Space, selection: &Selection) -> Choice {
         let mut found =

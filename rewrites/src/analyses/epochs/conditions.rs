@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use suki_ir::check::{Closedness, Memo, Transparency, Vocabulary, closedness};
 use suki_ir::dataflow::{Dataflow, inputs_first};
 use suki_ir::scope::{histories, split};
-use suki_ir::{Fact, Kind, LocationKind, Op, OperatorId, Program, Shape, Stream, TickKind, Ty, connectors};
+use suki_ir::{Kind, LocationKind, Op, OperatorId, Program, Shape, Stream, TickKind, Ty, connectors};
 use suki_subset::Passed;
 
 /// The plans of one program with epochs.
@@ -160,7 +160,7 @@ impl<'a> Space<'a> {
                     && streams[id.index()].shape == Shape::Collection
                     && streams[id.index()].at != streams[input.index()].at
                     && closedness[id.index()] == Closedness::Closed
-                    && source.operator(id).facts.iter().all(is_estimate)
+                    && source.operator(id).facts.iter().all(combiner::is_estimate)
                     && !readers[id.index()].iter().any(reads_hop);
             }
             let distributes = !keeps_order[id.index()] && self.distributes(id);
@@ -278,9 +278,4 @@ impl<'a> Space<'a> {
         }
         borrows
     }
-}
-
-/// Returns whether a fact only informs the cost model.
-pub(crate) fn is_estimate(fact: &Fact) -> bool {
-    matches!(fact, Fact::Rate(_) | Fact::Selectivity(_) | Fact::Bytes(_) | Fact::Keys(_) | Fact::HotKey(_))
 }

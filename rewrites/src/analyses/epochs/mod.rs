@@ -21,7 +21,6 @@ mod orders;
 pub use classes::{Form, helper};
 pub(crate) use classes::{Scopes, adjacent_inputs};
 pub use conditions::Space;
-pub(crate) use conditions::is_estimate;
 
 use crate::Key;
 use graph::Graph;

@@ -16,97 +16,98 @@ use egg::Id;
 use rustc_hash::{FxHashMap, FxHashSet};
 use suki_ir::Op;
 
-impl Encoded {
-    /// Removes these choices from a space in which every choice can be filled. Returns whether some were removed, so that others may
-    /// have lost their inputs.
-    pub fn keep_siblings_together(&self, space: &mut Space) -> bool {
-        if self.source_facts.siblings.origins.is_empty() {
-            return false;
+/// Removes these choices from a space in which every choice can be filled. Returns whether some were removed, so that others may
+/// have lost their inputs.
+pub(crate) fn keep_together(encoded: &Encoded, space: &mut Space) -> bool {
+    if encoded.source_facts.siblings.origins.is_empty() {
+        return false;
+    }
+    let mut sites: FxHashMap<Id, Vec<SiteIndex>> = FxHashMap::default();
+    for (index, site) in space.sites.iter().enumerate().filter(|(_, site)| may_carry_siblings(encoded, site.stream)) {
+        sites.entry(site.stream).or_default().push(index);
+    }
+    let mut all: Vec<SiteIndex> = sites.values().flatten().copied().collect();
+    all.sort_unstable_by(|one, other| other.cmp(one));
+    let before: Vec<usize> = all.iter().map(|site| space.sites[*site].choices.len()).collect();
+    for origin in encoded.source_facts.siblings.origins.iter().filter(|origin| is_fork_outside_ticks(encoded, origin)) {
+        Copies::new(encoded, origin).unify(space, origin, &sites);
+    }
+    keep_at_one_partition(encoded, space, &all);
+    let mut has_changed = false;
+    for (site, before) in all.iter().map(|site| &space.sites[*site]).zip(before) {
+        has_changed |= site.choices.len() < before;
+        if site.choices.is_empty() && before > 0 {
+            encoded
+                .progress
+                .rejected
+                .borrow_mut()
+                .insert((site.stream, Rejection::Promise(Condition::SiblingsTogether)));
         }
-        let mut sites: FxHashMap<Id, Vec<SiteIndex>> = FxHashMap::default();
-        for (index, site) in space.sites.iter().enumerate().filter(|(_, site)| self.may_carry_siblings(site.stream)) {
-            sites.entry(site.stream).or_default().push(index);
-        }
-        let mut all: Vec<SiteIndex> = sites.values().flatten().copied().collect();
-        all.sort_unstable_by(|one, other| other.cmp(one));
-        let before: Vec<usize> = all.iter().map(|site| space.sites[*site].choices.len()).collect();
-        for origin in self.source_facts.siblings.origins.iter().filter(|origin| self.is_fork_outside_ticks(origin)) {
-            Copies::new(self, origin).unify(space, origin, &sites);
-        }
-        self.keep_at_one_partition(space, &all);
-        let mut has_changed = false;
-        for (site, before) in all.iter().map(|site| &space.sites[*site]).zip(before) {
-            has_changed |= site.choices.len() < before;
-            if site.choices.is_empty() && before > 0 {
-                self.progress
-                    .rejected
-                    .borrow_mut()
-                    .insert((site.stream, Rejection::Promise(Condition::SiblingsTogether)));
+    }
+    has_changed
+}
+
+fn is_fork_outside_ticks(encoded: &Encoded, origin: &Origin) -> bool {
+    let cause = origin.cause.index();
+    origin.branches.len() > 1 && encoded.streams()[cause].group().is_none() && !encoded.is_inside[cause]
+}
+
+/// Returns whether a class is on a path of siblings, or belongs to a tick or a combiner through which one may lead. Epochs and loops
+/// have their own rules.
+fn may_carry_siblings(encoded: &Encoded, stream: Id) -> bool {
+    (encoded.settled.restricted.has_siblings(stream) || is_of_tick(encoded, stream) || encoded.is_partial(stream))
+        && encoded.scoped(stream).is_none()
+}
+
+/// Returns whether a class stands for a tick or for one of its entries.
+fn is_of_tick(encoded: &Encoded, stream: Id) -> bool {
+    encoded.graph[stream].data.stream().clock.is_some()
+}
+
+/// Keeps the siblings of each of `sites` at one instance if it has such a choice, and otherwise at the partitions of their keys.
+fn keep_at_one_partition(encoded: &Encoded, space: &mut Space, sites: &[SiteIndex]) {
+    // The sites that have no choice yet under which all siblings are at one instance.
+    let mut divided: FxHashSet<SiteIndex> = sites.iter().copied().collect();
+    let is_whole = |space: &Space, site: &Site, choice: &Choice, divided: &FxHashSet<SiteIndex>| {
+        !(encoded.settled.restricted.has_siblings(site.stream)
+            && (divides(site, choice) || scatters(encoded, space, site, choice)))
+            && !choice.strong_needs().iter().any(|need| divided.contains(need))
+    };
+    let mut known = 0;
+    while std::mem::replace(&mut known, divided.len()) != divided.len() {
+        for (index, site) in sites.iter().map(|index| (index, &space.sites[*index])) {
+            if divided.contains(index) && site.choices.iter().any(|choice| is_whole(space, site, choice, &divided)) {
+                divided.remove(index);
             }
         }
-        has_changed
     }
-
-    fn is_fork_outside_ticks(&self, origin: &Origin) -> bool {
-        let cause = origin.cause.index();
-        origin.branches.len() > 1 && self.streams()[cause].group().is_none() && !self.is_inside[cause]
+    for index in sites
+        .iter()
+        .filter(|index| encoded.settled.restricted.has_siblings(space.sites[**index].stream))
+        .collect::<Vec<_>>()
+    {
+        let mut choices = std::mem::take(&mut space.sites[*index].choices);
+        let site = &space.sites[*index];
+        choices.retain(|choice| match choice.means {
+            _ if !divided.contains(index) => is_whole(space, site, choice, &divided),
+            _ if !matches!(site.place.distribution, Distribution::Hash(_)) => false,
+            Implementation::Execute(_) => !scatters(encoded, space, site, choice),
+            _ => divides(site, choice) && !divided.contains(&choice.needs[0]),
+        });
+        space.sites[*index].choices = choices;
     }
+}
 
-    /// Returns whether a class is on a path of siblings, or belongs to a tick or a combiner through which one may lead. Epochs and loops
-    /// have their own rules.
-    fn may_carry_siblings(&self, stream: Id) -> bool {
-        (self.has_siblings(stream) || self.is_of_tick(stream) || self.is_partial(stream))
-            && self.scoped(stream).is_none()
-    }
-
-    /// Returns whether a class stands for a tick or for one of its entries.
-    fn is_of_tick(&self, stream: Id) -> bool {
-        self.graph[stream].data.stream().clock.is_some()
-    }
-
-    /// Keeps the siblings of each of `sites` at one instance if it has such a choice, and otherwise at the partitions of their keys.
-    fn keep_at_one_partition(&self, space: &mut Space, sites: &[SiteIndex]) {
-        // The sites that have no choice yet under which all siblings are at one instance.
-        let mut divided: FxHashSet<SiteIndex> = sites.iter().copied().collect();
-        let is_whole = |space: &Space, site: &Site, choice: &Choice, divided: &FxHashSet<SiteIndex>| {
-            !(self.has_siblings(site.stream) && (divides(site, choice) || self.scatters(space, site, choice)))
-                && !choice.strong_needs().iter().any(|need| divided.contains(need))
-        };
-        let mut known = 0;
-        while std::mem::replace(&mut known, divided.len()) != divided.len() {
-            for (index, site) in sites.iter().map(|index| (index, &space.sites[*index])) {
-                if divided.contains(index) && site.choices.iter().any(|choice| is_whole(space, site, choice, &divided))
-                {
-                    divided.remove(index);
-                }
-            }
-        }
-        for index in sites.iter().filter(|index| self.has_siblings(space.sites[**index].stream)).collect::<Vec<_>>() {
-            let mut choices = std::mem::take(&mut space.sites[*index].choices);
-            let site = &space.sites[*index];
-            choices.retain(|choice| match choice.means {
-                _ if !divided.contains(index) => is_whole(space, site, choice, &divided),
-                _ if !matches!(site.place.distribution, Distribution::Hash(_)) => false,
-                Implementation::Execute(_) => !self.scatters(space, site, choice),
-                _ => divides(site, choice) && !divided.contains(&choice.needs[0]),
-            });
-            space.sites[*index].choices = choices;
-        }
-    }
-
-    /// Returns whether a choice may yield the results of one element at several partitions.
-    fn scatters(&self, space: &Space, site: &Site, choice: &Choice) -> bool {
-        let Implementation::Execute(id) = choice.means else { return false };
-        let is_copied = |need: &SiteIndex| space.sites[*need].place.distribution == Distribution::Replicated;
-        match self.graph.analysis.payloads.logical(id) {
-            Logical::Keyed(Op::Join { .. }) | Logical::Whole(Op::CrossProduct) => {
-                choice.needs[..2].iter().any(is_copied)
-            }
-            // Its copied input consists of the rare events of a barrier.
-            Logical::Scan { .. } => choice.needs.iter().any(is_copied),
-            exit @ Logical::Project { .. } => self.barrier_of(site, choice, exit).is_some(),
-            _ => false,
-        }
+/// Returns whether a choice may yield the results of one element at several partitions.
+fn scatters(encoded: &Encoded, space: &Space, site: &Site, choice: &Choice) -> bool {
+    let Implementation::Execute(id) = choice.means else { return false };
+    let is_copied = |need: &SiteIndex| space.sites[*need].place.distribution == Distribution::Replicated;
+    match encoded.graph.analysis.payloads.logical(id) {
+        Logical::Keyed(Op::Join { .. }) | Logical::Whole(Op::CrossProduct) => choice.needs[..2].iter().any(is_copied),
+        // Its copied input consists of the rare events of a barrier.
+        Logical::Scan { .. } => choice.needs.iter().any(is_copied),
+        exit @ Logical::Project { .. } => encoded.barrier_of(site, choice, exit).is_some(),
+        _ => false,
     }
 }
 
@@ -130,8 +131,8 @@ struct Copies<'a> {
 impl<'a> Copies<'a> {
     fn new(encoded: &'a Encoded, origin: &Origin) -> Self {
         let fork = encoded.class(origin.cause).expect("an output needs the observer");
-        let bypassed = encoded.bags_of(&origin.bypassed).collect();
-        Self { encoded, fork, unordered: encoded.without_order(fork), bypassed, known: FxHashMap::default() }
+        let bypassed = encoded.view().bags_of(&origin.bypassed).collect();
+        Self { encoded, fork, unordered: encoded.view().without_order(fork), bypassed, known: FxHashMap::default() }
     }
 
     /// Removes the choices at which the branches meet with different copies.
@@ -139,7 +140,7 @@ impl<'a> Copies<'a> {
         let encoded = self.encoded;
         let ticks = Vec::from_iter(origin.ends.iter().filter_map(|end| encoded.streams()[end.index()].group()));
         let is_end = |class: &Id| encoded.graph[*class].data.stream().clock.is_some_and(|tick| ticks.contains(&tick));
-        let classes = encoded.bags_of(&origin.streams).chain(sites.keys().copied().filter(is_end));
+        let classes = encoded.view().bags_of(&origin.streams).chain(sites.keys().copied().filter(is_end));
         for site in classes.filter_map(|class| sites.get(&class)).flatten() {
             self.decide(space, *site);
         }
@@ -156,7 +157,7 @@ impl<'a> Copies<'a> {
 
     fn is_on_branch(&self, stream: Id) -> bool {
         // Partial results are on no branch: a plan can move them only if their combiner reads all branches.
-        (stream == self.unordered || self.bypassed.contains(&stream) || self.encoded.is_of_tick(stream))
+        (stream == self.unordered || self.bypassed.contains(&stream) || is_of_tick(self.encoded, stream))
             && self.encoded.scoped(stream).is_none()
     }
 

@@ -6,10 +6,10 @@
 mod choices;
 mod packing;
 
-pub(super) use packing::Packing;
+pub(super) use choices::keep_together;
+pub(super) use packing::{Packing, has_merged_siblings};
 
-use super::Encoded;
-use super::logs::reached;
+use super::reached;
 use super::source::Source;
 use crate::language::condition::Condition;
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -23,7 +23,7 @@ type Operators = FxHashSet<OperatorId>;
 
 /// The streams on which siblings travel to an *observer*: a tick, or the `arrival_order` of a `scan`.
 #[derive(Default)]
-pub(super) struct Siblings {
+pub(crate) struct Siblings {
     pub streams: Operators,
     /// Those among them after which one result may cover several keys: that of an unkeyed aggregate, or of a join with itself.
     aggregated: Operators,
@@ -86,17 +86,10 @@ impl Siblings {
         self.streams.extend(&streams);
         self.origins.push(Origin { cause, branches: branches.to_vec(), ends, streams, bypassed });
     }
-}
-
-impl Encoded {
-    /// Returns whether an operator's stream is on a path on which a tick or `scan` gets the results of one element together.
-    pub fn carries_siblings(&self, id: OperatorId) -> bool {
-        self.source_facts.siblings.streams.contains(&id)
-    }
 
     /// Returns whether an `arrival_order` or the entry of a tick must take several results of one element together.
-    pub(crate) fn observes_siblings(&self, id: OperatorId) -> bool {
-        self.source_facts.siblings.origins.iter().any(|origin| origin.ends.contains(&id))
+    pub(crate) fn is_observer(&self, id: OperatorId) -> bool {
+        self.origins.iter().any(|origin| origin.ends.contains(&id))
     }
 }
 

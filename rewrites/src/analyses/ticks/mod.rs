@@ -7,13 +7,13 @@ mod idle;
 mod remainder;
 mod split;
 
-pub use split::{Split, splits};
+pub use split::Split;
 
-use crate::Logical;
 use crate::analyses::lineage::Memo;
 use crate::analyses::{Constraints, Encoded};
 use crate::language::Node;
 use crate::language::condition::{Condition, Conditions};
+use crate::{Key, Logical};
 use egg::Id;
 use rustc_hash::{FxHashMap, FxHashSet};
 use suki_ir::check::Closedness;
@@ -115,14 +115,14 @@ pub(crate) fn argument(encoded: &Encoded, batch: OperatorId, stream: Id) -> Opti
     let is_argument = |node: &Node| {
         encoded.logical(node) == Some(&Logical::Argument { batch }) && encoded.graph.find(node.children[0]) == stream
     };
-    encoded.readers(stream).find(|parent| encoded.graph[*parent].nodes.iter().any(is_argument))
+    encoded.view().readers(stream).find(|parent| encoded.graph[*parent].nodes.iter().any(is_argument))
 }
 
 /// Returns the movable operators after `batch` that are still inside the tick when its input is `stream`.
 pub fn entered(encoded: &Encoded, batch: OperatorId, stream: Id) -> &[OperatorId] {
     let beside = encoded.edges.beside(batch);
     let Some(argument) = argument(encoded, batch, stream) else { return beside };
-    match beside.iter().rposition(|id| is_class(encoded, *id, argument)) {
+    match beside.iter().rposition(|id| encoded.view().is_class_of(*id, argument)) {
         Some(last_outside) => &beside[last_outside + 1..],
         None => beside,
     }
@@ -137,14 +137,10 @@ pub fn leaving(encoded: &Encoded, output: OperatorId, stream: Id) -> Option<Id> 
 /// Returns the movable operators before the exit `output` that are still inside the tick when its input is `body`.
 pub fn left(encoded: &Encoded, output: OperatorId, body: Id) -> &[OperatorId] {
     let beside = encoded.edges.beside(output);
-    match beside.iter().position(|id| is_class(encoded, *id, body)) {
+    match beside.iter().position(|id| encoded.view().is_class_of(*id, body)) {
         Some(first_inside) => &beside[first_inside..],
         None => &[],
     }
-}
-
-fn is_class(encoded: &Encoded, operator: OperatorId, class: Id) -> bool {
-    encoded.classes[operator.index()].is_some_and(|own| encoded.graph.find(own) == encoded.graph.find(class))
 }
 
 /// Returns whether `split-stateless-tick` applies to a tick. One without an aggregate is left to the rules that move operators out of it.
@@ -171,5 +167,25 @@ pub(crate) fn is_stateless(program: &Program, streams: &[Stream], tick: TickId) 
 
 /// Returns the distribution that stands for the split with index `number`. A tick group has no elements, so the key encodes the index.
 pub(crate) fn split_distribution(number: usize) -> crate::Distribution {
-    crate::Distribution::Hash(crate::Key::Path(vec![number.to_string()]))
+    crate::Distribution::Hash(Key::Path(vec![number.to_string()]))
+}
+
+/// Returns the ways to partition a tick group. The group must be stutter invariant, which then also holds for each key.
+pub fn splits(encoded: &Encoded, tick: TickId) -> Vec<Split> {
+    let facts = &encoded.source_facts;
+    split::find(
+        encoded.view(),
+        &encoded.edges,
+        &facts.guarantees,
+        &facts.delivery,
+        encoded.barriers.shared_tick(tick),
+        tick,
+    )
+}
+
+impl Split {
+    /// Returns the key of a stream of the group, or `None` if it has no known key.
+    pub fn key(&self, encoded: &Encoded, stream: Id) -> Option<&Key> {
+        self.key_of(encoded.view(), stream)
+    }
 }

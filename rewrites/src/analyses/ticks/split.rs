@@ -3,15 +3,23 @@
 //! A group can be partitioned if all elements that interact in a tick have the same key. Each candidate key of one keyed operator is
 //! propagated forwards and backwards through the group, and is dropped if two streams disagree.
 
+use super::Edges;
 use crate::Key;
+use crate::analyses::barrier::SharedTick;
+use crate::analyses::keys;
 use crate::analyses::keys::within_group_key;
+use crate::analyses::lineage::apply;
+use crate::analyses::senders::{bundles, has_sender_order, sender_keys};
 use crate::analyses::ticks::idle::is_stutter_invariant;
-use crate::analyses::{Encoded, keys};
+use crate::analyses::view::View;
 use crate::limits::{FIELDS_MAX, SPLITS_PER_TICK_MAX};
 use egg::Id;
 use rustc_hash::FxHashMap;
 use std::collections::VecDeque;
+use suki_ir::delivery::Delivery;
+use suki_ir::guarantees::Guarantees;
 use suki_ir::{Kind, Op, OperatorId, Order, Shape, TickId, Ty};
+use suki_subset::Value;
 
 /// One way to split a group: the key of the elements of each of its streams.
 #[derive(Clone, Debug, Default)]
@@ -19,38 +27,56 @@ pub struct Split(FxHashMap<Id, Key>);
 
 impl Split {
     /// Returns the key of a stream of the group, or `None` if it has no known key.
-    pub fn key(&self, encoded: &Encoded, stream: Id) -> Option<&Key> {
-        self.0.get(&encoded.graph.find(stream))
+    pub(super) fn key_of(&self, view: View<'_>, stream: Id) -> Option<&Key> {
+        self.0.get(&view.graph.find(stream))
     }
 }
 
-/// Returns the ways to partition a tick group. The group must be stutter invariant, which then also holds for each key.
-pub fn splits(encoded: &Encoded, tick: TickId) -> Vec<Split> {
-    if !is_stutter_invariant(encoded.program(), encoded.streams(), &encoded.graph.analysis.lineage, tick) {
+/// Finds the ways to partition a tick group. `shared` is its barrier, if it has one.
+pub(super) fn find(
+    view: View<'_>,
+    edges: &Edges,
+    guarantees: &Guarantees,
+    delivery: &Delivery,
+    shared: Option<&SharedTick>,
+    tick: TickId,
+) -> Vec<Split> {
+    if !is_stutter_invariant(view.program(), view.streams(), &view.graph.analysis.lineage, tick) {
         return Vec::new();
     }
-    let unkeyed: Vec<OperatorId> = encoded.shared_tick(tick).into_iter().flat_map(|shared| shared.unkeyed()).collect();
+    let unkeyed: Vec<OperatorId> = shared.into_iter().flat_map(|shared| shared.unkeyed()).collect();
     let is_inside = |id: &OperatorId| {
-        encoded.streams()[id.index()].group() == Some(tick) && encoded.is_needed(*id) && !unkeyed.contains(id)
+        view.streams()[id.index()].group() == Some(tick) && view.is_needed(*id) && !unkeyed.contains(id)
     };
-    let readers = encoded.program().consumers();
-    let group = Group { encoded, readers, inside: encoded.program().operator_ids().filter(is_inside).collect() };
+    let readers = view.program().consumers();
+    let group = Group {
+        view,
+        edges,
+        guarantees,
+        delivery,
+        readers,
+        inside: view.program().operator_ids().filter(is_inside).collect(),
+    };
     if !group.inside.iter().all(|id| group.is_keyed(*id)) {
         return Vec::new();
     }
     // The first operator that groups by key supplies the candidate keys.
     let Some(anchor) = group.inside.iter().copied().find(|id| group.has_group_key(*id)) else { return Vec::new() };
-    let candidates = group.paths(&encoded.streams()[anchor.index()].element);
+    let candidates = group.paths(&view.streams()[anchor.index()].element);
     let splits = candidates.into_iter().filter_map(|key| group.spread(anchor, key));
     let splits = splits.filter(|split| group.stays_in_step(split));
+    let splits = splits.filter(|split| group.inside.iter().all(|id| group.keeps_key_order(split, *id)));
     // A shared value reveals the order of requests with different keys, so all requests of a sender must go to one partition.
-    let requests = encoded.shared_tick(tick).map_or_else(Vec::new, |shared| shared.requests(encoded.program()));
+    let requests = shared.map_or_else(Vec::new, |shared| shared.requests(view.program()));
     let splits = splits.filter(|split| requests.iter().all(|batch| group.keeps_senders_together(split, *batch)));
     splits.take(SPLITS_PER_TICK_MAX).collect()
 }
 
 struct Group<'a> {
-    encoded: &'a Encoded,
+    view: View<'a>,
+    edges: &'a Edges,
+    guarantees: &'a Guarantees,
+    delivery: &'a Delivery,
     /// The readers of each operator.
     readers: Vec<Vec<OperatorId>>,
     inside: Vec<OperatorId>,
@@ -58,12 +84,12 @@ struct Group<'a> {
 
 impl Group<'_> {
     fn op(&self, id: OperatorId) -> &Op {
-        &self.encoded.program().operator(id).op
+        &self.view.program().operator(id).op
     }
 
     /// Returns whether the operator's results for a key depend only on its inputs with that key.
     fn is_keyed(&self, id: OperatorId) -> bool {
-        let shape = self.encoded.streams()[id.index()].shape;
+        let shape = self.view.streams()[id.index()].shape;
         match self.op(id) {
             _ if !matches!(shape, Shape::Collection | Shape::Keyed) => false,
             Op::Batch(_) => !self.has_observable_input_order(id),
@@ -72,7 +98,7 @@ impl Group<'_> {
             Op::Snapshot(_) => self.is_by_key(id),
             // Behind a barrier, the shared value is not part of the group.
             Op::CrossSingleton | Op::FilterIfSome | Op::FilterIfNone => {
-                !self.inside.contains(&self.encoded.program().operator(id).inputs[1])
+                !self.inside.contains(&self.view.program().operator(id).inputs[1])
             }
             Op::Scan { .. } => shape == Shape::Keyed,
             op => matches!(op.kind(), Kind::Stateless | Kind::Aggregate),
@@ -82,11 +108,11 @@ impl Group<'_> {
     /// Returns whether the input of `batch` is a sequence whose order is observable elsewhere.
     ///
     /// An observer that has seen the result of one element then expects it to reflect all earlier elements, whatever their keys. An order
-    /// that an `arrival_order` chooses for this tick alone is not observable.
+    /// that an `arrival_order` chooses for this tick alone is not observable, but one that it only passes on is.
     fn has_observable_input_order(&self, batch: OperatorId) -> bool {
-        let program = self.encoded.program();
+        let program = self.view.program();
         let mut at = program.operator(batch).inputs[0];
-        if self.encoded.streams()[at.index()].order != Order::Total {
+        if self.view.streams()[at.index()].order != Order::Total {
             return false;
         }
         loop {
@@ -94,51 +120,75 @@ impl Group<'_> {
             let is_read_elsewhere = self.readers[at.index()].len() > 1;
             match operator.op {
                 _ if is_read_elsewhere => return true,
-                Op::ArrivalOrder => return false,
+                Op::ArrivalOrder if self.guarantees[operator.inputs[0]].order != Order::Total => return false,
+                Op::ArrivalOrder => at = operator.inputs[0],
                 ref op if matches!(op.kind(), Kind::Stateless | Kind::Effect) => at = operator.inputs[0],
                 _ => return true,
             }
         }
     }
 
+    /// Returns whether the elements that an `ordered_by` has kept in order stay at one partition, if they enter at `id` as a sequence.
+    fn keeps_key_order(&self, split: &Split, id: OperatorId) -> bool {
+        let (view, guarantees) = (self.view, self.guarantees);
+        if !matches!(self.op(id), Op::Batch(_)) {
+            return true;
+        }
+        let input = |id: OperatorId| view.program().operator(id).inputs[0];
+        // The order is not observable, so this path ends at the input of the `arrival_order` that has chosen it.
+        let before = |id: &OperatorId| (guarantees[*id].order == Order::Total).then(|| input(*id));
+        let path = Vec::from_iter(std::iter::successors(Some(input(id)), before));
+        if !matches!(path[..], [_, .., chosen_from] if guarantees[chosen_from].by_key) {
+            return true;
+        }
+        let (subset, is_kept) =
+            (view.graph.analysis.lineage.subset(), |id| path.contains(&id) || guarantees[id].by_key);
+        view.class(id).and_then(|class| split.key_of(view, class)).is_some_and(|key| {
+            let route = apply(&subset.over(&view.streams()[id.index()].element), key, &Value::Element);
+            subset.is_fixed_by_order_key((view.program(), view.streams()), &is_kept, path[0], &route)
+        })
+    }
+
     /// Returns whether a snapshot reads a keyed running value that no atomic region computes.
     fn is_by_key(&self, id: OperatorId) -> bool {
-        let read = self.encoded.program().operator(id).inputs[0];
-        let stream = &self.encoded.streams()[read.index()];
+        let read = self.view.program().operator(id).inputs[0];
+        let stream = &self.view.streams()[read.index()];
         stream.shape == Shape::RunningKeyed && stream.atomic.is_none()
     }
 
     /// Returns whether all entries that one stream feeds need it by the same key. Otherwise it would reach them on several channels.
     fn stays_in_step(&self, split: &Split) -> bool {
-        let (encoded, program) = (self.encoded, self.encoded.program());
-        encoded.bundles().filter(|bundle| bundle.ends.iter().any(|end| self.inside.contains(end))).all(|bundle| {
-            let at_root = |end: &OperatorId| {
-                let mut key = split.key(encoded, encoded.classes[end.index()]?)?.clone();
-                let mut id = program.operator(*end).inputs[0];
-                while !bundle.roots.contains(&id) {
-                    let input = program.operator(id).inputs[0];
-                    if self.op(id).kind() == Kind::Stateless {
-                        let (stage, element) =
-                            (std::slice::from_ref(self.op(id)), &encoded.streams()[input.index()].element);
-                        key = encoded.graph.analysis.lineage.pull_back_confirmed(&key, stage, element)?;
+        let (view, program) = (self.view, self.view.program());
+        bundles(view, self.delivery).filter(|bundle| bundle.ends.iter().any(|end| self.inside.contains(end))).all(
+            |bundle| {
+                let at_root = |end: &OperatorId| {
+                    let mut key = split.key_of(view, view.classes[end.index()]?)?.clone();
+                    let mut id = program.operator(*end).inputs[0];
+                    while !bundle.roots.contains(&id) {
+                        let input = program.operator(id).inputs[0];
+                        if self.op(id).kind() == Kind::Stateless {
+                            let (stage, element) =
+                                (std::slice::from_ref(self.op(id)), &view.streams()[input.index()].element);
+                            key = view.graph.analysis.lineage.pull_back_confirmed(&key, stage, element)?;
+                        }
+                        id = input;
                     }
-                    id = input;
-                }
-                Some(key)
-            };
-            let keys: Vec<Option<Key>> = bundle.ends.iter().map(at_root).collect();
-            keys.iter().all(|key| key.is_some() && *key == keys[0])
-        })
+                    Some(key)
+                };
+                let keys: Vec<Option<Key>> = bundle.ends.iter().map(at_root).collect();
+                keys.iter().all(|key| key.is_some() && *key == keys[0])
+            },
+        )
     }
 
     /// Returns whether a `batch` is partitioned by the sender, or has no order for each sender.
     fn keeps_senders_together(&self, split: &Split, batch: OperatorId) -> bool {
-        let (encoded, input) = (self.encoded, self.encoded.program().operator(batch).inputs[0]);
-        let (Some(inside), Some(outside)) = (encoded.classes[batch.index()], encoded.classes[input.index()]) else {
+        let (view, input) = (self.view, self.view.program().operator(batch).inputs[0]);
+        let (Some(inside), Some(outside)) = (view.classes[batch.index()], view.classes[input.index()]) else {
             return true;
         };
-        !encoded.has_sender_order(input)
-            || split.key(encoded, inside).is_some_and(|key| encoded.sender_keys(outside).contains(key))
+        !has_sender_order(view, self.delivery, input)
+            || split.key_of(view, inside).is_some_and(|key| sender_keys(view, outside).contains(key))
     }
 
     fn has_group_key(&self, id: OperatorId) -> bool {
@@ -151,7 +201,7 @@ impl Group<'_> {
         let mut open = VecDeque::from([anchor]);
         while let Some(id) = open.pop_front() {
             let key = found[&id].clone();
-            for (position, input) in self.encoded.program().operator(id).inputs.iter().enumerate() {
+            for (position, input) in self.view.program().operator(id).inputs.iter().enumerate() {
                 if !self.inside.contains(input) {
                     continue;
                 }
@@ -162,14 +212,14 @@ impl Group<'_> {
                     }
                     (Some(before), Some(known)) if before == *known => {}
                     // An operator without a key is acceptable if it can move out of the tick.
-                    (None, None) if self.encoded.edges.contains(id) => {}
+                    (None, None) if self.edges.contains(id) => {}
                     _ => return None,
                 }
             }
             for reader in self.inside.iter().copied().filter(|reader| !found.contains_key(reader)).collect::<Vec<_>>() {
-                let inputs = &self.encoded.program().operator(reader).inputs;
+                let inputs = &self.view.program().operator(reader).inputs;
                 let Some(position) = inputs.iter().position(|input| *input == id) else { continue };
-                let element = &self.encoded.streams()[reader.index()].element;
+                let element = &self.view.streams()[reader.index()].element;
                 let after = self
                     .paths(element)
                     .into_iter()
@@ -179,25 +229,23 @@ impl Group<'_> {
                         found.insert(reader, after);
                         open.push_back(reader);
                     }
-                    None if self.encoded.edges.contains(reader) => {}
+                    None if self.edges.contains(reader) => {}
                     None => return None,
                 }
             }
         }
-        let all = self.inside.iter().all(|id| found.contains_key(id) || self.encoded.edges.contains(*id));
-        let by_class = found
-            .into_iter()
-            .filter_map(|(id, key)| Some((self.encoded.graph.find(self.encoded.classes[id.index()]?), key)));
+        let all = self.inside.iter().all(|id| found.contains_key(id) || self.edges.contains(*id));
+        let by_class =
+            found.into_iter().filter_map(|(id, key)| Some((self.view.graph.find(self.view.classes[id.index()]?), key)));
         all.then(|| Split(by_class.collect()))
     }
 
     /// Returns the key of the input at `position`, given the key of the result.
     fn before(&self, id: OperatorId, position: usize, key: &Key) -> Option<Key> {
         let op = self.op(id);
-        let element = &self.encoded.streams()[self.encoded.program().operator(id).inputs[position].index()].element;
-        let is_key = |path: &[String]| {
-            keys::type_at(self.encoded, element, path).is_some_and(|ty| keys::is_key(self.encoded, &ty))
-        };
+        let element = &self.view.streams()[self.view.program().operator(id).inputs[position].index()].element;
+        let is_key =
+            |path: &[String]| keys::type_at(self.view, element, path).is_some_and(|ty| keys::is_key(self.view, &ty));
         let is_by_group = || within_group_key(key) && is_key(&["0".to_string()]);
         match op {
             Op::Unique if !is_key(&[]) => None,
@@ -211,7 +259,7 @@ impl Group<'_> {
             Op::Join { .. } | Op::AntiJoin | Op::Scan { .. } => is_by_group().then(|| key.clone()),
             op if op.kind() == Kind::Aggregate => is_by_group().then(|| key.clone()),
             op if op.kind() == Kind::Stateless => {
-                self.encoded.graph.analysis.lineage.pull_back_confirmed(key, std::slice::from_ref(op), element)
+                self.view.graph.analysis.lineage.pull_back_confirmed(key, std::slice::from_ref(op), element)
             }
             _ => None,
         }
@@ -226,9 +274,9 @@ impl Group<'_> {
                 break;
             }
             open.extend(
-                keys::fields(self.encoded, &ty).into_iter().map(|(name, ty)| ([path.clone(), vec![name]].concat(), ty)),
+                keys::fields(self.view, &ty).into_iter().map(|(name, ty)| ([path.clone(), vec![name]].concat(), ty)),
             );
-            if keys::is_key(self.encoded, &ty) {
+            if keys::is_key(self.view, &ty) {
                 found.push(Key::Path(path));
             }
         }

@@ -116,9 +116,13 @@ fn combined(encoded: &mut Encoded, combine: Head, hop: Node, head: &Logical) -> 
     let Logical::Hop { kind: HopKind::Send | HopKind::Broadcast, from, to } = head else { return None };
     let sent = encoded.graph[hop.children[0]].data.stream();
     let from_clients = encoded.program().location(*from).kind == LocationKind::External;
-    let recovers = [from, to].iter().any(|end| encoded.restarts(**end));
+    let recovers = [from, to].iter().any(|end| encoded.view().restarts(**end));
     let is_combined = encoded.graph[hop.children[0]].nodes.iter().any(|node| node.head == combine);
-    if from_clients || recovers || is_combined || sent.order != Order::None || !encoded.is_transparent(hop.children[0])
+    if from_clients
+        || recovers
+        || is_combined
+        || sent.order != Order::None
+        || !encoded.types().is_transparent(hop.children[0])
     {
         return None;
     }
@@ -134,7 +138,7 @@ fn join_may_grow(encoded: &Encoded, merge: &Node) -> bool {
             Ty::Path(name, _) if ["Max", "Min", "Lww"].contains(&name.as_str()) => false,
             Ty::Path(name, sides) if name == "Pair" => sides.iter().any(|side| grows(encoded, side)),
             // A user-defined lattice has a fixed size if it consists of numbers and similar types.
-            other => !keys::is_key(encoded, other),
+            other => !keys::is_key(encoded.view(), other),
         }
     }
     let class = encoded.graph.lookup(merge.clone());

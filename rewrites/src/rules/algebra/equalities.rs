@@ -84,17 +84,17 @@ pub(crate) fn apply(rule: &str, encoded: &mut Encoded, node: &Node) -> Vec<Deriv
 
 /// Returns whether the root decides its own type, and that of no input.
 fn is_closed(encoded: &Encoded, found: &mut Match) -> bool {
-    encoded.is_closed(found.root())
+    encoded.types().is_closed(found.root())
 }
 
 /// Returns whether a plan may do without the stream between the two operators.
 fn may_bypass(encoded: &Encoded, found: &mut Match) -> bool {
-    encoded.may_bypass(found.input()) && encoded.is_closed(found.inner())
+    encoded.types().may_bypass(found.input()) && encoded.types().is_closed(found.inner())
 }
 
 /// Returns whether the root cannot panic. It may then see more elements, or run in another fault domain.
 fn is_total(encoded: &Encoded, found: &mut Match) -> bool {
-    encoded.are_total(algebra::ops(encoded, found.root()), found.input())
+    encoded.types().are_total(algebra::ops(encoded, found.root()), found.input())
 }
 
 fn is_transparent(encoded: &Encoded, found: &mut Match) -> bool {

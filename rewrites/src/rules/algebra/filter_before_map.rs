@@ -47,7 +47,7 @@ pub(crate) fn defines_early(encoded: &Encoded, found: &mut Match) -> bool {
 /// Returns whether the map may see all elements. An equality holds in both directions, so a plan may apply the map before the filter.
 pub(crate) fn adds_no_panic(encoded: &Encoded, found: &mut Match) -> bool {
     algebra::is_written(encoded, found.input())
-        || encoded.are_total(algebra::ops(encoded, found.inner()), found.inner().children[0])
+        || encoded.types().are_total(algebra::ops(encoded, found.inner()), found.inner().children[0])
 }
 
 /// Returns whether one of the last `depth` maps before a stream has a declared or measured cost. Other maps are not worth passing.

@@ -32,5 +32,5 @@ pub(crate) const RULE: Rule = Rule {
 };
 
 pub(crate) fn is_order_unread(encoded: &Encoded, found: &mut Match) -> bool {
-    encoded.has_unread_order(found.input())
+    encoded.written_facts.unread_orders.contains(encoded.view(), found.input())
 }

@@ -35,8 +35,8 @@ use suki_ir::check::may_disclose_input;
 
 /// Returns the logical nodes of a class that a rule may replace together with their reader, with their heads.
 pub(crate) fn nodes(encoded: &Encoded, class: Id) -> Vec<(Node, Rc<Logical>)> {
-    let mut nodes = if encoded.may_bypass(class) { all_nodes(encoded, class) } else { Vec::new() };
-    nodes.retain(|(node, _)| encoded.is_closed(node));
+    let mut nodes = if encoded.types().may_bypass(class) { all_nodes(encoded, class) } else { Vec::new() };
+    nodes.retain(|(node, _)| encoded.types().is_closed(node));
     nodes
 }
 
@@ -52,11 +52,13 @@ pub(crate) fn all_nodes(encoded: &Encoded, class: Id) -> Vec<(Node, Rc<Logical>)
 
 /// Lists the stateless operators that yield `stream`, and that may gain by running after its reader.
 pub(crate) fn delayable(encoded: &Encoded, stream: Id) -> Vec<Node> {
-    if !encoded.graph[stream].nodes.iter().any(|node| encoded.may_gain_by_delay(node)) || encoded.is_frozen(stream) {
+    let may_gain = |node: &Node| encoded.source_facts.motion.may_gain_by_delay(encoded.view(), node);
+    let is_frozen = |class: Id| encoded.written_facts.frozen.contains(encoded.view(), class);
+    if !encoded.graph[stream].nodes.iter().any(may_gain) || is_frozen(stream) {
         return Vec::new();
     }
     let stages = nodes(encoded, stream).into_iter().map(|(node, _)| node);
-    stages.filter(|stage| encoded.may_gain_by_delay(stage) && !encoded.is_frozen(stage.children[0])).collect()
+    stages.filter(|stage| may_gain(stage) && !is_frozen(stage.children[0])).collect()
 }
 
 /// Lists the [`delayable`] operators that yield the input of `hop`, and whose own input its receiver may get.
@@ -75,7 +77,7 @@ pub(crate) fn delayable_across(encoded: &Encoded, hop: &Node) -> Vec<Node> {
 pub(crate) fn send_instead(encoded: &mut Encoded, hop: &Node, input: Id) -> Option<(Node, Id)> {
     let class = encoded.graph.lookup(hop.clone())?;
     let is_definition = encoded.definitions.iter().any(|(_, definition)| encoded.graph.find(*definition) == class);
-    (!is_definition && !encoded.is_frozen(class)).then_some(())?;
+    (!is_definition && !encoded.written_facts.frozen.contains(encoded.view(), class)).then_some(())?;
     let early = Node { head: hop.head, children: [input].into_iter().collect() };
     let class = add_typed(encoded, early.clone());
     Some((early, class))
@@ -95,7 +97,7 @@ pub(crate) fn has(encoded: &Encoded, class: Id, is: impl Fn(&Logical) -> bool) -
 
 /// Returns whether the source program computes a stream.
 pub(crate) fn is_written(encoded: &Encoded, stream: Id) -> bool {
-    encoded.program().operator_ids().any(|id| encoded.is_class_of(id, stream))
+    encoded.program().operator_ids().any(|id| encoded.view().is_class_of(id, stream))
 }
 
 /// Returns the stages of a stateless node, and none for any other.
@@ -106,7 +108,7 @@ fn ops<'a>(encoded: &'a Encoded, node: &Node) -> &'a [Op] {
 /// Returns the stages of a stateless node if it is closed, and so may be rewritten.
 pub(crate) fn stages<'a>(encoded: &'a Encoded, node: &Node) -> Option<&'a [Op]> {
     match encoded.logical(node)? {
-        Logical::Stateless(stages) if encoded.is_closed(node) => Some(stages),
+        Logical::Stateless(stages) if encoded.types().is_closed(node) => Some(stages),
         _ => None,
     }
 }
@@ -126,7 +128,8 @@ fn inherit_projected(encoded: &mut Encoded, found: &Match, stream: Id) {
 /// Returns whether the result of a stateless node can be sent in place of its input, which arrives by a network operator.
 pub(crate) fn is_transparent(encoded: &Encoded, node: &Node) -> bool {
     let result = encoded.logical(node).map(|head| inferred(&encoded.graph, head, &node.children));
-    encoded.is_transparent(node.children[0]) && result.is_some_and(|ty| encoded.is_transparent_type(&ty))
+    encoded.types().is_transparent(node.children[0])
+        && result.is_some_and(|ty| encoded.types().is_transparent_type(&ty))
 }
 
 /// Returns whether the stage may drop elements or fields of `input`. Otherwise, running it at the sender saves

@@ -72,10 +72,10 @@ pub(crate) fn may_cross(encoded: &Encoded, found: &mut Match) -> bool {
 pub(crate) fn keeps_types(encoded: &Encoded, found: &mut Match) -> bool {
     let node = found.root();
     let is_transparent = match annotated(encoded, node) {
-        Some(class) => encoded.is_transparent(class) && encoded.is_transparent(found.input()),
-        None => encoded.is_closed(node) && algebra::is_transparent(encoded, node),
+        Some(class) => encoded.types().is_transparent(class) && encoded.types().is_transparent(found.input()),
+        None => encoded.types().is_closed(node) && algebra::is_transparent(encoded, node),
     };
-    is_transparent && !encoded.reads_open(node)
+    is_transparent && !encoded.types().reads_open(node)
 }
 
 /// Returns whether a crash of the sender still leaves a prefix. A stream without its order may be partitioned there, which leaves gaps.
@@ -90,7 +90,7 @@ fn annotated(encoded: &Encoded, stage: &Node) -> Option<Id> {
     encoded
         .graph
         .lookup(stage.clone())
-        .filter(|_| encoded.closedness(&algebra::ops(encoded, stage)[0]) == Closedness::Annotated)
+        .filter(|_| encoded.types().closedness(&algebra::ops(encoded, stage)[0]) == Closedness::Annotated)
 }
 
 /// Copies an annotated type to the sent stream. A process sends elements unchanged, so the receiver's annotation decides that type too.

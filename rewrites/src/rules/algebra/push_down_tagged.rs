@@ -59,7 +59,7 @@ fn delay(encoded: &mut Encoded, hop: &Node, stage: Node) -> Option<Derived> {
         && at_sender(std::slice::from_ref(&late)).is_some_and(|(_, keeps_id)| keeps_id)
         && algebra::is_transparent(encoded, &stage);
     let (early, arrived) = holds.then(|| algebra::send_instead(encoded, hop, stage.children[0]))??;
-    encoded.are_total(std::slice::from_ref(&late), arrived).then_some(())?;
+    encoded.types().are_total(std::slice::from_ref(&late), arrived).then_some(())?;
     let left = Node { head: encoded.intern(Logical::Stateless(vec![late])), children: [arrived].into_iter().collect() };
     Some(Derived { left: Side::over(left, Side::leaf(early)), right: Side::over(hop.clone(), Side::leaf(stage)) })
 }

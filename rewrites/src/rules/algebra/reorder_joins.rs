@@ -53,10 +53,10 @@ fn may_replace(encoded: &Encoded, join: &Node) -> bool {
     encoded.graph.lookup(join.clone()).is_some_and(|class| {
         let facts = encoded.graph[class].data.stream();
         algebra::is_written(encoded, class)
-            && encoded.is_closed(join)
+            && encoded.types().is_closed(join)
             && is_determined(&facts.element)
-            && encoded.is_transparent(class)
-            && keys::has_key_at(encoded, class, &["0"])
+            && encoded.types().is_transparent(class)
+            && keys::has_key_at(encoded.view(), class, &["0"])
             && !join.children.iter().chain([&class]).any(|stream| encoded.constraints(*stream).frees_pairs)
             && !encoded.program().is_lazy(facts.family)
             && encoded.graph.analysis.lineage.subset().can_bind("x")
@@ -86,7 +86,7 @@ fn reordered(encoded: &mut Encoded, (outer, side): (&Node, usize), (inner, first
 /// Adds the join of two streams, with its type.
 fn join(encoded: &mut Encoded, inputs: [Id; 2]) -> Option<(Node, Id)> {
     let field = |input: usize, name: &str| {
-        keys::type_at(encoded, &encoded.graph[inputs[input]].data.stream().inferred, &[name.into()])
+        keys::type_at(encoded.view(), &encoded.graph[inputs[input]].data.stream().inferred, &[name.into()])
     };
     let element = Rc::new(Ty::Tuple(vec![field(0, "0")?, Ty::Tuple(vec![field(0, "1")?, field(1, "1")?])]));
     let node = Node { head: encoded.intern(JOIN), children: inputs.into_iter().collect() };

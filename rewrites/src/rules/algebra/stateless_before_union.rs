@@ -45,7 +45,7 @@ fn apply(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
     // Before the union, the operator may make a message unnecessary or smaller, or uncover the union for a barrier.
     let may_gain = || {
         encoded.graph[input].data.stream().arrives && algebra::sends_less(encoded, input, stage)
-            || encoded.hides_union(node)
+            || encoded.source_facts.motion.hides_union(encoded.view(), node)
     };
     if !algebra::has(encoded, input, |head| *head == Logical::Union) || !may_gain() || is_read_by_union(encoded, node) {
         return Vec::new();
@@ -59,7 +59,7 @@ fn apply(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
         let each = union.children.iter().map(|child| {
             let inner = Node { head: node.head, children: smallvec![*child] };
             // A barrier routes these operands by key, and so needs their types.
-            let class = match encoded.hides_union(node) {
+            let class = match encoded.source_facts.motion.hides_union(encoded.view(), node) {
                 true => algebra::add_typed(encoded, inner.clone()),
                 false => encoded.graph.add(inner.clone()),
             };
@@ -87,9 +87,10 @@ fn delay(encoded: &mut Encoded, union: &Node, stage: Head) -> Option<Derived> {
     let mut children: Children = stages.iter().map(|it| encoded.graph.find(it.children[0])).collect();
     // One closure may fit several types, but a union has only one.
     let element = |input: &Id| &encoded.graph[*input].data.stream().inferred;
-    let has_one_type =
-        children.iter().all(|it| element(it) == element(&children[0])) && encoded.can_name(element(&children[0]));
-    let is_free = !is_read_by_union(encoded, union) && !encoded.is_frozen(encoded.graph.lookup(union.clone())?);
+    let has_one_type = children.iter().all(|it| element(it) == element(&children[0]))
+        && encoded.types().can_name(element(&children[0]));
+    let is_free = !is_read_by_union(encoded, union)
+        && !encoded.written_facts.frozen.contains(encoded.view(), encoded.graph.lookup(union.clone())?);
     (has_one_type && is_free && children.len() <= UNION_INPUTS_MAX).then_some(())?;
     children.sort();
     let early = Node { head: union.head, children };

@@ -42,6 +42,6 @@ pub(crate) fn has_same_duplicates_at_sender(encoded: &Encoded, found: &mut Match
     encoded.program().location(from).kind != LocationKind::External
 // `unique` needs an unordered input, and the sent stream may have an order that the network operator discards.
 && encoded.graph[hop.children[0]].data.stream().order == Order::None
-&& ![from, to].iter().any(|end| encoded.restarts(*end))
-&& encoded.is_transparent(found.input())
+&& ![from, to].iter().any(|end| encoded.view().restarts(*end))
+&& encoded.types().is_transparent(found.input())
 }

@@ -41,7 +41,7 @@ fn apply(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
     }
     let keeps_facts =
         encoded.graph.lookup(node.clone()).is_some_and(|class| encoded.constraints(class).has_needed_fact);
-    if keeps_facts || !encoded.is_closed(node) {
+    if keeps_facts || !encoded.types().is_closed(node) {
         return Vec::new();
     }
     let known = keyed(encoded, node.children[0], KEYED_DEPTH_MAX);
@@ -62,7 +62,7 @@ fn keyed(encoded: &Encoded, stream: Id, depth: usize) -> Option<(Side, Vec<Field
             return Some((Side::leaf(node), keys.clone()));
         }
         // Distinct elements may be equal once they are decoded.
-        if matches!(*logical, Logical::Hop { .. }) && !encoded.is_transparent(stream) {
+        if matches!(*logical, Logical::Hop { .. }) && !encoded.types().is_transparent(stream) {
             return None;
         }
         let (below, keys) = keyed(encoded, input, depth)?;

@@ -47,10 +47,10 @@ fn leaves_gaps(encoded: &Encoded, from: LocationId, sent: Id, demand: &Demand) -
     is_from_process
         && encoded.conditions.hold(Condition::GapsUnobservable)
         && match encoded.graph[sent].data.stream().order {
-            Order::Total => encoded.needs_single_channel(from, to),
+            Order::Total => encoded.settled.gaps.needs_single_channel(from, to),
             Order::PerKey => !within_group_key(key),
             // The plan has discarded the order of a scan's results.
-            Order::None => encoded.is_sent_in_place(sent),
+            Order::None => encoded.settled.gaps.is_sent_in_place(sent),
         }
 }
 
@@ -76,7 +76,7 @@ pub(crate) fn arrivals(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
         // An application builds the client library with its own profile.
         if external
             && let Distribution::Hash(key) = &demand.place.distribution
-            && keys::may_overflow(encoded, &encoded.graph[demand.stream].data.stream().element, key)
+            && keys::may_overflow(encoded.view(), &encoded.graph[demand.stream].data.stream().element, key)
         {
             continue;
         }
@@ -85,7 +85,7 @@ pub(crate) fn arrivals(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
         let order = if encoded.keeps_senders(demand.stream) { sent } else { order };
         let senders = encoded.roles(*from).iter().filter(|(role, _)| may_send(encoded, order, *role));
         // Elements that an instance sends to itself are not encoded, so an opaque type may loop back only at the root process.
-        let stays_at_root = *from == demand.place.role.domain() && !encoded.is_transparent(demand.stream);
+        let stays_at_root = *from == demand.place.role.domain() && !encoded.types().is_transparent(demand.stream);
         let senders =
             senders.filter(|(role, _)| !stays_at_root || [*role, demand.place.role] == [Role::Home(*from); 2]);
         // If state may be in any fault domain, the sender may be in that of the receiver.

@@ -35,8 +35,9 @@ pub(crate) const RULE: Rule = Rule {
 
 fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     let role = demand.place.role;
-    let by_key = matches!(demand.place.distribution, Distribution::Hash(_)) && encoded.is_split_log(demand.stream);
-    if role != Role::Home(role.domain()) && encoded.restarts(role.domain()) && !by_key {
+    let by_key =
+        matches!(demand.place.distribution, Distribution::Hash(_)) && encoded.settled.logs.is_split_log(demand.stream);
+    if role != Role::Home(role.domain()) && encoded.view().restarts(role.domain()) && !by_key {
         return Vec::new();
     }
     effect(encoded, demand, |op| matches!(op, Op::PersistTo { .. }), false)

@@ -39,7 +39,7 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     let sources = operators(encoded, demand).filter_map(|(id, logical, _)| match logical {
         // A log that may be partitioned must be written at the place that recovers it.
         Logical::Source { origin, .. } if !encoded.is_added(*origin) => {
-            Some(in_place(demand, id, encoded.split_log(*origin).as_slice()))
+            Some(in_place(demand, id, encoded.settled.logs.split_log(*origin).as_slice()))
         }
         _ => None,
     });

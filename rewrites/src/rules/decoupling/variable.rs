@@ -38,7 +38,7 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     for (_, logical, _) in operators(encoded, demand) {
         let Logical::Variable { origin } = logical else { continue };
         // The copies for several partitions would be lost independently. An element with one route is lost or not, as in the source.
-        let is_one = encoded.may_be_lost(*origin) && encoded.conditions.hold(Condition::OneOracleOneMachine);
+        let is_one = encoded.view().may_be_lost(*origin) && encoded.conditions.hold(Condition::OneOracleOneMachine);
         if is_one && demand.place.distribution == Distribution::Replicated {
             continue;
         }

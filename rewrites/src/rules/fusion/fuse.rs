@@ -10,7 +10,7 @@
 //!     let received = orders.send(store); // a queue in the shared process
 //! ```
 
-use crate::analyses::Encoded;
+use crate::analyses::{Encoded, senders};
 use crate::language::condition::Condition;
 use crate::language::{Demand, FUSE, Implementation, Need, Offer};
 use crate::rules::decoupling::enter::arrivals;
@@ -72,5 +72,5 @@ fn may_align(encoded: &Encoded, from: LocationId, sent: Id, demand: &Demand) -> 
         && encoded.program().location(from).kind == LocationKind::Process
         && (!encoded.keeps_senders(sent)
             || encoded.observed(sent).fields().contains(key)
-            || encoded.sender_keys(sent).contains(key))
+            || senders::sender_keys(encoded.view(), sent).contains(key))
 }

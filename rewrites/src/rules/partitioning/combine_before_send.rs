@@ -49,7 +49,7 @@ fn offer(encoded: &Encoded, demand: &Demand) -> Option<Offer> {
     let (it, number) = encoded.combiners().iter().find_map(|it| Some((it, exit_of(it)?)))?;
     let fits = match demand.place.role {
         Role::Home(_) | Role::Solo(..) => true,
-        Role::Split(..) => demand.place.distribution == Distribution::Any && it.written.is_stateless(it.tick(number)?),
+        Role::Split(..) => demand.place.distribution == Distribution::Any && it.is_stateless(number),
     };
     let (head, ..) = operators(encoded, demand).next().filter(|_| fits)?;
     let inputs: Option<Vec<Id>> = it.inputs(encoded.program())[number].iter().map(|id| encoded.class(*id)).collect();

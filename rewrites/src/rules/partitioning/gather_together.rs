@@ -36,7 +36,10 @@ pub(crate) const RULE: Rule = Rule {
 };
 
 fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
-    if demand.place.distribution != Distribution::One || encoded.keeps_closures || !encoded.may_pack(demand.stream) {
+    if demand.place.distribution != Distribution::One
+        || encoded.keeps_closures
+        || !encoded.settled.packing.may_pack(demand.stream)
+    {
         return Vec::new();
     }
     let is_bag = encoded.graph[demand.stream].data.stream().order == Order::None;

@@ -46,7 +46,7 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
         let Logical::Keyed(Op::Join { .. }) = logical else { continue };
         let element = &encoded.graph[demand.stream].data.stream().element;
         // The key of the result may have a known type although that of one side has none.
-        let has_key = |side: &Id| keys::has_key_at(encoded, *side, &["0"]);
+        let has_key = |side: &Id| keys::has_key_at(encoded.view(), *side, &["0"]);
         match &demand.place.distribution {
             Distribution::Hash(_) if !children[..2].iter().all(has_key) => {}
             Distribution::One => offers.push(in_place(demand, id, children)),
@@ -55,7 +55,7 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
             {
                 offers.push(split(encoded, demand, id, children, key, key));
                 if !encoded.conditions.hold(Condition::SameKeyBothSides) {
-                    let others = keys::candidates(encoded, element, &["0"]);
+                    let others = keys::candidates(encoded.view(), element, &["0"]);
                     offers.extend(others.iter().map(|other| split(encoded, demand, id, children, key, other)));
                 }
             }

@@ -34,7 +34,9 @@ pub(crate) const RULE: Rule = Rule {
 };
 
 fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
-    let Some(locked) = encoded.locks(demand.stream).filter(|_| demand.place.distribution == Distribution::Any) else {
+    let Some(locked) =
+        encoded.settled.locks.get(demand.stream).filter(|_| demand.place.distribution == Distribution::Any)
+    else {
         return Vec::new();
     };
     let need = |input| encoded.need(demand.place.role, Distribution::Hash(locked.route.clone()), input);

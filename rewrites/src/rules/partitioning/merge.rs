@@ -37,7 +37,7 @@ pub(crate) const RULE: Rule = Rule {
 };
 
 fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
-    if demand.place.distribution != Distribution::Any || !encoded.carries_partial_joins(demand.stream) {
+    if demand.place.distribution != Distribution::Any || !encoded.settled.merges.carries_partial_joins(demand.stream) {
         return Vec::new();
     }
     let merges = operators(encoded, demand).filter(|(_, logical, _)| **logical == Logical::Whole(Op::Merge));

@@ -32,7 +32,8 @@ pub(crate) const RULE: Rule = Rule {
 };
 
 fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
-    if demand.place.distribution != Distribution::Any || !encoded.is_ordered_in_place(demand.stream) {
+    if demand.place.distribution != Distribution::Any || !encoded.settled.key_orders.is_ordered_in_place(demand.stream)
+    {
         return Vec::new();
     }
     let key_bys =

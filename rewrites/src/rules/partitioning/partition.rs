@@ -44,12 +44,12 @@ pub(crate) const RULE: Rule = Rule {
 pub(crate) fn can_route(encoded: &Encoded, demand: &Demand) -> bool {
     let Distribution::Hash(key) = &demand.place.distribution else { return false };
     let element = &encoded.graph[demand.stream].data.stream().element;
-    let is_any_routing = encoded.carries_partial_joins(demand.stream) && *key == Key::whole();
-    if !demand.place.role.is_split() || !(is_any_routing || keys::spreads(encoded, element, key)) {
+    let is_any_routing = encoded.settled.merges.carries_partial_joins(demand.stream) && *key == Key::whole();
+    if !demand.place.role.is_split() || !(is_any_routing || keys::spreads(encoded.view(), element, key)) {
         return false;
     }
     // The sender computes the key before encoding, and the partition needs the key of the decoded element.
-    let is_routable = encoded.is_routable(demand.stream);
+    let is_routable = encoded.types().is_routable(demand.stream);
     if !is_routable {
         encoded.reject(demand, Rejection::OpaqueType);
     }
@@ -57,7 +57,7 @@ pub(crate) fn can_route(encoded: &Encoded, demand: &Demand) -> bool {
 }
 
 fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
-    if !can_route(encoded, demand) || encoded.is_input_of_locks(demand) {
+    if !can_route(encoded, demand) || encoded.settled.locks.is_input_of_locks(demand) {
         return Vec::new();
     }
     let facts = encoded.graph[demand.stream].data.stream();

@@ -39,7 +39,11 @@ pub(crate) const RULE: Rule = Rule {
 
 fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     let is_bag = encoded.graph[demand.stream].data.stream().order == Order::None;
-    if encoded.keeps_closures || !is_bag || !encoded.may_pack_by_key(demand.stream) || !can_route(encoded, demand) {
+    if encoded.keeps_closures
+        || !is_bag
+        || !encoded.settled.packing.may_pack_by_key(demand.stream)
+        || !can_route(encoded, demand)
+    {
         return Vec::new();
     }
     // The lists are grouped by their key and sent with it, but a key whose type is erased can be neither compared nor decoded.

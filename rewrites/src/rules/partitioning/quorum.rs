@@ -44,7 +44,7 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
         let Logical::Keyed(Op::Quorum { key: group, .. }) = logical else { continue };
         match &demand.place.distribution {
             Distribution::One => offers.push(in_place(demand, id, children)),
-            _ if !keys::is_group_key(encoded, demand, &[]) => {}
+            _ if !keys::is_group_key(encoded.view(), demand, &[]) => {}
             Distribution::Hash(key) => offers.extend(
                 vote_key(encoded, key, group, children[0]).map(|key| split(encoded, demand, id, children, key)),
             ),
@@ -81,15 +81,16 @@ fn determined(encoded: &Encoded, votes: Id, group: &Closure) -> Vec<Key> {
     let group = vote_key(encoded, &Key::whole(), group, votes);
     let Some(group) = group.as_ref().and_then(lineage::fields) else { return Vec::new() };
     let group: Vec<Vec<String>> = group.into_iter().map(<[String]>::to_vec).collect();
-    let is_key =
-        |path: &Vec<String>| keys::type_at(encoded, &facts.element, path).is_some_and(|ty| keys::is_key(encoded, &ty));
+    let is_key = |path: &Vec<String>| {
+        keys::type_at(encoded.view(), &facts.element, path).is_some_and(|ty| keys::is_key(encoded.view(), &ty))
+    };
     let known =
         facts.dependencies.iter().filter(|known| known.determinant.iter().all(is_key) && is_key(&known.dependent));
     let known: Vec<Dependency> = known.cloned().collect();
     let mut found: Vec<Vec<String>> = if encoded.conditions.hold(Condition::KeyDetermined) {
         known.iter().map(|known| known.dependent.clone()).filter(|path| determines(&group, path, &known)).collect()
     } else {
-        let fields = keys::candidates(encoded, &facts.element, &["1"]);
+        let fields = keys::candidates(encoded.view(), &facts.element, &["1"]);
         fields.iter().filter_map(lineage::fields).flatten().map(<[String]>::to_vec).collect()
     };
     found.retain(|path| is_key(path) && !group.iter().any(|field| path.starts_with(field)));

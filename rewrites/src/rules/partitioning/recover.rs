@@ -37,8 +37,8 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     let element = &encoded.graph[demand.stream].data.stream().element;
     let offers = operators(encoded, demand).filter_map(|(id, logical, _)| {
         let Logical::Source { origin, .. } = logical else { return None };
-        let written = encoded.split_log(*origin)?;
-        keys::spreads(encoded, element, key).then(|| in_place(demand, id, &[written]))
+        let written = encoded.settled.logs.split_log(*origin)?;
+        keys::spreads(encoded.view(), element, key).then(|| in_place(demand, id, &[written]))
     });
     offers.collect()
 }

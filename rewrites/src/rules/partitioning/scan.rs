@@ -67,10 +67,10 @@ pub(crate) fn may_scatter(encoded: &Encoded, mut stream: Id) -> bool {
     for _ in 0..SENDER_DEPTH_MAX {
         let mut nodes =
             encoded.graph[stream].nodes.iter().filter_map(|node| Some((encoded.logical(node)?, &node.children)));
-        if encoded.shared_scan(stream).is_some()
-            || encoded.locks(stream).is_some()
+        if encoded.barriers.shared_scan(encoded.view(), stream).is_some()
+            || encoded.settled.locks.get(stream).is_some()
             || send_by_key::receives_partitioned_scan(encoded, stream)
-            || nodes.clone().any(|(head, inputs)| entries(encoded, head, inputs).is_some())
+            || nodes.clone().any(|(head, inputs)| entries(encoded.view(), head, inputs).is_some())
         {
             return true;
         }
@@ -84,7 +84,8 @@ pub(crate) fn may_scatter(encoded: &Encoded, mut stream: Id) -> bool {
 /// Offers to run an unkeyed scan at partitions that each hold some entries of its tables.
 fn by_entry(encoded: &Encoded, demand: &Demand, id: LogicalId, scan: &Logical, input: Id) -> Vec<Offer> {
     let element = &encoded.graph[input].data.stream().element;
-    let (Some(entries), Logical::Scan { op: Op::Scan { init, step }, .. }) = (entries(encoded, scan, &[input]), scan)
+    let (Some(entries), Logical::Scan { op: Op::Scan { init, step }, .. }) =
+        (entries(encoded.view(), scan, &[input]), scan)
     else {
         return Vec::new();
     };
@@ -93,16 +94,16 @@ fn by_entry(encoded: &Encoded, demand: &Demand, id: LogicalId, scan: &Logical, i
         let more = match key {
             Key::Path(path) => {
                 let path: Vec<&str> = path.iter().map(String::as_str).collect();
-                keys::candidates(encoded, element, &path)
+                keys::candidates(encoded.view(), element, &path)
             }
-            key if keys::spreads(encoded, element, key) => vec![key.clone()],
+            key if keys::spreads(encoded.view(), element, key) => vec![key.clone()],
             _ => Vec::new(),
         };
         found.extend(more.into_iter().filter(|key| !found.contains(key)).collect::<Vec<_>>());
     }
     found.retain(|key| encoded.graph.analysis.lineage.separates(key, init, step, element));
     found.truncate(KEYS_PER_OPERATOR_MAX);
-    encoded.note_alternative_keys(input, &found);
+    encoded.progress.key_widths.note_alternative_keys(encoded.view(), input, &found);
     if let Distribution::Hash(field) = &demand.place.distribution {
         let copies = encoded.graph.analysis.lineage.copied_keys(init, step, element);
         found.retain(|key| copies.iter().any(|(copy, of)| copy == field && of == key));

@@ -14,7 +14,7 @@
 //!         .arrival_order().scan(|| Table::new(), |table, order, out| apply(table, order, out));
 //! ```
 
-use crate::analyses::{Encoded, keys};
+use crate::analyses::{Encoded, keys, senders};
 use crate::language::condition::Condition;
 use crate::language::{Demand, Implementation, Offer, SEND_BY_KEY};
 use crate::limits::FIELDS_MAX;
@@ -45,13 +45,13 @@ pub(crate) fn receives_partitioned_scan(encoded: &Encoded, stream: Id) -> bool {
     let mut hops =
         encoded.graph[stream].nodes.iter().filter(|node| matches!(encoded.logical(node), Some(Logical::Hop { .. })));
     encoded.graph[stream].data.stream().order == Order::Total
-        && hops.any(|hop| encoded.is_sent_in_place(encoded.graph.find(hop.children[0])))
+        && hops.any(|hop| encoded.settled.gaps.is_sent_in_place(encoded.graph.find(hop.children[0])))
 }
 
 fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     // A receiver that needs no particular key tries each field as the key of the sender.
     if demand.place.distribution == Distribution::Any && receives_partitioned_scan(encoded, demand.stream) {
-        let fields = keys::fields(encoded, &encoded.graph[demand.stream].data.stream().element);
+        let fields = keys::fields(encoded.view(), &encoded.graph[demand.stream].data.stream().element);
         return fields
             .iter()
             .flat_map(|(name, _)| widen::by_group(encoded, demand, &[name]))
@@ -67,11 +67,11 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
             continue;
         }
         let key = if encoded.program().location(*from).kind == LocationKind::Process {
-            (encoded.may_send_shares(sent) && !encoded.is_definition(demand.stream)).then(|| key.clone())
+            (encoded.settled.gaps.may_send_shares(sent) && !encoded.is_definition(demand.stream)).then(|| key.clone())
         } else {
             // If nothing reads the order of a member, any of its partitions may send anyway.
             let is_needed = encoded.keeps_senders(demand.stream) && scan::may_scatter(encoded, sent);
-            encoded.field_before_hop(key, *kind, *from).filter(|_| is_needed)
+            senders::field_before_hop(encoded.view(), key, *kind, *from).filter(|_| is_needed)
         };
         let Some(key) = key.filter(|_| partition::can_route(encoded, demand)) else { continue };
         let senders = encoded.roles(*from).iter().filter(|(role, _)| role.is_split());

@@ -44,7 +44,11 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
             Logical::Project { output } => {
                 let tick = encoded.graph[children[1]].data.stream().clock;
                 // Stages that drop the key normally leave the tick first. Those on a path of siblings stay as they are written.
-                let first_stage = encoded.edges.beside(*output).last().filter(|_| encoded.has_siblings(demand.stream));
+                let first_stage = encoded
+                    .edges
+                    .beside(*output)
+                    .last()
+                    .filter(|_| encoded.settled.restricted.has_siblings(demand.stream));
                 let keyed = first_stage.and_then(|stage| encoded.class(encoded.program().operator(*stage).inputs[0]));
                 for (number, split) in tick.map_or(&[][..], |tick| encoded.splits(tick)).iter().enumerate() {
                     let fits = match distribution {

@@ -12,7 +12,7 @@
 //!     let valid = by_id.filter(|order| is_valid(order));
 //! ```
 
-use crate::analyses::{Encoded, keys};
+use crate::analyses::{Encoded, keys, senders};
 use crate::language::condition::Condition;
 use crate::language::{Demand, Implementation, Need, Offer};
 use crate::rules::placement::{operators, outside_ticks};
@@ -38,8 +38,8 @@ pub(crate) const RULE: Rule = Rule {
 pub(crate) fn by_group(encoded: &Encoded, demand: &Demand, path: &[&str]) -> Vec<Offer> {
     let element = &encoded.graph[demand.stream].data.stream().element;
     let by = |key| encoded.need(demand.place.role, Distribution::Hash(key), demand.stream);
-    let keys = keys::candidates(encoded, element, path);
-    encoded.note_alternative_keys(demand.stream, &keys);
+    let keys = keys::candidates(encoded.view(), element, path);
+    encoded.progress.key_widths.note_alternative_keys(encoded.view(), demand.stream, &keys);
     keys.into_iter().map(|key| offer(by(key))).collect()
 }
 
@@ -69,17 +69,19 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     }
     let by = |key| encoded.need(role, Distribution::Hash(key), stream);
     if encoded.keeps_senders(stream) {
-        let keys = encoded.sender_keys(stream).into_iter().chain(encoded.observed(stream).fields().iter().cloned());
+        let keys = senders::sender_keys(encoded.view(), stream)
+            .into_iter()
+            .chain(encoded.observed(stream).fields().iter().cloned());
         return keys.map(|key| offer(by(key))).collect();
     }
-    let is_key = keys::is_key(encoded, &encoded.graph[stream].data.stream().element);
-    let whole = (is_key || encoded.carries_partial_joins(stream)).then(|| by(Key::whole()));
+    let is_key = keys::is_key(encoded.view(), &encoded.graph[stream].data.stream().element);
+    let whole = (is_key || encoded.settled.merges.carries_partial_joins(stream)).then(|| by(Key::whole()));
     let client = encoded.client_key(stream).map(by);
     let asked = encoded.asked_by_key(role, stream).iter().map(|place| Need { place: *place, stream });
     let asked = asked.filter(|need| Some(*need) != client);
     // A client that sends to its own partition needs one connection. Otherwise the element balances better, as some clients send more.
     let either = if encoded.is_routed(stream) { [client, whole] } else { [whole, client] };
-    let member = encoded.member_key(stream).map(by).filter(|need| !either.contains(&Some(*need)));
+    let member = encoded.settled.merges.member_key(stream).map(by).filter(|need| !either.contains(&Some(*need)));
     let asked = asked.filter(|need| Some(*need) != member);
     member.into_iter().chain(either.into_iter().flatten()).chain(asked).map(offer).collect()
 }

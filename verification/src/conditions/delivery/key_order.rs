@@ -5,7 +5,7 @@
 use super::{Broken, Classes, Flow, Graph, reached};
 use crate::conditions::Placing;
 use std::collections::BTreeSet;
-use suki_ir::{OperatorId, key_order};
+use suki_ir::{OperatorId, Order, key_order};
 use suki_rewrites::Distribution;
 use suki_subset::{Subset, Value};
 
@@ -59,7 +59,20 @@ impl Placing<'_> {
         let carrying = plan.carrying(plan.key_order_starts());
         let is_read = |id: &OperatorId| plan.readers[id.index()].iter().any(|reader| plan.observes(*reader));
         let last = carrying.iter().copied().filter(|id| plan.flow(*id) == Flow::Hop || is_read(id));
-        let kept = reached(last, |id| plan.inputs(id).iter().copied().filter(|input| carrying.contains(input)));
+        let mut kept = reached(last, |id| plan.inputs(id).iter().copied().filter(|input| carrying.contains(input)));
+        // The ticks of different partitions are unrelated, so the order must also last from an `arrival_order` to a partitioned tick.
+        let is_local = |id: OperatorId| plan.keeps_order(id) && plan.flow(id) != Flow::Hop;
+        let before = |id: &OperatorId| {
+            let passes = self.stream(*id).order == Order::Total && (is_local(*id) || plan.flow(*id) == Flow::Choice);
+            passes.then(|| plan.inputs(*id)[0])
+        };
+        for entry in plan.ids().filter(|id| plan.flow(*id) == Flow::Entry && self.rule(*id) == "split-by-key") {
+            let path = std::iter::successors(plan.inputs(entry).first().copied(), before).take(plan.readers.len());
+            let path = Vec::from_iter(path);
+            if path.last().is_some_and(|first| carrying.contains(first)) {
+                kept.extend(path);
+            }
+        }
         for id in kept.iter().copied().filter(|id| self.is_split(self.place(*id))) {
             let is_together = match (key_order::start(self.view.program, id), self.distribution(id)) {
                 (Some(key_by), _) => self.has_each_key_at_one_partition(key_by),
