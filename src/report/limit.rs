@@ -281,6 +281,10 @@ fn in_words(cause: Cause) -> (&'static str, &'static str) {
             "is on a cycle that `#[in_flight]` limits, so its round trip bounds throughput",
             "allow more elements in flight, or handle more requests in each round",
         ),
+        Cause::PrivateInput => (
+            "stays at the sender, because the program never sends its input to the receiver",
+            "if the receiver may see that input, mark the closure `#[public_input]`",
+        ),
         Cause::Skew => (
             "declares few keys or a hot key, so one partition gets much of the work",
             "use a finer key, or split the hot key into several",

@@ -268,6 +268,24 @@ fn a_fixed_address_is_blamed() {
 }
 
 #[test]
+fn a_closure_with_a_private_input_is_blamed() {
+    let text = r#"process front; process back; external clients;
+        let logins = clients.input::<u64>("in").send(front).map(#[cost_ns(50_000)] |(client, secret)| (client, 7 / secret));
+        let hashed = logins.map(#[cost_ns(50_000)] |(client, secret)| (client, secret & 255));
+        clients.output("out", hashed.send(back));"#;
+    let explain = |text: &str| {
+        let file = scratch("advice_private.ir", text).display().to_string();
+        suki_opt(&["explain", &file, "--max-machines", "2"]).stdout
+    };
+    let page = explain(text);
+    // The division may panic, so no attribute would move it.
+    assert!(page.contains("`hashed` stays") && !page.contains("`logins` stays"), "{page}");
+    assert!(page.contains("`#[public_input]`"), "{page}");
+    let page = explain(&text.replace("logins.map(", "logins.map(#[public_input] "));
+    assert!(page.contains("bottleneck `back`") && !page.contains("`hashed` stays"), "{page}");
+}
+
+#[test]
 fn a_hot_key_is_blamed() {
     let change = ["let requests", "#[hot_key(0.4)] let requests"];
     check("hot", TABLE, change, "let requests", ["hot key", "finer key"]);

@@ -201,7 +201,7 @@ fn promising(plan: &CheckedPlan) -> (Vec<Change>, Vec<Change>) {
 pub fn conditions_that_bind(plan: &CheckedPlan) -> Vec<Alternative> {
     let behind = |obstacle: Obstacle| match obstacle.cause {
         Cause::Rejected(rejection) => rejection.conditions(),
-        Cause::Unsupported | Cause::Cycle | Cause::Skew => Vec::new(),
+        Cause::Unsupported | Cause::Cycle | Cause::Skew | Cause::PrivateInput => Vec::new(),
     };
     let is_large = plan.source().operators.len() > EXHAUSTIVE_OPERATORS_MAX;
     let recorded: Option<Vec<Condition>> = is_large.then(|| obstacles(plan).into_iter().flat_map(behind).collect());

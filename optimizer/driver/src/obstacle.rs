@@ -8,8 +8,8 @@ use suki_ir::compare::twins;
 use suki_ir::{Fact, LocationId, OperatorId};
 use suki_optimizer::Objective;
 use suki_rewrites::Rejection;
-use suki_rewrites::analyses::combiner;
 use suki_rewrites::analyses::lineage::Unknown;
+use suki_rewrites::analyses::{combiner, private_stages};
 use suki_rewrites::language::condition::Condition;
 
 /// The rate, relative to that of the busiest operator at the bottleneck, from which an operator counts as busy.
@@ -45,6 +45,8 @@ pub enum Cause {
     Cycle,
     /// Its `#[keys]` or `#[hot_key]` leaves one partition with too much work.
     Skew,
+    /// It could run at a receiver of its results, but lacks the `#[public_input]` that lets a plan send its input there.
+    PrivateInput,
 }
 
 /// Returns whether the gain of a plan is in proportion to its budget.
@@ -82,7 +84,11 @@ pub fn obstacles(plan: &CheckedPlan) -> Vec<Obstacle> {
                     && is_at_bottleneck(plan, &program.location(at).name)
             };
             let skewed = with_fact(|fact| matches!(fact, Fact::Keys(_) | Fact::HotKey(_))).find(is_skewed);
-            rejected(plan, &source).into_iter().chain(skewed.map(plain(Cause::Skew))).collect()
+            let rates = rates_at_bottleneck(plan);
+            let private = private_stages(program, &source.streams).into_iter();
+            let private =
+                private.filter(|id| rates[id.index()].is_some_and(|rate| rate > 0.0)).map(plain(Cause::PrivateInput));
+            rejected(plan, &source, &rates).into_iter().chain(skewed.map(plain(Cause::Skew))).chain(private).collect()
         }
     }
 }
@@ -96,8 +102,7 @@ pub(crate) fn is_at_bottleneck(plan: &CheckedPlan, name: &str) -> bool {
 }
 
 /// Lists the rejections of the operators that the plan leaves at a bottleneck of one partition.
-fn rejected(plan: &CheckedPlan, source: &CostedProgram<'_>) -> Vec<Obstacle> {
-    let rates = rates_at_bottleneck(plan);
+fn rejected(plan: &CheckedPlan, source: &CostedProgram<'_>, rates: &[Option<f64>]) -> Vec<Obstacle> {
     let Some(busiest) = rates.iter().flatten().copied().reduce(f64::max) else { return Vec::new() };
     let Reasons { rejections, barriers } = reasons(plan, source);
     let mut found: Vec<(OperatorId, Rejection, f64)> =
