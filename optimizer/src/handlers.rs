@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use suki_cost_model::{Profile, rates};
 use suki_ir::handler_part::{HandlerPart, HandlerSplit, SplitRule};
-use suki_ir::{Diagnostic, Fact, Op, Operator, OperatorId, Program, Shape, Stream};
-use suki_rewrites::analyses::handlers::{Handler, SplitRates, check_streams, splits};
+use suki_ir::{Diagnostic, Fact, Kind, Op, Operator, OperatorId, Program, Shape, Stream};
+use suki_rewrites::analyses::handlers::{Handler, SplitRates, check_streams, splits, state_names};
 use suki_rewrites::analyses::lineage::Memo;
 use suki_rewrites::rules::Rule;
 use suki_rewrites::{FieldLayout, layouts};
@@ -100,8 +100,16 @@ fn offers(
 /// Applies splits in the order of their handlers, as the checker does.
 fn write((source, streams, profile): (&Program, &[Stream], &Profile), offers: &[&Offer]) -> Option<Program> {
     let (rates, mut program, mut streams) = (rates(source, streams, profile), source.clone(), streams.to_vec());
-    // The cost model would derive other rates from the new closures, and the plans could then not be compared.
-    for (id, operator) in source.operator_ids().zip(&mut program.operators) {
+    for ((id, operator), name) in source.operator_ids().zip(&mut program.operators).zip(state_names(source)) {
+        // A split changes the semantic hashes near it, so a migration must find these states by the names that they have in the source.
+        let has_state = matches!(operator.op.kind(), Kind::Keyed | Kind::Ordered | Kind::Aggregate)
+            && operator.op != Op::ArrivalOrder;
+        if has_state
+            || matches!(operator.op, Op::Merge | Op::CrossProduct | Op::Persist | Op::Delta | Op::DeferTick { .. })
+        {
+            operator.name.get_or_insert(name);
+        }
+        // The cost model would derive other rates from the new closures, and the plans could then not be compared.
         let decides_rate = matches!(operator.op, Op::Filter(_) | Op::FilterMap(_) | Op::FlatMap(_) | Op::Scan { .. });
         if decides_rate && streams[id.index()].clock.is_none() {
             operator.facts.retain(|fact| !matches!(fact, Fact::Rate(_) | Fact::Selectivity(_)));

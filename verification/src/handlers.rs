@@ -98,8 +98,10 @@ fn check_events(program: &Program, streams: &[Stream], scan: OperatorId) -> Resu
             _ => return Err("one element may cause several of its events"),
         }
     }
-    let ends_order =
-        |id| ["unordered", "scan", "arrival_order", "all_ticks", "quorum", "join", "unique"].contains(&op(id).name());
+    let ends_order = |id| {
+        ["unordered", "scan", "arrival_order", "all_ticks", "quorum", "join", "cross_product", "unique", "key_by"]
+            .contains(&op(id).name())
+    };
     let upstream = reached(inputs(order), |id| if ends_order(id) { Vec::new() } else { inputs(id) });
     require(upstream.into_iter().all(|id| key_order::key(op(id)).is_none()), "its events have an order by key")
 }

@@ -7,6 +7,7 @@ use crate::{Channel, PhysicalPlan};
 use proc_macro2::TokenStream;
 use quote::ToTokens;
 use std::collections::BTreeMap;
+use suki_ir::handler_part::HandlerPart;
 use suki_ir::locks::{LockedScan, Wiring};
 use suki_ir::state::{Items, hash_tokens, types_and_constants};
 use suki_ir::{HASH_START, LocationId, Op, OperatorId, hash_text};
@@ -133,9 +134,12 @@ fn locks(plan: &PhysicalPlan, channel: &Channel) -> Option<TokenStream> {
     Some(tokens)
 }
 
-/// Returns the name of a channel's operator, with the way in which the receiver assigns keys to partitions.
+/// Returns the name of a channel's operator, with the way in which the receiver assigns keys to partitions, and fields to the parts of
+/// its handlers. A process can replace another one without a migration only if these are the same.
 fn operator(plan: &PhysicalPlan, channel: &Channel) -> String {
-    format!("{}{}", plan.op(channel.id).name(), plan.topology.partitions(channel.to).marker())
+    let there = plan.order().filter(|id| plan.program.family(plan.at(*id)) == plan.program.family(channel.to));
+    let shares = String::from_iter(there.filter_map(|id| Some(HandlerPart::of(plan.op(id))?.share())));
+    format!("{}{}{shares}", plan.op(channel.id).name(), plan.topology.partitions(channel.to).marker())
 }
 
 fn types(plan: &PhysicalPlan) -> TokenStream {

@@ -156,3 +156,32 @@ fn orders_siblings_and_stored_forms_prevent_a_split() {
         ],
     );
 }
+
+#[test]
+fn other_spellings_keep_the_counter_apart() {
+    let edits: [&[(&str, &str)]; 5] = [
+        &[("VOTE", "if self.votes[&slot] > 9 { return; }")],
+        &[("out.push(Effect::Accept(slot, client))", "out.extend([Effect::Accept(slot, client)])")],
+        &[("out.push(Effect::Accept(slot, client))", "out.extend((slot < 9).then_some(Effect::Accept(slot, client)))")],
+        &[("broadcast(acceptors)", "broadcast(leaders)"), ("MemberId<acceptors>", "MemberId<leaders>")],
+        &[(
+            "requests.union(",
+            "requests.arrival_order().ordered_by(|_| ()).key_by(|_| 0u8).values().broadcast(leaders).map(|x| x.1).union(",
+        )],
+    ];
+    for edits in edits {
+        assert_eq!(allows(SplitRule::Counter, &leader(SplitRule::Counter, edits)), [true; 2], "{edits:?}");
+    }
+}
+
+#[test]
+fn other_states_keep_their_names() {
+    let counted =
+        "accepts.unordered().arrival_order().scan(|| 0u64, |n, x, out| { *n += 1; out.push(x); }).unique().map(";
+    let plan = planned(&leader(SplitRule::Independent, &[("accepts.map(", counted)]), false).plan;
+    let names = suki_ir::state::names(&plan, &[], str::to_string);
+    assert!(
+        ["effects_back", "votes_scan", "votes_unique"].iter().all(|name| names.iter().any(|it| it == name)),
+        "{plan}"
+    );
+}

@@ -116,13 +116,19 @@ pub fn splits(
     if found.is_empty() {
         return Vec::new();
     }
-    let identifier = |port: &str| port.replace(|letter: char| !letter.is_ascii_alphanumeric(), "_");
-    let (name, meaning) =
-        (names(program, &[], identifier).swap_remove(scan.index()), Meanings::of(program, streams).get(scan));
-    let name = if name.starts_with(char::is_numeric) { format!("_{name}") } else { name };
+    let (name, meaning) = (state_names(program).swap_remove(scan.index()), Meanings::of(program, streams).get(scan));
     let split = |(rule, moved): (SplitRule, BTreeSet<usize>)| {
         let moved = moved.iter().map(|at| handler.cases[*at].name.clone()).collect();
         HandlerSplit { rule, scan, moved, name: name.clone(), meaning }
     };
     found.into_iter().map(split).collect()
+}
+
+/// Returns for each operator the name under which a snapshot of the unchanged program holds its state.
+pub fn state_names(program: &Program) -> Vec<String> {
+    let identifier = |port: &str| {
+        let name = port.replace(|letter: char| !letter.is_ascii_alphanumeric(), "_");
+        if name.starts_with(char::is_numeric) { format!("_{name}") } else { name }
+    };
+    names(program, &[], identifier)
 }

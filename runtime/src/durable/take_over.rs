@@ -145,7 +145,7 @@ pub fn take_over(
         let names: Vec<String> = file.value(PER_EPOCH).unwrap_or_default();
         file.sections.retain(|section| !names.contains(&section.title.name));
     }
-    crate::keep::handlers::assemble(&mut files).map_err(|error| failed(error.into()))?;
+    crate::keep::handlers::assemble(&mut files, &from.renamed).map_err(|error| failed(error.into()))?;
     let before = old_titles(&files).into_iter().map(|title| {
         let entries = files
             .iter()

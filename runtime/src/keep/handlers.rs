@@ -32,7 +32,9 @@ impl<'a> PartKey<'a> {
 }
 
 /// Replaces the sections of all parts in the drained snapshots of one fault domain by one section for each handler.
-pub(crate) fn assemble(files: &mut Vec<Saved>) -> Result<(), KeepError> {
+///
+/// `renamed` has the old and the new names of streams, which apply to these handlers too.
+pub(crate) fn assemble(files: &mut Vec<Saved>, renamed: &[(String, String)]) -> Result<(), KeepError> {
     let mut handlers = BTreeMap::<(String, String), Vec<(SectionHeader, Verbatim)>>::new();
     for file in files.iter_mut() {
         for position in 0..file.sections.len() {
@@ -49,7 +51,9 @@ pub(crate) fn assemble(files: &mut Vec<Saved>) -> Result<(), KeepError> {
         writer.begin(&SectionHeader { name: name.clone(), key: String::new(), copied: None, ..saved[0].0.clone() })?;
         writer.entry(&state).and_then(|()| writer.end())?;
         writer.value(super::GUARDED, &1_u32)?;
-        files.push(Saved::of(std::io::Cursor::new(writer.into_bytes())).map_err(|it| failed(format!("{it:?}")))?);
+        let file = Saved::of(std::io::Cursor::new(writer.into_bytes()))
+            .and_then(|mut file| file.rename(renamed).map(|()| file));
+        files.push(file.map_err(|it| failed(format!("{it:?}")))?);
     }
     Ok(())
 }
@@ -221,7 +225,7 @@ mod tests {
 
     fn migrated(old: &[(&'static Stream, Leader)], new: &'static Stream) -> Result<Leader, String> {
         let mut files = old.iter().map(saved).collect();
-        assemble(&mut files).map_err(|error| error.to_string())?;
+        assemble(&mut files, &[]).map_err(|error| error.to_string())?;
         loaded(Loading::take_over(files, 0, &[new]), new)
     }
 
@@ -234,6 +238,20 @@ mod tests {
             assert_eq!(migrated(old, &BACK), Ok(leader(0, 7, &[1, 2, 3])));
             assert_eq!(migrated(old, &EDITED_BACK), Ok(leader(0, 7, &[1, 2, 3])));
         }
+    }
+
+    #[test]
+    fn a_handler_is_renamed_and_dropped_as_a_whole() {
+        static RENAMED: Stream = Stream { name: "m", meaning: 2, ..WHOLE };
+        let loading = |name: &str, new| {
+            let mut files = [(&FRONT, leader(4, 7, &[])), (&BACK, leader(0, 7, &[1]))].iter().map(saved).collect();
+            assemble(&mut files, &[("n".into(), name.into())]).expect("both parts are there");
+            Loading::take_over(files, 0, &[new])
+        };
+        assert_eq!(loaded(loading("m", &RENAMED), &RENAMED), Ok(leader(4, 7, &[1])));
+        let mut dropping = loading("n", &BACK);
+        dropping.drop_streams(&["n".into()]);
+        assert_eq!(loaded(dropping, &BACK), Ok(Leader::default()));
     }
 
     #[test]

@@ -153,7 +153,9 @@ impl Loading {
     /// Starts the streams with these names empty.
     pub fn drop_streams(&mut self, names: &[String]) {
         self.dropped.extend_from_slice(names);
-        let named = self.taken.iter_mut().filter(|taken| names.contains(&taken.stream.name));
+        // One part of a handler cannot start empty without the other.
+        let name = |it: &SectionHeader| PartKey::of(&it.key).and_then(PartKey::handler).unwrap_or(&it.name).to_string();
+        let named = self.taken.iter_mut().filter(|taken| names.contains(&name(&taken.stream)));
         named.for_each(|taken| taken.outcome = Outcome::Dropped);
     }
 
@@ -290,6 +292,9 @@ impl Loading {
         initial: Option<Verbatim>,
         add: &mut dyn FnMut(T) -> bool,
     ) -> Result<(), KeepError> {
+        if PartKey::of(&title.key).is_some_and(|key| key.handler().is_none()) {
+            self.omit_if_new(title);
+        }
         self.read(title, true, &mut |input, _| {
             let saved = msgpack::decode(input)?;
             Ok(add(match PartKey::of(&title.key).zip(initial.as_ref()) {

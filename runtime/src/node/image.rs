@@ -32,7 +32,7 @@ impl Image {
         let mut streams = Vec::new();
         node.keep(&mut Parts::check(&mut streams))?;
         let mut files = all.iter().map(Image::saved).collect::<Result<_, _>>()?;
-        crate::keep::handlers::assemble(&mut files)?;
+        crate::keep::handlers::assemble(&mut files, &[])?;
         let mut loading = Loading::take_over(files, part, &streams);
         node.keep(&mut Parts::load(&mut loading))?;
         loading.misfit().map_or(Ok(()), |why| Err(KeepError::new(why)))

@@ -6,10 +6,11 @@
 //! | module | job |
 //! | --- | --- |
 //! | `state` | the fields of the state |
-//! | `walk`, `patterns` | the uses of these fields in one case, and its results |
+//! | `walk`, `calls`, `patterns` | the uses of these fields in one case, and its results |
 //! | `numbers` | follows the values of a counter through the program |
 //! | `code`, `wiring` | the closures and the operators of a split handler |
 
+mod calls;
 mod code;
 mod numbers;
 mod patterns;

@@ -28,6 +28,15 @@ fn issued() -> Value {
     Value::operation("issued ::", &Type::Other, Vec::new())
 }
 
+/// Returns the symbol for such a number while it is away from its issuer.
+fn away() -> Value {
+    Value::operation("away ::", &Type::Other, Vec::new())
+}
+
+fn has_issued(value: &Value) -> bool {
+    *value == issued() || value.parts().into_iter().any(has_issued)
+}
+
 /// Returns the symbol for the ID of the member that has issued the numbers in an element.
 fn issuer() -> Value {
     Value::operation("issuer ::", &Type::Other, Vec::new())
@@ -89,11 +98,10 @@ impl Handler<'_> {
         let mut forms = vec![Vec::new(); program.operators.len()];
         let mut open =
             Vec::from_iter(program.operator_ids().filter(|id| !self.is_followed(*id)).map(|id| (id, anything())));
-        for case in (&self.possible_cases() - moved).into_iter().map(|at| &self.cases[at]) {
-            let new = counter.new_numbers(case)?;
-            open.extend(
-                case.trace.pushed.iter().map(|it| (self.scan, it.rewritten(&|it| new.contains(it).then(issued)))),
-            );
+        let mut pushed = Vec::new();
+        for (at, case) in self.possible_cases().into_iter().map(|at| (at, &self.cases[at])) {
+            let new = if moved.contains(&at) { Vec::new() } else { counter.new_numbers(case)? };
+            pushed.extend(case.trace.pushed.iter().map(|it| (case, it.rewritten(&|it| new.contains(it).then(issued)))));
         }
         while let Some((id, value)) = open.pop() {
             for form in alternatives(&value, FORM_DEPTH)? {
@@ -103,8 +111,15 @@ impl Handler<'_> {
                 for reader in readers[id.index()].iter().copied().filter(|reader| self.is_followed(*reader)) {
                     let results = match &program.operator(reader).op {
                         _ if reader == self.scan => {
-                            let cases = moved.iter().map(|at| &self.cases[*at]).filter(|case| case.admits(&form));
-                            Some(cases.flat_map(|case| &case.trace.pushed).map(|it| it.over(&form)).collect())
+                            // All numbers in one element must have one issuer, so a result with a new number keeps nothing of its event.
+                            let result = |it: &Value| if has_issued(it) { it.clone() } else { it.over(&form) };
+                            Some(
+                                pushed
+                                    .iter()
+                                    .filter(|(case, _)| case.admits(&form))
+                                    .map(|(_, it)| result(it))
+                                    .collect(),
+                            )
                         }
                         op if op.kind() == Kind::Hop => {
                             let is_intact = transparency.check_channel(&self.streams[id.index()].element).is_ok();
@@ -156,16 +171,16 @@ impl Handler<'_> {
         let (from, is_demux) = (self.streams[operator.inputs[0].index()].at, matches!(operator.op, Op::Demux { .. }));
         let is_process = |at| self.program.location(at).kind == LocationKind::Process;
         let content = if is_demux { form.field("1") } else { form.clone() };
-        let sender = if from == home { issuer() } else { anything() };
+        let sender = if has_issued(form) { issuer() } else { anything() };
         let received = if is_process(from) { content } else { Value::tuple(vec![sender, content]) };
         // Each member has a counter of its own, so a number counts only at its issuer.
-        let may_stray =
-            self.streams[hop.index()].at == home && !is_process(home) && !(is_demux && form.field("0") == issuer());
-        received.rewritten(&|it| (may_stray && [issued(), issuer()].contains(it)).then(anything))
+        let returns =
+            self.streams[hop.index()].at == home && (is_process(home) || is_demux && form.field("0") == issuer());
+        received.rewritten(&|it| [issued(), away()].contains(it).then(if returns { issued } else { away }))
     }
 }
 
-/// Lists the branches of a value, each reduced to constructors and the two symbols. Returns `None` if there are too many.
+/// Lists the branches of a value, each reduced to constructors and the three symbols. Returns `None` if there are too many.
 fn alternatives(value: &Value, depth: usize) -> Option<Vec<Value>> {
     let product = || {
         value.parts().into_iter().try_fold(vec![Vec::new()], |lists: Vec<Vec<Value>>, part| {
@@ -181,7 +196,7 @@ fn alternatives(value: &Value, depth: usize) -> Option<Vec<Value>> {
             let made = |parts| Value::made(name, fields.iter().map(|(field, _)| field.clone()).zip(parts).collect());
             product()?.into_iter().map(made).collect()
         }
-        _ if [issued(), issuer()].contains(value) => vec![value.clone()],
+        _ if [issued(), away(), issuer()].contains(value) => vec![value.clone()],
         _ => vec![anything()],
     };
     found.dedup();

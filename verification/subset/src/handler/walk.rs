@@ -5,18 +5,14 @@
 //! Values are known only as far as they are built from constructors and immutable variables.
 
 use super::state::{State, joined};
-use crate::eval::{OF_MAPS, READS};
-use crate::items::{Items, is_listed};
-use crate::limits::{CALLS_MAX, DEPTH_MAX, FUEL, VALUE_MAX};
+use crate::items::Items;
+use crate::limits::{DEPTH_MAX, FUEL, VALUE_MAX};
 use crate::names::Resolved;
 use crate::syntax::{Arm, Expr, Function, Statement};
 use crate::value::{NONE, SOME};
 use crate::{Reader, Type, Value, unknown};
 use std::ops::Range;
 use suki_ir::Closure;
-
-/// Methods that do not change a field which is their receiver, beyond those that the evaluator knows.
-const COPIES: &str = "checked_add checked_sub clone cmp index max min saturating_add saturating_sub wrapping_add";
 
 /// One use of a field.
 #[derive(Debug)]
@@ -95,7 +91,7 @@ pub(super) struct Walk<'a> {
     pub trace: Trace,
     /// The results of the early exits from the innermost function.
     returned: Vec<Value>,
-    calls: Vec<String>,
+    pub calls: Vec<String>,
     /// Whether the code is in a loop or a closure.
     may_repeat: bool,
     depth: u32,
@@ -120,7 +116,7 @@ impl<'a> Walk<'a> {
         self.reader.subset.with(closure.text(), |function| Ok(self.function(function, arguments))).ok()?
     }
 
-    fn function(&mut self, function: &Function, arguments: Vec<Operand>) -> Option<Value> {
+    pub fn function(&mut self, function: &Function, arguments: Vec<Operand>) -> Option<Value> {
         (function.parameters.len() == arguments.len()).then_some(())?;
         let outer = std::mem::take(&mut self.returned);
         let last = self.scoped(|this| {
@@ -144,7 +140,7 @@ impl<'a> Walk<'a> {
         Some(anything())
     }
 
-    fn variable(&self, path: &[String]) -> Option<Operand> {
+    pub fn variable(&self, path: &[String]) -> Option<Operand> {
         self.scope.iter().rfind(|(name, _)| std::slice::from_ref(name) == path).map(|(_, operand)| operand.clone())
     }
 
@@ -159,7 +155,7 @@ impl<'a> Walk<'a> {
     }
 
     /// Returns the position of the field that `place` is, unless it is opaque.
-    fn plain_field(&self, place: &Place) -> Option<usize> {
+    pub fn plain_field(&self, place: &Place) -> Option<usize> {
         self.state.field(&place.path).filter(|at| place.is_exact && !self.state.fields[*at].is_opaque)
     }
 
@@ -178,16 +174,16 @@ impl<'a> Walk<'a> {
         anything()
     }
 
-    fn value(&mut self, expr: &Expr) -> Option<Value> {
+    pub fn value(&mut self, expr: &Expr) -> Option<Value> {
         self.operand(expr).map(|operand| self.consume(operand))
     }
 
-    fn values<'e>(&mut self, all: impl IntoIterator<Item = &'e Expr>) -> Option<Vec<Value>> {
+    pub fn values<'e>(&mut self, all: impl IntoIterator<Item = &'e Expr>) -> Option<Vec<Value>> {
         all.into_iter().map(|expr| self.value(expr)).collect()
     }
 
     /// Walks an expression. If it names a place in the state, the caller must record its use.
-    fn operand(&mut self, expr: &Expr) -> Option<Operand> {
+    pub fn operand(&mut self, expr: &Expr) -> Option<Operand> {
         self.depth = Some(self.depth + 1).filter(|depth| *depth <= DEPTH_MAX)?;
         let found = match expr {
             Expr::Path(path) => {
@@ -207,7 +203,15 @@ impl<'a> Walk<'a> {
 
     fn projection(&mut self, base: Operand, expr: &Expr) -> Option<Operand> {
         if let Expr::Index(_, index) = expr {
-            self.value(index)?;
+            let key = self.value(index)?;
+            // A map lends only a shared reference in this way.
+            if let Operand::State(place) = &base
+                && let Some(table) =
+                    self.plain_field(place).filter(|at| self.state.fields[*at].is_table && !self.items.extends("index"))
+            {
+                self.trace.uses.push((table, Use::Entry { key, may_change: false }));
+                return Some(Operand::Value(anything()));
+            }
         }
         let Operand::State(place) = base else {
             let value = self.consume(base);
@@ -243,7 +247,7 @@ impl<'a> Walk<'a> {
         }
     }
 
-    fn constructed(&self, path: &[String], fields: Vec<(String, Value)>) -> Value {
+    pub fn constructed(&self, path: &[String], fields: Vec<(String, Value)>) -> Value {
         let found = self.constructor(path).filter(|(_, count)| *count == fields.len());
         found.map_or_else(anything, |(name, _)| Value::made(&name, fields))
     }
@@ -404,79 +408,5 @@ impl<'a> Walk<'a> {
             }
         }
         Some(all)
-    }
-
-    fn call(&mut self, callee: &Expr, arguments: &[Expr]) -> Option<Value> {
-        let path = match callee {
-            Expr::Path(path) if self.variable(path).is_none() => path,
-            other => return self.value(other).and_then(|_| self.values(arguments)).map(|_| anything()),
-        };
-        match self.items.names.resolve(path) {
-            Resolved::Own(name) if self.items.function(&name).is_some() => self.apply(&name, None, arguments),
-            _ => {
-                let fields = self.values(arguments)?.into_iter().enumerate().map(|(at, it)| (at.to_string(), it));
-                Some(self.constructed(path, fields.collect()))
-            }
-        }
-    }
-
-    /// Walks a call of the program's function `path`. If its body cannot be walked, it may use all of its arguments.
-    fn apply(&mut self, path: &str, receiver: Option<Operand>, arguments: &[Expr]) -> Option<Value> {
-        let mut operands = Vec::from_iter(receiver);
-        for argument in arguments {
-            operands.push(match self.operand(argument)? {
-                Operand::State(place) if place.references == 0 => Operand::Value(self.consume(Operand::State(place))),
-                other => other,
-            });
-        }
-        for (index, operand) in operands.iter_mut().enumerate() {
-            if let Operand::State(place) = operand {
-                place.is_shared |= self.items.only_reads(path, index);
-            }
-        }
-        let is_new = self.calls.len() < CALLS_MAX && self.calls.iter().all(|caller| caller != path);
-        let function = self.items.function(path).and_then(Result::ok);
-        let Some(function) = function.filter(|_| is_new && self.items.constructor(path).is_none()) else {
-            operands.into_iter().for_each(|operand| drop(self.consume(operand)));
-            return Some(anything());
-        };
-        let outer = std::mem::take(&mut self.scope);
-        self.calls.push(path.into());
-        let result = self.function(function, operands);
-        self.calls.pop();
-        self.scope = outer;
-        result
-    }
-
-    fn method(&mut self, receiver: &Expr, name: &str, arguments: &[Expr], is_statement: bool) -> Option<Value> {
-        let receiver = self.operand(receiver)?;
-        if let Operand::State(place @ Place { is_exact: true, .. }) = &receiver
-            && let Some(path) = self.state.ty(&place.path).and_then(|ty| self.items.method(ty, name))
-        {
-            return self.apply(&path, Some(Operand::State(Place { references: 1, ..place.clone() })), arguments);
-        }
-        let (mut arguments, is_standard) = (self.values(arguments)?, !self.items.declares_method(name));
-        match (receiver, name, arguments.len()) {
-            (Operand::Output, "push", 1) if !self.items.extends(name) => self.trace.pushed.append(&mut arguments),
-            (Operand::Value(value), "clone", 0) if is_standard => return Some(value),
-            (Operand::Value(_), "then_some", 1) if is_standard => {
-                return Some(anything().select(arguments.remove(0).some(), Value::made(NONE, Vec::new())));
-            }
-            (Operand::State(place), _, count) => {
-                let table = self.plain_field(&place).filter(|at| self.state.fields[*at].is_table);
-                let is_read = is_listed(READS, name) || place.references == 0 && is_listed(COPIES, name);
-                match table.filter(|_| count > 0 && is_listed(OF_MAPS, name) && !self.items.extends(name)) {
-                    Some(table) if is_statement && (name, count) == ("insert", 2) => {
-                        self.trace.uses.push((table, Use::Insert(arguments.remove(0))));
-                    }
-                    Some(table) => {
-                        self.trace.uses.push((table, Use::Entry { key: arguments.remove(0), may_change: !is_read }));
-                    }
-                    None => self.touch(&place, !(is_read && is_standard)),
-                }
-            }
-            (other, ..) => drop(self.consume(other)),
-        }
-        Some(anything())
     }
 }
