@@ -39,12 +39,7 @@ pub fn untyped(pattern: &Pat) -> &Pat {
 
 /// Converts the name of a port or log, which may be any text, to an identifier.
 pub fn identifier(text: &str) -> String {
-    let mut name: String =
-        text.chars().map(|c| if c.is_ascii_alphanumeric() { c.to_ascii_lowercase() } else { '_' }).collect();
-    if !name.starts_with(|c: char| c.is_ascii_alphabetic()) || syn::parse_str::<syn::Ident>(&name).is_err() {
-        name.insert_str(0, "port_");
-    }
-    name
+    suki_ir::state::identifier(text)
 }
 
 /// The clauses of a program's workload.

@@ -34,3 +34,13 @@ fn free(name: String, taken: &mut BTreeSet<String>) -> String {
     taken.insert(free.clone());
     free
 }
+
+/// Returns the identifier for the name of a port.
+pub fn identifier(text: &str) -> String {
+    let mut name: String =
+        text.chars().map(|c| if c.is_ascii_alphanumeric() { c.to_ascii_lowercase() } else { '_' }).collect();
+    if !name.starts_with(|c: char| c.is_ascii_alphabetic()) || syn::parse_str::<syn::Ident>(&name).is_err() {
+        name.insert_str(0, "port_");
+    }
+    name
+}

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use suki_ir::guarantees::{Guarantees, restarting};
 use suki_ir::handler_part::{HandlerSplit, SplitRule};
-use suki_ir::state::{Meanings, names};
+use suki_ir::state::{Meanings, identifier, names};
 use suki_ir::{Kind, LocationKind, Op, OperatorId, Order, Program, Stream};
 pub use suki_subset::{Handler, SplitRates};
 
@@ -126,9 +126,5 @@ pub fn splits(
 
 /// Returns for each operator the name under which a snapshot of the unchanged program holds its state.
 pub fn state_names(program: &Program) -> Vec<String> {
-    let identifier = |port: &str| {
-        let name = port.replace(|letter: char| !letter.is_ascii_alphanumeric(), "_");
-        if name.starts_with(char::is_numeric) { format!("_{name}") } else { name }
-    };
     names(program, &[], identifier)
 }
