@@ -307,11 +307,12 @@ pub(crate) async fn start(
     core.turn.notify_one();
     let end = core.net.borrow().cx.end.clone();
     end.notified().await;
-    let mut net = core.net.borrow_mut();
-    rejoin::finish(&core, &net);
+    let net = &mut *core.net.borrow_mut();
+    net.peers.announce_end(&mut net.cx);
+    rejoin::finish(&core, net);
     let ended = net.cx.ended.take().unwrap_or(ExitReason::Stopped);
     if ended == ExitReason::Stopped
-        && let Err(why) = durable::settle_last(&mut **core.node.borrow_mut(), &mut net)
+        && let Err(why) = durable::settle_last(&mut **core.node.borrow_mut(), net)
     {
         net.cx.log.line(Level::Warn, "ending", &[("why", &why)]);
         return Ok(ExitReason::Failed(why));

@@ -1,6 +1,7 @@
 //! The other processes of the program and their state.
 
 mod clocks;
+mod domain;
 mod open;
 mod peer;
 mod pressure;
@@ -14,7 +15,6 @@ pub(crate) use streams::Admission;
 
 use super::{Connection, Context};
 use crate::clock::PeerClock;
-use crate::limits::{FAMILY_AWAY_ROUNDS_MAX, SILENT_ROUNDS_MAX};
 use crate::log::Level;
 use crate::net::readiness::STALLED;
 use crate::turn_log::Entry;
@@ -36,7 +36,7 @@ pub(crate) struct Peers {
     rows: Vec<Row>,
     /// Processes of the same family without a session.
     family_missing: usize,
-    /// A process of the same family is connected and says nothing.
+    /// A process of the same fault domain is silent or unreachable.
     family_silent: bool,
     /// This process waits for one of its family, or for one whose own family is incomplete.
     family_waits: bool,
@@ -136,7 +136,7 @@ impl Peers {
         self.family_missing == 0 && !self.family_waits
     }
 
-    /// Whether a process of the family is silent. The others wait for it, and do nothing that anybody could notice: to other
+    /// Whether a process of the family is silent or unreachable. The others wait for it, and do nothing that anybody could notice: to other
     /// locations the family is one process, which is slow.
     #[inline]
     pub fn family_waits(&self) -> bool {
@@ -200,7 +200,7 @@ impl Peers {
         cx.counters.reconnects += u64::from(!is_new && !peer.open.awaits_frame);
         peer.queue.close();
         peer.queue.connection = Some(connection);
-        (peer.silent_rounds, peer.away_rounds, peer.misses_others) = (0, 0, false);
+        (peer.silent_rounds, peer.away_rounds, peer.misses_others, peer.has_ended) = (0, 0, false, false);
         cx.log.line(Level::Info, "peer_connected", &[("peer", &peer.name)]);
         self.set(index, State::Connected);
         self.begin_pace(cx, index);
@@ -266,8 +266,8 @@ impl Peers {
         peer.queue.outbox.reset();
         cx.counters.crashed += 1;
         cx.log.line(Level::Warn, "peer_crashed", &[("peer", &peer.name), ("why", &why)]);
-        // No change would tell the observers of a `#[rejoin]` member about a loss between two of its helpers.
-        let (name, family) = (peer.name.clone(), peer.family || (peer.bond == Bond::Inner && !cx.storage.is_durable()));
+        // A loss between two helpers is a failure that the source program cannot have.
+        let (name, family) = (peer.name.clone(), peer.family || peer.fails_together(cx));
         self.set(index, State::Failed);
         self.end_pace(cx, index);
         // While the whole program is stopping, the first processes to end are no failure.
@@ -291,10 +291,9 @@ impl Peers {
                 continue;
             }
             if peer.state == State::Disconnected {
-                peer.away_rounds += 1;
-                let is_lost = peer.family && peer.met.is_some() && peer.away_rounds > FAMILY_AWAY_ROUNDS_MAX;
-                if is_lost && !cx.storage.is_durable() {
-                    self.crash(cx, index, "it did not reconnect");
+                peer.away_rounds = peer.away_rounds.saturating_add(1);
+                if peer.family && peer.has_ended && peer.is_unreachable(cx) {
+                    self.crash(cx, index, "it has ended");
                     continue;
                 }
             } else {
@@ -314,23 +313,6 @@ impl Peers {
             self.all.iter().filter(|peer| peer.family && peer.state != State::Connected).count()
         );
         self.report_pressure(cx, true);
-    }
-
-    /// Waits for silent processes of the family, and goes on when they are back.
-    fn check_family(&mut self, cx: &Context) {
-        let connected = || self.all.iter().filter(|peer| peer.family && peer.state == State::Connected);
-        let silent = connected().find(|peer| peer.silent_rounds > SILENT_ROUNDS_MAX);
-        let waits = silent.or_else(|| connected().find(|peer| peer.misses_others));
-        if let Some(peer) = waits.filter(|_| !self.family_waits) {
-            cx.log.line(Level::Info, "waiting", &[("peer", &peer.name)]);
-        }
-        let (is_silent, waits) = (silent.is_some(), waits.is_some());
-        let goes_on = self.family_waits && !waits;
-        (self.family_silent, self.family_waits) = (is_silent, waits);
-        if goes_on {
-            cx.log.line(Level::Info, "going_on", &[]);
-            cx.capacity_available.notify_waiters();
-        }
     }
 
     /// The peers that should be connected and are not.

@@ -220,11 +220,14 @@ fn greet(
     }
     let (target, received) = match (hello.from, caller) {
         (From::Peer { incarnation, met, received, .. }, Caller::Peer(index)) => {
+            net.peers.yield_to_successor(&mut net.cx, index, incarnation)?;
             net.peers[index].check(incarnation)?;
             // It has met another process at this place. If that was an earlier one, which must not come back, this process
             // will be refused itself when it connects: anybody can say such a hello.
             let is_new = core.plan.is_restartable(core.me) && net.peers[index].met() != Some(incarnation);
-            if met != 0 && met != net.peers.token(&net.cx, index) && !is_new {
+            // A survivor of the previous incarnation of this fault domain has to exit, which this refusal causes.
+            let may_begin = is_new && !net.peers[index].fails_together(&net.cx);
+            if met != 0 && met != net.peers.token(&net.cx, index) && !may_begin {
                 return Err(Refusal::Resume);
             }
             if net.peers[index].is_crossed() {

@@ -2,13 +2,13 @@
 //! has waited in vain, since it may have been refused and does not know.
 
 use super::{Core, reader, rejoin, turn};
-use crate::ExitReason;
 use crate::limits::{HELLO_MS_MAX, MAINTENANCE_MS, REDIAL_MS};
 use crate::net::{Bond, Connection, Peer, Target};
 use crate::tls::{connect, is_refusal};
 use crate::transport::Reading;
 use crate::wire::greeting::Greeting;
 use crate::wire::hello::{From, Hello, Refusal, WELCOME_BYTES, Welcome, decode_answer};
+use crate::{Address, ExitReason, Membership};
 use std::fmt::Display;
 use std::io;
 use std::rc::Rc;
@@ -71,6 +71,10 @@ async fn run_connection(core: Rc<Core>, index: usize, handle: AbortHandle) -> bo
     };
     let (mut reading, writing) = match connect(core.tls.as_ref(), core.plan, place, &address).await {
         Ok(halves) => halves,
+        Err(error) if error.kind() == io::ErrorKind::ConnectionRefused && is_direct(&core, &address) => {
+            core.net.borrow_mut().peers[index].note_end();
+            return false;
+        }
         Err(error) => return not_met(&core, index, &error),
     };
     turn::settle(&core);
@@ -117,6 +121,18 @@ async fn run_connection(core: Rc<Core>, index: usize, handle: AbortHandle) -> bo
             refusal == Refusal::Resume && core.net.borrow().peers[index].bond() == Bond::Open
         }
     }
+}
+
+/// Returns whether `address` is a peer's own socket on this host. Elsewhere, a firewall or a proxy may refuse in place of a live peer.
+///
+/// The peers are taken to be behind proxies if this process does not listen at its own address in the membership.
+fn is_direct(core: &Core, address: &Address) -> bool {
+    let membership = &*core.options.membership;
+    let is_published = |own: &Address| {
+        matches!(membership, Membership::Directory(_))
+            || membership.address(core.plan, core.me).is_ok_and(|published| published.as_ref() == Some(own))
+    };
+    !address.is_public() && core.options.listen.as_ref().is_none_or(is_published)
 }
 
 /// Returns the positions in the session with a peer, and the number of open sessions with it that have ended.
@@ -185,8 +201,10 @@ fn refused(core: &Core, index: usize, refusal: Refusal) {
         net.cx.log.refusal("refused", &fields);
     }
     match refusal {
+        // Another executable has taken its address.
+        Refusal::Version | Refusal::Plan => net.peers[index].note_end(),
         // The other side may accept later: try again.
-        Refusal::Full | Refusal::Stopping | Refusal::Magic | Refusal::Version | Refusal::Plan | Refusal::Address => {}
+        Refusal::Full | Refusal::Stopping | Refusal::Magic | Refusal::Address => {}
         Refusal::Plain | Refusal::Certificate | Refusal::Tls | Refusal::Handshake | Refusal::Stage => {}
         // What was sent is lost, and only a new start from disk makes up for it.
         Refusal::Fenced if core.plan.is_restartable(core.me) && !net.cx.storage.is_durable() => {

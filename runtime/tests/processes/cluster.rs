@@ -50,6 +50,10 @@ impl Running {
         self.ended()
     }
 
+    pub fn has_ended(&self) -> bool {
+        self.thread.as_ref().is_none_or(JoinHandle::is_finished)
+    }
+
     /// How it ended.
     pub fn ended(mut self) -> ExitReason {
         self.thread.take().expect("nobody has asked before").join().expect("no panic")

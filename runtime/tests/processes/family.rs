@@ -12,15 +12,15 @@ use suki_runtime::{
 
 const HOME: u16 = 0;
 const PARTS: u16 = 1;
-const CLIENTS: u16 = 2;
-const ASKED: u16 = 0;
+pub const CLIENTS: u16 = 2;
+pub const ASKED: u16 = 0;
 const WORK: u16 = 1;
 const DONE: u16 = 2;
 const TOLD: u16 = 3;
 
-const HOME_PLACE: Place = Place { process: 0, member: 0, part: 0 };
+pub const HOME_PLACE: Place = Place { process: 0, member: 0, part: 0 };
 
-const fn part(part: u32) -> Place {
+pub const fn part(part: u32) -> Place {
     Place { process: 1, member: 0, part }
 }
 
@@ -28,7 +28,7 @@ const fn channel(name: &'static str, from: u16, to: u16) -> Channel {
     Channel { name, from, to, reach: Reach::Family, lossy: false, piggyback: false }
 }
 
-static PLAN: Plan = Plan {
+pub static PLAN: Plan = Plan {
     program: "family",
     hash: 8,
     processes: &[Process { name: "home", members: 1, parts: 1 }, Process { name: "parts", members: 1, parts: 2 }],
@@ -49,7 +49,7 @@ static PLAN: Plan = Plan {
 
 /// Tells clients how often its timer has fired.
 #[derive(Default)]
-struct Home {
+pub struct Home {
     fired: u64,
     asked: Vec<ClientId>,
     done: Vec<(ClientId, u64)>,
@@ -87,7 +87,7 @@ impl Node for Home {
     }
 }
 
-struct Part(Place, Vec<ClientId>);
+pub struct Part(pub Place, pub Vec<ClientId>);
 
 impl Node for Part {
     fn receive(&mut self, _: u16, _: Sender, payload: &[u8]) -> Result<(), WireError> {

@@ -13,6 +13,7 @@ mod fencing;
 mod hostile;
 mod lazy;
 mod members;
+mod outage;
 mod overflow;
 mod persist;
 mod pressure;

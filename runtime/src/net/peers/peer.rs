@@ -37,8 +37,12 @@ pub(crate) struct Peer {
     pub is_fed: bool,
     /// Whether elements for it are held, or take a detour.
     pub(super) is_diverted: bool,
-    /// Whether it is in the same fault domain, whose processes fail together.
+    /// Whether it is the root process of this one, or one of its helpers.
     pub family: bool,
+    /// Whether it is in the same fault domain, which also holds between two helpers.
+    pub(super) shares_domain: bool,
+    /// Whether there is evidence that it has ended, and is not merely unreachable.
+    pub(super) has_ended: bool,
     /// Whether it has reported that another process of its fault domain is silent.
     pub(super) misses_others: bool,
     /// Whether it has the same root process. Only a process that can reroute knows that.
@@ -89,6 +93,8 @@ impl Peer {
             is_fed: sends(me, place),
             is_diverted: false,
             family,
+            shares_domain: family || (place != me && plan.home(place) == plan.home(me)),
+            has_ended: false,
             misses_others: false,
             is_inner: false,
             restartable: plan.is_restartable(place),

@@ -234,7 +234,9 @@ impl Peer {
             // This process is durable.
             return !self.family && self.queue.outbox.stream_bytes() > QUEUE_BYTES_DURABLE_MAX;
         }
-        bytes > QUEUE_BYTES_MAX && (bytes > QUEUE_BYTES_AWAITED_MAX || !self.is_awaited())
+        // This queue stops growing when the fault domain pauses.
+        let will_pause = self.shares_domain && self.state == State::Disconnected && self.met.is_some();
+        bytes > QUEUE_BYTES_MAX && (bytes > QUEUE_BYTES_AWAITED_MAX || !(will_pause || self.is_awaited()))
     }
 
     /// Ends a maintenance round.

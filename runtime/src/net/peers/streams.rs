@@ -1,5 +1,6 @@
 //! The byte streams to and from peers: writes, acknowledgements and control frames.
 
+use super::domain::ENDING;
 use crate::net::readiness::STALLED;
 use crate::net::{Bond, Context, Peers, State, Target};
 use crate::session::CONFIRMATION_BYTES;
@@ -78,7 +79,8 @@ impl Peers {
             (frame::ACKNOWLEDGE, payload) => self.all[index].queue.outbox.confirmed(payload),
             (frame::PING, []) => Ok(()),
             (frame::PING, [flags]) => {
-                self.all[index].misses_others = flags & !STALLED > 0;
+                self.all[index].misses_others = flags & !(STALLED | ENDING) > 0;
+                self.all[index].has_ended = flags & ENDING > 0;
                 cx.readiness.pinged(index, *flags);
                 Ok(())
             }
