@@ -3,7 +3,7 @@
 use serde::ser::SerializeMap;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::cmp::Ordering;
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
 use std::hash::{Hash, Hasher};
 
@@ -13,11 +13,14 @@ const CAPACITY_MIN: usize = 256;
 /// Memory that [`SequenceMap::remove`] leaves to a map. A table of requests in flight empties and fills with each batch.
 const SPARE_BYTES_MAX: usize = 512 << 10;
 
+/// The most entries that one insertion shifts.
+const SHIFTS_MAX: usize = 64;
+
 /// An ordered map whose keys mostly arrive in ascending order, and leave from the front.
 ///
 /// It is serialized, compared and printed exactly as a `BTreeMap<u64, V>`, so it can replace one in stored state. Appending and
-/// removing take amortized constant time, as does finding a key if the keys were evenly spaced. Other searches take logarithmic
-/// time. An insertion moves the entries between its key and the nearer end.
+/// removing take amortized constant time, as does finding a key if the keys were evenly spaced. All other searches and
+/// insertions take amortized logarithmic time. Its memory depends only on the number of entries, and not on the gaps between keys.
 ///
 /// ```
 /// let mut log = suki_runtime::sequence::SequenceMap::new();
@@ -30,11 +33,15 @@ pub struct SequenceMap<V> {
     /// In ascending order. A removal from the middle leaves a vacant entry, so that no other entry moves.
     entries: VecDeque<(u64, Option<V>)>,
     vacant: usize,
+    /// The entries before a key that arrived too late to be inserted by shifting. None moves back, so each is moved at most once.
+    spilled: BTreeMap<u64, V>,
+    /// The keys below this one belong to `spilled`, and the others to `entries`.
+    boundary: u64,
 }
 
 impl<V> Default for SequenceMap<V> {
     fn default() -> Self {
-        SequenceMap { entries: VecDeque::new(), vacant: 0 }
+        SequenceMap { entries: VecDeque::new(), vacant: 0, spilled: BTreeMap::new(), boundary: 0 }
     }
 }
 
@@ -46,7 +53,7 @@ impl<V> SequenceMap<V> {
 
     /// Returns the number of entries.
     pub fn len(&self) -> usize {
-        self.entries.len() - self.vacant
+        self.spilled.len() + self.entries.len() - self.vacant
     }
 
     /// Checks whether there are no entries.
@@ -55,7 +62,7 @@ impl<V> SequenceMap<V> {
     }
 
     fn iter(&self) -> impl DoubleEndedIterator<Item = (&u64, &V)> {
-        self.entries.iter().filter_map(|(key, value)| Some((key, value.as_ref()?)))
+        self.spilled.iter().chain(self.entries.iter().filter_map(|(key, value)| Some((key, value.as_ref()?))))
     }
 
     /// Returns the keys in ascending order.
@@ -70,24 +77,33 @@ impl<V> SequenceMap<V> {
 
     /// Consumes the map, and returns the values in the order of their keys.
     pub fn into_values(self) -> impl Iterator<Item = V> {
-        self.entries.into_iter().filter_map(|(_, value)| value)
+        self.spilled.into_values().chain(self.entries.into_iter().filter_map(|(_, value)| value))
     }
 
     /// Returns the value of `key`.
     #[inline]
     pub fn get(&self, key: &u64) -> Option<&V> {
+        if *key < self.boundary {
+            return self.spilled.get(key);
+        }
         self.entries[self.search(*key).ok()?].1.as_ref()
     }
 
     /// Returns the value of `key` for a change.
     #[inline]
     pub fn get_mut(&mut self, key: &u64) -> Option<&mut V> {
+        if *key < self.boundary {
+            return self.spilled.get_mut(key);
+        }
         self.search(*key).ok().and_then(|at| self.entries[at].1.as_mut())
     }
 
     /// Removes `key`, and returns its value. It frees the memory of a large map that is mostly empty.
     #[inline]
     pub fn remove(&mut self, key: &u64) -> Option<V> {
+        if *key < self.boundary {
+            return self.spilled.remove(key);
+        }
         let at = self.search(*key).ok()?;
         let value = self.entries[at].1.take()?;
         self.vacant += 1;
@@ -98,7 +114,7 @@ impl<V> SequenceMap<V> {
     /// Returns the value of `key`, which becomes the result of `init` if there is none.
     #[inline]
     pub fn get_or_insert_with(&mut self, key: u64, init: impl FnOnce() -> V) -> &mut V {
-        let at = self.position(key);
+        let Some(at) = self.position(key) else { return self.spilled.entry(key).or_insert_with(init) };
         self.entries[at].1.get_or_insert_with(|| {
             let value = init();
             self.vacant -= 1;
@@ -109,11 +125,11 @@ impl<V> SequenceMap<V> {
     /// Sets the value of `key`, and returns the previous one.
     #[inline]
     pub fn insert(&mut self, key: u64, value: V) -> Option<V> {
-        if self.is_above_all(key) {
+        if key >= self.boundary && self.is_above_all(key) {
             self.entries.push_back((key, Some(value)));
             return None;
         }
-        let at = self.position(key);
+        let Some(at) = self.position(key) else { return self.spilled.insert(key, value) };
         let previous = self.entries[at].1.replace(value);
         self.vacant -= usize::from(previous.is_none());
         previous
@@ -122,7 +138,20 @@ impl<V> SequenceMap<V> {
     /// Removes all keys below `end`, and frees the memory of a map that is mostly empty.
     #[inline]
     pub fn remove_below(&mut self, end: u64) {
+        if self.boundary > 0 {
+            self.remove_spilled_below(end);
+        }
         self.discard(end, CAPACITY_MIN);
+    }
+
+    #[cold]
+    fn remove_spilled_below(&mut self, end: u64) {
+        while let Some(first) = self.spilled.first_entry().filter(|first| *first.key() < end) {
+            first.remove();
+        }
+        if self.spilled.is_empty() {
+            self.boundary = 0;
+        }
     }
 
     /// Removes the keys below `end`, and bounds both vacant entries and unused capacity.
@@ -143,14 +172,35 @@ impl<V> SequenceMap<V> {
         }
     }
 
-    /// Returns the position of `key`, which gets a vacant entry if it has none.
+    /// Returns the position of `key`, which gets a vacant entry if it has none. Returns `None` if it belongs to `spilled`.
     #[inline]
-    fn position(&mut self, key: u64) -> usize {
-        self.search(key).unwrap_or_else(|at| {
-            self.entries.insert(at, (key, None));
-            self.vacant += 1;
-            at
-        })
+    fn position(&mut self, key: u64) -> Option<usize> {
+        if key < self.boundary {
+            return None;
+        }
+        match self.search(key) {
+            Ok(at) => Some(at),
+            Err(at) if at.min(self.entries.len() - at) <= SHIFTS_MAX => {
+                self.entries.insert(at, (key, None));
+                self.vacant += 1;
+                Some(at)
+            }
+            Err(at) => {
+                self.spill(at);
+                None
+            }
+        }
+    }
+
+    /// Moves the entries before position `end` to the tree.
+    #[cold]
+    fn spill(&mut self, end: usize) {
+        self.boundary = self.entries[end].0;
+        for (key, value) in self.entries.drain(..end) {
+            self.vacant -= usize::from(value.is_none());
+            self.spilled.extend(value.map(|value| (key, value)));
+        }
+        self.discard(0, CAPACITY_MIN);
     }
 
     #[inline(always)]
@@ -228,8 +278,8 @@ impl<V: Serialize> Serialize for SequenceMap<V> {
 
 impl<'de, V: Deserialize<'de>> Deserialize<'de> for SequenceMap<V> {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        let sorted = std::collections::BTreeMap::<u64, V>::deserialize(from)?;
-        Ok(SequenceMap { entries: sorted.into_iter().map(|(key, value)| (key, Some(value))).collect(), vacant: 0 })
+        let sorted = BTreeMap::<u64, V>::deserialize(from)?;
+        Ok(SequenceMap { entries: sorted.into_iter().map(|(key, value)| (key, Some(value))).collect(), ..Self::new() })
     }
 }
 
@@ -237,19 +287,25 @@ impl<'de, V: Deserialize<'de>> Deserialize<'de> for SequenceMap<V> {
 mod tests {
     use super::*;
     use crate::client::rng::Rng;
-    use std::collections::BTreeMap;
+    use suki_runtime_base::cpu_time::thread_cpu_ns;
 
     #[test]
     fn it_behaves_and_is_encoded_like_a_btree_map() {
+        let mut spilled_steps = 0;
         for seed in 0..60 {
             let mut rng = Rng::new(seed, 0, 0);
             let (mut map, mut model) = (SequenceMap::new(), BTreeMap::new());
             let (base, spacing) = ([0, 7, u64::MAX - 20_000][seed as usize % 3], 1 + rng.below(32));
+            // Half of the maps are long and get keys anywhere, so that they spill.
+            let length = seed % 2 * 300;
+            for key in (0..length).map(|at| base + 2 * spacing * at) {
+                assert_eq!(map.insert(key, 0), model.insert(key, 0));
+            }
             for step in 0..300 {
-                let key = base + spacing * (step + rng.below(1 + seed)).saturating_sub(rng.below(1 + seed));
+                let key = base + spacing * (step + rng.below(1 + seed.max(length))).saturating_sub(rng.below(1 + seed));
                 match rng.below(10) {
                     0 => {
-                        let end = key.saturating_sub(rng.below(500));
+                        let end = key.saturating_sub(rng.below(500) + spacing * length.saturating_sub(step));
                         map.remove_below(end);
                         model = model.split_off(&end);
                     }
@@ -260,11 +316,35 @@ mod tests {
                     _ => assert_eq!(map.insert(key, step), model.insert(key, step)),
                 }
                 assert_eq!(format!("{map:?} {}", map.len()), format!("{model:?} {}", model.len()), "seed {seed}");
+                spilled_steps += usize::from(!map.spilled.is_empty());
             }
             let encoded = crate::wire::pieces(&model, usize::MAX);
             assert_eq!(crate::wire::pieces(&map, usize::MAX), encoded);
             assert_eq!(serde_json::to_string(&map).ok(), serde_json::to_string(&model).ok());
+            assert!(map.keys().rev().eq(model.keys().rev()) && map.clone().into_values().eq(model.into_values()));
             assert_eq!(crate::wire::whole(encoded), Some(map));
+        }
+        assert!(spilled_steps > 1_000, "{spilled_steps}");
+    }
+
+    #[test]
+    fn no_order_of_arrival_is_much_slower_than_in_a_btree_map() {
+        const COUNT: u64 = 60_000;
+        let orders: [fn(u64) -> u64; 4] = [
+            |at| COUNT - at,
+            |at| at % (COUNT / 6) * 6 + at / (COUNT / 6),
+            |at| if at % 2 == 0 { at } else { u64::MAX - at },
+            |at| at.wrapping_mul(0x9e37_79b9_7f4a_7c15),
+        ];
+        for (number, order) in orders.into_iter().enumerate() {
+            let (mut map, mut model, start) = (SequenceMap::new(), BTreeMap::new(), thread_cpu_ns());
+            (0..COUNT).for_each(|at| assert!(model.insert(order(at), [at; 16]).is_none()));
+            let middle = thread_cpu_ns();
+            (0..COUNT).for_each(|at| assert!(map.insert(order(at), [at; 16]).is_none()));
+            // Some CPU clocks advance in steps of 10 ms.
+            let (taken, allowed) = (thread_cpu_ns() - middle, 10 * (middle - start).max(10_000_000));
+            assert!(taken < allowed, "order {number}: {taken} ns, of {allowed} allowed");
+            assert!(map.spilled.len() + map.entries.capacity() <= 2 * model.len(), "order {number}");
         }
     }
 
