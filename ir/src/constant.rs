@@ -40,7 +40,7 @@ impl Primitive {
         let bits = match name.get(1..)? {
             "size" => 64,
             bits @ ("8" | "16" | "32" | "64" | "128") => bits.parse().ok()?,
-            _ => return None,
+            _ => return Self::of_c(name),
         };
         match (&name[..1], name) {
             ("i", _) => Some(Primitive::Signed(bits)),
@@ -49,6 +49,25 @@ impl Primitive {
             (_, "f64") => Some(Primitive::F64),
             _ => None,
         }
+    }
+
+    /// Returns the type behind an alias of `std::ffi`.
+    fn of_c(name: &str) -> Option<Self> {
+        Self::named(match name.strip_prefix("c_")? {
+            // Its sign depends on the target, and programs are built for the host.
+            "char" => std::any::type_name::<std::ffi::c_char>(),
+            "schar" => "i8",
+            "uchar" => "u8",
+            "short" => "i16",
+            "ushort" => "u16",
+            "int" => "i32",
+            "uint" => "u32",
+            "long" | "longlong" => "i64",
+            "ulong" | "ulonglong" => "u64",
+            "float" => "f32",
+            "double" => "f64",
+            _ => return None,
+        })
     }
 
     /// Returns the least and the greatest value of an integer type, as far as an `i128` holds them.
@@ -150,6 +169,11 @@ fn type_name(ty: &syn::Type) -> String {
     match Vec::from_iter(path.segments.iter().map(|segment| &segment.ident))[..] {
         [name] => name.to_string(),
         [_, module, name] if module == "primitive" => name.to_string(),
+        [.., module, name]
+            if ["ffi", "raw", "libc"].iter().any(|it| module == it) && name.to_string().starts_with("c_") =>
+        {
+            name.to_string()
+        }
         _ => String::new(),
     }
 }
@@ -163,6 +187,21 @@ impl<'a> Table<'a> {
 
     pub(crate) fn declare_alias(&mut self, item: &syn::ItemType) {
         self.aliases.entry(item.ident.to_string()).or_insert_with(|| type_name(&item.ty));
+    }
+
+    /// Adds the numeric types that a `use` renames.
+    pub(crate) fn declare_imports(&mut self, item: &syn::ItemUse) {
+        let mut trees = vec![&item.tree];
+        while let Some(tree) = trees.pop() {
+            match tree {
+                syn::UseTree::Path(path) => trees.push(&path.tree),
+                syn::UseTree::Group(group) => trees.extend(&group.items),
+                syn::UseTree::Rename(it) if Primitive::named(&it.ident.to_string()).is_some() => {
+                    self.aliases.entry(it.rename.to_string()).or_insert_with(|| it.ident.to_string());
+                }
+                _ => {}
+            }
+        }
     }
 
     /// Records that the declaration of a constant has an error.

@@ -17,6 +17,7 @@ pub fn constants(items: &[&syn::Item]) -> BTreeMap<String, u64> {
                 order.push(item.ident.to_string());
             }
             syn::Item::Type(alias) => table.declare_alias(alias),
+            syn::Item::Use(import) => table.declare_imports(import),
             _ => {}
         }
     }

@@ -1,8 +1,9 @@
-//! Serde attributes that cannot work in messages and logs, whose encoding has neither field names nor type information.
+//! Serde attributes and types that cannot work in messages and logs, whose encoding has neither field names nor type information.
 
 use super::graph::Graph;
 use super::vocabulary::{Vocabulary, parsed};
 use crate::serde_attribute::{arguments, holds_in_generated_code};
+use crate::text::{Lexical, lexemes};
 use crate::{Code, Diagnostic, Op, OperatorId, Span, Ty};
 use std::collections::{BTreeMap, BTreeSet};
 use syn::{Attribute, Item, Meta};
@@ -11,6 +12,10 @@ use syn::{Attribute, Item, Meta};
 const DEFAULT_FORM: &str = "remove the attribute; if clients need this JSON, convert the value in the client";
 /// The fix for an attribute that leaves a field out in one direction or for some values.
 const ALWAYS: &str = "remove the attribute, or never send the field: `#[serde(skip)]`";
+/// Crates of self-describing formats.
+const FORMATS: [&str; 4] = ["serde_json", "serde_yaml", "serde_cbor", "serde_value"];
+/// Their types that ask the encoding for the type of each value.
+const DYNAMIC: [&str; 2] = ["Value", "Number"];
 
 /// A struct or enum of the program, as its derived codec sees it.
 struct Definition {
@@ -47,6 +52,8 @@ pub(super) fn check(graph: &Graph, vocabulary: &Vocabulary, types: &[Ty]) -> Vec
                     if let Some(definition) = definitions.get(name).filter(|_| seen.insert(name)) {
                         open.extend(&definition.parts);
                         diagnostics.extend(report(graph, id, name, definition));
+                    } else if DYNAMIC.contains(&name.as_str()) && seen.insert(name) {
+                        diagnostics.extend(report_dynamic(graph, id, name));
                     }
                 }
             }
@@ -67,6 +74,43 @@ fn report(graph: &Graph, id: OperatorId, name: &str, definition: &Definition) ->
     )
 }
 
+/// Reports the foreign type `name` if it can only be from one of the [`FORMATS`].
+fn report_dynamic(graph: &Graph, id: OperatorId, name: &str) -> Option<Diagnostic> {
+    let text = graph.program.to_string();
+    let crates = crates_of(&text, name);
+    let format = crates.first().filter(|_| crates.iter().all(|it| FORMATS.contains(it)))?;
+    let message = format!("`{format}::{name}` cannot be sent or logged, because it needs a self-describing format");
+    Some(
+        Diagnostic::new(Code::Unsendable, graph.span(id), message)
+            .label("the encoding between processes has no type information")
+            .help("send a struct with the fields that you need, or the text of the value as a `String`"),
+    )
+}
+
+/// Returns the crates from which the paths and imports in `text` take `name`. A [`Ty`] has only the last segment of its path.
+fn crates_of<'t>(text: &'t str, name: &str) -> Vec<&'t str> {
+    let tokens = lexemes(text).into_iter().filter(|it| !it.kind.is_comment());
+    let tokens = Vec::from_iter(tokens.map(|it| (it.kind, &text[it.span.start as usize..it.span.end as usize])));
+    let (mut named, mut globs, mut renamed) = (Vec::new(), Vec::new(), BTreeMap::new());
+    let (mut root, mut is_import) = ("", false);
+    for (at, &(kind, token)) in tokens.iter().enumerate() {
+        let continues_path = matches!(tokens[..at], [.., (Lexical::Word, _), (_, ":"), (_, ":")]);
+        match token {
+            "use" | "extern" => (root, is_import) = ("", true),
+            ";" => is_import = false,
+            "*" if is_import && root != "std" => globs.push(root),
+            "as" if is_import => renamed.extend(tokens.get(at + 1).map(|(_, alias)| (*alias, root))),
+            _ if kind != Lexical::Word || token == "crate" => {}
+            _ if root.is_empty() || !(is_import || continues_path) => root = token,
+            // A path that begins with a type names a variant.
+            _ if token == name && !root.starts_with(char::is_uppercase) => named.push(root),
+            _ => {}
+        }
+    }
+    let roots = if named.is_empty() { globs } else { named };
+    roots.into_iter().map(|root| renamed.get(root).copied().unwrap_or(root)).collect()
+}
+
 fn define(item: &Item, span: Span, vocabulary: &Vocabulary) -> Option<(String, Definition)> {
     let (name, own) = match item {
         Item::Struct(item) => (&item.ident, Arguments::of(&item.attrs)),
@@ -74,8 +118,10 @@ fn define(item: &Item, span: Span, vocabulary: &Vocabulary) -> Option<(String, D
         _ => return None,
     };
     let mut definition = Definition { span, flaw: None, parts: Vec::new() };
-    // Such a type is encoded as another one.
-    if own.has("into") && (own.has("from") || own.has("try_from")) {
+    // A conversion replaces one direction of the derived codec, and may make up for what the other direction skips.
+    let (has_encoder, has_decoder) = (own.has("into"), own.has("from") || own.has("try_from"));
+    let is_converted = has_encoder || has_decoder;
+    if has_encoder && has_decoder {
         definition.parts.extend(own.ty("into").map(|ty| vocabulary.ty(&ty)));
         return Some((name.to_string(), definition));
     }
@@ -92,9 +138,13 @@ fn define(item: &Item, span: Span, vocabulary: &Vocabulary) -> Option<(String, D
                     skipped = Some(name);
                     continue;
                 }
-                // The sender counts a skipped variant when it numbers the later ones, and the receiver does not.
-                flaws.extend(skipped.map(|name| (name, "move the skipped variant to the end of the enum")));
                 flaws.extend(arguments.has("untagged").then_some(("untagged", DEFAULT_FORM)));
+                if arguments.has("skip_serializing") {
+                    continue;
+                }
+                // The sender counts a skipped variant when it numbers the later ones, and the receiver does not.
+                let shifted = skipped.filter(|_| !is_converted);
+                flaws.extend(shifted.map(|name| (name, "move the skipped variant to the end of the enum")));
                 fields.extend(variant.fields.iter().filter(|_| !arguments.has_codec()));
             }
         }
@@ -102,7 +152,11 @@ fn define(item: &Item, span: Span, vocabulary: &Vocabulary) -> Option<(String, D
     }
     for field in fields {
         let arguments = Arguments::of(&field.attrs);
-        if arguments.has("skip") || (arguments.has("skip_serializing") && arguments.has("skip_deserializing")) {
+        let (is_unwritten, is_unread) = (arguments.has("skip_serializing"), arguments.has("skip_deserializing"));
+        // The author's code for the other direction is trusted to skip the field too.
+        let is_matched = (is_unwritten && (is_unread || is_converted || arguments.has("deserialize_with")))
+            || (is_unread && (is_converted || arguments.has("serialize_with")));
+        if arguments.has("skip") || is_matched {
             continue;
         }
         flaws.extend(

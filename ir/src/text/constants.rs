@@ -44,6 +44,10 @@ impl Constants {
         self.table.declare_alias(item);
     }
 
+    pub(super) fn declare_imports(&mut self, item: &syn::ItemUse) {
+        self.table.declare_imports(item);
+    }
+
     /// The constant of a name, as an expression.
     pub(super) fn get(&self, name: &Name) -> Option<Expression> {
         self.is_declared(&name.text).then(|| path(name))

@@ -56,6 +56,7 @@ impl<'t> Tokens<'t> {
         for lexeme in lexer {
             if lexeme.kind.is_comment() {
                 self.comment(lexeme);
+                found.extend(self.swallowed_lines(lexeme));
                 continue;
             }
             if self.list.len() >= TEXT_TOKENS_MAX {
@@ -88,6 +89,17 @@ impl<'t> Tokens<'t> {
         if text.starts_with("//!") || text.starts_with("/*!") {
             self.docs.push(lexeme.span.start..lexeme.span.end);
         }
+    }
+
+    /// Reports a line comment that takes the rest of a text whose lines end with CR alone.
+    fn swallowed_lines(&self, comment: Lexeme) -> Option<Diagnostic> {
+        let end = comment.span.start as usize + self.text[at(comment)].trim_end().find('\r')?;
+        let has_one_line = || !self.text[end..].trim_end().contains('\n') && !self.text[..end].contains('\n');
+        (comment.kind == Lexical::LineComment && has_one_line()).then(|| {
+            Diagnostic::new(Code::NoToken, self.place(at(comment).start..end), "lines end with CR alone")
+                .label("this comment takes the rest of the file")
+                .help("save the file with LF or CRLF line ends")
+        })
     }
 
     fn invalid(&self, lexeme: Lexeme) -> Diagnostic {

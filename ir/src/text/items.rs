@@ -61,6 +61,7 @@ impl Reader {
         match &item {
             syn::Item::Const(constant) => self.constants.declare(constant),
             syn::Item::Type(alias) => self.constants.declare_alias(alias),
+            syn::Item::Use(import) => self.constants.declare_imports(import),
             _ => {}
         }
         let Some(text) = format(item) else {

@@ -2,12 +2,18 @@
 
 use lsp_types::{Position, Range};
 
+/// Returns the first byte of each line. In the protocol, a line ends with LF, CRLF or CR.
+fn line_starts(text: &str) -> impl Iterator<Item = usize> {
+    let ends = text.match_indices(['\n', '\r']).filter(|(at, _)| !text[*at..].starts_with("\r\n"));
+    std::iter::once(0).chain(ends.map(|(at, _)| at + 1))
+}
+
 /// The position of a byte of `text`.
 pub fn position(text: &str, byte: usize) -> Position {
     let byte = (0..=byte.min(text.len())).rev().find(|byte| text.is_char_boundary(*byte)).unwrap_or(0);
     let before = &text[..byte];
-    let line_start = before.rfind('\n').map_or(0, |newline| newline + 1);
-    let line = before.bytes().filter(|byte| *byte == b'\n').count();
+    let (line, line_start) =
+        line_starts(text).take_while(|start| *start <= byte).enumerate().last().unwrap_or_default();
     let character: usize = before[line_start..].chars().map(char::len_utf16).sum();
     Position { line: line as u32, character: character as u32 }
 }
@@ -19,14 +25,8 @@ pub fn range(text: &str, bytes: std::ops::Range<usize>) -> Range {
 
 /// The byte at a position; one behind the end of a line is the end of that line, one behind the text is its end.
 pub fn byte(text: &str, position: Position) -> usize {
-    let mut start = 0;
-    for _ in 0..position.line {
-        match text[start..].find('\n') {
-            Some(newline) => start += newline + 1,
-            None => return text.len(),
-        }
-    }
-    let line = text[start..].split('\n').next().unwrap_or_default();
+    let Some(start) = line_starts(text).nth(position.line as usize) else { return text.len() };
+    let line = text[start..].split(['\n', '\r']).next().unwrap_or_default();
     let mut units_left = position.character as usize;
     for (at, character) in line.char_indices() {
         if units_left < character.len_utf16() {
@@ -59,5 +59,14 @@ mod tests {
         assert_eq!(byte(text, Position { line: 0, character: 2 }), 1, "within a character");
         assert_eq!(byte(text, Position { line: 0, character: 99 }), 7, "behind the line");
         assert_eq!(byte(text, Position { line: 9, character: 0 }), 9, "behind the text");
+    }
+
+    #[test]
+    fn lines_end_with_lf_crlf_or_cr() {
+        let text = "a\rb\r\nc\nd";
+        for (line, at) in (0..).zip([0, 2, 5, 7]) {
+            assert_eq!(position(text, at), Position { line, character: 0 });
+            assert_eq!(byte(text, Position { line, character: 9 }), at + 1);
+        }
     }
 }

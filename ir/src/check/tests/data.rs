@@ -147,6 +147,7 @@ fn serde_attributes_that_need_field_names_are_refused() {
     );
     check_attribute("struct Sent { #[serde(skip_serializing)] n: u8 }", Some("skip_serializing"));
     check_attribute("enum Sent { #[serde(skip)] A, B }", Some("skip"));
+    check_attribute("enum Sent { #[serde(skip)] A, #[serde(skip_serializing)] B, C }", Some("skip"));
 }
 
 #[test]
@@ -158,4 +159,29 @@ fn serde_attributes_that_work_are_accepted() {
     check_attribute(&format!("{flat} #[serde(from = \"u8\", into = \"u8\")] struct Sent(Flat);"), None);
     check_attribute("struct Sent(u8, #[serde(skip_serializing, skip_deserializing)] u8);", None);
     check_attribute("enum Sent { A, #[serde(skip)] B }", None);
+    check_attribute("enum Sent { A, #[serde(skip)] B, #[serde(skip_serializing)] C }", None);
+    check_attribute(r#"#[serde(from = "u8")] struct Sent(u8, #[serde(skip_serializing)] u8);"#, None);
+    check_attribute(r#"#[serde(into = "u8")] struct Sent(u8, #[serde(skip_deserializing)] u8);"#, None);
+    check_attribute(r#"struct Sent(u8, #[serde(skip_serializing, deserialize_with = "f")] u8);"#, None);
+    check_attribute(r#"struct Sent(u8, #[serde(skip_deserializing, serialize_with = "f")] u8);"#, None);
+}
+
+#[test]
+fn values_of_self_describing_formats_are_refused() {
+    let is_refused = |items: &str, ty: &str| {
+        let said = super::said(&format!(
+            r#"#[dependency("1")] extern crate serde_json; #[dependency("1")] extern crate other; {items}
+            process p; external c; c.output("out", c.input::<{ty}>("in").send(p));"#
+        ));
+        assert!(said.first().is_none_or(|line| line.starts_with("S0035 `serde_json::")), "{said:?}");
+        !said.is_empty()
+    };
+    assert!(is_refused("", "(u64, serde_json::Value)"));
+    assert!(is_refused("use serde_json::{Map, Value};", "Map<String, Value>"));
+    assert!(is_refused("use serde_json::value::Value as Json; struct Sent { body: Vec<Json> }", "Sent"));
+    assert!(is_refused("use serde_json as json;", "json::Number"));
+    assert!(is_refused("use serde_json::*;", "Value"));
+    let local = "fn parse() -> serde_json::Value { Default::default() }";
+    assert!(!is_refused(local, "other::Value") && !is_refused(&format!("{local} struct Value(u8);"), "Value"));
+    assert!(!is_refused(r#"struct Sent(#[serde(with = "text")] serde_json::Value);"#, "Sent"));
 }

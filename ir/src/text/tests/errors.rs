@@ -462,3 +462,12 @@ fn the_number_of_errors_is_limited() {
     assert_eq!(diagnostics.len(), 101);
     assert_eq!(diagnostics[100].message, "50 more errors are not shown");
 }
+
+#[test]
+fn a_comment_does_not_swallow_lines_that_end_with_cr() {
+    let error = "S0065 // one: lines end with CR alone (save the file with LF or CRLF line ends)";
+    check_text("process p;\r// one\rprocess q;\r", &[error]);
+    for text in ["// one\r\nprocess p;\r\n", "/* a\rb */\rprocess p; // one\r", "process p;\n// a\rb\n"] {
+        check_text(text, &[]);
+    }
+}

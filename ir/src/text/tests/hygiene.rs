@@ -84,12 +84,18 @@ fn a_parameter_does_not_shadow_a_name_in_the_definition_of_a_constant() {
 fn constants_have_the_values_that_rustc_computes() {
     macro_rules! check {
         ($($value:expr),*) => { $(
-            let text = format!("type Byte = u8; const N: usize = {}; cluster c[N];", stringify!($value));
+            let text = format!("{ALIASES} const N: usize = {}; cluster c[N];", stringify!($value));
             assert_eq!(sound(&text).members(LocationId(0)) as usize, $value, "{text}");
         )* };
     }
+    const ALIASES: &str = "use std::ffi::{c_uchar as Small, c_uint}; type Byte = u8;";
+    use std::ffi::{c_uchar as Small, c_uint};
     type Byte = u8;
     check!(
+        3_u64 as c_uint as usize,
+        300_u32 as Small as usize,
+        65_540_u32 as std::os::raw::c_short as usize,
+        (200_u8 as std::ffi::c_char as i32 + 60) as usize,
         (5_u8 as f64 / 3_u8 as f64 * 2_u8 as f64) as usize,
         300_u32 as Byte as usize,
         (200_u8 as i8 + 60) as usize,
