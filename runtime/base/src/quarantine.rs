@@ -71,6 +71,18 @@ pub struct Record {
     pub at: String,
 }
 
+impl Record {
+    /// Returns whether partitions lock keys with this message.
+    ///
+    /// A channel of the program may have the same suffix, but locks pass only between the partitions of one helper.
+    #[doc(hidden)]
+    pub fn holds_locks(&self) -> bool {
+        let [sender, receiver] =
+            [&self.from, &self.process].map(|name| name.rsplit_once('/').map(|(helper, _)| helper));
+        self.channel.ends_with(LOCKS_SUFFIX) && !self.is_from_client && sender == receiver
+    }
+}
+
 /// The treatment of arriving messages.
 #[derive(Debug, Default)]
 pub enum Screening {
@@ -163,12 +175,6 @@ impl Screening {
         let seed = XxHash3_64::oneshot(format!("{from} {position} {}", element.channel).as_bytes());
         let id = format!("{:016x}", XxHash3_64::oneshot_with_seed(seed, element.payload));
         let channel = plan.channels.get(element.channel as usize).map_or("rerouted", |it| it.name);
-        if screen.skipped.contains(&id) && channel.ends_with(LOCKS_SUFFIX) && !is_client {
-            log.line(Level::Warn, "not_skipped", &[("id", &id), ("why", &"it holds locks: deploy a fix")]);
-        } else if screen.skipped.contains(&id) {
-            log.line(Level::Warn, "skipped", &[("id", &id), ("from", &from)]);
-            return true;
-        }
         let record = Record {
             format: FORMAT,
             id,
@@ -179,6 +185,13 @@ impl Screening {
             bytes: element.payload.len(),
             ..Record::default()
         };
+        if screen.skipped.contains(&record.id) {
+            if !record.holds_locks() {
+                log.line(Level::Warn, "skipped", &[("id", &record.id), ("from", &record.from)]);
+                return true;
+            }
+            log.line(Level::Warn, "not_skipped", &[("id", &record.id), ("why", &"it holds locks: deploy a fix")]);
+        }
         // The marker only helps where no panic hook runs, so the process continues without it.
         let _ = screen.marker.write_all_at(&line(&record), 0);
         SUSPECT.set(Some((record, element.payload[..element.payload.len().min(QUARANTINE_BYTES_MAX)].to_vec())));

@@ -8,7 +8,7 @@ use crate::{IoContext, Result};
 use std::io;
 use std::path::{Path, PathBuf};
 pub use suki_runtime_base::control::quarantine::Record;
-use suki_runtime_base::control::quarantine::{FORMAT, HELD, LOCKS_SUFFIX, MARKER, SKIPPED};
+use suki_runtime_base::control::quarantine::{FORMAT, HELD, MARKER, SKIPPED};
 use suki_runtime_base::disk::{self, Access, File};
 
 /// A saved message.
@@ -25,7 +25,7 @@ pub struct Message {
 impl Message {
     /// Makes the process drop the message from its next start on. Refuses a message by which partitions lock keys.
     pub fn skip(&self) -> Result<()> {
-        if self.record.channel.ends_with(LOCKS_SUFFIX) && self.status == HELD {
+        if self.record.holds_locks() && self.status == HELD {
             let why = "its keys would stay locked, and a step might take effect only in part; deploy a fix instead";
             return Err(io::Error::other(why)).context("skip", &self.file);
         }
@@ -77,11 +77,20 @@ mod tests {
     use disk::simulated::scenario::*;
 
     #[test]
-    fn a_message_that_locks_keys_is_not_skipped() {
-        let mut record = Record::default();
-        record.channel = format!("paid_send{LOCKS_SUFFIX}");
-        let error = Message { record, status: HELD.into(), file: "a.held".into() }.skip().expect_err("it is refused");
+    fn only_a_message_that_locks_keys_is_not_skipped() {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let skip = |from: &str, channel: &str| {
+            let (mut record, file) = (Record::default(), dir.path().join("a.held"));
+            (record.process, record.from, record.channel) = ("bank_part/0/0".into(), from.into(), channel.into());
+            std::fs::write(&file, "").expect("it can be written");
+            Message { record, status: HELD.into(), file }.skip()
+        };
+        let error = skip("bank_part/0/1", "paid_send_key_locks").expect_err("it is refused");
         assert!(error.to_string().contains("deploy a fix"), "{error}");
+        skip("bank_part/0/1", "paid").expect("it is another channel");
+        for from in ["front/0/0", "bank/0/0", "bank_part/1/0"] {
+            skip(from, "door_key_locks").expect("it is the program's own channel");
+        }
     }
 
     #[test]
