@@ -199,13 +199,30 @@ pub fn retain_volumes(objects: &mut [Value], present: &[Value]) {
 /// Returns the volume claim templates of a StatefulSet, without the fields that the cluster has added.
 fn claims(set: &Value) -> Value {
     let claim = |claim: &Value| {
-        let mut spec = json!({ "accessModes": claim["spec"]["accessModes"], "resources": claim["spec"]["resources"] });
-        if let Some(class) = claim["spec"]["storageClassName"].as_str() {
-            spec["storageClassName"] = json!(class);
+        let (mut metadata, mut spec) = (claim["metadata"].clone(), claim["spec"].clone());
+        metadata.as_object_mut().map(|all| all.remove("creationTimestamp"));
+        // This mode is the default.
+        if spec["volumeMode"] == "Filesystem" {
+            spec.as_object_mut().map(|all| all.remove("volumeMode"));
         }
-        let metadata = json!({ "name": claim["metadata"]["name"], "labels": claim["metadata"]["labels"] });
         json!({ "metadata": metadata, "spec": spec })
     };
     // The cluster normalizes quantities, so only the applied form compares equal in the next rollout.
     as_applied(set)["spec"]["volumeClaimTemplates"].as_array().into_iter().flatten().map(claim).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn patched_volume_claims_are_retained_whole() {
+        let claim = json!({
+            "metadata": { "name": "data", "annotations": { "backup": "daily" } },
+            "spec": { "selector": { "matchLabels": { "disk": "fast" } }, "volumeAttributesClassName": "gold" },
+        });
+        let mut live = claim.clone();
+        (live["status"], live["spec"]["volumeMode"]) = (json!({ "phase": "Pending" }), json!("Filesystem"));
+        assert_eq!(claims(&json!({ "spec": { "volumeClaimTemplates": [live] } })), json!([claim]));
+    }
 }

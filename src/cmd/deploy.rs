@@ -9,6 +9,7 @@ mod flags;
 mod needs;
 mod outage;
 pub mod page;
+mod planning;
 mod programs;
 mod remembered;
 #[cfg(test)]
@@ -18,9 +19,8 @@ mod volumes;
 use super::compile::Building;
 use super::compiled::Compiled;
 use super::generate::{self, Emit};
-use super::plan::{as_text, plan_text};
+use super::plan::plan_text;
 use super::read::{self, Text};
-use super::request::FileRequest;
 use super::run::build::Profile;
 use super::run::{Which, serve};
 use super::upgrade::MissingStreams;
@@ -33,6 +33,7 @@ use autoscale::Limits;
 use capacity::Prediction;
 use cluster::ClusterArgs;
 use page::{Finished, Served};
+use planning::Planned;
 use programs::Programs;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -78,6 +79,10 @@ pub struct Args {
     /// Deploy the `optimised` plan, or the `source` as written
     #[arg(long, value_name = "WHICH", default_value = "optimised")]
     plan: Which,
+
+    /// Keep the deployed plan instead of planning again, as after an update of suki-opt; the program must be unchanged
+    #[arg(long, conflicts_with = "autoscale")]
+    keep_plan: bool,
 
     /// What to plan with.
     #[command(flatten)]
@@ -213,6 +218,10 @@ pub struct Args {
     /// The names of the channels in the running version.
     #[arg(skip)]
     running_channels: Vec<String>,
+
+    /// The text of the running plan, if the cluster records it.
+    #[arg(skip)]
+    running_plan: Option<String>,
 }
 
 /// The unit of failure.
@@ -358,13 +367,6 @@ struct Prepared {
     appended: Option<String>,
 }
 
-/// A plan with its prediction.
-struct Planned {
-    program: Program,
-    source: Text,
-    prediction: Prediction,
-}
-
 impl Args {
     /// Plans a program, and generates its code.
     fn generated(&self, cluster: Option<&Kubectl>, asked: &StopSignal, ui: &Ui) -> Result<Prepared, Problem> {
@@ -423,34 +425,6 @@ impl Args {
     /// Returns the planning options for durable processes, with TLS unless it is disabled.
     fn search(&self) -> Search {
         Search { durable: true, tls: !self.without_tls, gateway: self.http, ..self.search.clone() }
-    }
-
-    /// Returns the pinned program, or else reads its files.
-    fn read(&self, ui: &Ui) -> Result<(Program, Text), Problem> {
-        if let Some(pinned) = &self.pinned {
-            return Ok(pinned.clone());
-        }
-        let source = read::source(&self.file)?;
-        Ok((read::usable(&source, if self.plan == Which::Source { "run" } else { "plan" }, ui)?, source))
-    }
-
-    /// Returns these arguments with the program that its files contain now, so that later edits never reach the cluster.
-    fn pin(&self, ui: &Ui) -> Result<Self, Problem> {
-        Ok(Self { pinned: Some(self.read(ui)?), ..self.clone() })
-    }
-
-    /// Plans for the nodes that the cluster has.
-    fn program(&self, cluster: Option<&Kubectl>, ui: &Ui) -> Result<Planned, Problem> {
-        let (program, source) = self.read(ui)?;
-        if self.plan == Which::Source {
-            return Ok(Planned { prediction: self.predict(&program, cluster, ui)?, program, source });
-        }
-        let target = self.available(&program, cluster, ui)?;
-        let machine = target.cloud.as_ref().map(|cloud| cloud.machine.clone());
-        let file = FileRequest::on(target, source, &program, &self.search(), ui)?;
-        let plan = self.plan(&file)?;
-        let (program, source) = as_text(&plan, file.source(), "deploy", ui)?;
-        Ok(Planned { program, source, prediction: Prediction { estimate: plan.after().clone(), machine } })
     }
 
     /// Returns the name of the image without its tag.

@@ -23,7 +23,11 @@ impl Args {
             // The machines that its plan leaves are for gateways.
             let max_machines = self.search.max_machines.filter(|_| self.http);
             let is_planning = self.search != Search { target, profile, max_machines, ..Search::with(&[]) };
-            let flags = [(self.autoscale.is_some(), "--autoscale"), (is_planning, "planning flags")];
+            let flags = [
+                (self.autoscale.is_some(), "--autoscale"),
+                (self.keep_plan, "--keep-plan"),
+                (is_planning, "planning flags"),
+            ];
             if let Some((_, flag)) = flags.iter().find(|(is_given, _)| *is_given) {
                 let what = format!("cannot use {flag} with {}: a Rust program is already planned", self.file.display());
                 return wrong(what, "pass planning flags to `cargo run -- plan`, then deploy again");

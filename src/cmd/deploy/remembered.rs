@@ -136,8 +136,10 @@ impl Args {
             let shown = retained.iter().map(show).collect::<Vec<_>>().join(" ");
             ui.say(&format!("using the flags that {name} remembers: {shown}; `--unset FLAG` removes one"));
         }
-        let channels = Deployed::find(&kubectl, &name).into_iter().flat_map(|running| running.manifest.channels);
-        args.running_channels = channels.map(|channel| channel.name).collect();
+        if let Ok(running) = Deployed::find(&kubectl, &name) {
+            args.running_channels = running.manifest.channels.into_iter().map(|channel| channel.name).collect();
+            args.running_plan = running.plan;
+        }
         args.flags.recalled = Some((name, stored));
         Ok(args)
     }

@@ -44,3 +44,25 @@ fn the_autoscaler_notices_edits_of_patches_and_of_the_target() {
         assert_eq!(before != after, is_read, "{name}");
     }
 }
+
+#[test]
+fn the_deployed_plan_is_kept_only_for_its_own_program() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let (file, ui) = (dir.path().join("add.ir"), Ui::new(crate::args::MessageFormat::Short, clap::ColorChoice::Never));
+    let text = r#"use "step.ir"; process server; external clients;
+        let requests = clients.input::<u64>("requests").send(server).unordered();
+        clients.output("replies", requests.map(#[cost_ns(500_000)] |(client, number)| (client, number + STEP)));"#;
+    std::fs::write(dir.path().join("step.ir"), "const STEP: u64 = 1;").expect("a file");
+    let plan = |text: &str, flag: &str, running: Option<&str>| {
+        std::fs::write(&file, text).expect("a file");
+        let args = Command::parse_from(["deploy", &file.display().to_string(), flag]).args;
+        Args { running_plan: running.map(Into::into), ..args }.program(None, &ui).ok().map(|it| it.source.text)
+    };
+    for flag in ["--max-machines=3", "--plan=source"] {
+        let deployed = plan(text, flag, None).expect("it has a plan");
+        assert_ne!(plan(text, "--plan=optimised", Some(&deployed)).expect("it has a plan"), deployed);
+        assert_eq!(plan(text, "--keep-plan", Some(&deployed)).as_ref(), Some(&deployed));
+        assert_eq!(plan(&text.replace("+ STEP", "* STEP"), "--keep-plan", Some(&deployed)), None);
+    }
+    assert_eq!(plan(text, "--keep-plan", None), None);
+}

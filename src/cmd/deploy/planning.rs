@@ -1,0 +1,74 @@
+//! Chooses the plan of an `.ir` program: the program as written, the deployed plan, or a new one.
+
+use super::Args;
+use super::capacity::Prediction;
+use crate::cmd::plan::{as_text, plan_text};
+use crate::cmd::read::{self, Text};
+use crate::cmd::recheck;
+use crate::cmd::request::FileRequest;
+use crate::cmd::run::Which;
+use crate::problem::Problem;
+use crate::ui::Ui;
+use suki_deploy::Kubectl;
+use suki_ir::Program;
+
+/// A plan with its prediction.
+pub(super) struct Planned {
+    pub program: Program,
+    pub source: Text,
+    pub prediction: Prediction,
+}
+
+impl Args {
+    /// Returns the pinned program, or else reads its files.
+    pub(super) fn read(&self, ui: &Ui) -> Result<(Program, Text), Problem> {
+        if let Some(pinned) = &self.pinned {
+            return Ok(pinned.clone());
+        }
+        let source = read::source(&self.file)?;
+        Ok((read::usable(&source, if self.plan == Which::Source { "run" } else { "plan" }, ui)?, source))
+    }
+
+    /// Returns these arguments with the program that its files contain now, so that later edits never reach the cluster.
+    pub(super) fn pin(&self, ui: &Ui) -> Result<Self, Problem> {
+        Ok(Self { pinned: Some(self.read(ui)?), ..self.clone() })
+    }
+
+    /// Plans for the nodes that the cluster has.
+    pub(super) fn program(&self, cluster: Option<&Kubectl>, ui: &Ui) -> Result<Planned, Problem> {
+        let (program, source) = self.read(ui)?;
+        if self.keep_plan {
+            let (program, source) = match self.deployed_plan(&program)? {
+                plan if plan == program => (program, source),
+                plan => plan_text(&plan, source, "deploy", ui)?,
+            };
+            return Ok(Planned { prediction: self.predict(&program, cluster, ui)?, program, source });
+        }
+        if self.plan == Which::Source {
+            return Ok(Planned { prediction: self.predict(&program, cluster, ui)?, program, source });
+        }
+        let target = self.available(&program, cluster, ui)?;
+        let machine = target.cloud.as_ref().map(|cloud| cloud.machine.clone());
+        let file = FileRequest::on(target, source, &program, &self.search(), ui)?;
+        let plan = self.plan(&file)?;
+        let (program, source) = as_text(&plan, file.source(), "deploy", ui)?;
+        Ok(Planned { program, source, prediction: Prediction { estimate: plan.after().clone(), machine } })
+    }
+
+    /// Returns the deployed plan, if the current checker accepts it as a plan for `program`.
+    fn deployed_plan(&self, program: &Program) -> Result<Program, Problem> {
+        let text = self.running_plan.as_deref().ok_or_else(|| {
+            Problem::could_not_run("cannot use --keep-plan: found no deployment that records its plan")
+                .help("check --name and --namespace; --dry-run and --kustomize read a cluster only with --context")
+        })?;
+        // A program that runs as written is recorded with its imports, which `recheck` cannot read.
+        let file = self.file.display().to_string();
+        let plan =
+            recheck::valid(text).unwrap_or_else(|| read::program(&Text::new(file.as_str(), text.to_string())).program);
+        if plan == *program || (recheck::valid(text).is_some() && recheck::proof(program, &plan, None).is_ok()) {
+            return Ok(plan);
+        }
+        Err(Problem::failed(format!("cannot keep the deployed plan: the checker has no proof that it is a plan for {file}"))
+            .help("give the version of the program that is deployed; \"Keeping the deployed plan\" in the manual lists other causes"))
+    }
+}
