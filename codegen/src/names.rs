@@ -27,6 +27,8 @@ const RESERVED_CRATES: &[&str] = &[
     "test",
     "proc_macro",
 ];
+/// Names that Cargo allows for a library, but not for an executable.
+const RESERVED_EXECUTABLES: &[&str] = &["build", "deps", "examples", "incremental"];
 
 /// A name for each operator, unique among them.
 pub(crate) struct Names(Vec<String>);
@@ -51,7 +53,8 @@ pub(crate) fn crate_name(location: &str) -> String {
 
 /// Returns the name of a process's crate.
 pub(crate) fn process_name(program: &Program, process: &Process) -> String {
-    process.locations.iter().map(|at| crate_name(&program.location(*at).name)).collect::<Vec<_>>().join("_")
+    let name = process.locations.iter().map(|at| crate_name(&program.location(*at).name)).collect::<Vec<_>>().join("_");
+    if RESERVED_EXECUTABLES.contains(&name.as_str()) { format!("{name}_location") } else { name }
 }
 
 /// Returns the identifier of a channel or log. The names of ports are reserved for ports.

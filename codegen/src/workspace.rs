@@ -85,8 +85,8 @@ pub(crate) fn files(plan: &Plan, form: Form) -> Files {
         if !has_processes {
             continue;
         }
-        if process.locations.len() > 1 {
-            let names: Vec<_> = process.locations.iter().map(|at| crate_name(plan.location_name(*at))).collect();
+        let names: Vec<_> = process.locations.iter().map(|at| crate_name(plan.location_name(*at))).collect();
+        if !names.contains(&process.name) {
             let manifest = format!("{}{}", package(&process.name, &fused(&names)), durable(&names));
             add(format!("{}/Cargo.toml", process.name), manifest);
             members.push(process.name.clone());

@@ -45,3 +45,14 @@ fn the_readme_quotes_generated_code() {
     let code = read(&out.join("leader_part/src/lib.rs"));
     assert!(unindented(&code).contains(&unindented(quoted)), "{code}");
 }
+
+#[test]
+fn no_executable_has_a_name_that_cargo_forbids() {
+    for name in ["build", "deps", "examples", "incremental"] {
+        let program = format!(r#"process {name}; external c; c.output("out", c.input::<u64>("in").send({name}));"#);
+        let (file, out) = (crate::support::scratch("forbidden.ir", &program), fresh("generate-forbidden"));
+        let run = suki_opt(&["generate", &file.to_string_lossy(), &out.to_string_lossy(), "--max-machines", "1"]);
+        assert!(run.code == 0 && !out.join(name).join("src/main.rs").exists(), "{run:?}");
+        assert!(read(&out.join(format!("{name}_location/Cargo.toml"))).contains(&format!("../{name}")));
+    }
+}
