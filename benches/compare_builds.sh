@@ -30,7 +30,7 @@ build() {
     children=($!)
     until [[ -s served ]]; do kill -0 "${children[0]}" || exit 2; sleep 0.2; done
     cp -rL suki-run-*/bin "$side"
-    stop INT
+    stop TERM
   done
   rm -rf data
 }

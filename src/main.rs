@@ -20,8 +20,9 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 fn main() -> ExitCode {
     ui::defect::install();
     let args = cli::parse();
+    let (format, color) = (args.voice.message_format, args.voice.color);
     let run = move || {
-        let ui = ui::Ui::new(args.voice.message_format, args.voice.color);
+        let ui = ui::Ui::new(format, color);
         let done = match &args.verb {
             Some(verb) => verb.run(&ui),
             None => cmd::plan::run(&args.plan, &ui),
@@ -35,9 +36,15 @@ fn main() -> ExitCode {
         }
     };
     let worker = std::thread::Builder::new().name("suki-opt".into()).stack_size(suki_driver::STACK_BYTES).spawn(run);
-    let exit = worker.map_or(problem::Exit::CouldNotRun, |worker| {
+    let exit = match worker {
         // The hook has ended the process before a panic gets here.
-        worker.join().unwrap_or(problem::Exit::CouldNotRun)
-    });
+        Ok(worker) => worker.join().unwrap_or(problem::Exit::CouldNotRun),
+        Err(error) => {
+            let problem = problem::Problem::could_not_run(format!("cannot start a thread: {error}"))
+                .help("raise the limit on virtual memory (`ulimit -v`) or on processes (`ulimit -u`)");
+            ui::Ui::new(format, color).problem(&problem);
+            problem.exit
+        }
+    };
     ExitCode::from(exit as u8)
 }

@@ -70,6 +70,8 @@ pub mod service_id;
 #[doc(hidden)]
 pub mod session;
 #[doc(hidden)]
+pub mod signal;
+#[doc(hidden)]
 pub mod stage;
 pub mod status;
 #[doc(hidden)]

@@ -54,7 +54,11 @@ async fn handshake(link: &impl LinkHandle) -> io::Result<Reading> {
             Greeting::Connected => return Ok(reading),
             Greeting::Again => {}
             Greeting::Refused(why) => {
-                let kind = if why.is_about_certificates() { io::ErrorKind::InvalidData } else { io::ErrorKind::Other };
+                let kind = match why {
+                    Refusal::Full => io::ErrorKind::QuotaExceeded,
+                    _ if why.is_about_certificates() => io::ErrorKind::InvalidData,
+                    _ => io::ErrorKind::Other,
+                };
                 return Err(io::Error::new(kind, format!("it refused the connection: {why}")));
             }
         }

@@ -21,6 +21,7 @@ use crate::wire::hello::From;
 use crate::{ClientId, Membership};
 use connect::connect_all;
 pub use play::play;
+pub(crate) use play::play_lines;
 pub use proxy::{Proxy, Subscriber, drive_through};
 use std::cell::RefCell;
 use std::rc::Rc;

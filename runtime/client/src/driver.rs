@@ -86,6 +86,8 @@ pub(super) struct Driver<P: Program, S: Spec> {
     turn: usize,
     /// The outputs received, if a script collects them.
     pub outputs: Option<Vec<Output>>,
+    /// Whether a request or a reply was too long or could not be decoded.
+    pub has_dropped: bool,
     /// The requests for a proxy, if the clients have no connections of their own.
     pub proxied: Option<Proxied<P::Request>>,
 }
@@ -146,6 +148,7 @@ where
             first,
             turn: 0,
             outputs: None,
+            has_dropped: false,
             proxied: None,
             load,
         })
@@ -175,6 +178,10 @@ where
     pub fn enter(&mut self, phase: Phase) {
         if phase == Phase::Measure {
             self.begin(self.now_ns());
+        }
+        // The answer that completes the last wave would have ended the measurement already.
+        if phase == Phase::Settle && self.phase != phase && self.outstanding_after(0, false) > 0 {
+            self.figures.stalled_until(self.now_ns());
         }
         self.phase = phase;
     }
@@ -347,7 +354,7 @@ where
     fn reply(&mut self, client: u32, channel: u16, payload: &[u8], now_ns: u64) {
         match self.program.receive(channel, payload) {
             Ok(reply) => self.handle(client, reply, payload, now_ns),
-            Err(error) => self.figures.wrong(|| format!("cannot decode a reply: {error}")),
+            Err(error) => self.failed_with(&format_args!("cannot decode a reply: {error}")),
         }
     }
 
@@ -398,7 +405,8 @@ where
     #[inline]
     fn measure(&mut self, now_ns: u64, due_ns: u64) {
         match self.phase {
-            Phase::Connect | Phase::WarmUp | Phase::Settle => {}
+            Phase::Connect | Phase::WarmUp => {}
+            Phase::Settle => self.figures.answered_late(now_ns.saturating_sub(due_ns)),
             // The measurement starts with the last answer of a wave. If it started with the first, the work already
             // done for the others would be free.
             Phase::Begin if self.figures.counts.replies.is_multiple_of(self.wave) => self.begin(now_ns),

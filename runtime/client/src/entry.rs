@@ -1,7 +1,7 @@
 //! The `main` of the load driver.
 
 use super::check::Spec;
-use super::drive::{drive, play};
+use super::drive::{drive, play_lines};
 use super::erased::{self, ErasedProgram, ErasedSpec, ProgramObject};
 use super::json;
 use super::load::{Load, USAGE};
@@ -60,9 +60,9 @@ where
     }
     if let Some(path) = load.script.clone() {
         let script = script::read(&program, &path, &mut load)?;
-        let outputs = play(program, spec, load, script)?;
+        let (outputs, is_complete) = play_lines(program, spec, load, script)?;
         outputs.iter().for_each(|line| log::product(line));
-        return Ok(true);
+        return Ok(is_complete);
     }
     let is_json = load.json;
     let outcome = drive(program, spec, load, |event| {

@@ -14,9 +14,11 @@ const EXAMPLES_MAX: usize = 3;
 /// Counts and latencies.
 #[derive(Debug)]
 pub struct Figures {
-    /// Requests answered while it was measured, with their latency in nanoseconds.
+    /// The latencies of the requests that were answered during the measurement, or outstanding at its end.
     latency_ns: Histogram<u64>,
-    /// The start of the measurement, and the time of the last answer.
+    /// The number of those answers that came after the end.
+    late: u64,
+    /// The start and the end of the measurement.
     measured_ns: (u64, u64),
     /// All counts, over the whole run.
     pub counts: Counts,
@@ -70,7 +72,7 @@ impl Figures {
     /// Nothing yet.
     pub fn new() -> Self {
         let latency_ns = Histogram::new_with_max(LATENCY_NS_MAX, 3).expect("the bounds are right");
-        Self { latency_ns, measured_ns: (0, 0), counts: Counts::default(), examples: Vec::new() }
+        Self { latency_ns, late: 0, measured_ns: (0, 0), counts: Counts::default(), examples: Vec::new() }
     }
 
     /// Starts the measurement.
@@ -82,6 +84,17 @@ impl Figures {
     #[inline]
     pub fn answered(&mut self, now_ns: u64, latency_ns: u64) {
         self.measured_ns.1 = now_ns;
+        self.latency_ns.saturating_record(latency_ns);
+    }
+
+    /// Extends the measurement over a time in which requests have waited without any answer.
+    pub(crate) fn stalled_until(&mut self, now_ns: u64) {
+        self.measured_ns.1 = now_ns;
+    }
+
+    /// Records an answer after the end of the measurement. It counts for the latency, but not for the throughput.
+    pub(crate) fn answered_late(&mut self, latency_ns: u64) {
+        self.late += 1;
         self.latency_ns.saturating_record(latency_ns);
     }
 
@@ -105,10 +118,10 @@ impl Figures {
 
     /// Number of measured answers.
     pub fn measured(&self) -> u64 {
-        self.latency_ns.len()
+        self.latency_ns.len() - self.late
     }
 
-    /// Time from the start of the measurement to the last answer.
+    /// Time from the start of the measurement to the last answer, or to the end of a stall.
     pub fn measured_for(&self) -> Duration {
         Duration::from_nanos(self.measured_ns.1 - self.measured_ns.0)
     }

@@ -3,7 +3,7 @@
 use super::load::Load;
 use super::program::Program;
 use serde::Deserialize;
-use serde_json::Value;
+use serde_json::value::RawValue;
 use std::io::{BufRead, BufReader};
 use std::path::Path;
 
@@ -18,7 +18,8 @@ struct Line {
     port: String,
     #[serde(default)]
     client: u32,
-    value: Value,
+    /// The text of the value, because only its type determines the precision of a number.
+    value: Box<RawValue>,
     #[serde(default)]
     wait: bool,
 }
@@ -64,10 +65,22 @@ pub(super) fn read<P: Program>(program: &P, path: &Path, load: &mut Load) -> Res
         if line.client >= CLIENTS_MAX {
             return Err(format!("{}: client numbers must be below {CLIENTS_MAX}", place(number)));
         }
-        let request = program.read_json(&line.port, &line.value.to_string());
+        let request = program.read_json(&line.port, line.value.get());
         let request = request.map_err(|error| format!("{}: {error}", place(number)))?;
         script.push(ScriptLine { client: line.client, request, wait: line.wait });
     }
     load.connections = 1 + script.iter().map(|line| line.client).max().unwrap_or(0);
     Ok(script)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn wide_integers_keep_their_value() {
+        let text = format!(r#"{{"port": "n", "value": [{}, {}] }}"#, u128::MAX, i128::MIN);
+        let line: Line = serde_json::from_str(&text).expect("it is a line");
+        assert_eq!(crate::json::read(line.value.get()), Ok((u128::MAX, i128::MIN)));
+    }
 }

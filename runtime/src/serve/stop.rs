@@ -6,6 +6,7 @@ use crate::limits::{DRAIN_MS_MAX, DRAIN_QUIET_MS};
 use std::rc::Rc;
 use std::task::Poll;
 use std::time::Duration;
+use suki_runtime_base::signal::is_ignored;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::Instant;
 
@@ -19,9 +20,12 @@ pub async fn stop_when(core: Rc<Core>, asked: impl Future<Output = ()>) {
 }
 
 /// Waits until somebody asks the process to end: with SIGTERM, or with Ctrl-C at a terminal.
+///
+/// An ignored SIGINT stays ignored. SIGTERM does not, because a supervisor needs it to request the final snapshot.
 pub async fn terminated() {
-    let kinds = [SignalKind::terminate(), SignalKind::interrupt()];
-    let mut signals: Vec<_> = kinds.into_iter().filter_map(|kind| signal(kind).ok()).collect();
+    let interrupt = Some(SignalKind::interrupt()).filter(|kind| !is_ignored(kind.as_raw_value()));
+    let kinds = interrupt.into_iter().chain([SignalKind::terminate()]);
+    let mut signals: Vec<_> = kinds.filter_map(|kind| signal(kind).ok()).collect();
     std::future::poll_fn(|context| match signals.iter_mut().any(|signal| signal.poll_recv(context).is_ready()) {
         true => Poll::Ready(()),
         false => Poll::Pending,

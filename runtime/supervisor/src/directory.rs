@@ -11,6 +11,7 @@ use std::fs::DirBuilder;
 use std::hash::{BuildHasher, RandomState};
 use std::io;
 use std::os::unix::fs::DirBuilderExt;
+use std::os::unix::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use suki_runtime_base::disk::{self, File};
 use suki_runtime_base::file_lock::{FileLock, is_locked};
@@ -56,7 +57,7 @@ impl RunDirectory {
             return Err(Error::SameDirectory(both.clone()));
         }
         data.as_deref().map_or(Ok(()), crate::backup::check_startable)?;
-        let parent = std::env::temp_dir();
+        let parent = Self::parent();
         remove_abandoned(&parent);
         let path = create_private(&parent).context("create a directory in", &parent)?;
         let _lock = FileLock::where_supported(File::open(&path).context("open", &path)?);
@@ -69,6 +70,12 @@ impl RunDirectory {
             std::fs::create_dir_all(path).context("create", path)?;
         }
         Ok(dir)
+    }
+
+    /// Returns the directory in which runs create theirs: `TMPDIR`, or `/tmp` if that is too long for sockets.
+    #[doc(hidden)]
+    pub fn parent() -> PathBuf {
+        socket_directory(std::env::temp_dir(), &format!("{PREFIX}{}-00000000", std::process::id()))
     }
 
     /// Creates the data directory, and reserves it for this run. Fails if another run has done so.
@@ -191,6 +198,13 @@ impl Drop for RunDirectory {
         // The next run removes whatever remains.
         let _ = std::fs::remove_dir_all(&self.path);
     }
+}
+
+/// Returns `preferred` if the sockets of processes fit into its subdirectory `name`, and otherwise `/tmp`.
+#[doc(hidden)]
+pub fn socket_directory(preferred: PathBuf, name: &str) -> PathBuf {
+    let longest = preferred.join(name).join("ao9999");
+    if SocketAddr::from_pathname(longest).is_ok() { preferred } else { "/tmp".into() }
 }
 
 /// Fails if a run is using the data directory `data`.
@@ -328,5 +342,11 @@ mod tests {
             let mode = path.metadata().expect("it exists").permissions().mode();
             assert_eq!((mode & 0o777, is_locked(path)), (0o700, true), "{path:?}");
         }
+    }
+
+    #[test]
+    fn a_directory_that_is_too_long_for_sockets_is_avoided() {
+        assert_eq!(socket_directory("/var/tmp".into(), "run"), Path::new("/var/tmp"));
+        assert_eq!(socket_directory("/long".repeat(20).into(), "run"), Path::new("/tmp"));
     }
 }

@@ -8,7 +8,7 @@ mod drive;
 mod findings;
 
 pub use args::{LoadArgs, RunArgs, Which};
-pub use drive::{Driven, LOAD_DRIVER, drive, fixed_identity};
+pub use drive::{Driven, LOAD_DRIVER, drive, fixed_identity, skipped};
 pub use findings::Findings;
 
 use crate::request::{Inbox, RemoteFailure, Response};
@@ -85,7 +85,7 @@ impl Run<'_> {
             return served.and(service.stop().map_err(E::from));
         }
         let outcome = match &args.script {
-            Some(script) => Outcome::Played { outputs: drive::play(&mut group, script)?, warnings: group.warnings() },
+            Some(script) => drive::play(&mut group, script)?,
             None => {
                 let (start_time, flags) = (began.elapsed(), [args.load.flags(), self.driver_flags.clone()].concat());
                 Outcome::Driven { driven: drive(&mut group, &flags, args.fault(), self.shows_progress)?, start_time }
@@ -119,6 +119,9 @@ impl Run<'_> {
         self.context.report(Progress::Note("serving; press Ctrl-C to stop"));
         while service.supervise()? {
             inbox.iter().try_for_each(|inbox| self.switch_if_requested(service, inbox))?;
+        }
+        if self.context.stop.is_hangup() {
+            self.context.report(Progress::Note("stopping on SIGHUP; start with `nohup` to outlive the terminal"));
         }
         Ok(())
     }

@@ -5,6 +5,7 @@ use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 use signal_hook::flag::{register_conditional_default, register_usize};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use suki_runtime_base::signal::is_ignored;
 
 /// Records a request to stop. The default value installs no handlers, so signals keep their usual effect.
 #[derive(Clone, Debug, Default)]
@@ -15,10 +16,10 @@ pub struct StopSignal {
 }
 
 impl StopSignal {
-    /// Installs the signal handlers.
+    /// Installs the signal handlers. A signal that is ignored, as under `nohup`, stays so.
     pub fn listen() -> Result<Self> {
         let stop = Self::default();
-        for signal in [SIGINT, SIGTERM, SIGHUP] {
+        for signal in [SIGINT, SIGTERM, SIGHUP].into_iter().filter(|signal| !is_ignored(*signal)) {
             register_conditional_default(signal, Arc::clone(&stop.is_fatal))
                 .and_then(|_| register_usize(signal, Arc::clone(&stop.signal), signal as usize))
                 .context("install", "signal handlers")?;
@@ -55,8 +56,38 @@ impl StopSignal {
         }
     }
 
+    /// Returns whether the terminal has been closed, which the user may not have meant as a request to stop.
+    pub(crate) fn is_hangup(&self) -> bool {
+        self.signal.load(Ordering::Relaxed) == SIGHUP as usize
+    }
+
     /// Fails with [`Error::Interrupted`] if a signal has arrived.
     pub fn check(&self) -> Result<()> {
         self.received().map_or(Ok(()), |word| Err(Error::Interrupted(word)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use signal_hook::low_level::raise;
+    use std::process::Command;
+
+    /// The test runs itself again, in a process that ignores two of the signals.
+    #[test]
+    fn ignored_signals_stay_ignored() {
+        const CHILD: &str = "SUKI_TEST_IGNORES_SIGNALS";
+        if std::env::var_os(CHILD).is_some() {
+            let stop = StopSignal::listen().expect("the handlers can be installed");
+            for (signal, expected) in [(SIGHUP, None), (SIGINT, None), (SIGTERM, Some("terminated"))] {
+                raise(signal).expect("it is a signal");
+                assert_eq!(stop.received(), expected);
+            }
+            return;
+        }
+        let mut shell = Command::new("sh");
+        shell.args(["-c", r#"trap '' HUP INT; exec "$0" ignored_signals_stay_ignored"#]).env(CHILD, "1");
+        let output = shell.arg(std::env::current_exe().expect("it has a path")).output().expect("there is a shell");
+        assert!(String::from_utf8_lossy(&output.stdout).contains(" 1 passed"), "{output:?}");
     }
 }

@@ -108,6 +108,16 @@ fn whole_waves_are_measured() {
 }
 
 #[test]
+fn a_stall_at_the_end_counts_for_latency_and_throughput() {
+    let report = drive(&Registers { fault: Fault::Stall, tcp: false, tls: None }, |load| {
+        (load.rate_per_s, load.settle) = (Some(500.0), Duration::from_secs(30));
+        (load.warm_up, load.measure) = (Duration::ZERO, Duration::from_millis(500));
+    });
+    assert!(report.is_right() && report.latency_ns.p90 > 1_000_000_000, "{report:?}");
+    assert!(report.seconds >= 0.5 && report.throughput_per_s < 250.0, "{report:?}");
+}
+
+#[test]
 fn over_tcp() {
     let report = drive(&Registers { fault: Fault::None, tcp: true, tls: None }, |load| load.requests = Some(500));
     check_right(&report, 500);

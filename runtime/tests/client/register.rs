@@ -51,6 +51,8 @@ pub enum Fault {
     Stale,
     Garble,
     Fail,
+    /// Pauses for two seconds at request 100.
+    Stall,
 }
 
 struct Server {
@@ -96,7 +98,9 @@ impl Node for Server {
                 Fault::Repeat if is_odd => net.reply(1, client, &reply),
                 Fault::Invent if is_odd => net.reply(1, client, &(seq + 1_000_000_000, before)),
                 Fault::Garble if is_odd => net.reply(1, client, &7_u8),
+                Fault::Stall if self.count == 100 => std::thread::sleep(std::time::Duration::from_secs(2)),
                 Fault::None
+                | Fault::Stall
                 | Fault::Forget
                 | Fault::Repeat
                 | Fault::Invent

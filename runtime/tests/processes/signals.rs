@@ -4,6 +4,7 @@ use crate::cluster::{Cluster, Folder};
 use crate::echo::{CLIENTS, ECHO_PLACE, Echo, LEADER_PLACE, Leader, PLAN, REPLIES, REQUESTS};
 use std::process::{Child, Command};
 use suki_runtime::{ExitReason, Membership, Options, run};
+use tokio::signal::unix::SignalKind;
 
 /// The folder of the child's membership; without it the child's test does nothing.
 const FOLDER: &str = "SUKI_TEST_FOLDER";
@@ -70,6 +71,11 @@ fn sigterm_ends_a_process_when_its_work_is_done() {
 
 #[test]
 fn ctrl_c_does_the_same() {
+    // Tests in the background of a script ignore SIGINT, and so would the child. It does not inherit a handler.
+    if suki_runtime_base::signal::is_ignored(SignalKind::interrupt().as_raw_value()) {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("an event loop");
+        runtime.block_on(async { tokio::signal::unix::signal(SignalKind::interrupt()).map(drop) }).expect("a handler");
+    }
     ends_when_its_work_is_done("-INT");
 }
 

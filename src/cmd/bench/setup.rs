@@ -25,7 +25,7 @@ pub fn prepare_directories(args: &Args, ui: &Ui) -> Result<(), Problem> {
 
 /// Returns a directory in the cache for the logs of a program, if they would otherwise be in a temporary directory in memory.
 pub fn log_directory(args: &Args, has_logs: bool, ui: &Ui) -> Result<Option<Scratch>, Problem> {
-    if args.data.is_some() || !has_logs || !is_in_memory(&std::env::temp_dir()) {
+    if args.data.is_some() || !has_logs || !is_in_memory(&suki_supervisor::RunDirectory::parent()) {
         return Ok(None);
     }
     Scratch::new("bench").inspect(|scratch| warn_if_in_memory(scratch.path(), ui)).map(Some)

@@ -80,7 +80,7 @@ impl Embedded {
     fn open(built: Result<Flow, Problems>, data: Option<&Path>) -> Result<Self, Error> {
         let flow = built.map_err(|problems| Error::Program(problems.to_string()))?;
         let name = format!("suki-embedded-{:x}", RandomState::new().hash_one(std::process::id()));
-        let scratch = std::env::temp_dir().join(name);
+        let scratch = suki_supervisor::socket_directory(std::env::temp_dir(), &name).join(name);
         let created = std::fs::DirBuilder::new().mode(0o700).create(&scratch);
         let locked = created.and_then(|()| std::fs::File::open(&scratch)).map(FileLock::where_supported);
         let _lock =

@@ -95,6 +95,9 @@ fn page(flow: &Flow, is_planned: bool, processes: usize, report: &Value) -> Stri
     if let Some(verdict) = history["verdict"].as_str() {
         text += &format!(", linearizable: {verdict} ({} operations)", history["operations"]);
     }
+    if let Some(warning) = run::skipped(report) {
+        text += &format!("\n  warnings      {}", warning.describe());
+    }
     text + "\n"
 }
 

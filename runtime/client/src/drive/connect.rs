@@ -24,6 +24,9 @@ const REDIAL: (Duration, Duration) = (Duration::from_millis(20), Duration::from_
 const ABSENT_MAX: Duration = Duration::from_secs(10);
 /// Longest time until all processes are reachable.
 const CONNECT_MAX: Duration = Duration::from_secs(60);
+/// The error numbers for too many open files in the system and in the process, which are the same on every Unix.
+const ENFILE: i32 = 23;
+const EMFILE: i32 = 24;
 
 /// Connects all clients to all processes.
 pub(super) async fn connect_all<P, S>(shared: &Rc<Shared<P, S>>) -> Result<(), String>
@@ -43,6 +46,9 @@ where
                 }
                 match dial(&link).await {
                     Ok(reading) => break Some(reading),
+                    Err(error) if error.kind() == io::ErrorKind::QuotaExceeded || lacks_descriptors() => {
+                        return Err(exhausted(client, &unreachable(shared, place, &error)));
+                    }
                     Err(_) if shared.driver.borrow().routes.can_rejoin[place] => break None,
                     Err(error) if Instant::now() > deadline => return Err(unreachable(shared, place, &error)),
                     Err(_) => sleep(REDIAL.0).await,
@@ -75,6 +81,7 @@ where
                     (is_here[place], changed) = (true, Instant::now());
                     spawn_local(stay_connected(link(place), Some(reading)));
                 }
+                Err(error) if lacks_descriptors() => return Err(exhausted(0, &unreachable(shared, place, &error))),
                 Err(error) => {
                     let why = unreachable(shared, place, &error);
                     refused = refused.or(is_refusal(&error).then(|| why.clone()));
@@ -105,6 +112,17 @@ where
         }
         sleep(REDIAL.0).await;
     }
+}
+
+/// Returns whether this process can open no more files. The error of an attempt to connect may hide that, as in a failed name lookup.
+fn lacks_descriptors() -> bool {
+    std::os::unix::net::UnixDatagram::unbound()
+        .is_err_and(|error| matches!(error.raw_os_error(), Some(ENFILE | EMFILE)))
+}
+
+/// Describes a limit on connections. Waiting would not help, because the clients that are `connected` stay so.
+fn exhausted(connected: u32, why: &str) -> String {
+    format!("only {connected} clients could connect: {why}; use fewer connections, or raise `ulimit -n`")
 }
 
 fn unreachable<P, S>(shared: &Shared<P, S>, place: usize, error: &io::Error) -> String

@@ -8,7 +8,7 @@ use crate::driver::{Driver, Output};
 use crate::json;
 use crate::load::Load;
 use crate::program::Program;
-use crate::script::ScriptLine;
+use crate::script::{Script, ScriptLine};
 use crate::think::TICK;
 use std::rc::Rc;
 use std::time::Duration;
@@ -33,7 +33,20 @@ where
     P: Program,
     S: Spec<Request = P::Request, Reply = P::Reply>,
 {
-    let script: Vec<ScriptLine<P::Request>> = script.into_iter().map(Into::into).collect();
+    play_lines(program, spec, load, script.into_iter().map(Into::into).collect()).map(|(outputs, _)| outputs)
+}
+
+/// Plays a script like [`play`]. Also returns whether all its requests and replies could be transferred.
+pub(crate) fn play_lines<P, S>(
+    program: P,
+    spec: S,
+    load: Load,
+    script: Script<P::Request>,
+) -> Result<(Vec<String>, bool), String>
+where
+    P: Program,
+    S: Spec<Request = P::Request, Reply = P::Reply>,
+{
     let is_one_way: Vec<bool> = script.iter().map(|line| !program.expects_answer(&line.request)).collect();
     let settle = load.settle;
     // Without a workload, any request may have an answer that is not recognized as one.
@@ -80,7 +93,7 @@ where
             let Output { client, port, value } = output;
             format!(r#"{{"port":{},"client":{client},"value":{value}}}"#, json::write(port))
         };
-        Ok(outputs.iter().map(line).collect())
+        Ok((outputs.iter().map(line).collect(), !shared.driver.borrow().has_dropped))
     })
 }
 

@@ -86,7 +86,9 @@ where
         Ok(())
     }
 
-    fn failed_with(&mut self, error: &Error) {
+    /// Records a message that could not be transferred.
+    pub(super) fn failed_with(&mut self, error: &dyn std::fmt::Display) {
+        self.has_dropped = true;
         // A script has no report.
         if self.outputs.is_some() {
             crate::log::plain(&format!("error: {error}"));

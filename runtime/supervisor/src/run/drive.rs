@@ -1,5 +1,6 @@
 //! The load driver of a run: a separate process that reports its progress as JSON lines.
 
+use super::Outcome;
 use crate::{
     CLIENT, ChildProcess, Error, Fault, IoContext, KindUsage, POLL_INTERVAL, ProcessGroup, Progress, Result,
     RunDirectory, Warning, child,
@@ -70,11 +71,24 @@ pub fn drive(
     if result.is_null() {
         return Err(failed(&mut client));
     }
-    Ok(Driven { client: result, done: group.usage_by_kind(&before, &after), warnings: group.warnings() })
+    let warnings = group.warnings().into_iter().chain(skipped(&result)).collect();
+    Ok(Driven { client: result, done: group.usage_by_kind(&before, &after), warnings })
+}
+
+/// Returns a warning if the `report` of a load driver shows that it has not kept its rate.
+#[doc(hidden)]
+pub fn skipped(report: &Value) -> Option<Warning> {
+    let count = report["skipped"].as_u64().filter(|count| *count > 0)?;
+    let why = format!("{count} were not sent because too many were outstanding, so the load was below --rate");
+    Some(driver_warning("skipped_requests", why))
+}
+
+fn driver_warning(event: &str, why: String) -> Warning {
+    Warning { process: CLIENT.into(), event: event.into(), peer: None, why: Some(why), count: 1, lost: false }
 }
 
 /// Sends the inputs of a script, and returns the outputs as JSON lines. Reports the warnings of the driver.
-pub(super) fn play(group: &mut ProcessGroup<'_>, script: &Path) -> Result<String> {
+pub(super) fn play(group: &mut ProcessGroup<'_>, script: &Path) -> Result<Outcome> {
     let dir = &group.context.dir;
     let mut command = command(dir, &fixed_identity(dir));
     command.arg("--script").arg(script).args(["--settle", "2"]);
@@ -88,13 +102,17 @@ pub(super) fn play(group: &mut ProcessGroup<'_>, script: &Path) -> Result<String
         }
         group.check()?;
     }
-    match client.child.wait() {
-        Ok(status) if status.success() => {
-            client.forward_log(&*group.context.on_progress);
-            Ok(outputs)
+    let mut warnings = group.warnings();
+    match client.child.wait().map(|status| status.code()) {
+        Ok(Some(0)) => {}
+        Ok(Some(1)) => {
+            let why = "a request or a reply of the script could not be transferred".into();
+            warnings.push(Warning { lost: true, ..driver_warning("dropped_messages", why) });
         }
-        _ => Err(failed(&mut client)),
+        _ => return Err(failed(&mut client)),
     }
+    client.forward_log(&*group.context.on_progress);
+    Ok(Outcome::Played { outputs, warnings })
 }
 
 /// Returns the flags with which a run on new processes can be repeated with the same numbers.
@@ -160,5 +178,19 @@ impl View {
         }
         let (rate, processes) = (self.rate_per_s, group.process_count());
         format!("{processes} processes, {rate:.0}/s, {replies} answered{}", self.queue)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn skipped_requests_cause_a_warning() {
+        let [none, some] = [0, 7].map(|count| skipped(&serde_json::json!({ "skipped": count })));
+        assert_eq!(none, None);
+        assert!(
+            some.is_some_and(|it| !it.lost && it.describe().starts_with("client skipped requests: 7 were not sent"))
+        );
     }
 }
