@@ -158,7 +158,7 @@ impl<'p> Layout<'p> {
                 Op::Output { port, .. } => {
                     let input = program.operator(id).inputs[0].index();
                     let order = streams[input].order;
-                    let view = view(program, bounds, port, order, keys_in_order[input]);
+                    let view = view(program, bounds, port, &streams[input], keys_in_order[input]);
                     Some((id, view, view == View::Sequence && order != Order::Total))
                 }
                 _ => None,
@@ -445,10 +445,10 @@ impl<'p> Layout<'p> {
     }
 }
 
-/// The observed view of an output: that of the bounds or the workload, else a bag.
+/// The observed view of an output: that of the bounds or the workload, else the order that its stream has.
 ///
 /// An output that is ordered by key is seen as a sequence. The queue before it reorders the elements of different keys.
-fn view(program: &Program, bounds: &Bounds, port: &str, order: Order, is_ordered_by_key: bool) -> View {
+fn view(program: &Program, bounds: &Bounds, port: &str, stream: &Stream, is_ordered_by_key: bool) -> View {
     let clauses = program.workload.iter().flat_map(|workload| &workload.clauses);
     let declared = clauses.filter_map(|clause| match clause {
         Clause::Observe { port, view } => Some((port.as_str(), *view)),
@@ -457,7 +457,13 @@ fn view(program: &Program, bounds: &Bounds, port: &str, order: Order, is_ordered
     let mut views = declared.chain(bounds.views.iter().map(|(port, view)| (port.as_str(), *view)));
     match views.rfind(|(other, _)| *other == port).map(|(_, view)| view) {
         // The text does not say which key is meant; a total order keeps the order of every key.
-        Some(View::PerKey) if order == Order::Total => View::Sequence,
+        Some(View::PerKey) if stream.order == Order::Total => View::Sequence,
+        // The sequences of several members have no common order.
+        None if stream.order == Order::Total
+            && program.location(program.family(stream.at)).kind == LocationKind::Process =>
+        {
+            View::Sequence
+        }
         Some(View::PerKey) | None if is_ordered_by_key => View::Sequence,
         Some(View::PerKey) | None => View::Bag,
         Some(view) => view,
