@@ -108,12 +108,16 @@ fn depends_on_timing(op: &Op) -> bool {
     properties(op).copies == Copies::Differ || suki_ir::ask::is_ask(op)
 }
 
-/// A sender that crashes may deliver only one of two copies of a message. So no stream is sent twice, not even where the source does
-/// that, since its readers might have changed places; and no two hops stand for one that the source has.
+/// A sender that crashes may deliver only one of two copies of a message. So no stream is sent twice, and no two hops stand for one that the
+/// source has. If the source sends a stream twice, a plan may merge the copies. It may keep both only if it is the source itself, in which
+/// each copy has its own readers: equal terms would not show that readers have changed places.
 ///
 /// A client may send copies if a lone one is harmless.
 fn messages(same: &mut Same<'_>, subset: &Subset) -> Vec<Refusal> {
     let (source, plan) = (same.source, same.plan);
+    if source.program == plan.program {
+        return Vec::new();
+    }
     let (mut hops, mut sent) = (BTreeMap::new(), BTreeMap::<TermId, Vec<OperatorId>>::new());
     for id in source.program.operator_ids() {
         let Some(ends) = ends(source, id) else { continue };
@@ -126,7 +130,7 @@ fn messages(same: &mut Same<'_>, subset: &Subset) -> Vec<Refusal> {
         copies.push(id);
         let left = hops.entry(ends).or_insert(0);
         let is_allowed = match source.program.location(ends.0).kind == LocationKind::External {
-            true => copies.len() == 1 || source.program == plan.program || are_independent(plan, subset, copies),
+            true => copies.len() == 1 || are_independent(plan, subset, copies),
             false => copies.len() == 1 && *left > 0,
         };
         if !is_allowed {

@@ -1,4 +1,5 @@
-//! Every valid program gets a plan that the checker accepts, and never one that is predicted to be slower than the program.
+//! Every valid program gets a plan that the checker accepts, and never one that is predicted to be slower than the program or faster
+//! than its bound. The checker also accepts the program itself, which is the last resort of the optimizer.
 //! A campaign checks a given number of programs, starting at a seed:
 //!
 //! `SUKI_PROGRAMS=10000 SUKI_SEED=1000 cargo test --test plans every_program -- --ignored --nocapture`
@@ -9,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use suki_cost_model::{Flush, Profile, Target};
 use suki_ir::Diagnostic;
-use suki_optimizer::{Goal, optimize};
+use suki_optimizer::{Goal, certificate_as_written, optimize};
 use suki_verification::{Permissions, check, slice};
 
 /// Programs of the short campaign.
@@ -22,6 +23,7 @@ struct Drawn {
     steps: Vec<Step>,
     is_routed: bool,
     is_retried: bool,
+    is_colocated: bool,
     flush: Flush,
 }
 
@@ -35,11 +37,13 @@ impl Drawn {
             is_routed: random.below(3) > 0,
             is_retried: random.below(8) == 0,
             flush: *random.pick(&[Flush::Each, Flush::Turn]),
+            is_colocated: random.below(4) == 0,
         }
     }
 
     fn text(&self) -> String {
-        text(&self.steps, self.is_routed, self.is_retried)
+        let colocation = if self.is_colocated { "colocate(a, b);\n" } else { "" };
+        text(&self.steps, self.is_routed, self.is_retried) + colocation
     }
 
     /// What is wrong with its plan; none where the program itself is not valid.
@@ -48,6 +52,10 @@ impl Drawn {
         let errors = diagnostics.into_iter().chain(suki_ir::check(&program));
         if errors.filter(Diagnostic::is_error).count() > 0 {
             return None;
+        }
+        if let Err(refusals) = check(&program, &program, &certificate_as_written(&program, &suki_ir::infer(&program).0))
+        {
+            return Some(Err(format!("refused as written: {}", refusals[0])));
         }
         let goal = Goal { flush: self.flush, ..Goal::default() };
         let found = match optimize(&program, &Profile::default(), target, &goal) {
@@ -60,6 +68,10 @@ impl Drawn {
             return Some(Err(format!("refused: {}\n{}", said.join("\n"), found.plan)));
         }
         let (before, after) = (found.before.throughput_per_s, found.after.throughput_per_s);
+        let bound = found.extraction.bound_throughput_per_s;
+        if after > bound {
+            return Some(Err(format!("above its bound: {after} and {bound}\n{}", found.plan)));
+        }
         let is_slower = after < before * (1.0 - SAME);
         Some(if is_slower { Err(format!("slower: {before} to {after}\n{}", found.plan)) } else { Ok(()) })
     }
@@ -120,7 +132,7 @@ fn a_long_campaign_finds_a_plan_for_every_program() {
     campaign(first..first + number("SUKI_PROGRAMS").unwrap_or(5_000));
 }
 
-/// Each row by itself is a valid program, for each of its keys.
+/// Each row by itself is a valid program, and a plan of itself.
 #[test]
 fn rows_are_valid() {
     for (row, text) in ROWS.iter().enumerate() {
@@ -129,6 +141,8 @@ fn rows_are_valid() {
         let errors: Vec<Diagnostic> =
             diagnostics.into_iter().chain(suki_ir::check(&program)).filter(Diagnostic::is_error).collect();
         assert!(errors.is_empty(), "{text}\n{errors:#?}");
+        let certificate = certificate_as_written(&program, &suki_ir::infer(&program).0);
+        assert_eq!(check(&program, &program, &certificate).err(), None, "{text}");
     }
 }
 
@@ -203,6 +217,15 @@ const PLANNED: &[(&str, &str, f64)] = &[
         "cluster m[30]; external clients;
         let asked = clients.input::<(MemberId<m>, u64)>(\"in\").demux(m);
         clients.output(\"out\", asked);",
+        1.0,
+    ),
+    (
+        "a stream is sent twice",
+        "process front; process back; external clients;
+        let asked = clients.input::<u64>(\"in\").send(front).map(|(client, n)| (client, n.to_string().parse().unwrap_or(0)));
+        let first: (ClientId, u64) = asked.send(back);
+        clients.output(\"first\", first);
+        clients.output(\"second\", asked.send(back));",
         1.0,
     ),
     (

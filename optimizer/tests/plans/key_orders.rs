@@ -97,3 +97,23 @@ fn unique_ids_are_issued_at_partitions() {
         assert!(check(&read(&change(PHOTOS)).0, &plan, &outcome.certificate).is_err(), "{key}");
     }
 }
+
+#[test]
+fn a_table_of_new_ids_is_partitioned_beside_a_timer() {
+    let gain = |key: &str| {
+        let text = r#"enum Event { Open(ClientId, u64), Close(u64), Timer } process server; external clients;
+            let opened = clients.input::<u64>("open").send(server).map(|(client, n)| Event::Open(client, n));
+            let closed = clients.input::<u64>("close").send(server).map(|(_, id)| Event::Close(id));
+            let ids: (ClientId, u64) = opened.union(closed).union(server.interval(1s).map(|_| Event::Timer)).arrival_order()
+                .scan(|| (UniqueIds::new(), std::collections::BTreeMap::<u64, u64>::new()), |state, event, out| match event {
+                    Event::Open(client, n) => { let id = state.0.next(); state.1.insert(KEY, n); out.push((client, id)); }
+                    Event::Close(id) => { state.1.remove(&id); }
+                    Event::Timer => state.1.retain(|_, age| { *age += 1; *age < 60 }),
+                });
+            clients.output("ids", ids.unordered());"#;
+        crate::support::plan::gain(&crate::support::plan::checked(&text.replace("KEY", key), 10))
+    };
+    assert!(gain("id") > 5.0);
+    // Another partition may own this entry.
+    assert!(gain("id + 1") < 2.0);
+}

@@ -175,3 +175,17 @@ fn a_scan_runs_once() {
     let outcome = planned(text, false);
     assert_eq!(count(&outcome, |op| matches!(op, Op::Scan { .. })), 1, "{}", outcome.plan);
 }
+
+/// A mark reaches the `scan` directly and through `until`, but has no result on the second path.
+#[test]
+fn a_watermark_has_no_siblings() {
+    let text = r#"process leader; cluster voters[5]; external clients;
+        #[rate(0.0001)] let marks = clients.input::<u64>("marks").send(leader).map(|(_, mark)| mark);
+        let votes = clients.input::<u64>("slots").send(leader).map(|(_, slot)| slot).broadcast(voters).send(leader);
+        let chosen = votes.quorum(#[cost_ns(2_000)] |slot| *slot, 3).until(marks, |slot| *slot);
+        clients.output("sums", chosen.union(marks).arrival_order()
+            .scan(|| 0u64, |sum, n, out| { *sum += n; out.push((ClientId::new(0), *sum)); }));"#;
+    let Outcome { plan, streams, .. } = crate::support::plan::checked(text, 20);
+    let quorum = plan.operators.iter().position(|it| matches!(it.op, Op::Quorum { .. })).expect("it stays");
+    assert!(plan.parts(streams[quorum].at) > 1, "{plan}");
+}

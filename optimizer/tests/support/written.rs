@@ -78,6 +78,19 @@ pub const ROWS: &[&str] = &[
         .key_by(|(_, add)| add.key()).arrival_order().scan(|| 0u64, |sum, (client, add), out| {
         *sum += 1; out.push((client, add.with(*sum))); }).values().send(L).map(|(_, x)| x);",
     "let N = X.arrival_order().deal(m).demux(m).send(O).map(|(_, x)| x);",
+    // One stream is sent twice, with a type that only one of its readers states.
+    "let open_# = X.map(|(client, add)| (client, add.by.to_string().parse().unwrap_or(0)));
+     let first_#: (ClientId, u64) = open_#.send(O); let N = first_#.union(open_#.send(O)).map(|(_, by)| made(0, by));",
+    "let N = X.send(O).filter(|x| is_odd(&x.1)).union(X.send(O));",
+    // A handler reads both a watermark and the results behind it.
+    "let marks_# = Y.map(|(_, add)| add.seq).send(L);
+     let agreed_# = X.map(|(_, add)| add.seq).broadcast(m).send(L).quorum(|seq| *seq, 2).until(marks_#, |seq| *seq);
+     let N = agreed_#.union(marks_#).arrival_order().scan(|| 0u64, |sum, seq, out| { *sum += seq; out.push(made(seq, *sum)); });",
+    // Requests wait under new IDs until a timer releases them.
+    "let N = X.map(|(client, add)| Event::Add(client, add)).union(L.interval(1s).map(|_| Event::Beat)).arrival_order()
+        .scan(|| (UniqueIds::new(), std::collections::BTreeMap::<u64, (ClientId, Add)>::new()), |state, event, out| match event {
+            Event::Add(client, add) => { let id = state.0.next(); state.1.insert(id, (client, add)); }
+            Event::Beat => { out.extend(state.1.values().cloned()); state.1.clear(); } }).unordered();",
     // Keyed streams that are sent.
     "let N = X.key_by(K).arrival_order().scan(|| 0u64, |sum, (client, add), out| {
         *sum += add.by; out.push((client, add.with(*sum))); }).send(O).scan(|| 0u64, |sum, (client, add), out| {

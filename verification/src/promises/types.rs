@@ -65,6 +65,10 @@ impl Compared<'_> {
         for id in plan.view.program.operator_ids() {
             let (operator, ty) = (plan.view.program.operator(id), plan.element(id));
             let originals = source.members(plan.classes[id.index()]);
+            let has_same_context = || plan.context(&[id], &planned) == source.context(originals, &written);
+            let is_open = |original: &OperatorId| {
+                !is_determined(source.element(*original)) && source.element(*original).agrees(ty)
+            };
             let reason = match originals.first() {
                 _ if operator.op.kind() == Kind::Move && operator.annotation.is_none() => continue,
                 None if operator.annotation.is_some() => "has an annotation that the source does not have".to_string(),
@@ -72,11 +76,13 @@ impl Compared<'_> {
                     "is not an operator of the source, and its result type depends on its readers".to_string()
                 }
                 None => continue,
+                // If a plan merges two copies of a stream, the annotation of one also informs the readers of the other.
+                Some(_) if originals.iter().all(is_open) && has_same_context() => continue,
                 Some(original) if originals.iter().all(|original| !is_same_type(source.element(*original), ty)) => {
                     format!("yields `{ty}`, but `{}` in the source", source.element(*original))
                 }
                 Some(_) if is_determined(ty) || operator.op == Op::Union => continue,
-                Some(_) if plan.context(&[id], &planned) == source.context(originals, &written) => continue,
+                Some(_) if has_same_context() => continue,
                 Some(_) => "has different readers or annotations, which determine its type".to_string(),
             };
             refusals.push(plan.refusal(id, reason));

@@ -374,7 +374,9 @@ fn has_key_by_cases(items: &Items, accesses: &[Access], decided: &mut Vec<Value>
         let inner = if matches!(value, Value::Tuple(_) | Value::Made(..)) { value.parts() } else { Vec::new() };
         inner.into_iter().flat_map(parts).chain([value]).collect()
     }
-    let mut candidates = accesses.iter().flat_map(|access| parts(&access.entry.value));
+    // Entries that all have a new ID belong to the partition that issues it, so any key will do for them, such as the element.
+    let element = Value::Element;
+    let mut candidates = accesses.iter().flat_map(|access| parts(&access.entry.value)).chain([&element]);
     let is_common = |all: Accesses| candidates.any(|key| all.are_separated_by(key).is_ok());
     if accesses.is_empty() || Accesses::new(items, accesses.to_vec()).is_ok_and(is_common) {
         return true;

@@ -17,7 +17,7 @@ use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;
 use suki_ir::check::operators_that_free;
 use suki_ir::guarantees::{self, Results};
-use suki_ir::{Kind, Op, OperatorId, Order, Shape, TickId};
+use suki_ir::{Kind, Op, Operator, OperatorId, Order, Shape, TickId};
 
 type Operators = FxHashSet<OperatorId>;
 
@@ -93,6 +93,11 @@ impl Siblings {
     }
 }
 
+/// Returns the inputs whose elements may cause results of an operator. A watermark causes none.
+fn causes(operator: &Operator) -> &[OperatorId] {
+    &operator.inputs[..operator.inputs.len() - usize::from(super::combiner::has_watermark(&operator.op))]
+}
+
 struct Paths<'a> {
     source: Source<'a>,
     readers: Vec<Vec<OperatorId>>,
@@ -107,13 +112,11 @@ struct Paths<'a> {
 impl<'a> Paths<'a> {
     /// Prepares the paths of a program, without their observers.
     fn of(source: Source<'a>) -> Self {
-        Self {
-            source,
-            readers: source.program.consumers(),
-            observers: Operators::default(),
-            frees: OnceCell::new(),
-            meetings: RefCell::default(),
+        let mut readers = source.program.consumers();
+        for (id, readers) in source.program.operator_ids().zip(&mut readers) {
+            readers.retain(|reader| causes(source.program.operator(*reader)).contains(&id));
         }
+        Self { source, readers, observers: Operators::default(), frees: OnceCell::new(), meetings: RefCell::default() }
     }
 
     /// Returns the streams on the paths from `branches` to `ends`.
@@ -181,9 +184,9 @@ impl<'a> Paths<'a> {
         self.source.streams[id.index()].shape
     }
 
-    /// Returns the inputs of an operator that are at its own location.
+    /// Returns the [`causes`] of an operator that are at its own location.
     fn inputs(&self, id: OperatorId) -> Vec<OperatorId> {
-        if self.op(id).kind() == Kind::Hop { Vec::new() } else { self.source.program.operator(id).inputs.clone() }
+        if self.op(id).kind() == Kind::Hop { Vec::new() } else { causes(self.source.program.operator(id)).to_vec() }
     }
 
     fn upstream(&self, from: impl IntoIterator<Item = OperatorId>) -> Operators {

@@ -88,6 +88,8 @@ pub const ROWS: &[Row] = &[
     passes("N = X.persist_to(\"log_#\").inspect(|x| format!(\"{x:?}\"));").keeps_order(),
     passes("w_# = Y.map(|x| x.0); let N = X.broadcast(m).send(L).quorum(|x| x, 2).until(w_#, |x| x.0);"),
     pairs("w_# = Y.map(|x| x.0); let N = X.join(Y).until(w_#, |x| *x).map(|x| (x.1.0, x.1.1));"),
+    pairs("w_# = Y.send(L); let N = X.join(X).until(w_#.map(|x| x.0), |x| *x).map(|x| x.1).union(w_#).arrival_order().HISTORY;").orders(),
+    passes("N = X.send(O).union(X.send(O));"),
     reads("N = X.send(O).map(|x| (x.1, x.0)).map(|x| (x.0, (x.1 + 1) % 4));").keeps_order(),
     reads("N = L.interval(1s).map(|_| (7, 7));").orders(),
     reads("N = L.random(1s).map(|x| (x, 1));"),

@@ -54,6 +54,16 @@ fn is_value(graph: &Graph<'_>, id: OperatorId) -> bool {
     matches!(shape(graph, id), Shape::Singleton | Shape::Optional)
 }
 
+/// Lists the local inputs whose elements may cause results of an operator. A watermark causes none.
+fn causes(graph: &Graph<'_>, id: OperatorId) -> impl Iterator<Item = OperatorId> {
+    graph.local_inputs(id).take(graph.inputs(id).len() - usize::from(graph.flow(id).has_watermark()))
+}
+
+/// Lists the local readers in which the elements of a stream may cause results.
+fn data_readers(graph: &Graph<'_>, id: OperatorId) -> impl Iterator<Item = OperatorId> {
+    graph.local_readers(id).filter(move |reader| causes(graph, *reader).any(|input| input == id))
+}
+
 /// Returns the readers that get the siblings of a stream together.
 fn next(source: &Graph<'_>, id: OperatorId) -> Vec<OperatorId> {
     let keeps = |reader: &OperatorId| match source.flow(*reader) {
@@ -61,7 +71,7 @@ fn next(source: &Graph<'_>, id: OperatorId) -> Vec<OperatorId> {
         Flow::Log | Flow::Output | Flow::Move => false,
         _ => source.op(*reader).name() != "defer_tick",
     };
-    source.local_readers(id).filter(keeps).collect()
+    data_readers(source, id).filter(keeps).collect()
 }
 
 /// Returns whether an operator enters a tick whose results depend on its batches, or chooses the order of a `scan`.
@@ -252,11 +262,11 @@ impl Compared<'_, '_> {
         let Self { source, plan, classes, .. } = self;
         let end = *planned.first()?;
         let upstream = |graph: &Graph<'_>, ends: &Operators| {
-            reached(ends.iter().flat_map(|end| graph.local_inputs(*end)), |id| graph.local_inputs(id))
+            reached(ends.iter().flat_map(|end| causes(graph, *end)), |id| causes(graph, id))
         };
         let (on_paths, before) = (upstream(source, written), upstream(plan, planned));
         let is_copy = |id: OperatorId| classes.are_equal_bags(origin, id);
-        let onward = |id| plan.local_readers(id).filter(|id| before.contains(id) || planned.contains(id));
+        let onward = |id| data_readers(plan, id).filter(|id| before.contains(id) || planned.contains(id));
         // A fork may be moved before its paths part.
         let starts = |id: &OperatorId| is_copy(*id) && (!is_fork || onward(*id).any(|reader| !is_copy(reader)));
         let starts: Vec<OperatorId> = before.iter().copied().filter(starts).collect();
