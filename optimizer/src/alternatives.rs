@@ -286,6 +286,20 @@ pub fn throughputs_under(
 /// As [`optimize`](crate::optimize()).
 pub fn estimates_within<const N: usize>(
     budgets: [u32; N],
+    given: (&Program, &Profile, &Target),
+    goal: &Goal,
+) -> Result<[Option<Estimate>; N], Failure> {
+    estimates_near(None, budgets, given, goal)
+}
+
+/// Predicts like [`estimates_within`]. If there are many ways of fusing locations, it tries only that of the `known` plan, and none.
+///
+/// # Errors
+/// As [`optimize`](crate::optimize()).
+#[doc(hidden)]
+pub fn estimates_near<const N: usize>(
+    known: Option<&Program>,
+    budgets: [u32; N],
     (program, profile, target): (&Program, &Profile, &Target),
     goal: &Goal,
 ) -> Result<[Option<Estimate>; N], Failure> {
@@ -293,7 +307,12 @@ pub fn estimates_within<const N: usize>(
     let report = |index: usize, estimate| found.borrow_mut()[index] = Some(estimate);
     let goal = Goal { machines_max: budgets.into_iter().max(), ..goal.clone() };
     let target = Target { machines_max: None, ..target.clone() };
-    plan((program, profile, &target), &goal, Purpose::Budgets { budgets: &budgets, report: &report }, &mut |_| Ok(()))?;
+    let fused = known.map(|plan| {
+        let of_roots = plan.groups(AffinityKind::Fuse).into_iter().filter(|group| plan.family(group[0]) == group[0]);
+        of_roots.fold(Vec::new(), |groups, group| crate::groupings::joined(&groups, &group))
+    });
+    let purpose = Purpose::Budgets { budgets: &budgets, fused: fused.as_deref(), report: &report };
+    plan((program, profile, &target), &goal, purpose, &mut |_| Ok(()))?;
     Ok(found.into_inner())
 }
 

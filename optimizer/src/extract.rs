@@ -32,6 +32,7 @@ mod undivided;
 mod undoable_tally;
 
 use crate::goal::{Constraints, Interrupt};
+use crate::limits::LABELS_MAX;
 use crate::problem::{Plan, Problem};
 use crate::relaxation::Relaxation;
 use crate::score::Score;
@@ -90,7 +91,7 @@ impl Extracted {
 #[allow(deprecated, reason = "it fills the fields of released versions")]
 pub fn extract(relaxation: &Relaxation, task: &Task) -> Option<Extracted> {
     use crate::bound_checker::{Case, Claim, Proof};
-    let Staircase { steps, bounds, has_withheld, ended, .. } = Staircase::of(relaxation, task, true)?;
+    let Staircase { steps, bounds, has_withheld, ended, .. } = Staircase::of(relaxation, task, LABELS_MAX, true)?;
     let (constraints, budget) = (&task.constraints, relaxation.problem.machines.instances_max.into());
     let chosen = choose(steps.iter(), constraints, |step| Some((steps[step].found.score.clone(), ())))?;
     let (shape, bound) = (&steps[chosen.position].found.shape, bounds.figure(constraints, budget));

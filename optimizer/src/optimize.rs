@@ -138,7 +138,8 @@ pub(crate) enum Purpose<'a> {
     /// The throughput under each of `lifted` is passed to `report` with its index, if it reaches `per_s_min`.
     Obstacles { lifted: &'a [Conditions], per_s_min: f64, report: &'a dyn Fn(usize, f64) },
     /// The estimate of the best plan within each of `budgets` is passed to `report` with its index, if there is such a plan.
-    Budgets { budgets: &'a [u32], report: &'a dyn Fn(usize, Estimate) },
+    /// If there are many ways of fusing locations, only `fused` and the way without fusion are searched.
+    Budgets { budgets: &'a [u32], fused: Option<&'a [Vec<LocationId>]>, report: &'a dyn Fn(usize, Estimate) },
     /// The saturated e-graph is passed to the function, and not searched.
     Inspect(&'a dyn Fn(&Saturated)),
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use suki_cost_model::{Estimate, Profile, Target, operators_of_lets};
 use suki_ir::{Fact, LocationId, LocationKind, Op, Program};
-use suki_optimizer::alternatives::estimates_within;
+use suki_optimizer::alternatives::estimates_near;
 use suki_optimizer::{Failure, Goal, Interrupt, Objection, Outcome, are_separated, optimize_checked};
 use suki_rewrites::{Distribution, Layouts};
 use suki_verification::{Permissions, Refusal, Side, Site, slice_with_layouts};
@@ -117,9 +117,9 @@ impl Request {
     }
 
     /// Predicts the performance of the best plans for two other machine budgets, without checking these plans.
-    pub(crate) fn estimates_within(&self, budgets: [u32; 2]) -> [Option<Estimate>; 2] {
+    pub(crate) fn estimates_near(&self, known: &Program, budgets: [u32; 2]) -> [Option<Estimate>; 2] {
         let Options { profile, target, goal, .. } = self.options();
-        estimates_within(budgets, (&self.program, profile, target), &self.timed(goal)).unwrap_or_default()
+        estimates_near(Some(known), budgets, (&self.program, profile, target), &self.timed(goal)).unwrap_or_default()
     }
 
     /// Returns `goal` with the time limit of the options, which starts now.

@@ -124,7 +124,9 @@ impl<'a> Scope<'a> {
         for site in own {
             let here = &problem.sites[*site];
             let next = streams.len() as u32;
-            let fills = problem.ways(*site).filter(|way| mask.allows(*way));
+            // A disabled way needs its own site. As an alternative, it would seem to fill that site at no cost.
+            let fills =
+                problem.ways(*site).filter(|way| mask.allows(*way) && !problem.strong_needs(*way).contains(site));
             let half = |way| if partition.sender(problem, *site, way).is_some() { Half::Receiving } else { Half::Both };
             let fills = fills.map(|way| Fill { site: *site, way, half: half(way) });
             let alternatives = scope.alternatives(context, partition, fills);

@@ -5,7 +5,6 @@ use super::sweep::{Scored, sweep};
 use super::undivided::Undivided;
 use crate::bound::{Effort, Resources};
 use crate::goal::{Constraints, Objective};
-use crate::limits::LABELS_MAX;
 use crate::problem::Problem;
 use crate::relaxation::Relaxation;
 use crate::score::{Rank, Score};
@@ -119,9 +118,8 @@ impl Bounds {
 impl Staircase {
     /// Finds the steps up to the problem's budget. Returns `None` if no plan fits.
     ///
-    /// Without `tightens`, the bounds are only those that the search needs itself.
-    pub fn of(relaxation: &Relaxation, task: &Task, tightens: bool) -> Option<Self> {
-        let mut labels_max = LABELS_MAX;
+    /// The first sweep has `labels_max` labels in each domain. Without `tightens`, the bounds are only those that the search needs itself.
+    pub fn of(relaxation: &Relaxation, task: &Task, mut labels_max: usize, tightens: bool) -> Option<Self> {
         // Cuts alone give a fair plan quickly, in case the time limit ends the dynamic program.
         let quick = task.interrupt.and_then(|_| sweep(relaxation, task, 0, false));
         let (mut staircase, mut may_improve) = sweep(relaxation, task, labels_max, tightens)?;

@@ -11,6 +11,9 @@ use crate::score::Score;
 use suki_ir::LocationId;
 use suki_rewrites::language::condition::Conditions;
 
+/// The number of ways of fusing locations up to which all are searched again for other budgets.
+const REPEATED_FUSIONS_MAX: usize = 8;
+
 impl Planner<'_> {
     /// Returns the outcome if the purpose of the search needs no plan. Otherwise removes the `fusions` that it does not need.
     pub(super) fn without_plan(
@@ -21,7 +24,10 @@ impl Planner<'_> {
     ) -> Result<Option<Outcome>, Failure> {
         match self.purpose {
             Purpose::Inspect(inspect) => inspect(&self.saturated),
-            Purpose::Budgets { budgets, report } => {
+            Purpose::Budgets { budgets, fused, report } => {
+                if let Some(fused) = fused.filter(|_| fusions.len() > REPEATED_FUSIONS_MAX) {
+                    fusions.retain(|groups| groups.is_empty() || groups == fused);
+                }
                 let found = self.search(fusions);
                 for (index, budget) in budgets.iter().enumerate() {
                     let best = |found| self.best_within(found, self.machines_max.min(*budget), written).ok();

@@ -13,7 +13,7 @@ use crate::extract::Task;
 use crate::extract::staircase::{Bounds, Staircase, Step};
 use crate::goal::{Constraints, Objective};
 use crate::helpers::configure_hosts;
-use crate::limits::{GAIN_MIN, THROUGHPUT_MAX};
+use crate::limits::{GAIN_MIN, LABELS_MAX, THROUGHPUT_MAX};
 use crate::problem::{HostId, Id as _, Plan, Problem, Source};
 use crate::relaxation::Relaxation;
 use crate::saturate::Saturated;
@@ -29,12 +29,29 @@ use suki_rewrites::decode::{Decoded, Draft, Layout, decode_around};
 
 /// The weights of sending and receiving relative to computing, for targets whose network may be the bottleneck.
 const NETWORK_WEIGHTS: [(f64, f64); 5] = [(0.0, 0.0), (2.0, 0.0), (0.0, 2.0), (64.0, 0.0), (0.0, 64.0)];
+/// The size of the largest group of colocated locations for which every grouping gets [`LABELS_MAX`] labels.
+const FUSED_FULL_MAX: usize = 3;
+/// The number of labels for the wide domains of a larger group.
+const FUSED_LABELS_MAX: usize = 32;
 
 /// The groups of locations that share their root processes, and those that share their helpers too.
 pub(super) struct Grouping<'a> {
     fused: &'a [Vec<LocationId>],
     helpers: Vec<Vec<LocationId>>,
     traffic: Rc<Traffic>,
+}
+
+impl Grouping<'_> {
+    /// Returns the number of labels for each domain, if this is a grouping of one of `fusions`.
+    ///
+    /// Fused locations with separate helpers form one domain, whose placements multiply with each location. Where many may be fused,
+    /// the dynamic program therefore gives up early, and the sweep solves the locations one by one.
+    fn labels_max(&self, fusions: &[Vec<Vec<LocationId>>]) -> usize {
+        let has_own_helpers = |at: &&LocationId| !self.helpers.iter().any(|group| group[1..].contains(at));
+        let is_wide = self.fused.iter().any(|group| group.iter().filter(has_own_helpers).count() >= FUSED_FULL_MAX);
+        let has_many = fusions.iter().flatten().any(|group| group.len() > FUSED_FULL_MAX);
+        if is_wide && has_many { FUSED_LABELS_MAX } else { LABELS_MAX }
+    }
 }
 
 /// One way of fusing locations, as a problem.
@@ -102,12 +119,14 @@ impl Planner<'_> {
         for grouping in self.groupings(fusions) {
             let weights = &NETWORK_WEIGHTS
                 [..if self.network_may_be_bottleneck(&grouping.traffic) { NETWORK_WEIGHTS.len() } else { 1 }];
+            let labels_max = grouping.labels_max(fusions);
             let mut tightest: Option<Bounds> = None;
             for (sends, receives) in weights.iter().copied() {
                 let network = NetworkWeights { sends, receives };
                 let fusion = Rc::new(self.fusion(&grouping, network));
                 for constraints in unlimited.iter().chain([&constraints]) {
-                    let search = |relaxation: &Relaxation, task: &Task| Staircase::of(relaxation, task, tightens);
+                    let search =
+                        |relaxation: &Relaxation, task: &Task| Staircase::of(relaxation, task, labels_max, tightens);
                     let Some(mut found) = self.solve(&fusion, constraints, search) else { continue };
                     let numbered = self.with_numbered_helpers((&grouping, network, &fusion), &found, constraints);
                     if !numbered.is_empty() {

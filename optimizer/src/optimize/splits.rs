@@ -24,7 +24,7 @@ pub(super) fn best(
     search: &Search<'_>,
     check: &mut Check<'_>,
 ) -> Planned {
-    if let Purpose::Budgets { budgets, report } = purpose {
+    if let Purpose::Budgets { budgets, fused, report } = purpose {
         let best = RefCell::new(vec![None; budgets.len()]);
         let report = |index: usize, found: Estimate| {
             if best.borrow()[index].as_ref().is_none_or(|known| is_better(goal, &found, known)) {
@@ -32,7 +32,7 @@ pub(super) fn best(
                 report(index, found);
             }
         };
-        let purpose = Purpose::Budgets { budgets, report: &report };
+        let purpose = Purpose::Budgets { budgets, fused, report: &report };
         let planned = search(source, purpose, check);
         split.iter().for_each(|program| drop(search(program, purpose, check)));
         return planned;

@@ -9,6 +9,7 @@
 use super::{Load, Sizing, Tally, cores_ns, instances};
 use crate::problem::{HostId, IdVec, Problem};
 use suki_cost_model::KeySpread;
+use suki_ir::limits::MEMBERS_MAX;
 
 /// The relative error up to which a load fits its limit.
 const SLACK: f64 = 1e-12;
@@ -57,7 +58,7 @@ impl Tally {
         instances_max: u64,
     ) -> Option<Sizing> {
         let processes_max = instances_max.saturating_add(Sizing::savings_max(problem, members));
-        let parts_max = u32::try_from(processes_max).unwrap_or(u32::MAX);
+        let parts_max = processes_max.min(MEMBERS_MAX) as u32;
         while instances(&parts, members) <= processes_max {
             let loads = self.loads(problem, &parts, limit_ns / problem.machines.share);
             let mut grows = false;

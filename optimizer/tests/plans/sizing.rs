@@ -1,9 +1,10 @@
 //! Numbers of partitions, with few keys and with fused or aligned helpers.
 //!
 //! Each program is planned for a range of budgets. The plans are then priced again with other numbers of partitions, by the cost
-//! model alone. No such variant may exceed the bound of a budget that it fits.
+//! model alone. No such variant may exceed the bound of a budget that it fits, or beat that budget's plan by more than the manual allows.
 
-use crate::support::{EXAMPLES, example, read};
+use crate::support::random::Random;
+use crate::support::{EXAMPLES, example, generate, read};
 use suki_cost_model::{Estimate, Flush, Profile, Target, estimate};
 use suki_ir::{AffinityKind, Fact, LocationId, LocationKind, Op, Program, barrier};
 use suki_optimizer::{Failure, Goal, Outcome, optimize};
@@ -54,20 +55,22 @@ fn scale_signals(plan: &mut Program, at: LocationId, count: u32) {
     }
 }
 
+/// Returns `plan` with `count` partitions for the helpers of one `process`.
+fn with_parts(plan: &Program, process: &[LocationId], count: u32) -> Program {
+    let mut plan = plan.clone();
+    for at in process {
+        scale_signals(&mut plan, *at, count);
+        let of = plan.family(*at);
+        plan.locations[at.index()].kind = LocationKind::Helper { of, parts: count };
+    }
+    plan
+}
+
 /// Returns `plan` with each combination of `counts` for its partitioned helpers. Fused helpers keep equal counts.
 fn resized(plan: &Program, counts: &[u32]) -> Vec<Program> {
     let processes = suki_ir::dataflow::processes(plan).into_iter().filter(|process| plan.parts(process[0]) > 1);
     processes.fold(vec![plan.clone()], |plans, process| {
-        let with = |plan: &Program, count: u32| {
-            let mut plan = plan.clone();
-            for at in &process {
-                scale_signals(&mut plan, *at, count);
-                let of = plan.family(*at);
-                plan.locations[at.index()].kind = LocationKind::Helper { of, parts: count };
-            }
-            plan
-        };
-        plans.iter().flat_map(|plan| counts.iter().map(|count| with(plan, *count))).collect()
+        plans.iter().flat_map(|plan| counts.iter().map(|count| with_parts(plan, &process, *count))).collect()
     })
 }
 
@@ -181,4 +184,93 @@ fn colocated_examples_stay_below_their_bounds() {
         }
     }
     assert!(fusable >= 6, "{fusable} examples have several locations");
+}
+
+/// Returns a chain of filters, each at its own location. Neighbors may share a process.
+fn colocated_filters(stages: usize) -> String {
+    let mut text = String::from("process p0; external clients; let s0 = clients.input::<u64>(\"in\").send(p0);");
+    for (last, stage) in (0..).zip(1..=stages) {
+        text += &format!(
+            "process p{stage}; #[selectivity(0.5)] let s{stage} = s{last}.send(p{stage}).filter(|(_, n)| *n != {stage});"
+        );
+        text.extend((last > 0).then(|| format!("colocate(p{last}, p{stage});")));
+    }
+    text + &format!("clients.output(\"out\", s{stages});")
+}
+
+#[test]
+fn colocated_filters_stay_below_their_bounds() {
+    check_bounds("filters", &read(&colocated_filters(3)).0, [5, 8, 12], &[2, 3, 6]);
+}
+
+#[test]
+fn a_helper_has_no_more_partitions_than_the_language_allows() {
+    let plan = plan(&read(&example("echo")).0, 20_000).expect("a plan").plan;
+    assert!(plan.location_ids().any(|at| plan.parts(at) > 9_000));
+    assert_eq!(read(&plan.to_string()).0, plan);
+}
+
+/// Removes one partition after another from `plan`, each time where that costs least, and returns the plans on the way.
+fn reductions(plan: Program) -> impl Iterator<Item = (Estimate, Program)> {
+    std::iter::successors(Some((price(&plan), plan)), |(_, plan)| {
+        let processes = suki_ir::dataflow::processes(plan).into_iter().filter(|process| plan.parts(process[0]) > 2);
+        let smaller = processes.map(|process| with_parts(plan, &process, plan.parts(process[0]) - 1));
+        smaller
+            .map(|plan| (price(&plan), plan))
+            .max_by(|one, other| one.0.throughput_per_s.total_cmp(&other.0.throughput_per_s))
+    })
+}
+
+/// Lists the budgets whose plan loses more against the reduced plan of a larger budget than `book/src/choosing.md` allows.
+fn beaten_budgets(name: &str, text: &str) -> Vec<String> {
+    let program = read(text).0;
+    let plans = Vec::from_iter([6, 9, 12, 16, 20, 40].into_iter().filter_map(|budget| plan(&program, budget).ok()));
+    let reduced = Vec::from_iter(
+        plans.iter().flat_map(|it| reductions(it.plan.clone()).map(|(found, _)| (it.machines_max, found))),
+    );
+    let beaten = plans.iter().filter_map(|Outcome { plan, after, machines_max, extraction, .. }| {
+        let gain_max: f64 = match crate::support::plan::helpers(plan).is_empty() {
+            true if plan.operators.iter().any(|it| matches!(it.op, Op::Demux { .. })) => 1.5,
+            true => 1.25,
+            false => 1.0 / 0.93,
+        };
+        let fitting = reduced.iter().filter(|(_, found)| found.machines <= u64::from(*machines_max));
+        let (budget, best) =
+            fitting.max_by(|one, other| one.1.throughput_per_s.total_cmp(&other.1.throughput_per_s))?;
+        let (gain, bound) = (best.throughput_per_s / after.throughput_per_s, extraction.bound / after.throughput_per_s);
+        (gain > gain_max.min(bound) * (1.0 + 1e-3)).then(|| {
+            format!("{name} with {machines_max}: the plan for {budget} gains {gain:.3}x, and the bound is {bound:.3}x")
+        })
+    });
+    beaten.collect()
+}
+
+fn check_generated_budgets(seeds: std::ops::Range<u64>) {
+    let beaten = seeds.flat_map(|seed| {
+        let text = generate::program(&mut Random::of(seed), 4) + if seed % 3 == 0 { "colocate(a, b);" } else { "" };
+        let beaten = beaten_budgets(&format!("seed {seed}"), &text);
+        (!beaten.is_empty()).then(|| format!("{}\n{text}\n", beaten.join("\n")))
+    });
+    let beaten = String::from_iter(beaten);
+    assert!(beaten.is_empty(), "{beaten}");
+}
+
+#[test]
+fn reduced_plans_of_larger_budgets_gain_little() {
+    check_generated_budgets(0..2);
+    assert_eq!(beaten_budgets("filters", &colocated_filters(2)), [""; 0]);
+}
+
+#[test]
+#[ignore = "slow: plans many or large programs"]
+fn reduced_plans_of_larger_budgets_gain_little_for_many_programs() {
+    check_generated_budgets(2..80);
+}
+
+#[test]
+#[ignore = "slow: plans many or large programs"]
+fn reduced_plans_of_larger_budgets_gain_little_for_the_examples() {
+    let names = EXAMPLES.into_iter().chain(["documents", "multipaxos"]);
+    let beaten = Vec::from_iter(names.flat_map(|name| beaten_budgets(name, &example(name))));
+    assert!(beaten.is_empty(), "{beaten:#?}");
 }
