@@ -1,9 +1,9 @@
 //! Presents the progress and the errors of `suki-supervisor` on the terminal.
 
 use crate::problem::{Exit, Problem};
+pub use crate::report::words::quoted;
 use crate::ui::Ui;
 use std::cell::RefCell;
-use std::path::Path;
 use suki_supervisor::backup::Failure;
 use suki_supervisor::{Context, Error, Outlook, Progress, RunDirectory, StopSignal};
 
@@ -14,13 +14,6 @@ const FENCED: i32 = 4;
 pub const ADOPT_REJOIN: &str = "declare the cluster as `#[rejoin] #[slots(7)] #[durable]` (in Rust: `rejoin, slots = 7, durable`) with \
                                 the same size, and upgrade with `suki-opt migrate DIR --to FILE --live` or `suki-opt upgrade DIR FILE`, \
                                 or deploy it again. That keeps the state, and works while a member is lost. See \"Runbook\" in the manual";
-
-/// Quotes an argument for a shell.
-pub fn quoted(argument: impl AsRef<Path>) -> String {
-    let text = argument.as_ref().display().to_string();
-    let is_plain = text.chars().all(|it| it.is_ascii_alphanumeric() || "/._-".contains(it));
-    if is_plain { text } else { format!("'{}'", text.replace('\'', "'\\''")) }
-}
 
 /// Returns the advice for a `member` that is lost, or else failing. `service` are the arguments that name its service.
 pub fn member_advice(service: &str, member: &str, can_rejoin: bool, is_lost: bool) -> String {

@@ -1,10 +1,11 @@
 //! Suggested changes as edits of a program's text, which are checked and planned before they are shown.
 
-use super::statement;
+use super::suggestion::{parts, statement};
 use serde::Serialize;
+use similar::TextDiff;
 use std::ops::Range;
 use suki_driver::CheckedPlan;
-use suki_ir::{OperatorId, Program, Sources};
+use suki_ir::{OperatorId, Program, SourceFile, Sources};
 use suki_optimizer::alternatives::{Alternative, Change};
 
 /// The attribute that makes clients send to one address.
@@ -44,10 +45,7 @@ pub enum Edited {
 
 /// Writes `alternative` into the `sources` of a plan's program, and checks and plans the result.
 pub fn try_edits(plan: &CheckedPlan, sources: &Sources, alternative: &Alternative) -> Edited {
-    let changes = match &alternative.change {
-        Change::Together { changes } => changes.as_slice(),
-        one => std::slice::from_ref(one),
-    };
+    let changes = parts(&alternative.change);
     // The spans of the plan's source may be those of an earlier text, which differs in its comments.
     let ops = |program: &Program| Vec::from_iter(program.operators.iter().map(|operator| operator.op.clone()));
     let Some(program) = read_edited(sources, &[]).filter(|it| ops(it) == ops(plan.source())) else {
@@ -55,6 +53,13 @@ pub fn try_edits(plan: &CheckedPlan, sources: &Sources, alternative: &Alternativ
     };
     if plan.goal().fixed_addresses && changes.iter().any(|change| matches!(change, Change::Routed { .. })) {
         return Edited::Untried;
+    }
+    // Only one use of the flow has been analyzed.
+    if changes
+        .iter()
+        .any(|it| matches!(it, Change::Unordered { operator } if copies(&program, sources, *operator).count() > 1))
+    {
+        return Edited::Refuted;
     }
     let mut result = Edited::Untried;
     // An attribute such as `#[selectivity]` describes the last operator of its statement, so `unordered()` may need a new one.
@@ -71,8 +76,18 @@ pub fn try_edits(plan: &CheckedPlan, sources: &Sources, alternative: &Alternativ
     result
 }
 
+/// Lists the operators that an edit of `id` changes: there is one for each use of its flow.
+pub(super) fn copies(program: &Program, sources: &Sources, id: OperatorId) -> impl Iterator<Item = OperatorId> {
+    let place = |id: OperatorId| {
+        let operator = program.operator(id);
+        sources.locate(operator.span).map(|(file, span)| (&file.name, span.start, span.end, operator.op.name()))
+    };
+    let own = place(id);
+    program.operator_ids().filter(move |other| *other == id || own.is_some() && place(*other) == own)
+}
+
 /// Returns the edits for one change. With `adds_statements`, an `unordered()` at the end of a `let` gets its own statement.
-fn edits(program: &Program, sources: &Sources, change: &Change, adds_statements: bool) -> Option<Vec<Edit>> {
+pub(super) fn edits(program: &Program, sources: &Sources, change: &Change, adds_statements: bool) -> Option<Vec<Edit>> {
     let (Change::Routed { operator, .. } | Change::Balanced { operator } | Change::Unordered { operator }) = *change
     else {
         return None;
@@ -137,12 +152,25 @@ pub(super) fn read_edited(sources: &Sources, edits: &[Edit]) -> Option<Program> 
     (!reading.diagnostics.iter().any(suki_ir::Diagnostic::is_error)).then_some(reading.program)
 }
 
+/// Returns `edits` as a unified diff, which is empty if there are none.
+pub fn unified_diff(sources: &Sources, edits: &[Edit]) -> String {
+    let of_file = |file: &SourceFile| {
+        // `patch` ends a name at the first space, unless a tab follows the name.
+        let name = if file.name.contains(' ') { format!("{}\t", file.name) } else { file.name.clone() };
+        let edited = apply(&file.name, &file.text, edits).0;
+        TextDiff::from_lines(&file.text, &edited).unified_diff().context_radius(1).header(&name, &name).to_string()
+    };
+    sources.files().iter().map(of_file).collect()
+}
+
 /// Lists the lines that `edits` change or add.
 pub fn edited_lines(sources: &Sources, edits: &[Edit]) -> Vec<EditedLine> {
     let mut lines = Vec::new();
     for file in sources.files() {
         let (text, positions) = apply(&file.name, &file.text, edits);
-        lines.extend(positions.into_iter().map(|position| {
+        // The removal of a whole line leaves no line to show.
+        let is_visible = |it: &Range<usize>| !it.is_empty() || !text[it.end..].starts_with(['\n', '\r']);
+        lines.extend(positions.into_iter().filter(is_visible).map(|position| {
             // A new statement begins with a line break, so the end of an edit is on the line that matters.
             let index = text[..position.end].matches('\n').count();
             let line = text.lines().nth(index).unwrap_or_default().trim();

@@ -1,6 +1,7 @@
 //! The cases and fields that keep a handler from being split.
 
 use std::collections::BTreeSet;
+use suki_driver::reliance::Reliance;
 use suki_driver::{CheckedPlan, CostedProgram};
 use suki_ir::handler_part::SplitRule;
 use suki_ir::{OperatorId, Program};
@@ -29,6 +30,10 @@ pub fn obstacle(plan: &CheckedPlan, scan: OperatorId) -> Option<(String, String)
         && SplitRule::ALL.iter().any(can_move)
     {
         let (cause, fix) = match obstacle {
+            StreamObstacle::Results if Reliance::of(program, &source.streams).order_of(scan).is_some() => (
+                "a later operator relies on the order of the results",
+                "their receivers would have to tolerate any order",
+            ),
             StreamObstacle::Results => (
                 "the order of the results may be observed",
                 "add `.unordered()` after the `scan` if that order does not matter",

@@ -1,4 +1,4 @@
-//! The obstacles of a plan in words: where each one is, its cause, and a change that removes it.
+//! The obstacles of a plan in words: where each one is, its cause, and the condition that a plan needs there.
 
 use super::{expression, handlers, obstacles, words};
 use serde::Serialize;
@@ -6,6 +6,7 @@ use std::cell::LazyCell;
 use std::fmt;
 use suki_cost_model::Bound;
 use suki_driver::explain::{self, Cause, NewClosure};
+use suki_driver::reliance::Reliance;
 use suki_driver::{CheckedPlan, CostedProgram};
 use suki_ir::compare::twins;
 use suki_ir::connectors::written_name;
@@ -30,7 +31,7 @@ pub struct Limit {
     pub line: Option<usize>,
     /// The cause, which names the operator and its statement.
     pub cause: String,
-    /// A change that the author can make. It has not been planned, so it has no gain.
+    /// The condition that a plan needs, or a change that may meet it. It has not been planned, so it promises no gain.
     pub fix: String,
 }
 
@@ -157,11 +158,15 @@ impl<'a> Writer<'a> {
             Some(Unknown { expression, reason, fix }) if expression == self.op(operator).name() => {
                 return self.at(id, format!("{named} {reason}"), fix);
             }
-            Some(detail) => return self.at_expression(operator, &detail),
+            Some(detail) => return self.with_counter(operator, self.at_expression(operator, &detail)),
             None => {}
         }
         let (reason, fix) = match cause {
             Cause::Rejected(Rejection::Order { observer }) => return self.order(operator, observer),
+            Cause::Rejected(Rejection::Gaps) => {
+                let (reason, fix) = in_words(cause);
+                return self.at(id, format!("{named} {reason}"), self.order_use(operator).unwrap_or(fix.into()));
+            }
             Cause::Rejected(Rejection::OpaqueType) => return self.opaque(operator),
             Cause::Rejected(Rejection::Promise(condition)) => {
                 let (promise, fix) = words::condition(condition);
@@ -173,6 +178,23 @@ impl<'a> Writer<'a> {
             cause => in_words(cause),
         };
         self.at(id, format!("{named} {reason}"), fix)
+    }
+
+    /// Mentions `UniqueIds` in the help for a `scan`, if it has a counter whose order and density are not used.
+    fn with_counter(&self, scan: OperatorId, mut limit: Limit) -> Limit {
+        let counters = Reliance::of(self.plan.source(), &CostedProgram::source(self.plan).streams).identifiers();
+        if let Some((counter, _)) = counters.iter().find(|(_, issuer)| *issuer == scan) {
+            limit.fix +=
+                &format!("; if `{}` counts IDs that need only be unique, it can be a `UniqueIds`", counter.field);
+        }
+        limit
+    }
+
+    /// Explains why the order of `reader`'s input must stay, if the program relies on it.
+    fn order_use(&self, reader: OperatorId) -> Option<String> {
+        let found =
+            Reliance::of(self.plan.source(), &CostedProgram::source(self.plan).streams).order_into(reader, &[])?;
+        Some(format!("do not discard this order while {} {}", self.named(found.operator), found.reason))
     }
 
     fn order(&self, stream: OperatorId, observer: OperatorId) -> Limit {
@@ -192,7 +214,9 @@ impl<'a> Writer<'a> {
             _ => ("reads", format!("{discard} if that order does not matter")),
         };
         let cause = format!("{} {verb} the results of {} as one sequence", self.named(observer), self.named(stream));
-        self.at(Some(observer), cause, fix)
+        let needed = (!matches!(op.kind(), Kind::Ordered) && suki_ir::key_order::key(op).is_none())
+            .then(|| self.order_use(observer));
+        self.at(Some(observer), cause, needed.flatten().unwrap_or(fix))
     }
 
     fn opaque(&self, id: OperatorId) -> Limit {

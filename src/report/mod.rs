@@ -20,4 +20,4 @@ pub use explanation::{Explanation, RunnerUp};
 pub use front::Front;
 pub use limit::Limit;
 pub use plan::{Figures, Kind, Location, Report};
-pub use suggestion::{Suggestion, statement};
+pub use suggestion::Suggestion;

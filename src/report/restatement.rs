@@ -1,21 +1,19 @@
 //! Edits with which an author can require less: IDs that are only unique, order by key, or no order.
 //!
 //! Several such edits often help only together. The search therefore begins with the strongest edit at every place, and then weakens or
-//! removes each one as long as the plan keeps its throughput. Every text that it considers is checked and planned.
+//! removes each one as long as the plan keeps its throughput. Every text that it considers is checked and planned. An edit that
+//! gives up something on which the program visibly relies is never considered.
 
 mod counters;
 mod orders;
 
 use super::edits::{Edit, read_edited};
+use suki_driver::reliance::Reliance;
 use suki_driver::{CheckedPlan, explain};
 use suki_ir::Sources;
 use suki_optimizer::Objective;
 use suki_optimizer::limits::GAIN_TOLD_MIN;
 
-/// The largest program for which edits are searched.
-const OPERATORS_MAX: usize = 60;
-/// The largest number of places that are tried. Each takes up to two plans.
-const PLACES_MAX: usize = 10;
 /// The share of the best throughput that a weaker edit must keep.
 pub const THROUGHPUT_SHARE_MIN: f64 = 0.8;
 
@@ -31,26 +29,17 @@ pub struct Restatement {
 
 /// Returns the weakest edits that raise the throughput of a plan about as much as the strongest, with that throughput.
 pub fn weakest(plan: &CheckedPlan, sources: &Sources) -> Option<(Vec<Restatement>, f64)> {
-    let is_worthwhile = plan.goal().objective == Objective::Throughput && !explain::obstacles(plan).is_empty();
-    let program = read_edited(sources, &[]).filter(|it| is_worthwhile && it.operators.len() <= OPERATORS_MAX)?;
-    let edits =
-        |chosen: &[Option<&Restatement>]| Vec::from_iter(chosen.iter().flatten().flat_map(|it| it.edits.clone()));
-    let counters = counters::all(sources);
-    // The keys of a scan are known only without its counters. These edits change no operator.
-    let with_ids = read_edited(sources, &edits(&Vec::from_iter(counters.iter().map(Some))));
-    let orders = orders::all(&program, with_ids.as_ref().unwrap_or(&program), sources);
-    // The edits of each place, from the weakest to the strongest.
-    let mut places = Vec::from_iter(counters.into_iter().map(|counter| vec![counter]).chain(orders));
-    places.iter_mut().for_each(|place| place.retain(|it| read_edited(sources, &it.edits).is_some()));
-    places.retain(|place| !place.is_empty());
-    places.truncate(PLACES_MAX);
-
+    let trials_max = explain::trials_max(plan);
+    (plan.goal().objective == Objective::Throughput && trials_max > 1).then_some(())?;
+    // The first trial has all places, and each edit takes at most one more.
+    let places = places(sources, trials_max - 1)?;
     let per_s = |chosen: &[Option<&Restatement>]| {
-        let planned = suki_driver::plan(&read_edited(sources, &edits(chosen))?, plan.options()).ok()?;
+        let edits = Some(edits(chosen.iter().flatten().copied())).filter(|edits| !edits.is_empty())?;
+        let planned = suki_driver::plan(&read_edited(sources, &edits)?, plan.options()).ok()?;
         Some(planned.after().throughput_per_s).filter(|per_s| *per_s >= plan.after().throughput_per_s * GAIN_TOLD_MIN)
     };
     let mut chosen = Vec::from_iter(places.iter().map(|place| place.last()));
-    let best = (!places.is_empty()).then(|| per_s(&chosen))??;
+    let best = per_s(&chosen)?;
     let mut reached = best;
     for (position, place) in places.iter().enumerate().rev() {
         for weaker in std::iter::once(None).chain(place[..place.len() - 1].iter().map(Some)) {
@@ -62,4 +51,32 @@ pub fn weakest(plan: &CheckedPlan, sources: &Sources) -> Option<(Vec<Restatement
         }
     }
     Some((chosen.into_iter().flatten().cloned().collect(), reached))
+}
+
+/// Lists the edits of each place, from the weakest to the strongest. The strongest of all places together pass the checks.
+fn places(sources: &Sources, edits_max: usize) -> Option<Vec<Vec<Restatement>>> {
+    let program = read_edited(sources, &[])?;
+    let streams = suki_ir::infer(&program).0;
+    let reliance = Reliance::of(&program, &streams);
+    let counters = reliance.identifiers().into_iter().filter_map(|(it, _)| counters::replace(&program, sources, &it));
+    let counters = Vec::from_iter(counters.filter(|it| read_edited(sources, &it.edits).is_some()));
+    // The keys of a scan are known only without its counters. These edits change no operator.
+    let with_ids = if counters.is_empty() { program.clone() } else { read_edited(sources, &edits(&counters))? };
+    let orders = orders::all((&program, &streams, &reliance), &with_ids, sources);
+    let mut places = Vec::from_iter(counters.into_iter().map(|counter| vec![counter]));
+    let first_order = places.len();
+    for mut place in orders {
+        let strongest = edits(places.iter().filter_map(|place| place.last()));
+        place.retain(|it| read_edited(sources, &[&strongest[..], &it.edits[..]].concat()).is_some());
+        places.extend((!place.is_empty()).then_some(place));
+    }
+    // The edits of single channels go first, because that of a scan's results can replace several of them.
+    while places.iter().map(Vec::len).sum::<usize>() > edits_max {
+        places.remove(first_order.min(places.len() - 1));
+    }
+    Some(places)
+}
+
+pub fn edits<'a>(all: impl IntoIterator<Item = &'a Restatement>) -> Vec<Edit> {
+    all.into_iter().flat_map(|it| it.edits.clone()).collect()
 }

@@ -1,6 +1,6 @@
 //! Changes that would allow more, with what to write or to say for each.
 
-use super::edits::{Edit, Edited, EditedLine, edited_lines, try_edits};
+use super::edits::{Edit, Edited, EditedLine, edited_lines, try_edits, unified_diff};
 use super::{obstacles, restatement, words};
 use serde::Serialize;
 use std::collections::BTreeSet;
@@ -9,6 +9,9 @@ use suki_ir::connectors::written_name;
 use suki_ir::{Op, OperatorId, Program, Sources};
 use suki_optimizer::alternatives::{Alternative, Change};
 use suki_rewrites::language::condition::Condition;
+
+/// The gain from which an edit is a better suggestion than twice as many machines.
+const EDIT_GAIN_MIN: f64 = 1.25;
 
 /// A change with what it would bring.
 #[derive(Debug, Serialize)]
@@ -22,6 +25,10 @@ pub struct Suggestion {
     pub how: String,
     /// The changed lines of the source. It is empty if the change is no edit, or the program has no text.
     pub lines: Vec<EditedLine>,
+    /// The same edit as a unified diff; null if there are no `lines`.
+    pub diff: Option<String>,
+    /// The command that tests the edited program; null unless the edit weakens a guarantee.
+    pub test: Option<String>,
     /// The edits that produce these lines.
     #[serde(skip)]
     pub edits: Vec<Edit>,
@@ -41,7 +48,11 @@ impl Suggestion {
         alternative: Option<Alternative>,
     ) -> Option<Self> {
         let restated = Self::restatement(plan, sources);
-        let is_better = |it: &Alternative| restated.as_ref().is_none_or(|restated| !restated.supersedes(it));
+        let is_better = |it: &Alternative| match &restated {
+            Some(restated) if matches!(it.change, Change::Machines { .. }) => restated.alternative.gain < EDIT_GAIN_MIN,
+            Some(restated) => !restated.supersedes(it),
+            None => true,
+        };
         let alternative = alternative.filter(is_better).and_then(|it| Self::of(plan, sources, it));
         let gain = |it: &Self| it.alternative.gain;
         restated.into_iter().chain(alternative).max_by(|one, other| gain(one).total_cmp(&gain(other)))
@@ -53,13 +64,15 @@ impl Suggestion {
         let (all, throughput_per_s) = restatement::weakest(plan, &sources)?;
         let (change, gain) =
             (Change::Together { changes: Vec::new() }, throughput_per_s / plan.after().throughput_per_s);
-        let edits = Vec::from_iter(all.iter().flat_map(|it| it.edits.clone()));
+        let edits = restatement::edits(&all);
         let how = Vec::from_iter(BTreeSet::from_iter(all.iter().map(|it| it.how.clone())));
         Some(Self {
             alternative: Alternative { change, throughput_per_s, gain },
             words: Vec::from_iter(all.into_iter().map(|it| it.words)).join("; "),
             how: in_a_row(&how),
             lines: edited_lines(&sources, &edits),
+            diff: Some(unified_diff(&sources, &edits)),
+            test: Some(test_command(&sources)),
             edits,
             operator: Some(()),
             port: Some(()),
@@ -68,12 +81,7 @@ impl Suggestion {
 
     /// Returns whether `other` only discards orders, for little more gain than this restatement has.
     pub fn supersedes(&self, other: &Alternative) -> bool {
-        let changes = if let Change::Together { changes } = &other.change {
-            changes
-        } else {
-            std::slice::from_ref(&other.change)
-        };
-        changes.iter().all(|change| matches!(change, Change::Unordered { .. }))
+        parts(&other.change).iter().all(|change| matches!(change, Change::Unordered { .. }))
             && self.alternative.gain >= other.gain * restatement::THROUGHPUT_SHARE_MIN
     }
 
@@ -85,8 +93,14 @@ impl Suggestion {
         );
         let tried =
             is_statement.then(sources).flatten().map(|sources| (try_edits(plan, &sources, &alternative), sources));
-        let (lines, edits) = match tried {
-            Some((Edited::Confirmed(edits), sources)) => (edited_lines(&sources, &edits), edits),
+        let weakens = parts(&alternative.change).iter().any(|change| matches!(change, Change::Unordered { .. }));
+        let (lines, diff, test, edits) = match tried {
+            Some((Edited::Confirmed(edits), sources)) => (
+                edited_lines(&sources, &edits),
+                Some(unified_diff(&sources, &edits)),
+                weakens.then(|| test_command(&sources)),
+                edits,
+            ),
             Some((Edited::Refuted, _)) => return None,
             Some((Edited::Untried, _)) | None => Default::default(),
         };
@@ -95,7 +109,7 @@ impl Suggestion {
         let is_of_operator =
             is_of_input || matches!(alternative.change, Change::Balanced { .. } | Change::Unordered { .. });
         let (operator, port) = ((!is_of_operator).then_some(()), (!is_of_input).then_some(()));
-        Some(Self { alternative, words, how, lines, edits, operator, port })
+        Some(Self { alternative, words, how, lines, diff, test, edits, operator, port })
     }
 }
 
@@ -149,10 +163,7 @@ fn statements(plan: &CheckedPlan, changes: &[Change]) -> (String, String) {
             }
             Change::Unordered { operator } => {
                 let (of, name) = (statement(program, *operator), written_name(&program.operator(*operator).op));
-                let mut promise = format!("the output order of `{name}` does not matter");
-                if suki_rewrites::encode(program, &suki_ir::infer(program).0).carries_siblings(*operator) {
-                    promise += ", and a tick or scan may see only some results of one element";
-                }
+                let promise = unordered_promise(program, *operator);
                 if !promises.contains(&promise) {
                     promises.push(promise);
                 }
@@ -178,6 +189,27 @@ fn statements(plan: &CheckedPlan, changes: &[Change]) -> (String, String) {
         );
     }
     (promises.join("; "), lines.join("; "))
+}
+
+/// Describes what the author gives up with an `unordered()` after `operator`.
+pub(super) fn unordered_promise(program: &Program, operator: OperatorId) -> String {
+    let mut promise = format!("the output order of `{}` does not matter", written_name(&program.operator(operator).op));
+    if suki_rewrites::encode(program, &suki_ir::infer(program).0).carries_siblings(operator) {
+        promise += ", and a tick or scan may see only some results of one element";
+    }
+    promise
+}
+
+/// Returns the command that tests the program of `sources`.
+fn test_command(sources: &Sources) -> String {
+    // Standard input has no name to give to another command.
+    let file = sources.files().first().filter(|file| !file.name.starts_with('<'));
+    format!("suki-opt simulate {}", file.map_or("FILE".into(), |file| words::quoted(&file.name)))
+}
+
+/// Lists the single changes of which `change` consists.
+pub(super) fn parts(change: &Change) -> &[Change] {
+    if let Change::Together { changes } = change { changes } else { std::slice::from_ref(change) }
 }
 
 /// How the statement begins that an operator stands in.

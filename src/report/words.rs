@@ -165,6 +165,13 @@ pub fn uses(rules: &[RuleUse]) -> Vec<(&'static str, usize)> {
     uses
 }
 
+/// Quotes an argument for a shell.
+pub fn quoted(argument: impl AsRef<std::path::Path>) -> String {
+    let text = argument.as_ref().display().to_string();
+    let is_plain = text.chars().all(|it| it.is_ascii_alphanumeric() || "/._-".contains(it));
+    if is_plain { text } else { format!("'{}'", text.replace('\'', "'\\''")) }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

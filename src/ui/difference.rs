@@ -3,9 +3,11 @@
 use super::paint::Paint;
 use crate::text::Text;
 use serde_json::json;
+use similar::{Algorithm, ChangeTag, capture_diff_slices_deadline};
+use std::time::{Duration, Instant};
 
-/// Lines of a text beyond which the difference is not looked for line by line.
-const LINES_COMPARED_MAX: usize = 4_000;
+/// The time after which a longer difference than the shortest one is accepted.
+const SEARCH_TIME_MAX: Duration = Duration::from_secs(2);
 /// Equal lines shown around what differs.
 const CONTEXT_LINES: usize = 2;
 
@@ -66,46 +68,13 @@ pub fn object(source: &Text, formatted: &str) -> String {
 /// The shortest way from one text to the other, in lines.
 fn edits<'a>(old: &'a str, new: &'a str) -> Vec<Edit<'a>> {
     let (old, new): (Vec<&str>, Vec<&str>) = (old.lines().collect(), new.lines().collect());
-    let same_start = old.iter().zip(&new).take_while(|(a, b)| a == b).count();
-    let (old_rest, new_rest) = (&old[same_start..], &new[same_start..]);
-    let same_end = old_rest.iter().rev().zip(new_rest.iter().rev()).take_while(|(a, b)| a == b).count();
-    let (old_rest, end) = old_rest.split_at(old_rest.len() - same_end);
-    let new_rest = &new_rest[..new_rest.len() - same_end];
-    let mut edits: Vec<Edit> = old[..same_start].iter().map(|line| Edit::Both(line)).collect();
-    if old_rest.len().max(new_rest.len()) > LINES_COMPARED_MAX {
-        edits.extend(old_rest.iter().map(|line| Edit::Old(line)));
-        edits.extend(new_rest.iter().map(|line| Edit::New(line)));
-    } else {
-        edits.extend(middle(old_rest, new_rest));
-    }
-    edits.extend(end.iter().map(|line| Edit::Both(line)));
-    edits
-}
-
-/// By the longest common subsequence.
-fn middle<'a>(old: &[&'a str], new: &[&'a str]) -> Vec<Edit<'a>> {
-    // `common[i][j]`: the length for what follows line i of the old and line j of the new text.
-    let mut common = vec![vec![0u16; new.len() + 1]; old.len() + 1];
-    for i in (0..old.len()).rev() {
-        for j in (0..new.len()).rev() {
-            common[i][j] =
-                if old[i] == new[j] { common[i + 1][j + 1] + 1 } else { common[i + 1][j].max(common[i][j + 1]) };
-        }
-    }
-    let (mut i, mut j, mut edits) = (0, 0, Vec::new());
-    while i < old.len() || j < new.len() {
-        if i < old.len() && j < new.len() && old[i] == new[j] {
-            edits.push(Edit::Both(old[i]));
-            (i, j) = (i + 1, j + 1);
-        } else if j == new.len() || (i < old.len() && common[i + 1][j] >= common[i][j + 1]) {
-            edits.push(Edit::Old(old[i]));
-            i += 1;
-        } else {
-            edits.push(Edit::New(new[j]));
-            j += 1;
-        }
-    }
-    edits
+    let steps = capture_diff_slices_deadline(Algorithm::Myers, &old, &new, Some(Instant::now() + SEARCH_TIME_MAX));
+    let edits = steps.iter().flat_map(|step| step.iter_changes(&old, &new)).map(|change| match change.tag() {
+        ChangeTag::Equal => Edit::Both(change.value()),
+        ChangeTag::Delete => Edit::Old(change.value()),
+        ChangeTag::Insert => Edit::New(change.value()),
+    });
+    edits.collect()
 }
 
 #[cfg(test)]

@@ -21,7 +21,7 @@ const OPERATOR_CHARACTERS_MAX: usize = 32;
 const STATEMENT_CHARACTERS_MAX: usize = 20;
 /// Characters of the list of partitioning keys.
 const KEYS_CHARACTERS_MAX: usize = 24;
-/// Lines of the page, unless its locations and advice alone need more.
+/// Lines of the page, without its diff, unless its locations and advice alone need more.
 const LINES_MAX: usize = 25;
 
 /// A plan and the report on it.
@@ -65,6 +65,8 @@ fn page(planned: &CheckedPlan, report: &Report, verbose: bool, paint: Paint) -> 
     if page.lines().count() < LINES_MAX || report.refused.as_ref().is_none_or(|step| step.lines.is_empty()) {
         let _ = writeln!(page, "{}", paint.faint(&closing(planned, report)));
     }
+    // The diff is neither indented nor colored, so that `patch` can read the whole page.
+    page.extend(report.refused.iter().filter_map(|step| Some(format!("\n{}", step.diff.as_ref()?))));
     page
 }
 
@@ -371,20 +373,19 @@ fn costliest(report: &Report) -> Option<(&'static str, String)> {
 fn advice(report: &Report) -> Vec<(&'static str, String)> {
     // An edit that has been planned replaces the general advice.
     let rows = if report.refused.as_ref().is_some_and(|step| !step.lines.is_empty()) { 1 } else { 2 };
-    let obstacle =
-        report.obstacle.iter().flat_map(|limit| [("obstacle", limit.to_string()), ("help", limit.fix.clone())]);
+    let obstacle = report
+        .obstacle
+        .iter()
+        .flat_map(|limit| [("obstacle", limit.to_string()), ("help", format!("not planned: {}", limit.fix))]);
     let obstacle = obstacle.take(rows);
     let suggestion = report.refused.iter().map(|step| {
         ("suggestion", format!("a further {:.2}x with {}: {}", step.alternative.gain, step.how, step.words))
     });
     let rows = |(name, text): (&'static str, String)| labelled(name, wrapped(&text));
-    // Source lines are not wrapped, so that they can be copied.
-    let lines = report.refused.iter().flat_map(|step| &step.lines);
-    let edits = lines.map(|it| {
-        let file = if it.file == report.program { String::new() } else { format!("{}:", it.file) };
-        ("edit", format!("{file}{}: {}", it.line, it.text))
-    });
-    obstacle.chain(suggestion).flat_map(rows).chain(edits).collect()
+    // A command is not wrapped, so that it can be copied.
+    let test =
+        report.refused.iter().filter_map(|step| Some(("test", format!("after the patch: {}", step.test.as_ref()?))));
+    obstacle.chain(suggestion).flat_map(rows).chain(test).collect()
 }
 
 /// Breaks a text at spaces into lines of at most [`REASON_CHARACTERS_MAX`] characters. A longer word has its own line.

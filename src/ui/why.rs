@@ -140,8 +140,7 @@ fn suggestions(page: &mut String, suggestions: &[Suggestion], none: &str) {
     flush_left(&mut table);
     for (row, suggestion) in table.lines().zip(suggestions) {
         page.push_str(&format!("  {}\n", row.trim_end()));
-        for edited in &suggestion.lines {
-            page.push_str(&format!("      {}:{}: {}\n", edited.file, edited.line, edited.text));
-        }
+        page.extend(suggestion.test.iter().map(|test| format!("      test after the patch: {test}\n")));
+        page.extend(suggestion.diff.as_deref());
     }
 }

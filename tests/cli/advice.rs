@@ -4,7 +4,7 @@ use crate::support::{scratch, suki_opt};
 use serde_json::Value;
 
 /// A table by key. Tests put an obstacle in place of a part of it.
-const TABLE: &str = r#"use std::collections::BTreeMap;
+pub const TABLE: &str = r#"use std::collections::BTreeMap;
 process server; process archive; external clients;
 let requests = clients.input::<u64>("requests").send(server);
 let replies: (ClientId, u64) = requests.arrival_order()
@@ -18,14 +18,14 @@ clients.output("replies", replies.unordered());
 /// A limit that rare events change, which only a barrier can share.
 const QUOTA: &str = include_str!("../../optimizer/tests/programs/quota.ir");
 
-fn summary(name: &str, text: &str, flags: &[&str]) -> String {
+pub fn summary(name: &str, text: &str, flags: &[&str]) -> String {
     let file = scratch(&format!("advice_{name}.ir"), text).display().to_string();
     let run = suki_opt(&[&[file.as_str()], flags].concat());
     assert_eq!(run.code, 0, "{}", run.stderr);
     run.stdout
 }
 
-fn report(name: &str, text: &str) -> Value {
+pub fn report(name: &str, text: &str) -> Value {
     serde_json::from_str(&summary(name, text, &["--message-format", "json"])).expect("it is JSON")
 }
 
@@ -57,7 +57,7 @@ fn a_handler_that_stays_whole_is_told_the_events_and_fields() {
 #[test]
 fn a_shared_counter_is_blamed_on_its_line() {
     let change = ["out.push", "state.0 += 1; out.push"];
-    check("counter", TABLE, change, "state.0 += 1", ["`state.0` may change a value", "make it an accumulator"]);
+    check("counter", TABLE, change, "state.0 += 1", ["`state.0` may change a value", "accumulators"]);
 }
 
 #[test]
@@ -384,34 +384,4 @@ fn siblings_are_blamed_and_the_advice_names_what_it_gives_up() {
         summary.contains("does not matter, and a tick or scan may see only some results of one element"),
         "{summary}"
     );
-}
-
-/// Returns `text` with the lines of its suggestion, and the suggested throughput. The edits add only lines that start with `added`.
-fn follow_suggestion(name: &str, text: &str, added: &str) -> (String, f64) {
-    let suggestion = &report(name, text)["refused"];
-    let mut lines: Vec<&str> = text.lines().collect();
-    for edited in suggestion["lines"].as_array().unwrap_or_else(|| panic!("{suggestion}")) {
-        let (index, new) =
-            (edited["line"].as_u64().expect("a line") as usize - 1, edited["text"].as_str().expect("a text"));
-        if new.starts_with(added) { lines.insert(index, new) } else { lines[index] = new }
-    }
-    (lines.join("\n"), suggestion["throughput_per_s"].as_f64().expect("it is finite"))
-}
-
-/// With `#[selectivity]`, the `scan` must stay the last operator of its statement.
-#[test]
-fn the_suggested_lines_compile_and_bring_their_gain() {
-    let ordered = TABLE.replace(".unordered()", "");
-    for (name, text) in
-        [("lines", ordered.clone()), ("statement", ordered.replace("let replies", "#[selectivity(1.0)]\nlet replies"))]
-    {
-        let (edited, per_s) = follow_suggestion(name, &text, "let replies:");
-        let followed = report(name, &edited);
-        assert!(
-            followed["gain"].as_f64() > Some(8.0)
-                && followed["after"]["throughput_per_s"].as_f64() >= Some(0.95 * per_s),
-            "{edited}"
-        );
-        assert!(summary(name, &text, &[]).contains("replies.unordered());\n"), "the page shows the line");
-    }
 }

@@ -15,6 +15,7 @@ mod certificates;
 mod diff;
 mod early_refusals;
 mod editors;
+mod edits;
 mod egraph_picture;
 mod errors;
 mod fmt;

@@ -268,6 +268,8 @@ fn a_page_fits_a_screen() {
     for (name, ..) in EXAMPLES {
         let path = root().join(format!("tests/golden/{name}.plan"));
         let page = std::fs::read_to_string(path).expect("it is what is printed");
+        // The diff of a suggestion follows the summary.
+        let page = page.split("\n--- ").next().unwrap_or_default();
         assert!(page.lines().count() <= 25, "{page}");
         assert!(page.lines().all(|line| line.chars().count() <= 110), "{page}");
     }

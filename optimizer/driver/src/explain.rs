@@ -3,6 +3,7 @@
 pub use crate::new_closure::{NewClosure, new_closure};
 use crate::obstacle::is_at_bottleneck;
 pub use crate::obstacle::{Cause, Obstacle, obstacles, scales};
+use crate::reliance::Reliance;
 pub use crate::unreadable::{Unreadable, barrier_obstacles, combiner_obstacles, unreadable};
 use crate::{CheckedPlan, CostedProgram, Options, parallel};
 use serde::Serialize;
@@ -11,15 +12,17 @@ use suki_ir::compare::twins;
 use suki_ir::view::Picture;
 use suki_ir::{Kind, LocationId, LocationKind, OperatorId, Program};
 use suki_optimizer::alternatives::{
-    Alternative, Change, alternative, colocations, facts, laws, settings, statements, throughputs_under,
+    Alternative, Change, alternative, colocations, facts, laws, settings, throughputs_under,
 };
 use suki_optimizer::{Objective, Stop};
 use suki_rewrites::language::condition::{Condition, Conditions};
 
 /// The smallest gain that is worth reporting.
 const GAIN_MIN: f64 = 1.02;
-/// The number of operators beyond which [`next_step`] tries no changes of the program itself.
-const OPERATORS_MAX: usize = 40;
+/// The work of one search for edits: the e-nodes of all programs that it plans.
+const TRIAL_NODES_MAX: usize = 40_000;
+/// The number of e-nodes that a trial counts for at least, because reading and checking a program is work too.
+const TRIAL_NODES_MIN: usize = 1_000;
 /// The number of operators beyond which [`changes_that_gain`] and [`conditions_that_bind`] skip unpromising changes.
 const EXHAUSTIVE_OPERATORS_MAX: usize = 100;
 /// The rate per unit of workload from which a channel of a large program is worth changing.
@@ -160,7 +163,7 @@ pub fn costliest_operator(plan: &CheckedPlan, costed: &CostedProgram<'_>) -> Opt
 pub fn changes_that_gain(plan: &CheckedPlan) -> Vec<Alternative> {
     let source = plan.source();
     let is_large = source.operators.len() > EXHAUSTIVE_OPERATORS_MAX;
-    let (mut stated, colocated) = if is_large { promising(plan) } else { (statements(source), colocations(source)) };
+    let (mut stated, colocated) = if is_large { promising(plan) } else { (statements(plan), colocations(source)) };
     let together = fewest_that_gain(plan, stated.clone());
     if is_large && stated.len() <= STATEMENTS_MAX && together.is_none() {
         stated.clear();
@@ -170,6 +173,22 @@ pub fn changes_that_gain(plan: &CheckedPlan) -> Vec<Alternative> {
     found
 }
 
+/// Returns the number of edited programs that one search for edits may plan.
+#[doc(hidden)]
+pub fn trials_max(plan: &CheckedPlan) -> usize {
+    TRIAL_NODES_MAX / plan.outcome().egraph.nodes.max(TRIAL_NODES_MIN)
+}
+
+/// Lists the declarations that the author could add, except those that discard an order on which the program relies.
+fn statements(plan: &CheckedPlan) -> Vec<Change> {
+    let source = CostedProgram::source(plan);
+    let reliance = std::cell::LazyCell::new(|| Reliance::of(plan.source(), &source.streams));
+    let mut changes = suki_optimizer::alternatives::statements(plan.source());
+    changes
+        .retain(|change| !matches!(change, Change::Unordered { operator } if reliance.order_of(*operator).is_some()));
+    changes
+}
+
 /// Lists the declarations and the colocations that could relieve the bottleneck.
 fn promising(plan: &CheckedPlan) -> (Vec<Change>, Vec<Change>) {
     let (program, source) = (plan.source(), CostedProgram::source(plan));
@@ -177,7 +196,7 @@ fn promising(plan: &CheckedPlan) -> (Vec<Change>, Vec<Change>) {
     let is_busy_hop =
         |id: &OperatorId| program.operator(*id).op.kind() == Kind::Hop && source.rates.of(*id).total >= BUSY_RATE_MIN;
     // Without an obstacle, no order and no address keeps work at the bottleneck.
-    let mut stated = if obstacles(plan).is_empty() { facts(program) } else { statements(program) };
+    let mut stated = if obstacles(plan).is_empty() { facts(program) } else { statements(plan) };
     stated.retain(|change| match change {
         Change::Balanced { operator } => is_busy_hop(operator) && is_at_bottleneck(plan, name(*operator)),
         _ => true,
@@ -264,7 +283,7 @@ fn add(found: &mut Vec<Alternative>, more: Option<Alternative>) {
 ///
 /// Returns `None` if they gain nothing or are too many to try.
 pub fn statements_that_gain(plan: &CheckedPlan) -> Option<Alternative> {
-    fewest_that_gain(plan, statements(plan.source()))
+    fewest_that_gain(plan, statements(plan))
 }
 
 fn fewest_that_gain(plan: &CheckedPlan, mut changes: Vec<Change>) -> Option<Alternative> {
@@ -305,13 +324,13 @@ pub fn next_step(plan: &CheckedPlan) -> Option<Alternative> {
     if operators > BUDGET_OPERATORS_MAX {
         return None;
     }
-    let is_large = operators > OPERATORS_MAX;
     let tried = settings(plan.goal(), plan.outcome().machines_max).into_iter();
     let tried = tried.filter(|change| plan.uses_budget() || !matches!(change, Change::Machines { .. }));
     let (last, first): (Vec<_>, Vec<_>) = tried.partition(|change| *change == Change::FlushTurn);
     let mut found = gains(plan, first);
-    if !is_large {
-        add(&mut found, statements_that_gain(plan));
+    let stated = statements(plan);
+    if stated.len() < trials_max(plan) {
+        add(&mut found, fewest_that_gain(plan, stated));
     }
     if found.is_empty() {
         found = gains(plan, last);

@@ -18,6 +18,8 @@ mod parallel;
 mod placed;
 mod plan;
 mod regions;
+#[doc(hidden)]
+pub mod reliance;
 mod request;
 mod unreadable;
 

@@ -1,154 +1,182 @@
 //! Edits that replace a counter by `UniqueIds`.
 //!
-//! A counter is a field of type `u64` that one statement increments, and that is read only directly before it or later in its block. The
-//! checks of a program do not see all errors in Rust, so every mention of the field must have one of these forms.
+//! [`Reliance`](suki_driver::reliance::Reliance) decides which counters qualify. This module only finds their syntax: a field of type `u64`
+//! that one statement increments, and that is read only before or only after it in its block. The checks of a program do not see all
+//! errors in Rust, so every mention of the field must have one of these forms.
 
 use super::Restatement;
 use crate::report::edits::Edit;
+use std::collections::BTreeSet;
 use std::ops::Range;
+use suki_driver::reliance::Counter;
 use suki_ir::unique_ids::TYPE;
-use suki_ir::{SourceFile, Sources};
+use suki_ir::{Program, Sources};
+use syn::punctuated::Punctuated;
+use syn::spanned::Spanned;
+use syn::visit::{self, Visit};
+use syn::{BinOp, Block, Expr, Member, Stmt, Token};
 
-const INCREMENT: &str = " += 1;";
-
-/// Lists the edits for the counters in the first file.
-pub(super) fn all(sources: &Sources) -> Vec<Restatement> {
-    let file = sources.files().first().filter(|file| !file.text.contains(&format!("struct {TYPE}")));
-    let increments =
-        file.into_iter().flat_map(|file| file.text.match_indices(INCREMENT).map(move |(end, _)| (file, end)));
-    increments.filter_map(|(file, end)| replace(file, end)).collect()
-}
-
-fn is_word(letter: char) -> bool {
-    letter.is_alphanumeric() || letter == '_'
-}
-
-/// Lists the places at which `text` has `pattern`, other than within a longer name.
-fn find(text: &str, pattern: &str) -> Vec<Range<usize>> {
-    let all = text.match_indices(pattern).map(|(start, _)| start..start + pattern.len());
-    let continues = |at: &Range<usize>| {
-        pattern.starts_with(is_word) && text[..at.start].ends_with(is_word) || text[at.end..].starts_with(is_word)
-    };
-    all.filter(|at| !continues(at)).collect()
-}
-
-/// Returns the end of the block in which `start` lies.
-fn end_of_block(text: &str, start: usize) -> usize {
-    let mut depth = 0;
-    let closes = |letter: char| {
-        depth += i32::from(letter == '{') - i32::from(letter == '}');
-        depth < 0
-    };
-    text[start..].find(closes).map_or(text.len(), |end| start + end)
-}
-
-/// Returns the word before the braces that enclose `position`, and their contents.
-fn enclosing(text: &str, position: usize) -> (&str, &str) {
-    let mut depth = 0;
-    let opens = |letter: char| {
-        depth += i32::from(letter == '}') - i32::from(letter == '{');
-        depth < 0
-    };
-    let start = text[..position].rfind(opens).unwrap_or(0);
-    let name = text[..start].trim_end().rsplit(|letter| !is_word(letter)).next().unwrap_or("");
-    (name, &text[start..end_of_block(text, position)])
-}
-
-/// Returns whether the number at `place` is assigned, compared or computed with. An ID is only copied.
-fn is_operand(text: &str, place: &Range<usize>) -> bool {
-    let (before, after) = (text[..place.start].trim_end(), text[place.end..].trim_start());
-    after.starts_with(['+', '-', '*', '/', '%', '<', '>', '=', '!'])
-        || before.ends_with(['+', '-', '*', '/', '%', '<'])
-        || ["==", "!=", "<=", ">=", " >"].iter().any(|operator| before.ends_with(operator))
-}
-
-/// Returns the edits for the counter whose place ends at `end`, where it is incremented.
-fn replace(file: &SourceFile, end: usize) -> Option<Restatement> {
-    let text = file.text.as_str();
-    let start = text[..end].trim_end_matches(|letter| is_word(letter) || letter == '.').len();
-    let (place, after) = (&text[start..end], end + INCREMENT.len());
-    let (_, field) = place.rsplit_once('.')?;
-    // Messages may have a field with the same name, but the state has tables too.
-    let mut declarations = find(text, &format!("{field}: u64"));
-    let count = declarations.len();
-    declarations.retain(|at| count == 1 || enclosing(text, at.start).1.contains("Map<"));
-    let [declaration] = &declarations[..] else { return None };
-    let is_of_state =
-        |at: &Range<usize>| [enclosing(text, declaration.start).0, "Self"].contains(&enclosing(text, at.start).0);
-    let edit = |bytes: Range<usize>, new: String| Edit { file: file.name.clone(), bytes, text: new };
-    let mut edits = vec![edit(declaration.clone(), format!("{field}: {TYPE}"))];
-    let initial = ["0", "1"].iter().flat_map(|number| find(text, &format!("{field}: {number}")));
-    edits.extend(initial.filter(is_of_state).map(|bytes| edit(bytes, format!("{field}: {TYPE}::new()"))));
-    if find(text, &format!("{field}:")).into_iter().filter(is_of_state).count() != edits.len() {
-        return None;
-    }
-
-    let (reads, read) = (find(text, place), format!("= {place};"));
-    let later = Vec::from_iter(reads.iter().filter(|at| (after..end_of_block(text, after)).contains(&at.start)));
-    let is_copy_type = text[..declaration.start].rsplit_once("struct ").is_some_and(|(before, _)| {
-        before.rsplit(['}', ';']).next().is_some_and(|attributes| !find(attributes, "Copy").is_empty())
-    });
-    if is_copy_type || later.iter().any(|at| is_operand(text, at)) {
-        return None;
-    }
-    let (before, next) = (text[..start].trim_end(), text[after..].trim_start());
-    let is_copied_next = next.starts_with("let ") && next.split_inclusive(';').next()?.ends_with(&read);
-    match later[..] {
-        [] if before.ends_with(&read) => edits.push(edit(before.len() - 1..after, ".next();".into())),
-        [] => return None,
-        [copy] if is_copied_next => {
-            edits.push(edit(start..copy.end, format!("{}.next()", &text[text.len() - next.len()..copy.end])));
+/// Returns the edits for `counter`, if all of its mentions can be rewritten.
+pub(super) fn replace(program: &Program, sources: &Sources, counter: &Counter) -> Option<Restatement> {
+    let closures = program.operators.iter().flat_map(|operator| operator.op.closures()).map(|closure| closure.span());
+    let located = program.items.iter().map(|item| item.span).chain(closures).filter_map(|span| sources.locate(span));
+    let fragments = BTreeSet::from_iter(located.filter_map(|(file, span)| {
+        Some((&file.name, span.start as usize, file.text.get(span.start as usize..span.end as usize)?))
+    }));
+    let (mut edits, mut declarations, mut increments) = (Vec::new(), 0, 0);
+    for (file, start, text) in fragments {
+        let mut editor = Editor { counter, text, is_in_impl: false, found: Found::default() };
+        match syn::parse_str::<syn::File>(text) {
+            Ok(items) => editor.visit_file(&items),
+            Err(_) => syn::parse_str::<Expr>(text).iter().for_each(|closure| editor.visit_expr(closure)),
         }
-        _ => {
-            let id = ["id", "new_id"]
-                .into_iter()
-                .find(|name| find(&text[after..end_of_block(text, after)], name).is_empty())?;
-            edits.push(edit(start..after, format!("let {id} = {place}.next();")));
-            edits.extend(later.iter().map(|bytes| edit((*bytes).clone(), id.into())));
-        }
+        let found = Some(editor.found).filter(|it| !it.has_other_form && it.mentions.is_empty())?;
+        (declarations, increments) = (declarations + found.declarations, increments + found.increments);
+        let in_file = |(bytes, text): (Range<usize>, String)| Edit {
+            file: file.clone(),
+            bytes: start + bytes.start..start + bytes.end,
+            text,
+        };
+        edits.extend(found.edits.into_iter().map(in_file));
     }
-    let words = format!("the values of `{field}` need only be unique, not consecutive or ascending");
-    let is_complete = find(text, &format!(".{field}")).len() == 1 + later.len().max(1);
-    is_complete.then(|| Restatement { edits, how: format!("`{TYPE}`"), words })
+    let words = format!("the values of `{}` need only be unique, not consecutive or ascending", counter.field);
+    ((declarations, increments) == (1, 1)).then(|| Restatement { edits, how: format!("`{TYPE}`"), words })
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::report::edits::edited_lines;
+#[derive(Default)]
+struct Found {
+    edits: Vec<(Range<usize>, String)>,
+    /// The accesses of the field that have no edit yet.
+    mentions: Vec<Range<usize>>,
+    declarations: usize,
+    increments: usize,
+    has_other_form: bool,
+}
 
-    /// Returns the changed lines of a function with this `body`, joined by spaces.
-    fn edited(body: &str) -> String {
-        let text = format!("struct S {{ last: u64 }}\nfn f(s: &mut S) -> u64 {{ {body} }}");
-        let sources = suki_ir::text::read("a.ir", &text, &mut |_: &str| Err(String::new())).sources;
-        let edits = Vec::from_iter(all(&sources).into_iter().flat_map(|it| it.edits));
-        let lines = Vec::from_iter(edited_lines(&sources, &edits).into_iter().map(|line| line.text)).join(" ");
-        lines.replace("struct S { last: UniqueIds } fn f(s: &mut S) -> u64 ", "")
+/// A visitor that collects the edits for one item or closure.
+struct Editor<'a> {
+    counter: &'a Counter,
+    text: &'a str,
+    /// True within an `impl` of the counter's struct.
+    is_in_impl: bool,
+    found: Found,
+}
+
+fn bytes(node: &impl Spanned) -> Range<usize> {
+    node.span().byte_range()
+}
+
+impl Editor<'_> {
+    fn is_field(&self, member: &Member) -> bool {
+        matches!(member, Member::Named(name) if *name == self.counter.field)
     }
 
-    #[test]
-    fn the_increment_and_its_reads_become_one_call() {
-        assert_eq!(edited("s.last += 1; g(s.last); s.last"), "{ let id = s.last.next(); g(id); id }");
-        assert_eq!(edited("s.last += 1; let n = s.last; n"), "{ let n = s.last.next(); n }");
-        assert_eq!(edited("let n = s.last; s.last += 1; n"), "{ let n = s.last.next(); n }");
+    fn is_access(&self, expr: &Expr) -> bool {
+        matches!(expr, Expr::Field(access) if self.is_field(&access.member))
     }
 
-    #[test]
-    fn a_field_of_a_message_may_have_the_name_of_the_counter() {
-        let text = "struct M { last: u64 }\nstruct S { last: u64, all: HashMap<u64, M> }\nfn f(s: &mut S) -> M {\ns.last += 1; M { last: s.last }\n}";
-        let sources = suki_ir::text::read("a.ir", text, &mut |_: &str| Err(String::new())).sources;
-        let lines = Vec::from_iter(edited_lines(&sources, &all(&sources)[0].edits).into_iter().map(|line| line.text));
-        assert_eq!(
-            lines,
-            ["struct S { last: UniqueIds, all: HashMap<u64, M> }", "let id = s.last.next(); M { last: id }"]
-        );
+    fn is_owner(&self, path: &syn::Path) -> bool {
+        path.is_ident(&self.counter.owner) || self.is_in_impl && path.is_ident("Self")
     }
 
-    #[test]
-    fn a_number_that_is_read_elsewhere_is_no_id() {
-        assert_eq!(edited("if c { s.last += 1; g(s.last); } s.last"), "");
-        assert_eq!(edited("s.last += 1; 0"), "");
-        assert_eq!(edited("s.last += 1; g(s.last); s.last += 1; s.last"), "");
-        assert_eq!(edited("s.last += 1; if s.last <= 100 { 1 } else { 0 }"), "");
+    /// Rewrites the increment in `block`, if it has exactly one, and the mentions from the position `first` on.
+    fn rewrite(&mut self, block: &Block, first: usize) -> Option<()> {
+        let increments = block.stmts.iter().filter_map(|statement| match statement {
+            Stmt::Expr(Expr::Binary(it), Some(_))
+                if matches!(it.op, BinOp::AddAssign(_)) && self.is_access(&it.left) =>
+            {
+                Some((bytes(statement), &self.text[bytes(&it.left)]))
+            }
+            _ => None,
+        });
+        let [(increment, place)] = <[_; 1]>::try_from(Vec::from_iter(increments)).ok()?;
+        let reads =
+            Vec::from_iter(self.found.mentions[first..].iter().filter(|it| !increment.contains(&it.start)).cloned());
+        let is_before = reads.first()?.start < increment.start;
+        reads
+            .iter()
+            .all(|it| (it.start < increment.start) == is_before && self.text[it.clone()] == *place)
+            .then_some(())?;
+        let reader = block.stmts.iter().find(|statement| bytes(*statement).contains(&reads[0].start))?;
+        let is_copy =
+            matches!(reader, Stmt::Local(syn::Local { init: Some(init), .. }) if reads == [bytes(&init.expr)]);
+        let (before, after) = (&self.text[..increment.start], &self.text[increment.end..]);
+        // The statement takes the space before it along, unless a comment would then move to another line.
+        let removal = match after.trim_start_matches(' ').starts_with(['\n', '\r']) {
+            true => (before.trim_end().len()..increment.end, String::new()),
+            false => (increment.start..self.text.len() - after.trim_start().len(), String::new()),
+        };
+        if is_copy {
+            self.found.edits.extend([(reads[0].end..reads[0].end, ".next()".into()), removal]);
+        } else {
+            let words =
+                BTreeSet::from_iter(self.text[bytes(block)].split(|it: char| !it.is_alphanumeric() && it != '_'));
+            let id = ["id", "new_id", "unique_id"].into_iter().find(|name| !words.contains(name))?;
+            let (binding, start) = (format!("let {id} = {place}.next();"), bytes(reader).start);
+            if is_before {
+                let space = &self.text[self.text[..start].trim_end().len()..start];
+                self.found.edits.extend([(start..start, binding + space), removal]);
+            } else {
+                self.found.edits.push((increment, binding));
+            }
+            self.found.edits.extend(reads.into_iter().map(|read| (read, id.into())));
+        }
+        self.found.mentions.truncate(first);
+        self.found.increments += 1;
+        Some(())
+    }
+}
+
+impl Visit<'_> for Editor<'_> {
+    fn visit_item_struct(&mut self, item: &syn::ItemStruct) {
+        self.found.has_other_form |= item.ident == TYPE;
+        let mut fields = item.fields.iter().filter(|_| item.ident == self.counter.owner);
+        if let Some(field) = fields.find(|it| it.ident.as_ref().is_some_and(|name| *name == self.counter.field)) {
+            let mut derives = item.attrs.iter().filter(|it| it.path().is_ident("derive"));
+            let is_copy = derives.any(|it| self.text[bytes(it)].contains("Copy"));
+            self.found.has_other_form |= is_copy || self.text[bytes(&field.ty)] != *"u64";
+            self.found.edits.push((bytes(&field.ty), TYPE.into()));
+            self.found.declarations += 1;
+        }
+    }
+
+    fn visit_item_impl(&mut self, item: &syn::ItemImpl) {
+        self.is_in_impl = matches!(&*item.self_ty, syn::Type::Path(ty) if ty.path.is_ident(&self.counter.owner));
+        visit::visit_item_impl(self, item);
+    }
+
+    fn visit_block(&mut self, block: &Block) {
+        let first = self.found.mentions.len();
+        visit::visit_block(self, block);
+        self.rewrite(block, first);
+    }
+
+    fn visit_expr(&mut self, expr: &Expr) {
+        match expr {
+            _ if self.is_access(expr) => self.found.mentions.push(bytes(expr)),
+            Expr::Assign(it) => self.found.has_other_form |= self.is_access(&it.left),
+            Expr::Reference(it) => self.found.has_other_form |= it.mutability.is_some() && self.is_access(&it.expr),
+            Expr::Struct(it) if self.is_owner(&it.path) => {
+                if let Some(field) = it.fields.iter().find(|field| self.is_field(&field.member)) {
+                    self.found.has_other_form |= !matches!(field.expr, Expr::Lit(_));
+                    self.found.edits.push((bytes(&field.expr), format!("{TYPE}::new()")));
+                }
+            }
+            _ => {}
+        }
+        visit::visit_expr(self, expr);
+    }
+
+    fn visit_pat_struct(&mut self, pattern: &syn::PatStruct) {
+        self.found.has_other_form |=
+            self.is_owner(&pattern.path) && pattern.fields.iter().any(|it| self.is_field(&it.member));
+        visit::visit_pat_struct(self, pattern);
+    }
+
+    fn visit_macro(&mut self, call: &syn::Macro) {
+        match call.parse_body_with(Punctuated::<Expr, Token![,]>::parse_terminated) {
+            Ok(arguments) => arguments.iter().for_each(|argument| self.visit_expr(argument)),
+            Err(_) => self.found.has_other_form |= self.text[bytes(call)].contains(&self.counter.field),
+        }
     }
 }

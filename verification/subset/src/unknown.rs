@@ -105,13 +105,12 @@ pub(crate) const WIDE_RANGE: Cause = Cause(
 );
 pub(crate) const SHARED_NUMBER: Cause = Cause(
     "may change a value that all keys share",
-    "if it counts IDs that need only be unique, replace it with `UniqueIds`; or store the value in each entry; or make it an \
-     accumulator, which only rare events read, and which frequent events update in only one way, such as `+=` or `max`; if it is \
-     constant, only copy it or borrow it with `&`",
+    "partitions can change only values in each entry of a table, and accumulators, which frequent events update in one way, such as \
+     `+=` or `max`, and do not read",
 );
 pub(crate) const NO_TABLE: Cause = Cause(
-    "is not an empty map or set of the standard library",
-    "start from `BTreeMap::new()` and do not change the initial value, or use `key_by` with a keyed `scan`",
+    "is state that all keys share, and not a table that partitions could divide",
+    "a table is a map or set of the standard library that starts empty; frequent events may only read other state",
 );
 pub(crate) const DERIVED_ID: Cause = Cause(
     "returns an ID that belongs to this partition only as it is",

@@ -310,7 +310,7 @@ fn a_table_is_used_one_entry_at_a_time() {
     }
     for init in ["Vec::new()", "other::BTreeMap::new()", "BTreeMap::from([(1, 2)])", "-> Lru { HashMap::new() }"] {
         let found = split(init, "|m, x, out| { m.insert(x.a, 1); }", "x.a");
-        assert!(found.contains("is not an empty map or set"), "{init}: {found}");
+        assert!(found.contains("not a table that partitions could divide"), "{init}: {found}");
     }
     assert!(split("BTreeSet::new()", "|names, x, out| x.lower(names)", "x.name").contains("`self` may change"));
     let by_id =
