@@ -61,6 +61,7 @@ pub(super) fn tokens(plan: &Plan, ports: &Ports) -> TokenStream {
     });
     // A reference to an enum without variants has no arms to match.
     let sends = if ports.inputs.is_empty() { quote!(match *request {}) } else { quote!(match request { #(#sends)* }) };
+    let writes = if ports.outputs.is_empty() { quote!(match *reply {}) } else { quote!(match reply { #(#writes,)* }) };
     quote! {
         impl Program for Clients {
             fn plan(&self) -> &'static Plan { &messages::PLAN }
@@ -79,7 +80,7 @@ pub(super) fn tokens(plan: &Plan, ports: &Ports) -> TokenStream {
                 match port { #(#reads,)* _ => Err(format!(#unknown)) }
             }
             fn write_json(&self, reply: &ClientOutput) -> (&'static str, String) {
-                match reply { #(#writes,)* }
+                #writes
             }
         }
     }
