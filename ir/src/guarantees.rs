@@ -28,6 +28,8 @@ pub struct Guarantee {
     pub by_key: bool,
     /// True if no path from the last channel, log or `unordered` yields several elements for one. Two paths may still yield one each.
     pub is_one_by_one: bool,
+    /// True if the stream may begin with results of a `source_iter`, which no other element can precede.
+    pub has_items: bool,
     /// The `arrival_order` that could have put any element of this sequence first. Behind a `scan`, that holds only for elements that
     /// access different entries.
     pub free_order: Option<OperatorId>,
@@ -58,6 +60,7 @@ impl Guarantees {
             by_sender: false,
             by_key: false,
             is_one_by_one: false,
+            has_items: false,
             free_order: None,
         };
         let (mut found, readers) = (Vec::from_iter(streams.iter().map(unknown)), program.consumers());
@@ -75,7 +78,7 @@ impl Guarantees {
 
     /// Returns whether the operators up to `stream` allow a disturbance. Its readers may have conditions of their own.
     pub fn tolerates(&self, stream: OperatorId, disturbance: Disturbance) -> bool {
-        let Guarantee { order, by_sender, by_key, is_one_by_one, free_order } = self[stream];
+        let Guarantee { order, by_sender, by_key, is_one_by_one, free_order, .. } = self[stream];
         match disturbance {
             Disturbance::Overtaking => order == Order::None && !by_sender && !by_key && is_one_by_one,
             Disturbance::Gaps => order != Order::Total || free_order.is_some(),
@@ -156,10 +159,17 @@ impl Pass<'_> {
             Results::AtMostOne => inputs().all(|it| it.is_one_by_one),
             Results::ByClosure | Results::Pairs | Results::Collective => false,
         };
+        let has_items = match transfer.results {
+            Results::AtMostOne | Results::ByClosure => inputs().any(|it| it.has_items),
+            Results::Separated => *op == Op::Unordered && inputs().any(|it| it.has_items),
+            // A pair exists at the start only if both of its halves do.
+            Results::Pairs => inputs().take(2).all(|it| it.has_items),
+            Results::Collective => matches!(op, Op::SourceIter { .. }),
+        };
         let input = inputs().next().filter(|_| stream.order == Order::Total && is_outside_ticks(stream));
         let free_order = input.and_then(|input| match transfer.gaps {
             // The order of each sender is guaranteed only at a state, and there only for each of its keys.
-            GapEffect::Chosen if input.order == Order::None => (!input.by_key).then_some(id),
+            GapEffect::Chosen if input.order == Order::None => (!input.by_key && !input.has_items).then_some(id),
             GapEffect::Chosen | GapEffect::Free => input.free_order.filter(|_| {
                 (transfer.results != Results::ByClosure || (self.has_one_result)(op)) && !self.outlasts_crash(id)
             }),
@@ -170,6 +180,7 @@ impl Pass<'_> {
             by_sender: by_sender || self.merges_sequences(id),
             by_key: by_key || key_order::start(self.program, id).is_some(),
             is_one_by_one,
+            has_items,
             free_order,
         }
     }

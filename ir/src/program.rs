@@ -245,7 +245,10 @@ impl Program {
         let mut consumers = vec![Vec::new(); self.operators.len()];
         for id in self.operator_ids() {
             for input in &self.operator(id).inputs {
-                consumers[input.index()].push(id);
+                // The checks also read programs whose inputs have not all been resolved.
+                if let Some(readers) = consumers.get_mut(input.index()) {
+                    readers.push(id);
+                }
             }
         }
         consumers

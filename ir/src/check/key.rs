@@ -189,6 +189,7 @@ impl Pass<'_> {
                 StreamKeys::default()
             }
             KeyEffect::LeftTick => before.clone().outlasting(Scope::Tick),
+            KeyEffect::Refused => self.graph.input(input, 0).map(|all| known[all.index()].clone()).unwrap_or_default(),
             KeyEffect::Sent => self.arrived(id, input, before.clone()),
             KeyEffect::Addressed => self.arrived(id, input, before.moved(|fields| Some(for_one_member(fields)))),
         }

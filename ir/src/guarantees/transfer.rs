@@ -40,6 +40,8 @@ pub(crate) enum KeyEffect<'a> {
     Joined,
     /// The elements leave a tick, an epoch or a loop.
     LeftTick,
+    /// The results are the elements that the input, a `window`, has refused. Its own facts do not cover them.
+    Refused,
     /// The elements go to another fault domain.
     Sent,
     /// The second components go to the members that the first ones name.
@@ -128,7 +130,8 @@ impl<'a> Transfer<'a> {
             // A snapshot of a running value shows which elements it has seen.
             Op::Fold { .. } | Op::Reduce(_) | builtin_aggregate!() => (K::Lost, O::Kept, Collective, Fixed),
 
-            Op::Batch(_) | Op::Window { .. } | Op::Late | Op::EndAtomic => (K::Kept, O::Lost, Collective, Fixed),
+            Op::Batch(_) | Op::Window { .. } | Op::EndAtomic => (K::Kept, O::Lost, Collective, Fixed),
+            Op::Late => (K::Refused, O::Lost, Collective, Fixed),
             Op::AllTicks | Op::AllTicksAtomic => (K::LeftTick, O::Lost, Collective, Fixed),
             Op::FilterIfSome | Op::FilterIfNone | Op::Sort | Op::AntiJoin => (K::Kept, O::Lost, Collective, Fixed),
             Op::CrossSingleton => (K::Paired("0"), O::Lost, Collective, Fixed),

@@ -102,6 +102,18 @@ fn only_transparent_keys_pass_a_channel() {
 }
 
 #[test]
+fn a_key_within_each_window_is_no_key_of_the_late_elements() {
+    let frees = |(of_file, of_window): (&str, &str)| {
+        let (program, _) = parse(&format!(
+            r#"process a; epoch pane at a: windows(2s); {of_file} let rows = a.read_from::<(u64, u64)>(csv("rows.csv"));
+            {of_window} let punctual = rows.window(pane, |x| x.1); let late = punctual.late(); let _met = late.join(late);"#
+        ));
+        joins_that_free(&program).contains(&true)
+    };
+    assert_eq!([("#[unique(0)]", ""), ("", "#[unique(0)]")].map(frees), [true, false]);
+}
+
+#[test]
 fn a_unique_input_must_declare_its_retries() {
     let warns = |facts: &str| {
         let (program, _) = parse(&format!(
@@ -112,4 +124,11 @@ fn a_unique_input_must_declare_its_retries() {
         infer(&program).1.iter().any(|found| found.code == crate::Code::NoRetries)
     };
     assert_eq!(["", "#[unique(id)]", "#[unique(id)] #[at_least_once]"].map(warns), [false, true, false]);
+}
+
+#[test]
+fn a_program_that_recovers_may_have_unresolved_names() {
+    let (program, errors) = parse(r#"process a; let _all = missing.persist_to("log").union(a.recover::<u64>("log"));"#);
+    assert!(!errors.is_empty());
+    assert_eq!(infer(&program).0.len(), program.operators.len());
 }

@@ -27,7 +27,7 @@ const KEY_STAGES: [&str; 12] = [
     "X.join(X).map(|x| (x.0, x.1.0))",
     "X.broadcast(m).send(L).quorum(|x| x.0, 2).map(|x| (x, x))",
 ];
-const ORDER_STAGES: [&str; 10] = [
+const ORDER_STAGES: [&str; 11] = [
     "X.unordered()",
     "X.arrival_order()",
     "X.arrival_order().enumerate().map(|x| (x.0, x.1.1))",
@@ -38,6 +38,7 @@ const ORDER_STAGES: [&str; 10] = [
     "X.union(X.map(|x| (x.1, x.0)))",
     "X.unique()",
     "X.persist_to(\"log#\").union(L.recover::<(u64, u64)>(\"log#\")).unique()",
+    "L.source_iter(|| vec![(3u64, 1u64)]).union(X).arrival_order()",
 ];
 
 /// Facts about the input, each with requests for which it is true.
@@ -61,6 +62,7 @@ fn closures() -> NativeClosures {
         known!(|x: lend Pair| x.1 > 0),
         known!(|x: own Pair| vec![x, (x.1, x.0)]),
         known!(|| 0),
+        known!(|| vec![(3u64, 1u64)]),
         known!(|all: change u64, x: own Pair, out: change Vec<Pair>| { *all = *all * 16 + x.0 * 4 + x.1; if *all / 256 == 0 { out.push((0, *all)); } }),
         known!(|next: change u64, element: own Value, out: change Vec<(u64, Value)>| { out.push((*next, element)); *next += 1; }),
         known!(|| 0u64),
@@ -131,7 +133,7 @@ fn bounds(requests: &[(u64, u64)], crashes_max: u32) -> Bounds {
 }
 
 /// Checks the first `count` seeds. `check` returns `None` if it has decided nothing, which at most nine in ten may do.
-fn for_each_seed(count: u64, check: impl Fn(&mut Seeded, &mut EvalContext) -> Option<Result<(), String>>) {
+pub fn for_each_seed(count: u64, check: impl Fn(&mut Seeded, &mut EvalContext) -> Option<Result<(), String>>) {
     let seeds = std::env::var("SUKI_PIPELINES").map_or(0..count, |text| {
         let range = text.split_once("..").and_then(|(start, end)| Some(start.parse().ok()?..end.parse().ok()?));
         range.expect("SUKI_PIPELINES is a range such as 0..5000")

@@ -38,6 +38,12 @@ fn are_valid(source: &Graph<'_>, subset: &Subset, claims: &[Guarantee]) -> bool 
         let by_sender = senders::begins(source, id) || keeps && inputs().any(|it| it.by_sender);
         let by_key =
             key_order::start(program, id).is_some() || (keeps || flow == Flow::Union) && inputs().any(|it| it.by_key);
+        let has_items = match flow {
+            Flow::Items => true,
+            Flow::Pairs | Flow::PairsUntil => inputs().take(2).all(|it| it.has_items),
+            Flow::Each | Flow::Scan | Flow::Unordered => inputs().any(|it| it.has_items),
+            _ => has_one_result(op, subset) && inputs().any(|it| it.has_items),
+        };
         let is_one_by_one = || match flow {
             Flow::Hop | Flow::Move | Flow::Log | Flow::Unordered | Flow::Output => is_outside,
             _ => has_one_result(op, subset) && inputs().all(|it| it.is_one_by_one),
@@ -45,7 +51,9 @@ fn are_valid(source: &Graph<'_>, subset: &Subset, claims: &[Guarantee]) -> bool 
         let is_free = |choice: OperatorId| {
             let is_inherited = inputs().all(|it| it.free_order == Some(choice));
             match flow {
-                Flow::Choice if choice == id => inputs().all(|it| it.order == Order::None && !it.by_key),
+                Flow::Choice if choice == id => {
+                    inputs().all(|it| it.order == Order::None && !it.by_key && !it.has_items)
+                }
                 Flow::Choice | Flow::Each | Flow::Scan => is_inherited && has_one_result(op, subset),
                 Flow::Log | Flow::Hop => is_inherited,
                 _ => false,
@@ -53,6 +61,7 @@ fn are_valid(source: &Graph<'_>, subset: &Subset, claims: &[Guarantee]) -> bool 
         };
         claim.order == streams[id.index()].order
             && (claim.by_sender || !by_sender)
+            && (claim.has_items || !has_items)
             && (claim.by_key || !by_key)
             && (!claim.is_one_by_one || is_one_by_one())
             && claim.free_order.is_none_or(is_free)
@@ -64,7 +73,7 @@ mod tests {
     use super::*;
     use crate::refusal::Side;
 
-    /// Grants one stream more freedom than the analysis does, in each of the four ways.
+    /// Grants one stream more freedom than the analysis does, in each of the five ways.
     #[test]
     fn a_claim_that_does_not_follow_is_refused() {
         let (program, _) = suki_ir::parse(
@@ -73,7 +82,8 @@ mod tests {
             let keyed = sent.arrival_order().ordered_by(|x| x.1).map(|x| x);
             let doubled = sent.arrival_order().flat_map(|x| [x, x]);
             let fixed = keyed.arrival_order();
-            clients.output("out", fixed.union(doubled));"#,
+            let loaded = a.source_iter(|| [(ClientId::new(0), 1)]).union(sent);
+            clients.output("out", fixed.union(doubled).union(loaded));"#,
         );
         let (streams, subset) = (suki_ir::infer(&program).0, Subset::of(&program));
         let view = View {
@@ -97,6 +107,7 @@ mod tests {
         };
         assert!(is_valid("sent", |_, _| {}));
         assert!(!is_valid("sent", |claim, _| claim.by_sender = false));
+        assert!(!is_valid("loaded", |claim, _| claim.has_items = false));
         assert!(!is_valid("keyed", |claim, _| claim.by_key = false));
         assert!(!is_valid("doubled", |claim, _| claim.is_one_by_one = true));
         assert!(!is_valid("doubled", |claim, id| claim.free_order = Some(OperatorId(id.0 - 1))));
