@@ -99,46 +99,68 @@ impl Tracer<'_> {
         narrowed.over(&without_computations(&output))
     }
 
-    /// Returns `route` as fields of a state's key. Both are keys of the elements of `stream`.
-    pub(super) fn within(&self, state: &Traced, route: &Key, stream: OperatorId) -> Option<Key> {
+    /// Lists the ways to write `route` as fields of a state's key. Both are keys of the elements of `stream`.
+    ///
+    /// There are several if these elements have the same value in two fields. Those of another path need not.
+    pub(super) fn within(&self, state: &Traced, route: &Key, stream: OperatorId) -> Vec<Key> {
         let (state, route) = (self.value(state, stream), self.value(&Traced::of(route), stream));
-        self.by_variants((&state, &route), &[], &mut { KEY_CASES_MAX })
+        self.by_variants((&state, &route), &[], &mut { KEY_CASES_MAX }).unwrap_or_default()
     }
 
     /// Finds the fields that equal `route` for each variant that reaches the state. The route of the others does not matter.
-    fn by_variants(&self, (state, route): (&Value, &Value), decided: &[Value], budget: &mut usize) -> Option<Key> {
+    fn by_variants(&self, (state, route): (&Value, &Value), decided: &[Value], budget: &mut usize) -> Option<Vec<Key>> {
         *budget = budget.checked_sub(1)?;
-        self.fields(state, route).or_else(|| {
+        Some(self.fields(state, route)).filter(|found| !found.is_empty()).or_else(|| {
             let (subject, variant) = route.undecided(decided)?;
             let decided = [decided, slice::from_ref(subject)].concat();
             let cases = self.memo.subset().variants(variant).into_iter();
             let cases = cases.map(|case| (state.assuming(subject, case), route.assuming(subject, case)));
             let reaching = cases.filter(|(state, _)| *state != Value::Never);
             let mut found = reaching.map(|(state, route)| self.by_variants((&state, &route), &decided, budget));
-            found.next()?.filter(|first| found.all(|other| other.as_ref() == Some(first)))
+            let first = found.next()??;
+            found.try_fold(first, |all, other| Some(common(all, other?)))
         })
     }
 
-    fn fields(&self, state: &Value, route: &Value) -> Option<Key> {
-        match route {
-            _ if !route.is_known() => None,
-            Value::Tuple(items) if self.position(state, route).is_none() => {
-                items.iter().map(|item| self.fields(state, item)).collect::<Option<_>>().map(Key::Tuple)
-            }
-            _ => self.position(state, route).map(Key::Path),
+    fn fields(&self, state: &Value, route: &Value) -> Vec<Key> {
+        if !route.is_known() {
+            return Vec::new();
         }
+        let mut found = Vec::from_iter(self.positions(state, route).into_iter().map(Key::Path));
+        if let Value::Tuple(items) = route {
+            let tuples = items.iter().fold(vec![Vec::new()], |tuples: Vec<Vec<Key>>, item| {
+                let fields = self.fields(state, item);
+                let longer =
+                    tuples.iter().flat_map(|it| fields.iter().map(|last| [&it[..], slice::from_ref(last)].concat()));
+                longer.take(KEY_CASES_MAX).collect()
+            });
+            found.extend(tuples.into_iter().map(Key::Tuple));
+        }
+        found
     }
 
-    fn position(&self, state: &Value, route: &Value) -> Option<Vec<String>> {
-        let inside = |name: &str, value: &Value| Some([vec![spelled(name)], self.position(value, route)?].concat());
+    fn positions(&self, state: &Value, route: &Value) -> Vec<Vec<String>> {
+        let inside = |name: &str, value: &Value| {
+            Vec::from_iter(self.positions(value, route).into_iter().map(|rest| [vec![spelled(name)], rest].concat()))
+        };
         match (state, route) {
-            _ if state == route => Some(Vec::new()),
-            (Value::Tuple(items), _) => items.iter().enumerate().find_map(|(at, item)| inside(&at.to_string(), item)),
-            (Value::Made(name, fields), _) if self.structs.contains(name) => {
-                fields.iter().find_map(|(name, value)| inside(name, value))
+            _ if state == route => vec![Vec::new()],
+            (Value::Tuple(items), _) => {
+                items.iter().enumerate().flat_map(|(at, item)| inside(&at.to_string(), item)).collect()
             }
-            (_, Value::Field(of, name)) => Some([self.position(state, of)?, vec![spelled(name)]].concat()),
-            _ => None,
+            (Value::Made(name, fields), _) if self.structs.contains(name) => {
+                fields.iter().flat_map(|(name, value)| inside(name, value)).collect()
+            }
+            (_, Value::Field(of, name)) => {
+                self.positions(state, of).into_iter().map(|outer| [outer, vec![spelled(name)]].concat()).collect()
+            }
+            _ => Vec::new(),
         }
     }
+}
+
+/// Returns the items of `one` that `other` has too.
+pub(super) fn common<T: PartialEq>(mut one: Vec<T>, other: Vec<T>) -> Vec<T> {
+    one.retain(|item| other.contains(item));
+    one
 }

@@ -1,15 +1,19 @@
 //! Follows the key of a state back to the channel that has routed its elements, to find the fields of that key which the channel hashes.
 
 use super::is_keyed;
-use super::traced::Traced;
+use super::traced::{Traced, common};
 use crate::Key;
 use crate::analyses::lineage::Memo;
 use crate::limits::ROUTE_VISITS_MAX;
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::mem::discriminant;
 use suki_ir::op::builtin_aggregate;
 use suki_ir::{Closure, Op, OperatorId, Program, Stream, Ty};
 use suki_subset::{Unknown, Value};
+
+/// The number of paths on which a search that is not exact passes one operator.
+const PATHS_MAX: usize = 4;
 
 /// The way in which the elements of a stream have reached their partitions.
 #[derive(PartialEq)]
@@ -27,8 +31,12 @@ pub struct Tracer<'a> {
     pub(super) memo: Memo,
     /// The structs of the program. No field of another struct can be read.
     pub(super) structs: BTreeSet<String>,
-    seen: RefCell<BTreeSet<OperatorId>>,
-    /// Whether a route must hold for every element. Otherwise the plan is assumed to be correct, and one path shows the route.
+    /// The number of visits to each operator.
+    seen: RefCell<BTreeMap<OperatorId, usize>>,
+    /// Whether the current search has left out a path that it cannot follow.
+    is_partial: Cell<bool>,
+    /// Whether a route must hold for every element. Otherwise the plan is assumed to be correct, and the paths that can be followed
+    /// must leave only one route.
     is_exact: bool,
     /// The number of operators that the current search has visited.
     visits: Cell<usize>,
@@ -42,8 +50,8 @@ impl<'a> Tracer<'a> {
             syn::Item::Struct(item) => Some(item.ident.to_string()),
             _ => None,
         });
-        let (seen, visits) = Default::default();
-        Self { plan, streams, memo, structs: structs.collect(), seen, is_exact, visits }
+        let (seen, is_partial, visits) = Default::default();
+        Self { plan, streams, memo, structs: structs.collect(), seen, is_partial, is_exact, visits }
     }
 
     /// Returns whether the program has a struct with the name of a standard table.
@@ -64,7 +72,12 @@ impl<'a> Tracer<'a> {
     fn search(&self, stream: OperatorId, key: &Traced) -> Option<Route> {
         self.seen.borrow_mut().clear();
         self.visits.set(0);
-        self.behind(stream, key)
+        self.is_partial.set(false);
+        let mut found = self.behind(stream, key)?.into_iter();
+        let first = found.next()?;
+        // A tuple of fields that follows a single field is another spelling of it.
+        let is_rival = |other: Route| matches!((&first, &other), (Route::Hashed(one), Route::Hashed(other)) if discriminant(one) == discriminant(other));
+        (!(self.is_partial.get() && found.any(is_rival))).then_some(first)
     }
 
     pub(super) fn input(&self, id: OperatorId) -> OperatorId {
@@ -75,38 +88,44 @@ impl<'a> Tracer<'a> {
         &self.streams[stream.index()].element
     }
 
-    /// Continues a search at the stream `id`.
-    fn behind(&self, id: OperatorId, key: &Traced) -> Option<Route> {
+    /// Continues a search at the stream `id`. Returns all routes that fit its elements, or `None` if it cannot follow them.
+    fn behind(&self, id: OperatorId, key: &Traced) -> Option<Vec<Route>> {
         self.visits.set(self.visits.get() + 1);
         // An exact search follows each path of a diamond.
-        let is_open =
-            if self.is_exact { self.visits.get() <= ROUTE_VISITS_MAX } else { self.seen.borrow_mut().insert(id) };
+        let paths = *self.seen.borrow_mut().entry(id).and_modify(|paths| *paths += 1).or_insert(1);
+        let is_open = if self.is_exact { self.visits.get() <= ROUTE_VISITS_MAX } else { paths <= PATHS_MAX };
         if !is_open {
             return None;
         }
         let op = &self.plan.operator(id).op;
         let before = |key: &Traced| self.behind(self.input(id), key);
+        let hashed = |route: &Key| {
+            Some(Vec::from_iter(self.within(key, route, id).into_iter().map(Route::Hashed))).filter(|it| !it.is_empty())
+        };
         if let Some(route) = suki_ir::packing::routing_key(self.plan, id) {
-            return self.within(key, &Key::Closure(route.clone()), id).map(Route::Hashed);
+            return hashed(&Key::Closure(route.clone()));
         }
         match op {
             Op::Send { key: Some(route), .. }
             | Op::Broadcast { key: Some(route), .. }
             | Op::Demux { key: Some(route), .. }
             | Op::RecoverPart { key: route, .. }
-            | Op::Exchange { key: route, .. } => self.within(key, &Key::Closure(route.clone()), id).map(Route::Hashed),
-            Op::Replicate { .. } => Some(Route::Copies),
+            | Op::Exchange { key: route, .. } => hashed(&Key::Closure(route.clone())),
+            Op::Replicate { .. } => Some(vec![Route::Copies]),
             Op::Union if self.is_exact => {
                 // Rare events add no entries.
                 let inputs = self.plan.operator(id).inputs.iter();
                 let inputs = inputs.filter(|input| !suki_ir::barrier::is_announcement(self.plan, **input));
                 let mut found = inputs.map(|input| self.behind(*input, key));
-                found.next()?.filter(|first| found.all(|other| other.as_ref() == Some(first)))
+                let first = found.next()??;
+                found.try_fold(first, |all, other| Some(common(all, other?)))
             }
             Op::Union => {
-                let found: Vec<Route> =
-                    self.plan.operator(id).inputs.iter().filter_map(|input| self.behind(*input, key)).collect();
-                found.into_iter().reduce(|one, other| if matches!(one, Route::Copies) { other } else { one })
+                let found = Vec::from_iter(self.plan.operator(id).inputs.iter().map(|input| self.behind(*input, key)));
+                self.is_partial.set(self.is_partial.get() || found.contains(&None));
+                let (copied, spread): (Vec<_>, Vec<_>) =
+                    found.into_iter().flatten().partition(|it| *it == [Route::Copies]);
+                spread.into_iter().reduce(common).or(copied.into_iter().next())
             }
             Op::ArrivalOrder
             | Op::Unique
@@ -130,9 +149,9 @@ impl<'a> Tracer<'a> {
             Op::Scan { init, step } if !is_keyed(&self.streams[id.index()]) => {
                 let (element, seen) = (self.element(self.input(id)), self.seen.borrow().clone());
                 self.memo.copied_keys(init, step, element).iter().find_map(|(copy, of)| {
-                    let route = self.within(key, copy, id)?;
+                    let routes = hashed(copy)?;
                     self.seen.borrow_mut().clone_from(&seen);
-                    (before(&Traced::of(of))? == Route::Hashed(Key::whole())).then_some(Route::Hashed(route))
+                    before(&Traced::of(of))?.contains(&Route::Hashed(Key::whole())).then_some(routes)
                 })
             }
             // Without keys, a result need not begin with the key of its argument.
