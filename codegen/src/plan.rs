@@ -36,6 +36,7 @@ pub(crate) struct Plan<'a> {
     /// The operators whose input is reordered. Only a simulation has any.
     pub reordered: BTreeMap<OperatorId, OpenOrder>,
     layout: OnceCell<StateLayout>,
+    lineages: OnceCell<Vec<String>>,
     layouts: OnceCell<suki_rewrites::Layouts>,
     fingerprints: OnceCell<Vec<u64>>,
     hops: OnceCell<Vec<Hop>>,
@@ -91,6 +92,7 @@ impl<'a> Plan<'a> {
             counts: false,
             reordered: BTreeMap::new(),
             layout: OnceCell::new(),
+            lineages: OnceCell::new(),
             layouts: OnceCell::new(),
             fingerprints: OnceCell::new(),
             hops: OnceCell::new(),
@@ -124,6 +126,13 @@ impl<'a> Plan<'a> {
 
     pub fn layout(&self) -> &StateLayout {
         self.layout.get_or_init(|| StateLayout::of(self))
+    }
+
+    /// Returns the lineage of the states in the fault domains of a process.
+    pub fn lineages(&self, process: &suki_physical::Process) -> &str {
+        let all = self.lineages.get_or_init(|| self.layout().lineages(self, |id| self.names.get(id)));
+        let own = self.topology.processes.iter().position(|it| it.name == process.name);
+        &all[own.expect("it is a process of this plan")]
     }
 
     /// Returns the layouts of the partitioned scans, as the plan's certificate states them.

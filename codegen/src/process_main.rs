@@ -267,6 +267,7 @@ impl Glue<'_> {
             quote!(#descriptor suki_runtime::keep_table!(parts, self.#inputs, #name, |_: &#ty| #share);)
         });
         let clients = Literal::u64_unsuffixed(fingerprint::clients(self.plan, self.plan.fingerprints()));
+        let lineages = self.plan.lineages(self.process);
         let forms = self.plan.fingerprints().iter().copied().map(Literal::u64_unsuffixed);
         quote! {
             fn forms(&self) -> &'static [u64] { &[#(#forms),*] }
@@ -277,6 +278,7 @@ impl Glue<'_> {
                 parts: &mut suki_runtime::keep::Parts<'_>,
             ) -> Result<(), suki_runtime::keep::KeepError> {
                 parts.clients(#clients)?;
+                parts.lineages(#lineages)?;
                 #(#states)*
                 #(#waiting)*
                 Ok(())

@@ -3,7 +3,6 @@
 
 mod compiled;
 mod guards;
-mod history;
 mod hops;
 mod log_types;
 mod route;

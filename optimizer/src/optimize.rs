@@ -162,8 +162,9 @@ pub(crate) fn plan(
     purpose: Purpose<'_>,
     check: &mut Check<'_>,
 ) -> Result<(Outcome, Vec<RefusedCandidate>), Failure> {
-    // Stored pairs cannot be migrated to another order of their joins.
-    let pins_state = |rule: &Rule| rule.name == "reorder-joins" && target.link.sync_ns > 0.0;
+    // Stored pairs cannot be migrated to another order of their joins, and stored elements would bypass a filter before theirs.
+    let pins_state =
+        |rule: &Rule| ["reorder-joins", "filter-before-join"].contains(&rule.name) && target.link.sync_ns > 0.0;
     let is_excluded = |rule: &Rule| goal.keeps_closures && rule.invents_closures() || pins_state(rule);
     let rules: Vec<Rule> = rules().iter().filter(|rule| !is_excluded(rule)).copied().collect();
     optimize_with(&rules, (program, profile, target), (goal, purpose), check)

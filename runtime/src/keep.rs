@@ -16,6 +16,8 @@ pub(crate) mod handlers;
 #[cfg(feature = "durable")]
 mod image;
 #[cfg(feature = "durable")]
+mod lineage;
+#[cfg(feature = "durable")]
 pub(crate) mod loading;
 #[cfg(feature = "durable")]
 mod merge;
@@ -450,6 +452,20 @@ impl<'a> Parts<'a> {
             Mode::Check(_) | Mode::LoadFirst(_) => {}
         }
         Ok(())
+    }
+
+    /// Declares the lineage of all states in this process's fault domains, before any of them is saved or loaded.
+    ///
+    /// # Errors
+    /// Fails if the `list` cannot be written, or a saved one cannot be read.
+    #[cfg(feature = "durable")]
+    #[doc(hidden)]
+    pub fn lineages(&mut self, list: &str) -> Result<(), KeepError> {
+        match &mut self.mode {
+            Mode::Save(to) => to.value(lineage::SECTION, &list),
+            Mode::Load(from) if from.is_take_over() => from.follow_lineages(list),
+            Mode::Load(_) | Mode::Check(_) | Mode::LoadFirst(_) => Ok(()),
+        }
     }
 
     /// Compares the hash of what the parts after it are made of with the saved one.

@@ -18,7 +18,9 @@ pub struct Planned {
 impl Planned {
     /// Returns whether a `join` of the plan stores other elements than in the source. No state can be migrated between the two.
     pub fn reshapes_state(&self) -> bool {
-        ["rule project-before-join", "rule reorder-joins"].iter().any(|rule| self.features.contains(*rule))
+        ["rule filter-before-join", "rule project-before-join", "rule reorder-joins"]
+            .iter()
+            .any(|rule| self.features.contains(*rule))
     }
 
     /// Lists the programs that a run migrates through: the source, the plan, and one for more machines if that differs.

@@ -11,7 +11,9 @@
 
 mod channel;
 pub mod fingerprint;
+mod history;
 mod interface;
+mod lineage;
 pub mod manifest;
 mod meanings;
 mod membership;
@@ -27,6 +29,7 @@ mod ticks;
 mod topology;
 
 pub use channel::{Channel, Claim, Members, Parts, Route, Tag};
+pub use history::histories;
 pub use meanings::meanings;
 pub use membership::{Cluster, Membership};
 pub use open_orders::{OpenOrder, Siblings};

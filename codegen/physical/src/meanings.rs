@@ -11,6 +11,12 @@ use suki_ir::{Idiom, LocationKind, Op, Operator, OperatorId, Program, Stream};
 
 /// Returns the semantic hashes of a program or plan, whose operators yield `streams`.
 pub fn meanings(program: &Program, streams: &[Stream]) -> Meanings {
+    let (program, streams) = as_written(program, streams);
+    Meanings::of(&program, &streams)
+}
+
+/// Returns a plan that bypasses its locks, barriers, packing and combiners, with its streams. Operators keep their IDs.
+pub(crate) fn as_written(program: &Program, streams: &[Stream]) -> (Program, Vec<Stream>) {
     if suki_ir::locks::are_used(program) {
         let mut plain = program.clone();
         suki_ir::locks::Wiring::all(program).iter().for_each(|wiring| drop(wiring.bypass(&mut plain)));
@@ -19,7 +25,7 @@ pub fn meanings(program: &Program, streams: &[Stream]) -> Meanings {
     without_locks(program, streams)
 }
 
-fn without_locks(program: &Program, streams: &[Stream]) -> Meanings {
+fn without_locks(program: &Program, streams: &[Stream]) -> (Program, Vec<Stream>) {
     let restores = |id: OperatorId| {
         let original = unpacked_events(program, streams, id).or_else(|| unpacked_results(program, id));
         Some((id, original.or_else(|| interleaved_channel(program, streams, id))?))
@@ -76,10 +82,10 @@ fn unpacked_events(program: &Program, streams: &[Stream], id: OperatorId) -> Opt
     before(program.operator_ids().filter(is_packing).find(|id| streams[id.index()].clock == tick)?, 3)
 }
 
-fn without_combiners(program: &Program, streams: &[Stream]) -> Meanings {
+fn without_combiners(program: &Program, streams: &[Stream]) -> (Program, Vec<Stream>) {
     let exits: Vec<OperatorId> = program.operator_ids().filter(|id| is_exit(program, streams, *id)).collect();
     if exits.is_empty() {
-        return Meanings::of(program, streams);
+        return (program.clone(), streams.to_vec());
     }
     let upstream = |id: OperatorId| {
         let first = |id: &OperatorId| program.operator(*id).inputs.first().copied();
@@ -108,7 +114,7 @@ fn without_combiners(program: &Program, streams: &[Stream]) -> Meanings {
             plain.operators[skipped.index()] = Operator::new(Op::Unordered, program.operator(entry).inputs.clone());
         }
     }
-    Meanings::of(&plain, &plain_streams)
+    (plain, plain_streams)
 }
 
 #[cfg(test)]

@@ -3,7 +3,6 @@
 //! A rule that moves an operator across a hop changes what the hop carries, perhaps without changing its type. So the signature of
 //! a hop has the history of its elements. That of an output has none: no plan changes what a client gets.
 
-use super::history::histories;
 use super::{HASH_START, hash_text};
 use crate::closures::{payload, uses_self_id};
 use crate::plan::Plan;
@@ -45,7 +44,7 @@ pub(crate) fn hops(plan: &Plan) -> Vec<Hop> {
             .map(|it| Hop { is_ordered: shows_order(plan, it.id), ..Hop::default() })
             .collect();
     }
-    let (types, histories) = (Items::types(plan.program), histories(plan));
+    let (types, histories) = (Items::types(plan.program), suki_physical::histories(plan.program, &plan.streams));
     // Elements travel through homes, so each process must have one.
     let is_helper = |at: &_| plan.program.family(*at) != *at;
     let has_homes =

@@ -3,6 +3,10 @@
 use crate::{Op, Program};
 use std::collections::BTreeSet;
 
+/// The prefix of the name that a plan gives a join whose inputs it filters or projects.
+#[doc(hidden)]
+pub const NARROWED_JOIN: &str = "_narrowed_";
+
 /// By operator: a name that no other has, and that is not `reserved`. Operators without one are named after the stream that they
 /// lead to; outputs after their port, by `of_port`.
 pub fn names(program: &Program, reserved: &[&str], of_port: fn(&str) -> String) -> Vec<String> {

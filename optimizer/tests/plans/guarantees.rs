@@ -150,3 +150,27 @@ fn a_stage_with_several_results_stays_behind_its_arrival_order() {
     );
     check_edit(&text, ("filter_map(|x| Some(x))", "flat_map(|x| [x, x])"), |it| uses(it, "lock-keys"), "Unequal");
 }
+
+#[test]
+fn a_sequence_that_begins_with_items_is_sent_without_gaps() {
+    let text = r#"let all = a.source_iter(|| [(ClientId::new(0), (1u64, 2u64))]).send(a).union(asked).arrival_order();
+        let slow: (ClientId, u64) = all.send(b).map(#[cost_ns(50_000)] |(client, n)| (client, 7 / n.0));
+        clients.output("out", slow.unordered());"#;
+    let is_spread = |text: &str| plan(text).plan.to_string().contains("send(b_");
+    assert_eq!([text, &text.replace(".send(a)", "")].map(is_spread), [true, false]);
+}
+
+#[test]
+fn a_durable_plan_filters_the_stored_elements_of_a_join() {
+    let (program, _) = read(&format!(
+        r#"{HEAD} let _pairs = asked.map(|x| x.1).join(clients.input::<u64>("keys").send(a).map(|x| (x.1, x.0)));
+        #[selectivity(0.01)] let large = _pairs.filter(|x| x.1.0 > 100);
+        clients.output("out", large.map(|x| (x.1.1, x.1.0)));"#
+    ));
+    let target = crate::support::target("emulated-cluster");
+    let filters_early = |target| {
+        let outcome = suki_optimizer::optimize(&program, &Default::default(), &target, &Default::default());
+        uses(&outcome.expect("it has a plan"), "filter-before-join")
+    };
+    assert_eq!([target.clone(), target.durable()].map(filters_early), [true, false]);
+}

@@ -109,7 +109,6 @@ pub fn decode_around(
     for root in &space.roots {
         decoder.emit(*root);
     }
-
     decoder.define();
     decoder.keep_inputs();
     names::preserve_key_facts(encoded, &mut decoder.plan);
@@ -451,6 +450,7 @@ impl Decoder<'_> {
         self.add_packing();
         self.add_locks();
         self.name_copies();
+        self.names.mark_narrowed_joins(self.encoded.program(), &mut self.plan, &self.streams);
         for (position, operator) in self.plan.operators.iter_mut().enumerate() {
             // Canonicalization reorders the operators, so the span records the current position.
             operator.span = Span { start: position as u32, end: 0 };

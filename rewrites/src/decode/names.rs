@@ -5,9 +5,11 @@ use crate::analyses::reached;
 use crate::{Logical, Origin};
 use egg::Id;
 use rustc_hash::{FxHashMap, FxHashSet};
+use std::collections::BTreeSet;
 use std::mem::discriminant;
 use suki_ir::check::Closedness;
-use suki_ir::{Fact, Op, Operator, OperatorId, Program};
+use suki_ir::state::NARROWED_JOIN;
+use suki_ir::{Fact, HASH_START, Kind, Op, Operator, OperatorId, Program, hash_text};
 
 /// The source operators that yield each class, and the names that the plan has used.
 pub(super) struct Names {
@@ -109,6 +111,32 @@ impl Names {
         let [join] = &encoded.graph[stream].nodes[..] else { return None };
         let Logical::Keyed(Op::Join { until: None }) = encoded.logical(join)? else { return None };
         Some(format!("{}_with_{}", self.joined(encoded, join.children[0])?, self.joined(encoded, join.children[1])?))
+    }
+
+    /// Names each join that stores other elements than in the source after the closures that the plan has put before it. A migration
+    /// then gives it no state that has passed other ones. `streams` has the class of each operator of the plan.
+    pub fn mark_narrowed_joins(&self, source: &Program, plan: &mut Program, streams: &[Option<Id>]) {
+        let written = |id: OperatorId| self.by_class.get(&streams[id.index()]?);
+        let is_join = |of: &Program, id: OperatorId| matches!(of.operator(id).op, Op::Join { .. });
+        let is_new = |id: &OperatorId| match written(*id) {
+            Some(equal) => !equal.iter().any(|id| is_join(source, *id)),
+            // A reordered join has its name already.
+            None => streams[id.index()].is_some() && plan.operator(*id).name.is_none(),
+        };
+        let names = std::cell::LazyCell::new(|| suki_ir::state::names(plan, &[], |_| "output".into()));
+        let name = |join: OperatorId| {
+            let inputs = |id| plan.operator(id).inputs.iter().copied().filter(|it| written(*it).is_none()).collect();
+            let before = reached([join], inputs).into_iter().map(|id| &plan.operator(id).op);
+            let added =
+                before.filter(|op| op.kind() == Kind::Stateless && source.operators.iter().all(|it| it.op != **op));
+            let texts = BTreeSet::from_iter(added.flat_map(Op::closures).map(|closure| closure.text()));
+            let (hash, own) =
+                (texts.into_iter().fold(HASH_START, hash_text) as u32, names[join.index()].replace("r#", ""));
+            (join, format!("{NARROWED_JOIN}{hash:08x}_{own}").replace("__", "_0_"))
+        };
+        let named = Vec::from_iter(plan.operator_ids().filter(|id| is_join(plan, *id)).filter(is_new).map(name));
+        drop(names);
+        named.into_iter().for_each(|(join, name)| plan.operators[join.index()].name = Some(name));
     }
 
     /// Reserves a name, and returns whether it was free.

@@ -140,6 +140,7 @@ pub fn take_over(
         streams.contains(&&crate::keep::EPOCH_PROGRESS)
             && old.iter().all(|one| one.head.plan() == plan.hash && !one.head.has_other_partitioning(plan))
     });
+    let is_same_plan = old.iter().all(|one| one.head.plan() == plan.hash);
     let mut files: Vec<_> = old.into_iter().map(|one| one.file).collect();
     for file in files.iter_mut().filter(|_| resumed.is_none()) {
         let names: Vec<String> = file.value(PER_EPOCH).unwrap_or_default();
@@ -159,6 +160,7 @@ pub fn take_over(
         Some(own) => Loading::earlier(files.swap_remove(own), &streams),
         None => Loading::take_over(files, me.part, &streams),
     };
+    loading.is_same_plan = is_same_plan;
     loading.drop_streams(&from.dropped);
     node.keep(&mut Parts::load(&mut loading)).map_err(|error| failed(error.into()))?;
     callers::take_over(&callers, loading.clients_form, &mut net).map_err(|why| failed(BlockError::Refused(why)))?;

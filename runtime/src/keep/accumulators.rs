@@ -194,6 +194,20 @@ mod tests {
     }
 
     #[test]
+    fn a_renamed_stream_keeps_its_totals() {
+        let save = |mut state: State| {
+            let mut writer = Writer::in_memory();
+            keep(&mut state, BOTH, &mut Parts::save(&mut writer));
+            let mut saved = Saved::of(std::io::Cursor::new(writer.into_bytes())).expect("it is a snapshot");
+            saved.rename(&[("n".into(), "total".into())]).expect("the name is free");
+            saved
+        };
+        let (mut loading, mut new) = (Loading::take_over([(5, 3); 3].map(save).into(), 0, &[&SCAN]), (0, 0));
+        keep(&mut new, &[], &mut Parts::load(&mut loading));
+        assert_eq!((loading.misfit(), new), (None, (15, 3)));
+    }
+
+    #[test]
     fn only_the_first_new_partition_gets_a_sum() {
         for (part, sum) in [(0, 7), (1, 0)] {
             assert_eq!(migrated(&[(7, 3), (7, 3)], [&[], BOTH], part), Ok((sum, 3)));

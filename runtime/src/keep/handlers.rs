@@ -207,6 +207,16 @@ mod tests {
     }
 
     fn keep(stream: &'static Stream, state: &mut Leader, mut parts: Parts<'_>) {
+        let listed = |it: &Stream| {
+            serde_json::json!({
+                "name": it.name, "location": it.location, "op": it.op, "meaning": stream.meaning,
+                "part_key": PartKey::of(it.key).map(|_| it.key), "hashes": { "own": it.key.len(), "inputs": 0, "shape": 0 },
+            })
+        };
+        let all = if stream.key.is_empty() { vec![listed(&WHOLE)] } else { vec![listed(&FRONT), listed(&BACK)] };
+        if parts.is_migration() {
+            parts.lineages(&serde_json::json!(all).to_string()).expect("it is a list");
+        }
         parts.of(stream);
         parts.part("", state).expect("the types fit");
     }

@@ -3,6 +3,7 @@
 
 use crate::keep::accumulators::{self, Accumulator};
 use crate::keep::handlers::{self, PartKey};
+use crate::keep::lineage::{Lineage, Pairs};
 use crate::keep::sections::Saved;
 use crate::keep::{CLIENTS_FORM, FORM, GUARDED, KeepError, SectionHeader, Stream};
 use crate::msgpack;
@@ -57,11 +58,7 @@ impl Loading {
         let old = old_titles(&files);
         let taken = new.iter().zip(matched(&old, new)).map(|(stream, found)| {
             let before = found.map(|at| old[at].clone());
-            let outcome = match &before {
-                None => Outcome::New,
-                Some(before) if before.meaning == stream.meaning => Outcome::Same,
-                Some(_) => Outcome::Changed,
-            };
+            let outcome = outcome(before.as_ref(), stream.meaning);
             StateMigration {
                 stream: SectionHeader::from(*stream),
                 before,
@@ -81,6 +78,34 @@ impl Loading {
             dropped: Vec::new(),
             clients_form: None,
         }
+    }
+
+    /// Finds the saved states of the operators in `list` by their lineage, and no longer by their headers alone.
+    pub(super) fn follow_lineages(&mut self, list: &str) -> Result<(), KeepError> {
+        let (old, new, titles) = (Lineage::saved(&mut self.files)?, Lineage::parse(list)?, old_titles(&self.files));
+        let new = if self.part.is_some() { Lineage::assembled(new) } else { new };
+        let pairs = Pairs::of(&old, &new);
+        // A process resumes from its own snapshot only if the channels are the same.
+        let may_be_reordered = !self.is_same_plan && self.part.is_some();
+        // A restart compares the division of a handler by the headers of its parts.
+        for taken in self.taken.iter_mut().filter(|it| self.part.is_some() || PartKey::of(&it.stream.key).is_none()) {
+            let Some(at) = new.iter().position(|it| it.describes(&taken.stream)) else { continue };
+            let section = |old: &Lineage| titles.iter().find(|it| old.describes(it) && it.part == taken.stream.part);
+            taken.before = pairs.continued(at).and_then(section).cloned();
+            match pairs.objection(at).filter(|_| may_be_reordered || pairs.continued(at).is_none()) {
+                _ if taken.outcome == Outcome::Dropped => {}
+                Some(why) => (taken.outcome, taken.why) = (Outcome::Refused, why),
+                None => taken.outcome = outcome(taken.before.as_ref(), taken.stream.meaning),
+            }
+        }
+        for title in pairs.hidden_losses().filter_map(|old| titles.iter().find(|it| old.describes(it))) {
+            if !self.dropped.contains(&title.name) {
+                let why =
+                    format!("the new program does not have this stream: `--drop {}` discards its state", title.name);
+                self.refuse(title.clone(), why);
+            }
+        }
+        Ok(())
     }
 
     /// Whether the state is that of another program or plan.
@@ -205,7 +230,8 @@ impl Loading {
     /// Lists the accumulators of the saved state that `title` continues.
     pub(super) fn accumulators(&mut self, title: &SectionHeader) -> Result<Vec<Accumulator>, KeepError> {
         let old = self.taken(title).filter(|_| self.is_saved(title)).and_then(|taken| taken.before.as_ref());
-        let Some(name) = old.map(|old| accumulators::section(&old.name)) else { return Ok(Vec::new()) };
+        let Some(SectionHeader { name, .. }) = old else { return Ok(Vec::new()) };
+        let name = accumulators::section(self.files.iter().find_map(|file| file.original_name(name)).unwrap_or(name));
         let file = self.files.iter_mut().find(|file| file.find(|it| !it.is_stream() && it.name == name).is_some());
         file.map_or(Ok(Vec::new()), |file| file.value(&name))
     }
@@ -361,6 +387,11 @@ impl Loading {
         (taken.outcome, taken.why) = (Outcome::Refused, refused);
         Ok(())
     }
+}
+
+/// Returns the outcome for a stream with the semantic hash `meaning` that continues the section `before`.
+fn outcome(before: Option<&SectionHeader>, meaning: u64) -> Outcome {
+    before.map_or(Outcome::New, |before| if before.meaning == meaning { Outcome::Same } else { Outcome::Changed })
 }
 
 /// The titles of all streams in `files`, each once.

@@ -50,6 +50,28 @@ fn books(shop: Shop, clients: Clients) {
     clients.output("told", told.unordered());
 }
 
+/// The plan moves both stages before the `arrival_order`, which then has another element type.
+#[suki::flow]
+fn screened(shop: Shop, clients: Clients) {
+    #[rate(0.0001)]
+    let changes = clients.input::<Ask>("changes").send(shop).map(|(client, ask)| Event::Change(client, ask));
+    let asks = clients.input::<Ask>("asks").send(shop).map(|(client, ask)| Event::Buy(client, ask));
+    let events = asks.union(changes).arrival_order().filter(|event| !matches!(event, Event::Buy(_, Ask { id: 5, .. })));
+    let told = events.map(|event| (event, 2_u64)).scan(
+        || (1_u64, BTreeMap::<u32, u64>::new()),
+        #[cost_ns(50_000)]
+        |books, (event, count), out| match event {
+            Event::Buy(client, ask) => {
+                let paid = books.1.entry(ask.item).or_insert(0);
+                *paid += books.0 * count;
+                out.push((client, (ask.id, *paid)));
+            }
+            Event::Change(_, ask) => books.0 = ask.id,
+        },
+    );
+    clients.output("told", told.unordered());
+}
+
 #[suki::flow]
 fn tariff(shop: Shop, round: Round, clients: Clients) {
     #[rate(0.0001)]
@@ -98,6 +120,11 @@ fn check(flow: &Flow) {
 #[test]
 fn a_scan_shares_numbers_and_tables() {
     check(&suki::build(books).expect("it is right"));
+}
+
+#[test]
+fn stages_may_follow_the_arrival_order() {
+    check(&suki::build(screened).expect("it is right"));
 }
 
 #[test]

@@ -135,6 +135,48 @@ fn colocated(shop: Shop, counters: Counters, clients: Clients) {
     clients.output("told", sold.values().demux(counters));
 }
 
+#[suki::process]
+struct Stock;
+
+/// Both scans have the same semantic hash and no name, and their fused plan writes them in the other order.
+#[suki::flow]
+fn twins(shop: Shop, stock: Stock, clients: Clients) {
+    suki::colocate(shop, stock);
+    let asks = clients.input::<Ask>("asks").send(shop);
+    let few = asks.filter(|(_, ask)| ask.buyer == 0).send(stock);
+    let many = asks.filter(|(_, ask)| ask.buyer != 0).send(stock);
+    let told = many
+        .map(|(client, ask)| (client, ask.id, ask.item))
+        .filter(|it| it.2 > 0)
+        .key_by(|it| it.2)
+        .arrival_order()
+        .scan(
+            || 0_u64,
+            #[cost_ns(20_000)]
+            |count, (client, id, _), out| {
+                *count += 1;
+                out.push((client, (id, *count)));
+            },
+        )
+        .values()
+        .union(
+            few.map(|(client, ask)| (client, ask.id, ask.item))
+                .filter(|it| it.2 > 0)
+                .key_by(|it| it.2)
+                .arrival_order()
+                .scan(
+                    || 0_u64,
+                    #[cost_ns(20_000)]
+                    |count, (client, id, _), out| {
+                        *count += 1;
+                        out.push((client, (id, *count)));
+                    },
+                )
+                .values(),
+        );
+    clients.output("told", told);
+}
+
 #[suki::tick(Shop)]
 struct Round;
 
@@ -324,6 +366,12 @@ fn states_by_key_and_tables_in_a_scan_are_divided_anew() {
         let flow = flow.expect("it is right");
         check(&flow, &[planned(&flow, 8), planned(&flow, 5)]);
     }
+}
+
+#[test]
+fn equal_operators_keep_their_own_states() {
+    let flow = suki::build(twins).expect("it is right");
+    check(&flow, &[planned(&flow, 8), planned(&flow, 5)]);
 }
 
 #[test]

@@ -175,6 +175,8 @@ impl<T: Read + Seek + std::fmt::Debug> Source for T {}
 pub struct Saved {
     file: BufReader<Box<dyn Source>>,
     pub sections: Vec<Section>,
+    /// The new and the stored name of each renamed stream.
+    renamed: Vec<(String, String)>,
 }
 
 /// A section, and where its first block is.
@@ -188,7 +190,7 @@ pub struct Section {
 impl Saved {
     /// Finds the sections of a file that [`check`] has accepted.
     pub fn of(file: impl Source + 'static) -> Result<Saved, BlockError> {
-        let mut saved = Saved { file: BufReader::new(Box::new(file)), sections: Vec::new() };
+        let mut saved = Saved { file: BufReader::new(Box::new(file)), sections: Vec::new(), renamed: Vec::new() };
         let mut at = saved.file.seek(SeekFrom::Start(MAGIC.len() as u64))?;
         loop {
             let length = u32::from_le_bytes(saved.array()?);
@@ -240,7 +242,7 @@ impl Saved {
                 |old: &str| title.name.strip_prefix(old).filter(|rest| rest.is_empty() || rest.starts_with('.'));
             let found = renamed.iter().find_map(|(old, new)| Some(format!("{new}{}", within(old)?)));
             if let Some(name) = found {
-                title.name = name;
+                self.renamed.push((name.clone(), std::mem::replace(&mut title.name, name)));
             }
             let title = &*title;
             if !names.insert((&title.location, &title.name, &title.part)) {
@@ -250,6 +252,11 @@ impl Saved {
             }
         }
         Ok(())
+    }
+
+    /// Returns the name by which other sections refer to a stream, if [`Self::rename`] has given it `name`.
+    pub fn original_name(&self, name: &str) -> Option<&str> {
+        self.renamed.iter().find(|(new, _)| new == name).map(|(_, stored)| stored.as_str())
     }
 
     /// The position of a section.

@@ -3,7 +3,7 @@
 use crate::native::make::Make;
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Mutex, OnceLock, PoisonError};
 use suki_ir::OperatorId;
 use suki_physical::{Log, PhysicalPlan, State, StateLayout, WAITING, fingerprint};
 use suki_runtime::keep::Stream;
@@ -12,6 +12,7 @@ use suki_runtime::keep::Stream;
 pub(in crate::native) struct Descriptors {
     names: Vec<String>,
     layout: StateLayout,
+    lineages: OnceLock<Vec<String>>,
     pub fingerprints: &'static fingerprint::Native,
     /// By log: the type of its elements; empty if it is never recovered.
     pub log_types: &'static [&'static str],
@@ -27,11 +28,17 @@ impl Descriptors {
         Descriptors {
             names: suki_ir::state::names(&plan.program, &[], suki_calls::identifier),
             layout: StateLayout::of(plan),
+            lineages: OnceLock::new(),
             fingerprints,
             log_types: Box::leak(plan.topology.logs.iter().map(log_type).collect()),
             log_issuers: Box::leak(plan.log_issuers().into_iter().map(|text| &*text.leak()).collect()),
             streams: Mutex::default(),
         }
+    }
+
+    /// Returns the lineage of the states in the fault domains of a process.
+    pub fn lineages(&self, plan: &PhysicalPlan, process: u16) -> &str {
+        &self.lineages.get_or_init(|| self.layout.lineages(plan, |id| &self.names[id.index()]))[usize::from(process)]
     }
 
     /// Returns the descriptor of a `section` of an operator's state, whose entries have the type `entry`.

@@ -8,6 +8,7 @@ mod conditions;
 mod expression;
 mod handlers;
 mod locks;
+mod migrations;
 mod observable;
 mod opaque;
 mod pipelines;

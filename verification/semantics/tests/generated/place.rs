@@ -30,6 +30,8 @@ pub struct Plan {
     pub rules: BTreeSet<String>,
     /// Whether the checker accepts its certificate.
     pub is_accepted: bool,
+    /// The e-class of each operator.
+    pub classes: Vec<Option<egg::Id>>,
 }
 
 impl<'p> Plans<'p> {
@@ -66,6 +68,11 @@ impl<'p> Plans<'p> {
 
     pub fn space(&self) -> &Space {
         &self.saturated.space
+    }
+
+    /// Returns the e-class of an operator of the source.
+    pub fn class(&self, id: suki_ir::OperatorId) -> Option<egg::Id> {
+        self.saturated.encoded.classes[id.index()].map(|class| self.saturated.encoded.graph.find(class))
     }
 
     fn admits(&self, site: &Site, choice: &Choice) -> bool {
@@ -172,7 +179,7 @@ impl<'p> Plans<'p> {
         let certificate = certify(encoded, derivations, space, selection, &decoded);
         let is_accepted = suki_verification::check(self.source, &decoded.program, &certificate).is_ok();
         rules.extend(certificate.instances.into_iter().map(|instance| instance.rule));
-        Plan { program: decoded.program, rules, is_accepted }
+        Plan { program: decoded.program, rules, is_accepted, classes: decoded.streams }
     }
 }
 

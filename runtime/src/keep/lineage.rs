@@ -1,0 +1,233 @@
+//! Pairs the states of two plans or versions of a program.
+//!
+//! The header of a section does not identify its state. Its semantic hash covers only the nearest operators, so all uses of one flow may
+//! share it. The names of unnamed operators are numbered in the order of the plan's text. A snapshot therefore also lists the *lineage*
+//! of each state: hashes of all operators before it. Every process of a fault domain has the same list, and so finds the same pairs.
+
+use super::handlers::PartKey;
+use super::sections::Saved;
+use super::{KeepError, SectionHeader};
+use serde::Deserialize;
+
+/// The name of the section with the list, as JSON.
+pub(super) const SECTION: &str = "the lineage of states, version 1";
+
+/// The description of one stateful operator.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Lineage {
+    name: String,
+    location: String,
+    op: String,
+    meaning: u64,
+    /// Whether the name is generated, and has a number if its statement has several such operators.
+    is_unnamed: bool,
+    /// Whether this is a join whose inputs the plan filters or projects.
+    is_narrowed: bool,
+    /// The [`PartKey`] of a part of a split handler.
+    part_key: Option<String>,
+    /// `None` in a snapshot without the list, and for a split handler.
+    hashes: Option<Hashes>,
+    /// Whether the user has chosen the name with `--rename`.
+    #[serde(skip)]
+    is_renamed: bool,
+    /// The type of the saved entries, and their number.
+    #[serde(skip)]
+    entry: String,
+    #[serde(skip)]
+    entries: u64,
+}
+
+#[derive(Clone, Copy, Debug, Deserialize, PartialEq)]
+struct Hashes {
+    /// The operator with its closures.
+    own: u64,
+    /// All operators before it, with their closures.
+    inputs: u64,
+    /// The sources, joins and scans before it, without their closures.
+    shape: u64,
+}
+
+impl Lineage {
+    pub fn parse(list: &str) -> Result<Vec<Self>, KeepError> {
+        serde_json::from_str(list).map_err(|error| KeepError::new(format!("`{SECTION}`: {error}")))
+    }
+
+    /// Replaces the parts of each split handler by that handler, as a migration does with their sections.
+    pub fn assembled(all: Vec<Self>) -> Vec<Self> {
+        let (parts, mut all): (Vec<_>, Vec<_>) = all.into_iter().partition(|it| it.part_key.is_some());
+        for part in parts {
+            let handler = part.part_key.as_deref().and_then(PartKey::of).and_then(PartKey::handler).map(String::from);
+            if let Some(name) = handler.filter(|name| !all.iter().any(|it| it.part_key.is_some() && it.name == *name)) {
+                all.push(Self { is_unnamed: is_generated(&name, &part.op), name, hashes: None, ..part });
+            }
+        }
+        all
+    }
+
+    /// Describes each operator that has a section in `files`.
+    pub fn saved(files: &mut [Saved]) -> Result<Vec<Self>, KeepError> {
+        let mut all: Vec<Self> = Vec::new();
+        for file in files {
+            let has_list = file.find(|title| title.name == SECTION).is_some();
+            let listed = if has_list { Self::parse(&file.value::<String>(SECTION)?)? } else { Vec::new() };
+            for section in file.sections.iter().filter(|section| section.title.is_stream()) {
+                if let Some(known) = all.iter_mut().find(|it| it.describes(&section.title)) {
+                    known.entries += section.entries;
+                    continue;
+                }
+                let SectionHeader { name, location, op, meaning, entry, .. } = section.title.clone();
+                let original = file.original_name(&name);
+                let found = listed.iter().find(|it| it.name == original.unwrap_or(&name));
+                let found =
+                    found.cloned().unwrap_or_else(|| Self { is_unnamed: is_generated(&name, &op), ..Self::default() });
+                let is_renamed = original.is_some();
+                all.push(Self { name, location, op, meaning, entry, entries: section.entries, is_renamed, ..found });
+            }
+        }
+        Ok(all)
+    }
+
+    /// Returns whether a section belongs to this operator.
+    pub fn describes(&self, title: &SectionHeader) -> bool {
+        let part = PartKey::of(&title.key);
+        let is_named = match self.part_key {
+            Some(_) if self.hashes.is_none() => part.and_then(PartKey::handler) == Some(&self.name),
+            _ => self.name == title.name,
+        };
+        is_named && self.location == title.location && self.op == title.op
+    }
+
+    fn has_kind_of(&self, other: &Self) -> bool {
+        self.location == other.location && self.op == other.op
+    }
+
+    /// Returns whether both compute the same stream.
+    fn equals(&self, other: &Self) -> bool {
+        self.has_kind_of(other) && self.hashes.is_some() && self.hashes == other.hashes
+    }
+
+    /// Returns whether both have the same `hash`, or `None` if that is not known.
+    fn agrees(&self, other: &Self, hash: fn(Hashes) -> u64) -> Option<bool> {
+        Some(hash(self.hashes?) == hash(other.hashes?))
+    }
+
+    /// Returns whether the names differ at most in a number that depends on the plan.
+    fn shares_statement(&self, other: &Self) -> bool {
+        self.is_unnamed && other.is_unnamed && without_number(&self.name) == without_number(&other.name)
+    }
+}
+
+/// Returns whether `name` has the form that an unnamed operator gets.
+fn is_generated(name: &str, op: &str) -> bool {
+    without_number(name).ends_with(&format!("_{op}"))
+}
+
+fn without_number(name: &str) -> &str {
+    name.rsplit_once('_').filter(|(_, last)| last.parse::<u32>().is_ok()).map_or(name, |(stem, _)| stem)
+}
+
+/// The evidence that a new operator continues an old one, strongest first.
+const EVIDENCE: [fn(&Lineage, &Lineage) -> bool; 10] = [
+    |old, new| old.is_renamed && old.name == new.name,
+    |old, new| old.equals(new) && old.name == new.name,
+    |old, new| {
+        (&old.name, old.meaning) == (&new.name, new.meaning)
+            && !new.is_unnamed
+            && old.agrees(new, |it| it.shape) != Some(false)
+    },
+    Lineage::equals,
+    |old, new| old.shares_statement(new) && old.meaning == new.meaning && old.agrees(new, |it| it.shape) != Some(false),
+    // A filter or projection may have moved beyond the operators that the semantic hash covers.
+    |old, new| old.meaning == new.meaning && !((old.is_narrowed || new.is_narrowed) && old.hashes.is_some()),
+    |old, new| old.shares_statement(new) && old.agrees(new, |it| it.own) == Some(true),
+    |old, new| old.shares_statement(new) && old.agrees(new, |it| it.inputs) == Some(true),
+    |old, new| old.shares_statement(new) && old.agrees(new, |it| it.shape) == Some(true),
+    Lineage::shares_statement,
+];
+
+/// The old operator that each new one continues.
+pub(super) struct Pairs<'a> {
+    old: &'a [Lineage],
+    new: &'a [Lineage],
+    found: Vec<Option<usize>>,
+    /// The old and the new operators that no evidence has paired.
+    undecided: [Vec<usize>; 2],
+}
+
+impl<'a> Pairs<'a> {
+    pub fn of(old: &'a [Lineage], new: &'a [Lineage]) -> Self {
+        let mut pairs = Self { old, new, found: vec![None; new.len()], undecided: Default::default() };
+        EVIDENCE.into_iter().for_each(|fits| pairs.add(fits));
+        pairs.undecided = pairs.unpaired();
+        pairs.add(|old, new| old.name == new.name);
+        // Equal streams are one operator in some plans, and several in others.
+        for (at, stream) in new.iter().enumerate() {
+            let shared = new.iter().zip(&pairs.found).find_map(|(other, found)| found.filter(|_| other.equals(stream)));
+            pairs.found[at] = pairs.found[at].or(shared).or_else(|| old.iter().position(|old| old.equals(stream)));
+        }
+        pairs
+    }
+
+    fn unpaired(&self) -> [Vec<usize>; 2] {
+        let old = (0..self.old.len()).filter(|old| !self.found.contains(&Some(*old)));
+        [old.collect(), (0..self.new.len()).filter(|new| self.found[*new].is_none()).collect()]
+    }
+
+    /// Pairs the remaining operators that fit each other, and no third one.
+    fn add(&mut self, fits: fn(&Lineage, &Lineage) -> bool) {
+        let [old, new] = self.unpaired();
+        let mut all = Vec::from_iter(old.iter().flat_map(|old| new.iter().map(|new| (*old, *new))));
+        all.retain(|(old, new)| self.old[*old].has_kind_of(&self.new[*new]) && fits(&self.old[*old], &self.new[*new]));
+        for (old, new) in &all {
+            if all.iter().filter(|other| other.0 == *old || other.1 == *new).count() == 1 {
+                self.found[*new] = Some(*old);
+            }
+        }
+    }
+
+    /// Returns the old operator that the new one at position `at` continues.
+    pub fn continued(&self, at: usize) -> Option<&Lineage> {
+        self.found[at].map(|old| &self.old[old])
+    }
+
+    /// Returns the reason why the new operator at position `at` could get a wrong state from another plan or version.
+    pub fn objection(&self, at: usize) -> Option<String> {
+        let new = &self.new[at];
+        let Some(chosen) = self.continued(at) else {
+            let is_wider = |old: &&Lineage| {
+                old.has_kind_of(new) && old.entries > 0 && old.agrees(new, |it| it.shape) != Some(false)
+            };
+            return self.old.iter().find(is_wider).filter(|_| new.is_narrowed).map(|Lineage { name, .. }| {
+                format!("this plan filters or projects its inputs, so the elements of `{name}` do not fit it: keep the old plan")
+            });
+        };
+        let is_rival = |other: &Lineage, of: &Lineage| {
+            other.name != of.name && other.has_kind_of(of) && other.shares_statement(of) && !other.equals(of)
+        };
+        let mut old_rivals = self.undecided[0].iter().map(|old| &self.old[*old]).filter(|it| is_rival(it, chosen));
+        let mut new_rivals = self.undecided[1].iter().map(|other| &self.new[*other]).filter(|it| is_rival(it, new));
+        let rival = old_rivals.find(|it| it.entry == chosen.entry && it.entries + chosen.entries > 0);
+        let rival = rival.or_else(|| {
+            new_rivals
+                .find(|it| chosen.entries > 0 && chosen.agrees(it, |it| it.own).unwrap_or(it.meaning == chosen.meaning))
+        });
+        rival.filter(|_| self.undecided[1].contains(&at) && !chosen.equals(new)).map(|Lineage { name, .. }| {
+            let fix = match chosen.hashes {
+                None => "run the old version and plan once with this release",
+                Some(_) => "first give each its own `let` under the old plan",
+            };
+            format!(
+                "its state cannot be distinguished from that of `{name}`: {fix}, or assign each with `--rename OLD=NEW`"
+            )
+        })
+    }
+
+    /// Lists the old operators whose entries are lost, although an operator with the same semantic hash is continued.
+    pub fn hidden_losses(&self) -> impl Iterator<Item = &Lineage> {
+        let continued = || self.found.iter().flatten().map(|old| &self.old[*old]);
+        self.old.iter().filter(|old| old.entries > 0 && old.hashes.is_some()).filter(move |old| {
+            continued().any(|other| other.meaning == old.meaning) && !continued().any(|other| other.equals(old))
+        })
+    }
+}

@@ -1,0 +1,184 @@
+//! Tests migrations between random plans without building them.
+//!
+//! A stand-in for each process saves a label in place of each state, through the descriptors and the snapshots that both back ends use.
+//! After a migration, each operator must have its own label.
+
+use crate::pipelines::for_each_seed;
+use crate::place::Plans;
+use crate::program::read;
+use std::collections::BTreeSet;
+use suki_ir::{Op, OperatorId, Program};
+use suki_meaning::{Choices, Seeded};
+use suki_physical::{PhysicalPlan, State, StateLayout};
+use suki_rewrites::analyses::layout::{Route, Tracer};
+use suki_rewrites::analyses::lineage::Memo;
+use suki_rewrites::{Distribution, Key};
+use suki_runtime::keep::{Image, KeepError, Parts, Share, Stream};
+use suki_runtime::wire::WireError;
+use suki_runtime::{Net, Node, Recovered, Sender};
+
+const HEAD: &str = r#"process a; process b; external clients;
+    let x = clients.input::<(u64, u64)>("x").send(a).map(|x| x.1);
+    let y = clients.input::<(u64, u64)>("y").send(a).map(|x| x.1);
+    let z = clients.input::<(u64, u64)>("z").send(a).map(|x| x.1);"#;
+const STAGES: [&str; 4] = [".map(|x| (x.1, x.0))", ".filter(|x| x.1 > 0)", ".map(|x| (x.0, x.0))", ".send(b).send(a)"];
+const TALLY: &str = ".key_by(|x| x.0).arrival_order().scan(|| 0u64, |n, x, out| { *n += 1; out.push(x); }).values()";
+const STATES: [&str; 4] = [
+    TALLY,
+    TALLY,
+    ".join(z).filter(|x| x.1.0 > 1).map(|x| (x.0, x.1.0 + x.1.1))",
+    ".map(|x| (x.0, x)).join(z).map(|x| (x.0, ((x.1.0.1, x.1.0.0), x.1.1))).map(|x| (x.1.0.0 + x.0, x.1.0.1 + x.1.1))",
+];
+
+fn program(statements: &str) -> Program {
+    read(&format!("{HEAD} {statements} clients.output(\"out\", all.map(|x| (ClientId::new(0), x)));"))
+}
+
+/// Draws the union of two branches, which both end with `last`.
+fn branches(last: &str, random: &mut Seeded) -> String {
+    let mut stages = || String::from_iter((0..random.choose(3)).map(|_| STAGES[random.choose(STAGES.len())]));
+    let [one, other, both] = [stages(), stages(), stages()];
+    let [first, second] = [["x", "y"], ["y", "x"], ["x", "x.filter(|x| x.0 > 1)"]][random.choose(3)];
+    format!("{first}{one}{both}{last}.union({second}{other}{both}{last})")
+}
+
+/// The scans and joins of one process, each with its labels.
+struct Process {
+    /// `None` for a release that saves none.
+    lineages: Option<String>,
+    states: Vec<(&'static Stream, Vec<String>)>,
+}
+
+impl Node for Process {
+    fn receive(&mut self, channel: u16, _: Sender, _: &[u8]) -> Result<(), WireError> {
+        Err(WireError::Channel(channel))
+    }
+    fn fire(&mut self, _: u16) {}
+    fn start(&mut self, _: &Recovered) -> Result<(), WireError> {
+        Ok(())
+    }
+    fn turn(&mut self, _: &mut Net) {}
+    fn keep(&mut self, parts: &mut Parts<'_>) -> Result<(), KeepError> {
+        self.lineages.iter().try_for_each(|list| parts.lineages(list))?;
+        self.states.iter_mut().try_for_each(|(stream, labels)| {
+            parts.of(stream);
+            parts.rows("", labels, &|_| Share::All)
+        })
+    }
+}
+
+fn processes(program: &Program, label: impl Fn(OperatorId) -> String) -> Vec<Process> {
+    let (plan, names) = (PhysicalPlan::of(program), suki_ir::state::names(program, &[], str::to_string));
+    let layout = StateLayout::of(&plan);
+    let state = |id: OperatorId| {
+        let State { op, location, meaning, .. } = layout.state(&plan, id, "");
+        let (name, location) = (names[id.index()].clone().leak(), location.to_string().leak());
+        (&*Box::leak(Box::new(Stream { name, op, location, meaning, ..Stream::default() })), vec![label(id)])
+    };
+    let lineages = layout.lineages(&plan, |id| &names[id.index()]);
+    let all = plan.topology.processes.iter().zip(lineages).map(|(process, lineages)| {
+        let own = plan.order().filter(|id| process.locations.contains(&plan.at(*id)));
+        let states = own.filter(|id| matches!(plan.op(*id), Op::Scan { .. } | Op::Join { .. })).map(state);
+        Process { lineages: Some(lineages), states: states.collect() }
+    });
+    all.collect()
+}
+
+/// Returns the label of each new operator with the one that it has loaded, or the reason for a refusal.
+fn migrated(mut old: Vec<Process>, new: Vec<Process>) -> Result<BTreeSet<[String; 2]>, String> {
+    let images = Vec::from_iter(old.iter_mut().map(|process| Image::of(process).expect("it is written to memory")));
+    let mut found = BTreeSet::new();
+    for mut process in new {
+        let own = Vec::from_iter(process.states.iter_mut().map(|(_, labels)| labels.remove(0)));
+        Image::take_over(&images, 0, &mut process).map_err(|error| error.to_string())?;
+        found.extend(own.into_iter().zip(process.states).map(|(own, (_, loaded))| [own, loaded.concat()]));
+    }
+    Ok(found)
+}
+
+fn without_lineages(all: Vec<Process>) -> Vec<Process> {
+    all.into_iter().map(|process| Process { lineages: None, ..process }).collect()
+}
+
+/// The label is the e-class, so a join with filtered or projected inputs has another one. Only a plan with new closures may be refused.
+#[test]
+fn each_operator_of_a_plan_gets_its_own_state() {
+    for_each_seed(120, |random, _| {
+        let source = program(&format!("let all = {};", branches(STATES[random.choose(STATES.len())], random)));
+        let plans = Plans::of(&source);
+        let plan = plans.draw(random)?;
+        let written = || processes(&source, |id| format!("{:?}", plans.class(id)));
+        let planned = || processes(&plan.program, |id| format!("{:?}", plan.classes[id.index()]));
+        let is_narrowed = plan.rules.iter().any(|rule| rule.ends_with("before-join"));
+        let may_refuse =
+            is_narrowed || ["filter-before-map", "project-early"].iter().any(|it| plan.rules.contains(*it));
+        let is_own = |[own, loaded]: &[String; 2]| own == loaded;
+        let [there, back] = [migrated(written(), planned()), migrated(planned(), written())];
+        // The supervisor refuses a state that no operator has loaded.
+        let is_right = there.as_ref().map_or(may_refuse, |all| all.iter().all(is_own))
+            && back
+                .as_ref()
+                .map_or(may_refuse, |all| all.iter().all(|it| is_own(it) || is_narrowed && it[1].is_empty()));
+        Some(if is_right { Ok(()) } else { Err(format!("{there:?}, {back:?}\n{source}\n{}", plan.program)) })
+    });
+}
+
+/// The checker has validated the distribution in the certificate.
+#[test]
+fn entries_go_to_the_partition_that_the_certificate_states() {
+    for_each_seed(120, |random, _| {
+        let (field, united) = (random.choose(2), branches("", random));
+        let tally = TALLY.replace("x.0", &format!("x.{field}"));
+        let source =
+            program(&format!("let any = z.filter(|x| x.0 > 0); let all = any.union({united}).unique(){tally};"));
+        let (plans, key) = (Plans::of(&source), Key::Path(vec![field.to_string()]));
+        let stated = Distribution::Hash(key.clone());
+        let targets =
+            plans.choices(|site, choice| choice.rule == "implement-unique" && site.place.distribution == stated);
+        let plan = plans.draw_with(&targets, random).filter(|plan| plan.is_accepted)?.program;
+        let (unique, streams) = (plan.operators.iter().find(|it| it.op == Op::Unique)?, suki_ir::infer(&plan).0);
+        let route = Tracer::new(&plan, &streams, Memo::of(&plan), false).route(unique.inputs[0], &Key::whole());
+        Some(if route == Some(Route::Hashed(key)) { Ok(()) } else { Err(format!("another route in\n{plan}")) })
+    });
+}
+
+/// Returns the processes of a version in which `T` is a flow with a state. Each state has the name of its input as its label.
+fn version(statements: &str) -> Vec<Process> {
+    let program = program(&statements.replace(".T", &format!("{}{TALLY}", STAGES[0])));
+    processes(&program, |id| {
+        let first = std::iter::successors(Some(id), |id| program.operator(*id).inputs.first().copied());
+        first.filter_map(|id| program.operator(id).name.clone()).last().expect("each input has a name")
+    })
+}
+
+#[track_caller]
+fn check(old: Vec<Process>, new: &str, expect: &str) {
+    let found = migrated(old, version(new)).map(|all| Vec::from_iter(all.iter().map(|it| it.join("<"))).join(" "));
+    assert!(found.as_ref().map_or_else(|why| why.contains(expect), |found| found == expect), "{found:?}");
+}
+
+#[test]
+fn another_use_of_a_flow_starts_empty() {
+    let [old, new] = ["let all = x.T;", "let added = y.T; let all = x.T.union(added);"];
+    check(version(old), new, "x<x y<");
+    check(without_lineages(version(old)), new, "x<x y<");
+    check(version(old), "let all = x.T.union(y.T);", "x<x y<");
+}
+
+#[test]
+fn a_removed_use_of_a_flow_must_be_dropped() {
+    check(version("let other = y.T; let all = x.T.union(other);"), "let all = x.T;", "--drop other_scan");
+}
+
+#[test]
+fn uses_of_a_flow_may_change_places_and_closures() {
+    let changed = TALLY.replace("+= 1", "+= 2");
+    check(version("let all = x.T.union(y.T);"), &format!("let all = y{changed}.union(x{changed});"), "x<x y<y");
+}
+
+#[test]
+fn without_lineages_only_names_distinguish_the_uses_of_a_flow() {
+    let [unnamed, named] = ["let all = x.T.union(y.T);", "let other = y.T; let all = x.T.union(other);"];
+    check(without_lineages(version(unnamed)), unnamed, "cannot be distinguished");
+    check(without_lineages(version(named)), named, "x<x y<y");
+}
