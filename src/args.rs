@@ -34,6 +34,10 @@ pub struct Search {
     #[arg(long, value_name = "FILE.toml")]
     pub profile: Option<PathBuf>,
 
+    /// Source of the rates and sizes that are neither declared nor profiled [default: derived; for verify without --profile: counted]
+    #[arg(long, value_name = "SOURCE")]
+    pub rates: Option<Rates>,
+
     /// Quantity to optimize
     #[arg(long, default_value = "throughput")]
     pub objective: Goal,
@@ -105,6 +109,23 @@ pub struct Search {
     #[arg(skip)]
     #[serde(skip)]
     pub emit_defaults: EmitDefaults,
+}
+
+/// The source of the rates and sizes that nothing states.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, clap::ValueEnum)]
+#[serde(rename_all = "lowercase")]
+pub enum Rates {
+    /// Derive them from the program's text, and guess where they depend on data
+    Derived,
+    /// If any is a guess, compile the program and count them in one simulated run
+    Counted,
+}
+
+impl Rates {
+    /// Returns whether a command that tests a plan counts its rates, given its `--rates` and `--profile`.
+    pub fn are_counted(rates: Option<Rates>, profile: Option<&PathBuf>) -> bool {
+        rates.map_or(profile.is_none(), |rates| rates == Rates::Counted)
+    }
 }
 
 /// The flags that are set only because they are defaults of `--emit rust`.

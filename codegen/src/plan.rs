@@ -33,6 +33,8 @@ pub(crate) struct Plan<'a> {
     unions_after: Vec<usize>,
     /// Whether processes count the elements of named streams.
     pub counts: bool,
+    /// Whether processes report each element of a named stream to the simulator, which counts them for planning.
+    pub reports_elements: bool,
     /// The operators whose input is reordered. Only a simulation has any.
     pub reordered: BTreeMap<OperatorId, OpenOrder>,
     layout: OnceCell<StateLayout>,
@@ -90,6 +92,7 @@ impl<'a> Plan<'a> {
             enums: enums.collect(),
             forms: Forms::of(&items),
             counts: false,
+            reports_elements: false,
             reordered: BTreeMap::new(),
             layout: OnceCell::new(),
             lineages: OnceCell::new(),
@@ -119,9 +122,10 @@ impl<'a> Plan<'a> {
         Self { counts: true, ..self }
     }
 
-    /// Makes the processes vary the orders that the program leaves open.
+    /// Makes the processes vary the orders that the program leaves open. Those of a source program also report their elements.
     pub fn simulated(self) -> Self {
-        Self { reordered: self.open_orders(), ..self }
+        let reports_elements = !self.program.is_placed() && !self.program.has_scopes();
+        Self { reordered: self.open_orders(), reports_elements, ..self }
     }
 
     pub fn layout(&self) -> &StateLayout {

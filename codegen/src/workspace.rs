@@ -76,8 +76,8 @@ pub(crate) fn files(plan: &Plan, form: Form) -> Files {
     for (index, process) in plan.topology.processes.iter().enumerate() {
         for at in &process.locations {
             let name = crate_name(plan.location_name(*at));
-            let reorders = plan.reordered.keys().any(|id| plan.at(*id) == *at);
-            let dependencies = format!("{code}{}", if reorders { simulation::SIMULATOR } else { "" });
+            let calls_simulator = plan.reports_elements || plan.reordered.keys().any(|id| plan.at(*id) == *at);
+            let dependencies = format!("{code}{}", if calls_simulator { simulation::SIMULATOR } else { "" });
             add(format!("{name}/Cargo.toml"), format!("{}{}", package(&name, &dependencies), durable(&[])));
             add(format!("{name}/src/lib.rs"), transducer::file(plan, *at));
             members.push(name);

@@ -13,6 +13,8 @@ pub(crate) struct Annotations {
     pub rate: Vec<Option<f64>>,
     /// True if the rate of the enclosing `let` is given, so that its operators need no assumptions.
     pub covered: Vec<bool>,
+    /// True if the program itself declares the rate of the enclosing `let`.
+    pub declared: Vec<bool>,
     /// The number of output elements per input element.
     pub selectivity: Vec<Option<f64>>,
     /// The encoded size of one element.
@@ -29,6 +31,7 @@ impl Annotations {
         let mut stated = Annotations {
             rate: vec![None; count],
             covered: vec![false; count],
+            declared: vec![false; count],
             selectivity: vec![None; count],
             bytes: vec![None; count],
             balanced: vec![false; count],
@@ -46,6 +49,7 @@ impl Annotations {
             let selectivity = declared(|fact| if let Fact::Selectivity(share) = fact { Some(*share) } else { None });
             if let Some(rate) = rate {
                 stated.set_rate(program, id, rate);
+                within_let(program, id).for_each(|at| stated.declared[at.index()] = measured.rate.is_none());
             }
             if let Some(bytes) = bytes {
                 stated.set_bytes(program, id, bytes);
@@ -58,6 +62,14 @@ impl Annotations {
                 stated.balanced[decides(program, id, demux).index()] = true;
             }
             stated.balanced[id.index()] |= is_dealt(program, id);
+        }
+        // A message is priced by the stream that is sent, so that stream needs the measured size even if it has its own `let`.
+        for operator in program.operators.iter().filter(|operator| operator.op.kind() == Kind::Hop) {
+            let measured = operator.name.as_ref().and_then(|name| profile.streams.get(name)?.bytes);
+            let sent = operator.inputs.first().filter(|sent| stated.bytes[sent.index()].is_none());
+            if let Some((sent, bytes)) = sent.zip(measured) {
+                stated.set_bytes(program, *sent, bytes);
+            }
         }
         stated.variant_share = variant_shares(program, |id| stated.is_stated(id));
         stated
@@ -146,7 +158,7 @@ fn passes_all(op: &Op) -> bool {
 }
 
 /// Returns whether `op` emits as many elements as it receives, over all members.
-fn keeps_rate(op: &Op) -> bool {
+pub(crate) fn keeps_rate(op: &Op) -> bool {
     match op {
         Op::Map(_) | Op::KeyBy(_) | Op::Values | Op::Keys | Op::Deal { .. } => true,
         Op::Enumerate | Op::CrossSingleton => true,

@@ -8,6 +8,9 @@ use suki_ir::{Op, OperatorId, Program};
 /// The text between the number of unpriced closures and their list.
 const UNPRICED: &str = "without #[cost_ns], priced at 0: ";
 
+/// The assumption about an input without requests. No run of the workload can replace it.
+pub(crate) const UNDRIVEN: &str = "assumed to be rare, because the workload does not drive it; set with #[rate]";
+
 /// The number of unpriced closures that are named.
 const NAMED_MAX: usize = 5;
 
@@ -28,6 +31,17 @@ impl Assumption {
         Self { operator: id, sentence: format!("{}: {sentence}", describe(program, consumers, id)) }
     }
 
+    /// Returns whether this is a guess at the rate that a stream has under the workload.
+    pub fn guesses_rate(&self) -> bool {
+        ["#[rate]", "#[selectivity]"].iter().any(|fact| self.sentence.contains(fact))
+            && !self.sentence.ends_with(UNDRIVEN)
+    }
+
+    /// Returns whether this is a guess at the size of a stream's elements.
+    pub fn guesses_size(&self) -> bool {
+        self.sentence.contains("#[bytes]")
+    }
+
     /// Returns whether this is the list of unpriced closures. An estimate has at most one.
     pub fn lists_closures(&self) -> bool {
         self.sentence.contains(UNPRICED)
@@ -36,7 +50,7 @@ impl Assumption {
 
 /// Returns the assumption that closures add nothing to the price of their operators, and names those that run most often.
 ///
-/// It is reported if the profile has no streams, and a closure that runs for requests has no `#[cost_ns]`.
+/// It is reported if the profile has no CPU times, and a closure that runs for requests has no `#[cost_ns]`.
 pub(crate) fn unpriced_closures(program: &Program, rates: &Rates, profile: &Profile) -> Option<Assumption> {
     let calls = |id: &OperatorId| program.operator(*id).inputs.iter().map(|it| rates.of(*it).total).sum::<f64>();
     let added = Vec::from_iter(suki_ir::locks::Wiring::all(program).iter().flat_map(suki_ir::locks::Wiring::added));
@@ -50,7 +64,8 @@ pub(crate) fn unpriced_closures(program: &Program, rates: &Rates, profile: &Prof
             && !added.contains(id)
     };
     let mut unpriced: Vec<OperatorId> = program.operator_ids().filter(is_unpriced).collect();
-    let operator = *unpriced.first().filter(|_| profile.streams.is_empty())?;
+    let has_times = profile.hash_ns.is_some() || profile.streams.values().any(|it| !it.cpu_ns.is_empty());
+    let operator = *unpriced.first().filter(|_| !has_times)?;
     unpriced.sort_by(|one, other| calls(other).total_cmp(&calls(one)));
     let consumers = program.consumers();
     let mut names: Vec<String> = unpriced.iter().take(NAMED_MAX).map(|id| describe(program, &consumers, *id)).collect();

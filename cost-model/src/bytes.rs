@@ -5,8 +5,8 @@ use crate::limits::{TYPE_DEPTH_MAX, UNKNOWN_BYTES};
 use suki_ir::check::Vocabulary;
 use suki_ir::{Op, Program, Stream, Ty};
 
-const MEMBER_ID_BYTES: f64 = 4.0;
-const CLIENT_ID_BYTES: f64 = 8.0;
+pub(crate) const MEMBER_ID_BYTES: f64 = 4.0;
+pub(crate) const CLIENT_ID_BYTES: f64 = 8.0;
 const ENUM_TAG_BYTES: f64 = 4.0;
 const OPTION_TAG_BYTES: f64 = 1.0;
 

@@ -17,8 +17,10 @@ mod annotations;
 mod assumption;
 mod base;
 mod bytes;
+mod cases;
 mod charge;
 mod cloud;
+mod counts;
 mod deprecated;
 mod edge;
 mod estimate;
@@ -61,6 +63,7 @@ pub use assumption::Assumption;
 pub use base::Load;
 pub use bytes::element_bytes;
 pub use cloud::{Cloud, Provider};
+pub use counts::Counts;
 #[allow(deprecated)]
 pub use deprecated::{Says, restate, says};
 pub use edge::{

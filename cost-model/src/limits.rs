@@ -4,6 +4,10 @@
 pub const CYCLE_ROUNDS_MAX: usize = 2_000;
 /// The relative change of a rate below which a cycle has converged.
 pub const CYCLE_CHANGE_MIN: f64 = 1e-7;
+/// The number of iterations in which a cycle also waits for the rates of its variants. They may oscillate while their sum is constant.
+pub(crate) const CASE_ROUNDS_MAX: usize = 200;
+/// The difference below which two rates count as equal.
+pub(crate) const RATE_TOLERANCE: f64 = 1e-4;
 /// The rate, in elements per unit of workload, above which a cycle is considered to diverge.
 pub const CYCLE_RATE_MAX: f64 = 1e6;
 /// The depth up to which nested types are sized. Deeper ones count as [`UNKNOWN_BYTES`].

@@ -1,12 +1,14 @@
 //! Rate analysis: the number of elements that each stream carries per unit of workload.
 //!
 //! The analysis visits the strongly connected components of the dataflow graph in topological order. Within a cycle it iterates the
-//! transfer functions of `rule.rs` to their least fixed point. If the rates diverge, it cuts the cycle and records an assumption.
+//! transfer functions of `rule.rs` and `cases/` to their least fixed point. If the rates diverge, it cuts the cycle and records an
+//! assumption.
 
 use crate::annotations::Annotations;
 use crate::bytes::{Size, sizes};
+use crate::cases::Traffic;
 use crate::graph::components;
-use crate::limits::{CYCLE_CHANGE_MIN, CYCLE_RATE_MAX, CYCLE_ROUNDS_MAX};
+use crate::limits::{CASE_ROUNDS_MAX, CYCLE_CHANGE_MIN, CYCLE_RATE_MAX, CYCLE_ROUNDS_MAX, RATE_TOLERANCE};
 use crate::rule::Rules;
 use crate::{Assumption, Profile};
 use serde::Serialize;
@@ -73,7 +75,7 @@ impl Rates {
 /// `streams` must come from [`suki_ir::infer`]. The unit of workload is one element at each driven input. Timers do not depend on the
 /// workload, so their rate is 0. A `demux` to a cluster is assumed to send everything to one member, the leader, unless it is
 /// `#[balanced]`. Rates in a cycle are the least fixed point; if they diverge, the feedback is assumed to be empty in steady state. A
-/// rate in a loop is the sum over all rounds.
+/// rate in a loop is the sum over all rounds. Closures are read to find the variants that each variant of their input causes.
 pub fn rates(program: &Program, streams: &[Stream], profile: &Profile) -> Rates {
     rates_by(program, streams, &Vocabulary::of(program), profile)
 }
@@ -81,41 +83,54 @@ pub fn rates(program: &Program, streams: &[Stream], profile: &Profile) -> Rates 
 /// Runs [`rates`] with a precomputed `vocabulary`, which programs with the same items can share.
 pub fn rates_by(program: &Program, streams: &[Stream], vocabulary: &Vocabulary, profile: &Profile) -> Rates {
     let stated = Annotations::of(program, profile);
-    let histories = if program.has_scopes() { suki_ir::scope::histories(program) } else { Vec::new() };
-    let rules = Rules { program, streams, stated: &stated, histories };
-    let ids: Vec<OperatorId> = program.operator_ids().collect();
-    let dependencies: Vec<Vec<usize>> =
-        ids.iter().map(|id| rules.dependencies(*id).into_iter().map(OperatorId::index).collect()).collect();
-    let order = components(&dependencies);
-    let mut found = vec![Rate::ZERO; ids.len()];
-    let mut cut: BTreeSet<OperatorId> = BTreeSet::new();
-    for component in &order {
-        if !find_fixed_point(&rules, component, &dependencies, &mut found) {
-            cut.extend(cut_cycles(&rules, component, &mut found));
+    let rules = Rules::new(program, streams, &stated);
+    let dependencies =
+        program.operator_ids().map(|id| Vec::from_iter(rules.dependencies(id).into_iter().map(OperatorId::index)));
+    let order = components(&Vec::from_iter(dependencies));
+    let (mut traffic, cut) = solve(&rules, &order, 1.0);
+    // Conditional replies share the requests that the other replies leave unanswered.
+    let excess = rules.excess_replies(&|id| traffic.of(id));
+    if excess > RATE_TOLERANCE {
+        let (certain, _) = solve(&rules, &order, 0.0);
+        let unanswered = -rules.excess_replies(&|id| certain.of(id));
+        if unanswered > RATE_TOLERANCE {
+            (traffic, _) = solve(&rules, &order, unanswered / (unanswered + excess));
         }
     }
     let sizes = sizes(program, streams, vocabulary, &stated, &order);
-    let assumptions = assumptions(&rules, &found, &sizes, &cut);
-    Rates { by_operator: found, bytes: sizes.iter().map(|size| size.bytes).collect(), assumptions }
+    let assumptions = assumptions(&rules, &traffic.rates, &sizes, &cut, excess.abs() < RATE_TOLERANCE);
+    Rates { by_operator: traffic.rates, bytes: sizes.iter().map(|size| size.bytes).collect(), assumptions }
+}
+
+/// Computes the rates of all components in `order`, if this share of the conditional replies is sent. Also returns the cut streams.
+fn solve<'a>(rules: &'a Rules<'a>, order: &[Vec<usize>], reply_share: f64) -> (Traffic<'a>, BTreeSet<OperatorId>) {
+    let (mut traffic, mut cut) = (Traffic::new(rules, reply_share), BTreeSet::new());
+    for component in order {
+        if !find_fixed_point(rules, component, &mut traffic) {
+            cut.extend(cut_cycles(rules, component, &mut traffic));
+        }
+    }
+    (traffic, cut)
 }
 
 /// Iterates the rates of one component, starting from zero, until they converge. Returns `false` if they diverge.
-fn find_fixed_point(rules: &Rules, component: &[usize], dependencies: &[Vec<usize>], found: &mut [Rate]) -> bool {
-    let cyclic = component.len() > 1 || dependencies[component[0]].contains(&component[0]);
+fn find_fixed_point(rules: &Rules, component: &[usize], traffic: &mut Traffic) -> bool {
+    let first = OperatorId::new(component[0]);
+    let cyclic = component.len() > 1 || rules.dependencies(first).contains(&first);
     // A loop first converges with its maximum feedback. Rising to that from zero would take one iteration per round.
     let mut is_at_most = cyclic && rules.streams[component[0]].scope.is_some();
-    for _ in 0..CYCLE_ROUNDS_MAX {
+    for round in 0..CYCLE_ROUNDS_MAX {
         let mut converged = true;
         for &i in component {
-            let (id, of) = (OperatorId::new(i), |id: OperatorId| found[id.index()]);
-            let most = if is_at_most { rules.feedback_max(id, &of) } else { None };
-            let rate = most.unwrap_or_else(|| rules.rate(id, &of));
-            let change = (rate.total - found[i].total).abs() + (rate.hottest - found[i].hottest).abs();
-            converged &= change <= CYCLE_CHANGE_MIN * rate.total;
-            if rate.total > CYCLE_RATE_MAX && cyclic {
+            let id = OperatorId::new(i);
+            let most = if is_at_most { rules.feedback_max(id, &|id| traffic.of(id)) } else { None };
+            let (change, change_of_cases) = traffic.apply(traffic.evaluate(id, most));
+            let total = traffic.of(id).total;
+            converged &= change <= CYCLE_CHANGE_MIN * total;
+            converged &= change_of_cases <= CYCLE_CHANGE_MIN * total || round >= CASE_ROUNDS_MAX;
+            if total > CYCLE_RATE_MAX && cyclic {
                 return false;
             }
-            found[i] = rate;
         }
         if converged && !std::mem::take(&mut is_at_most) || !cyclic {
             return true;
@@ -129,9 +144,11 @@ fn find_fixed_point(rules: &Rules, component: &[usize], dependencies: &[Vec<usiz
 ///
 /// The cuts depend only on the graph, so the estimate is independent of the order of the program's lines. An operator is evaluated once
 /// all its inputs are known. If no operator is ready, those nearest to an entry of the component are evaluated next.
-fn cut_cycles(rules: &Rules, component: &[usize], found: &mut [Rate]) -> BTreeSet<OperatorId> {
-    component.iter().for_each(|i| found[*i] = Rate::ZERO);
-    let distances = distances(rules, component, found);
+fn cut_cycles(rules: &Rules, component: &[usize], traffic: &mut Traffic) -> BTreeSet<OperatorId> {
+    for i in component {
+        traffic.apply(traffic.evaluate(OperatorId::new(*i), Some(Rate::ZERO)));
+    }
+    let distances = distances(rules, component, &traffic.rates);
     let mut cut: BTreeSet<OperatorId> = BTreeSet::new();
     let mut open: BTreeSet<usize> = component.iter().copied().collect();
     while !open.is_empty() {
@@ -145,9 +162,9 @@ fn cut_cycles(rules: &Rules, component: &[usize], found: &mut [Rate]) -> BTreeSe
             cut.extend(read.filter(is_open));
         }
         // Open operators still have a rate of 0, including those that are evaluated together in this step.
-        let rates = next.iter().map(|i| (*i, rules.rate(OperatorId::new(*i), &|id| found[id.index()])));
-        for (i, rate) in rates.collect::<Vec<_>>() {
-            found[i] = rate;
+        let updates = Vec::from_iter(next.iter().map(|i| traffic.evaluate(OperatorId::new(*i), None)));
+        for (i, update) in next.into_iter().zip(updates) {
+            traffic.apply(update);
             open.remove(&i);
         }
     }
@@ -174,7 +191,13 @@ fn distances(rules: &Rules, component: &[usize], found: &[Rate]) -> BTreeMap<usi
     distances
 }
 
-fn assumptions(rules: &Rules, found: &[Rate], sizes: &[Size], cut: &BTreeSet<OperatorId>) -> Vec<Assumption> {
+fn assumptions(
+    rules: &Rules,
+    found: &[Rate],
+    sizes: &[Size],
+    cut: &BTreeSet<OperatorId>,
+    answers_once: bool,
+) -> Vec<Assumption> {
     let program = rules.program;
     let of = |id: OperatorId| found[id.index()];
     let mut unsized_streams: BTreeSet<OperatorId> = BTreeSet::new();
@@ -187,7 +210,7 @@ fn assumptions(rules: &Rules, found: &[Rate], sizes: &[Size], cut: &BTreeSet<Ope
     for id in program.operator_ids().filter(|id| roles[id.index()] == suki_ir::barrier::Role::Ordinary) {
         let size = sizes[id.index()].bytes;
         let said = [
-            rules.assumed(id, &of).map(str::to_string),
+            rules.assumed(id, &of, answers_once).map(str::to_string),
             (rules.is_charged_to_one(id) && of(id).total > 0.0)
                 .then(|| "assumed to send everything to one member; #[balanced] declares an even spread".to_string()),
             (cut.contains(&id) && of(id).total > 0.0).then(|| {

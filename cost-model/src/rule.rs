@@ -1,8 +1,10 @@
 //! The transfer functions of the rate analysis: the output rate of each operator, given its input rates.
 
 use crate::Rate;
-use crate::annotations::Annotations;
-use crate::limits::{EPOCH_KEY_SHARE, LOOP_ROUNDS, UNDRIVEN_INPUT_RATE};
+use crate::annotations::{Annotations, selects};
+use crate::assumption::UNDRIVEN;
+use crate::cases::{Basis, SteadyState};
+use crate::limits::{EPOCH_KEY_SHARE, LOOP_ROUNDS, RATE_TOLERANCE, UNDRIVEN_INPUT_RATE};
 use crate::scopes::{groups_many, round_limit};
 use suki_ir::scope::entries;
 use suki_ir::{Clause, Kind, LocationId, LocationKind, Op, OperatorId, Program, Shape, Stream, Ty};
@@ -14,9 +16,21 @@ pub(crate) struct Rules<'a> {
     pub stated: &'a Annotations,
     /// The result of [`suki_ir::scope::histories`], or nothing for a program without scopes.
     pub histories: Vec<bool>,
+    pub steady: SteadyState,
 }
 
-impl Rules<'_> {
+impl<'a> Rules<'a> {
+    pub fn new(program: &'a Program, streams: &'a [Stream], stated: &'a Annotations) -> Self {
+        let histories = if program.has_scopes() { suki_ir::scope::histories(program) } else { Vec::new() };
+        Rules { program, streams, stated, histories, steady: SteadyState::of(program, streams, stated) }
+    }
+
+    /// Returns the rate of the replies to the requests that must be answered, minus the rate of these requests.
+    pub fn excess_replies(&self, of: &dyn Fn(OperatorId) -> Rate) -> f64 {
+        let sum = |ports: &[OperatorId]| ports.iter().map(|id| of(*id).total).sum::<f64>();
+        sum(&self.steady.replies) - sum(&self.steady.requests)
+    }
+
     /// Returns the operators on whose rates the rate of `id` depends.
     pub fn dependencies(&self, id: OperatorId) -> Vec<OperatorId> {
         let mut dependencies = self.program.operator(id).inputs.clone();
@@ -47,9 +61,11 @@ impl Rules<'_> {
         (self.histories[input.index()] && !self.histories[id.index()]).then(|| of(input).times(limit.unwrap_or(1.0)))
     }
 
-    /// Returns the rate of `id`'s result. `of` supplies the rates of other operators.
-    pub fn rate(&self, id: OperatorId, of: &dyn Fn(OperatorId) -> Rate) -> Rate {
-        let derived = self.derived(id, of);
+    /// Returns the rate of `id`'s result. `of` supplies the rates of other operators, and `by_cases` the sum of the
+    /// rates of its cases, if they decide it.
+    pub fn rate(&self, id: OperatorId, by_cases: Option<Rate>, of: &dyn Fn(OperatorId) -> Rate) -> Rate {
+        // A declaration replaces the guesses about a closure, including those about its busiest member.
+        let derived = self.derived(id, by_cases.filter(|_| !self.stated.declared[id.index()]), of);
         match self.stated.rate[id.index()] {
             Some(total) => Rate { total, hottest: total * self.hot_share(id, derived, of) },
             None => derived,
@@ -57,17 +73,14 @@ impl Rules<'_> {
     }
 
     /// Returns the text of the assumption that the rate of `id` rests on, if any. Most operators need none while their input is idle.
-    pub fn assumed(&self, id: OperatorId, of: &dyn Fn(OperatorId) -> Rate) -> Option<&'static str> {
+    ///
+    /// `answers_once` states that sending every conditional reply answers each request exactly once, which confirms their rates.
+    pub fn assumed(&self, id: OperatorId, of: &dyn Fn(OperatorId) -> Rate, answers_once: bool) -> Option<&'static str> {
         let op = &self.program.operator(id).op;
         let idle = || self.input(id, 0, of).total == 0.0;
         match op {
             _ if self.stated.is_stated(id) || self.is_value(id) => None,
-            Op::Input { port, .. } if self.is_undriven(port) => {
-                Some("assumed to be rare, because the workload does not drive it; set with #[rate]")
-            }
-            _ if self.stated.variant_share[id.index()].is_some() && !idle() => {
-                Some("assumed to share its input evenly with the filters of other variants; set with #[selectivity]")
-            }
+            Op::Input { port, .. } if self.is_undriven(port) => Some(UNDRIVEN),
             op if groups_many(self.program, op, &self.streams[id.index()]) && !idle() => {
                 Some("assumed to have 100 elements for each key of an epoch; set with #[rate]")
             }
@@ -79,9 +92,23 @@ impl Rules<'_> {
                 Some("assumed to pass all elements in steady state; set with #[selectivity]")
             }
             Op::FilterIfNone if !idle() => Some("assumed to pass no elements in steady state; set with #[selectivity]"),
-            op if crate::annotations::selects(op) && !idle() => {
-                Some("assumed to yield one output per input; set with #[selectivity] or #[rate]")
-            }
+            op if selects(op) && !idle() => match self.steady.basis[id.index()] {
+                Some(Basis::Variants) => None,
+                Some(Basis::Answer) if answers_once => None,
+                Some(Basis::EvenShares) => Some(
+                    "assumed to share its input evenly with the filters of other variants; set with #[selectivity]",
+                ),
+                Some(Basis::Opposite) => {
+                    Some("assumed to share its input with the opposite filter; set with #[selectivity]")
+                }
+                basis
+                    if basis != Some(Basis::Choice)
+                        && (of(id).total / self.input(id, 0, of).total - 1.0).abs() < RATE_TOLERANCE =>
+                {
+                    Some("assumed to yield one output per input; set with #[selectivity] or #[rate]")
+                }
+                _ => Some("assumed to see no faults; set with #[rate]"),
+            },
             Op::AllTicks | Op::AllTicksAtomic | Op::FlatMap(_)
                 if !self.ticking_batches(id).is_empty() && of(id).total > 0.0 =>
             {
@@ -118,7 +145,7 @@ impl Rules<'_> {
         driven.peek().is_some() && driven.all(|driven| driven != port)
     }
 
-    fn derived(&self, id: OperatorId, of: &dyn Fn(OperatorId) -> Rate) -> Rate {
+    fn derived(&self, id: OperatorId, by_cases: Option<Rate>, of: &dyn Fn(OperatorId) -> Rate) -> Rate {
         if self.is_value(id) {
             return Rate::ZERO;
         }
@@ -159,8 +186,10 @@ impl Rules<'_> {
             }
             _ => first,
         };
-        let rate =
-            rate.times(self.stated.selectivity[id.index()].or(self.stated.variant_share[id.index()]).unwrap_or(1.0));
+        let rate = match self.stated.selectivity[id.index()] {
+            Some(selectivity) => rate.times(selectivity),
+            None => by_cases.unwrap_or(rate),
+        };
         if self.stated.balanced[id.index()] {
             return Rate { total: rate.total, hottest: rate.total / members(self.streams[id.index()].at) };
         }
@@ -192,7 +221,7 @@ impl Rules<'_> {
     /// Returns whether the result is a singleton or an optional, which has no rate.
     ///
     /// A keyed aggregate does have one: each input element updates the value of one key.
-    fn is_value(&self, id: OperatorId) -> bool {
+    pub fn is_value(&self, id: OperatorId) -> bool {
         let shape = self.streams[id.index()].shape;
         matches!(shape, Shape::Singleton | Shape::Optional | Shape::RunningSingleton | Shape::RunningOptional)
     }

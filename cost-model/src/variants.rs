@@ -1,4 +1,4 @@
-//! Filters that select variants of an enum. Those that read one stream share its rate, instead of each passing everything.
+//! Filters that select variants of an enum. Those that read one stream share its rate if the variants of its elements are unknown.
 
 use std::collections::{BTreeMap, BTreeSet};
 use suki_ir::{Kind, Op, OperatorId, Program};
@@ -28,7 +28,7 @@ pub(crate) fn variant_shares(program: &Program, is_stated: impl Fn(OperatorId) -
 }
 
 /// Returns the stream that `id` reads, before any exchange within its fault domain.
-fn input_before_exchange(program: &Program, id: OperatorId) -> Option<OperatorId> {
+pub(crate) fn input_before_exchange(program: &Program, id: OperatorId) -> Option<OperatorId> {
     let input = |at: &OperatorId| program.operator(*at).inputs.first().copied();
     let mut upstream = std::iter::successors(input(&id), input).take(program.operators.len());
     upstream.find(|at| program.operator(*at).op.kind() != Kind::Move)
@@ -57,7 +57,7 @@ fn passing_patterns(body: &Expr) -> Option<Vec<Pat>> {
             _ => None,
         },
         Expr::Macro(call) if call.mac.path.is_ident("matches") => {
-            call.mac.parse_body_with(pattern_of_matches).ok().map(|pattern| vec![pattern])
+            passing_patterns(&call.mac.parse_body_with(expand_matches).ok()?)
         }
         Expr::Block(block) => block.block.stmts.iter().find_map(|statement| match statement {
             Stmt::Local(local) => {
@@ -71,20 +71,24 @@ fn passing_patterns(body: &Expr) -> Option<Vec<Pat>> {
     }
 }
 
-/// Parses the arguments of `matches!`.
-fn pattern_of_matches(input: ParseStream) -> syn::Result<Pat> {
-    input.parse::<Expr>()?;
+/// Parses the arguments of `matches!`, and returns its expansion.
+pub(crate) fn expand_matches(input: ParseStream) -> syn::Result<Expr> {
+    let value: Expr = input.parse()?;
     input.parse::<Token![,]>()?;
     let pattern = Pat::parse_multi_with_leading_vert(input)?;
-    if input.parse::<Option<Token![if]>>()?.is_some() {
-        input.parse::<Expr>()?;
-    }
+    let guard =
+        input.parse::<Option<Token![if]>>()?.map(|word| input.parse().map(|guard| (word, guard))).transpose()?;
     input.parse::<Option<Token![,]>>()?;
-    Ok(pattern)
+    let mut expanded: syn::ExprMatch = syn::parse_quote!(match () {
+        _ => true,
+        _ => false,
+    });
+    (*expanded.expr, expanded.arms[0].pat, expanded.arms[0].guard) = (value, pattern, guard);
+    Ok(expanded.into())
 }
 
 /// Returns whether `result` is `None`, `false` or an empty vector.
-fn drops(result: &Expr) -> bool {
+pub(crate) fn drops(result: &Expr) -> bool {
     match result {
         Expr::Path(path) => path.path.is_ident("None"),
         Expr::Lit(literal) => matches!(&literal.lit, syn::Lit::Bool(value) if !value.value),

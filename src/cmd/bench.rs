@@ -16,8 +16,9 @@ use super::compiled::Compiled;
 use super::read::Text;
 use super::recheck;
 use super::request::FileRequest;
+use super::run::build::Profile;
 use super::scratch::Scratch;
-use crate::args::Search;
+use crate::args::{Rates, Search};
 use crate::problem::Problem;
 use crate::ui::Ui;
 pub use arguments::Args;
@@ -70,7 +71,7 @@ impl<'a> Bench<'a> {
         suki_benches::require_linux().map_err(Problem::could_not_run)?;
         let asked = StopSignal::listen()?;
         let rust = Compiled::ask(&args.file, true)?;
-        let file = match &rust {
+        let mut file = match &rust {
             Some(rust) => rust_request(args, rust, ui)?,
             None => FileRequest::read(&args.file, &search(args), ui)?,
         };
@@ -89,6 +90,9 @@ impl<'a> Bench<'a> {
                 &contradiction,
                 "give the closures of `drive` a `#[weight(..)]`, or correct the `#[rate(..)]` of the inputs",
             );
+        }
+        if Rates::are_counted(args.rates, args.profile.as_ref()) {
+            file.count_rates(Profile::Dev, &asked)?;
         }
         Ok(Self { file, args, _state: state, rust, asked, ui, announcements: [Once::new(), Once::new()] })
     }

@@ -2,16 +2,19 @@
 //! to write instead.
 
 use super::read::{self, Text};
+use super::run::build::Profile;
 use super::suggest::did_you_mean;
-use super::{caveats, refused};
-use crate::args::Search;
+use super::{caveats, refused, simulate};
+use crate::args::{Rates, Search};
 use crate::problem::Problem;
+use crate::report::why_uncountable;
 use crate::ui::Ui;
 use std::path::Path;
-use suki_cost_model::Target;
+use suki_cost_model::{Target, rates};
 use suki_driver::{CheckedPlan, Options, PlanError, Request, UnknownMeasurement};
 use suki_ir::{Program, Sources};
 use suki_optimizer::{Failure, Goal};
+use suki_supervisor::StopSignal;
 
 /// A program that is to be planned, with the text that it was read from.
 pub struct FileRequest {
@@ -20,6 +23,8 @@ pub struct FileRequest {
     pub request: Request,
     /// The number of warnings that [`FileRequest::read`] has printed.
     pub warnings: usize,
+    /// Whether a simulated run has supplied rates and sizes.
+    is_counted: bool,
     /// The comparison with the plan summary, if this command has other defaults.
     comparison: Option<caveats::Comparison>,
     ui: Ui,
@@ -49,8 +54,48 @@ impl FileRequest {
         let request = Request::new(program, &options).map_err(|error| problem(error, &source, &options))?;
         request.unknown_measurements().iter().for_each(|unknown| warn(unknown, ui));
         caveats::warn_of_missing_prices(&options, ui);
-        let comparison = caveats::Comparison::new(program, options, search.emit_defaults);
-        Ok(Self { source, request, warnings: 0, comparison, ui: *ui })
+        let mut file = Self { source, request, warnings: 0, is_counted: false, comparison: None, ui: *ui };
+        if search.rates == Some(Rates::Counted) {
+            file.count_rates(Profile::Dev, &StopSignal::default())?;
+        }
+        let options = Options { profile: file.request.options().profile.clone(), ..options };
+        Ok(Self { comparison: caveats::Comparison::new(program, options, search.emit_defaults), ..file })
+    }
+
+    /// Replaces guessed rates and sizes by the counts of a simulated run. If that run fails, it warns and keeps the guesses.
+    ///
+    /// # Errors
+    /// Fails if a signal has arrived.
+    pub fn count_rates(&mut self, build: Profile, asked: &StopSignal) -> Result<(), Problem> {
+        let (program, options) = (self.request.program().clone(), self.request.options());
+        let streams = suki_ir::infer(&program).0;
+        let assumptions = rates(&program, &streams, &options.profile).assumptions;
+        if !assumptions.iter().any(|it| it.guesses_rate() || it.guesses_size()) {
+            return Ok(());
+        }
+        let counts = match why_uncountable(&program, options.goal.keeps_closures) {
+            Some(reason) => Err(reason.to_string()),
+            None => simulate::count(self.source(), build, asked, &self.ui).map_err(|problem| problem.message),
+        };
+        asked.check()?;
+        self.is_counted = counts.is_ok();
+        match counts {
+            Ok(counts) => self.request.change(|options| {
+                if let Some(stream) = counts.complete(&mut options.profile, &program, &streams).first() {
+                    let note = "is not that of the workload, so the streams after it keep their derived rates";
+                    self.ui.say(&format!("note: the declared rate of `{stream}` {note}"));
+                }
+            }),
+            Err(why) => {
+                self.ui.say(&format!("note: using derived rates, because {} cannot be counted: {why}", self.name()))
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the value of `--rates` with which another command plans for the same rates.
+    pub fn rates(&self) -> &'static str {
+        if self.is_counted { "counted" } else { "derived" }
     }
 
     /// The program, without the placement that it may have had, with the text that it is read from.

@@ -2,6 +2,7 @@
 
 mod checks;
 mod constants;
+mod count;
 pub mod diagram;
 mod flags;
 mod page;
@@ -16,6 +17,8 @@ use crate::args::Search;
 use crate::problem::Problem;
 use crate::ui::Ui;
 pub use checks::Checks;
+pub use count::count;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::io::Read;
@@ -336,7 +339,13 @@ fn each(
     mut then: impl FnMut(&Report) -> Result<(), Problem>,
 ) -> Result<(), Problem> {
     let folder = RunDirectory::new()?;
-    compile(args, plans, &folder, asked, ui)?;
+    let there = cache::folder(&args.files[0], if args.files.len() == 1 { "simulation" } else { "simulations" }, None);
+    // The code for snapshots takes long to compile. Without it, the log of a whole process only grows.
+    let is_durable = args.search.durable
+        || args.level.as_ref().is_some_and(|level| level != "elements")
+        || !args.bounded.is_empty()
+        || plans.iter().any(|plan| Ending::of(&plan.program).is_some());
+    compile(plans, there, (args.build, is_durable), &folder, asked, ui)?;
     // The check that the previous plan has failed. A plan follows its source.
     let mut previous = None;
     for plan in plans {
@@ -375,10 +384,15 @@ fn claims<'a>(args: &'a Args, plan: &Plan<'_>) -> Vec<&'a str> {
     all.filter(|[_, value]| has(value)).flatten().collect()
 }
 
-/// Makes one program of all plans.
-fn compile(args: &Args, plans: &[Plan<'_>], folder: &RunDirectory, asked: &StopSignal, ui: &Ui) -> Result<(), Problem> {
-    let files = &args.files;
-    let there = cache::folder(&files[0], if files.len() == 1 { "simulation" } else { "simulations" }, None);
+/// Builds one executable of all plans in the workspace `there`, and installs it in `folder`.
+fn compile(
+    plans: &[Plan<'_>],
+    there: PathBuf,
+    (build, is_durable): (Profile, bool),
+    folder: &RunDirectory,
+    asked: &StopSignal,
+    ui: &Ui,
+) -> Result<(), Problem> {
     let mut building = Building::start(there, false, asked, ui, |cache| {
         let (mut folders, mut profiles) = (Vec::new(), String::new());
         for plan @ Plan { name, key, program, text, .. } in plans {
@@ -396,14 +410,9 @@ fn compile(args: &Args, plans: &[Plan<'_>], folder: &RunDirectory, asked: &StopS
         files.entry("Cargo.toml".into()).or_default().push_str(&profiles);
         Ok(files)
     })?;
-    // The code for snapshots takes long to compile. Without it, the log of a whole process only grows.
-    building.is_durable = args.search.durable
-        || args.level.as_ref().is_some_and(|level| level != "elements")
-        || !args.bounded.is_empty()
-        || plans.iter().any(|plan| Ending::of(&plan.program).is_some());
+    building.is_durable = is_durable;
     let texts: Vec<&Text> = plans.iter().map(|plan| &plan.text).collect();
-    Ok(folder
-        .install(&building.build(&texts, args.build, "the simulation: ", asked, ui)?, &[SIMULATION.to_string()])?)
+    Ok(folder.install(&building.build(&texts, build, "the simulation: ", asked, ui)?, &[SIMULATION.to_string()])?)
 }
 
 /// Returns the profile settings that turn overflow checks on or off in the crates with the author's code.
@@ -444,6 +453,15 @@ fn simulate(
         command.args(["--faults", kinds]);
     }
     command.args(claims);
+    report_of(command, folder, asked)
+}
+
+/// Runs a simulation, and reads the JSON that it prints.
+fn report_of<T: DeserializeOwned>(
+    mut command: Command,
+    folder: &RunDirectory,
+    asked: &StopSignal,
+) -> Result<T, Problem> {
     command.stdout(Stdio::piped());
     let could_not = |error: std::io::Error| Problem::could_not_run(format!("simulation: {}", read::reason(&error)));
     let mut simulation = ChildProcess::spawn(SIMULATION.into(), command, folder.log(SIMULATION)).map_err(could_not)?;

@@ -19,8 +19,9 @@ use super::read::{self, Text};
 use super::request::FileRequest;
 use super::run::build::Profile;
 use super::simulate::{self, diagram};
-use crate::args::Search;
+use crate::args::{Rates, Search};
 use crate::problem::Problem;
+use crate::report::plan_hash;
 use crate::ui::Ui;
 use clauses::Clauses;
 use closures::Compiled;
@@ -33,7 +34,7 @@ use suki_ir::dataflow::Dataflow;
 use suki_ir::{Clause, Kind, Op, OperatorId, Program};
 use suki_meaning::refine::{Violation, run_diagram};
 use suki_meaning::{InterpretError, Verdict};
-use suki_supervisor::Ending;
+use suki_supervisor::{Ending, StopSignal};
 use suki_verification::Checked;
 
 /// The most lines of the run before a panic.
@@ -131,13 +132,16 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     if has_input && !read::is_driven(&written) && Ending::of(&written) != Some(Ending::ByItself) {
         return Err(Problem::failed(format!("cannot verify {name}: it has no workload")).help(read::WORKLOAD_HELP));
     }
-    let request = FileRequest::of(source, &written, &args.search, ui)?;
+    let mut request = FileRequest::of(source, &written, &Search { rates: None, ..args.search.clone() }, ui)?;
     let program = if written.is_placed() { written.without_placement() } else { written.clone() };
     bounds::check_crashes(args, &program)?;
     warn_of_undriven_inputs(&written, ui);
     let (plan, certificate) = match &args.plan {
         Some(path) => (supplied_plan(read::source(path)?, &program, ui)?, Certificate::Absent),
         None => {
+            if Rates::are_counted(args.search.rates, args.search.profile.as_ref()) {
+                request.count_rates(args.build, &StopSignal::listen()?)?;
+            }
             let found = request.plan()?;
             let Checked { instances, placements } = found.checked();
             (as_text(&found, request.source(), "verify", ui)?, Certificate::Accepted { instances, placements })
@@ -148,6 +152,8 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     }
     let mut report = Report {
         program: name.clone(),
+        plan_hash: plan_hash(&plan.0),
+        rates: args.plan.is_none().then(|| request.rates()),
         seed: args.seed,
         certificate,
         refinement: Refinement {

@@ -2,6 +2,7 @@
 //!
 //! Tools read these types as JSON: fields are added, never changed or removed.
 
+mod basis;
 mod edits;
 mod explanation;
 mod expression;
@@ -15,6 +16,7 @@ mod restatement;
 mod suggestion;
 pub mod words;
 
+pub use basis::{plan_hash, why_uncountable};
 pub use edits::Edit;
 pub use explanation::{Explanation, RunnerUp};
 pub use front::Front;

@@ -51,6 +51,10 @@ pub struct Report {
     pub rules: Vec<RuleUse>,
     /// What nothing states or measures.
     pub assumptions: Vec<String>,
+    /// The number of the program's rates that are guesses.
+    pub guessed_rates: usize,
+    /// The hash of the plan, which `verify` and `bench` print too.
+    pub plan_hash: String,
     /// The e-graph.
     pub egraph: EGraph,
     /// The extraction.
@@ -190,6 +194,8 @@ impl Report {
             regions: plan.request().regions().to_vec(),
             rules: outcome.rules.clone(),
             assumptions: outcome.assumptions.iter().map(Assumption::to_string).collect(),
+            guessed_rates: outcome.before.assumptions.iter().filter(|it| it.guesses_rate()).count(),
+            plan_hash: super::plan_hash(plan.program()),
             egraph: EGraph {
                 nodes: egraph.nodes,
                 classes: egraph.classes,

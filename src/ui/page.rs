@@ -4,7 +4,7 @@ use super::number::{bytes, count, grouped, per_hour, per_s, percent, time};
 use super::paint::Paint;
 use super::table::{INDENT, Table, flush_left, right, section, table};
 use super::{Render, json};
-use crate::report::{Figures, Kind, Location, Report, words};
+use crate::report::{Figures, Kind, Location, Report, why_uncountable, words};
 use comfy_table::{Cell, CellAlignment, ColumnConstraint, Width};
 use std::fmt::Write;
 use suki_cost_model::{Assumption, Bound, Flush, Gateway, Isolation, role_includes};
@@ -123,6 +123,13 @@ fn steps(planned: &CheckedPlan, report: &Report) -> Table {
     let places = program.locations.iter().filter(|location| location.kind != LocationKind::External).count();
     let aside = if planned.request().is_replanned() { "; the input's placement is ignored" } else { "" };
     let mut table = table();
+    if report.guessed_rates > 0 {
+        let can_count = why_uncountable(program, planned.goal().keeps_closures).is_none()
+            && planned.options().profile.streams.is_empty();
+        let remedy = if can_count { "`--rates counted` counts in a simulation" } else { "see --emit cost" };
+        let rates = count(report.guessed_rates, "rate", "rates");
+        table.add_row(["guessed".to_string(), format!("{rates}, on which the plan and its figures rest; {remedy}")]);
+    }
     table.add_row([
         "read".to_string(),
         format!(
@@ -147,10 +154,11 @@ fn steps(planned: &CheckedPlan, report: &Report) -> Table {
     table.add_row([
         "checked".to_string(),
         format!(
-            "the certificate is valid: {}, {}, {} bytes",
+            "the certificate is valid: {}, {}, {} bytes; plan {}",
             count(proof.instances, "equality", "equalities"),
             count(proof.placements, "placement", "placements"),
-            grouped(proof.bytes as u64)
+            grouped(proof.bytes as u64),
+            report.plan_hash
         ),
     ]);
     flush_left(&mut table);

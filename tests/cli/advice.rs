@@ -163,7 +163,7 @@ fn giving_up_the_order_of_each_sender_is_priced() {
 #[test]
 fn an_order_is_blamed_on_the_operator_that_observes_it() {
     let sent = "let twice = replies.unordered().flat_map(|reply| [reply, reply]);
-        let archived = twice.send(archive).filter(|(_, count)| *count > 99);";
+        #[selectivity(0.01)] let archived = twice.send(archive).filter(|(_, count)| *count > 99);";
     let text = TABLE.replace(r#"clients.output("replies", replies.unordered());"#, sent)
         + r#"clients.output("busy", archived);"#;
     let words = ["`send` in `archived` sends the results of", "`.unordered()` before `send`"];

@@ -28,6 +28,7 @@ mod new;
 mod pareto;
 mod pictures;
 mod plans;
+mod rates;
 mod simulate;
 #[path = "../support/mod.rs"]
 mod support;

@@ -26,6 +26,7 @@ mod logs;
 mod members;
 mod profile;
 mod programs;
+mod rates;
 mod run;
 mod serving;
 #[path = "../support/mod.rs"]

@@ -1,6 +1,8 @@
 //! Instrumentation: counts the elements of streams and times operators.
 
 use super::Transducer;
+use super::element::Element;
+use crate::types::is_unit;
 use proc_macro2::{Literal, TokenStream};
 use quote::quote;
 use suki_ir::OperatorId;
@@ -10,6 +12,23 @@ impl Transducer<'_> {
     pub(super) fn count(&self, id: OperatorId, elements: &TokenStream) -> TokenStream {
         let number = self.number(id).filter(|_| self.plan.operator(id).name.is_some());
         number.map_or_else(TokenStream::new, |number| quote!(suki_runtime::profile::count(#number, #elements);))
+    }
+
+    /// Returns the code that reports an element of stream `id` to the simulator, if the stream has a name.
+    pub(super) fn report(&self, id: OperatorId, element: &Element) -> Option<TokenStream> {
+        let name = self.plan.operator(id).name.as_ref().filter(|_| self.plan.reports_elements)?;
+        let parts = match element {
+            _ if is_unit(self.element_type(id)) => Vec::new(),
+            Element::One(whole) => vec![whole.lent()],
+            Element::Pair(key, value) => vec![key.lent(), value.lent()],
+        };
+        Some(quote! {
+            suki_simulator::count::element(#name, &|| {
+                #[allow(unused_imports)]
+                use suki_simulator::count::WithoutEncoding as _;
+                suki_simulator::count::Element((#(#parts,)*)).size()
+            });
+        })
     }
 
     /// Code that starts the timing of an operator, if instrumentation is on.

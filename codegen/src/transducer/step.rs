@@ -53,7 +53,9 @@ impl Transducer<'_> {
         {
             let batch = self.buffer(self.plan.names.get(edge.reader), self.element_type(id));
             let count = self.count(id, &quote!(inputs.#name.len()));
-            return quote!(#note #count self.#batch.append(&mut inputs.#name););
+            let report = self.report(id, &Element::borrowed(quote!(_element)));
+            let report = report.map(|report| quote!(for _element in &inputs.#name { #report }));
+            return quote!(#note #count #report self.#batch.append(&mut inputs.#name););
         }
         let next = self.emit(id, &Element::owned(&name));
         quote!(#note for #name in inputs.#name.drain(..) { #begin #next })

@@ -249,7 +249,7 @@ fn filters_of_variants_share_their_input() {
         format!(
             "enum Out {{ Reply(ClientId), Report(u64), Alarm(u64) }}
              process server; external clients;
-             let outs: Out = clients.input::<u64>(\"in\").send(server).map(|(client, _)| Out::Reply(client));
+             let outs: Out = clients.input::<Out>(\"in\").send(server).map(|(_, out)| out);
              let replies = outs.filter_map(|out| if let Out::Reply(client) = out {{ Some((client, 0)) }} else {{ None }});
              let reports = outs.filter(|out| matches!(out, Out::Report(_)));
              {fact} let alarms = outs.filter(|out| matches!(out, Out::Alarm(_)));
@@ -260,6 +260,8 @@ fn filters_of_variants_share_their_input() {
     let names = ["replies", "reports", "alarms", "odd"];
     assert_eq!(rates_of(&text(""), names), [1.0 / 3.0, 1.0 / 3.0, 1.0 / 3.0, 1.0]);
     assert_eq!(rates_of(&text("#[rate(0.0)]"), names), [0.5, 0.5, 0.0, 1.0]);
+    let known = text("").replace("|(_, out)| out", "|(client, _)| Out::Reply(client)");
+    assert_eq!(rates_of(&known, names), [1.0, 0.0, 0.0, 1.0]);
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! What is measured, and how.
 
-use crate::args::{Group, When, positive};
+use crate::args::{Group, Rates, When, positive};
 use crate::cmd::run::build::Profile;
 use std::path::PathBuf;
 use std::str::FromStr;
@@ -55,6 +55,10 @@ pub struct Args {
     /// Rates and costs measured by `suki-opt profile`
     #[arg(long, value_name = "FILE.toml")]
     pub profile: Option<PathBuf>,
+
+    /// Source of the rates and sizes that are neither declared nor profiled [default: counted; with --profile: derived]
+    #[arg(long, value_name = "SOURCE")]
+    pub rates: Option<Rates>,
 
     /// Allow these locations to share a process, in addition to the program's `colocate` statements; may be repeated
     #[arg(long, value_name = "A,B")]

@@ -4,6 +4,7 @@ use super::Args;
 use crate::args::When;
 use crate::cmd::request::FileRequest;
 use crate::problem::Problem;
+use crate::report::plan_hash;
 use crate::ui::Ui;
 use suki_benches::quota::Quota;
 use suki_cost_model::{Estimate, Isolation, RoleUsage, partitions_by_client, usage};
@@ -17,6 +18,10 @@ const SHARE_MIN: f64 = 0.025;
 pub struct Cell {
     /// Machines that it may use.
     pub budget: u32,
+    /// The hash of the plan.
+    pub plan_hash: String,
+    /// The value of `--rates` that gives this plan.
+    pub rates: &'static str,
     /// When processes write.
     pub flush: When,
     /// The plan as a program.
@@ -103,6 +108,8 @@ pub fn cells(args: &Args, file: &mut FileRequest, asked: &StopSignal, ui: &Ui) -
             };
             cells.push(Cell {
                 budget: plan.outcome().machines_max,
+                plan_hash: plan_hash(plan.program()),
+                rates: file.rates(),
                 flush: *flush,
                 share: target.machine.share,
                 divides: target.isolation == Isolation::Machine,

@@ -236,6 +236,10 @@ fn notes(report: &Report) -> Vec<String> {
     }
     for cell in &report.cells {
         let which = label(cell.budget, cell.flush);
+        let plan = format!("{which}: plan {}, found with --rates {}", cell.plan_hash, cell.rates);
+        if !notes.contains(&plan) {
+            notes.push(plan);
+        }
         if let Some(budget) = cell.same_as_budget {
             notes.push(format!("{which}: same plan and results as for {budget} machines"));
         } else if let Some(first) = cell.rejected.first() {

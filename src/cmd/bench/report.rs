@@ -52,6 +52,10 @@ pub struct Report {
 pub struct Cell {
     /// Machines that the plan may use.
     pub budget: u32,
+    /// The hash of the plan.
+    pub plan_hash: String,
+    /// The value of `--rates` that gives this plan.
+    pub rates: &'static str,
     /// When processes write.
     pub flush: &'static str,
     /// The clients of the source.
@@ -194,6 +198,8 @@ impl Cell {
             ratio,
             predicted_ratio,
             error_percent: error,
+            plan_hash: cell.plan_hash.clone(),
+            rates: cell.rates,
             bottleneck: optimised.bottleneck.clone(),
             predicted_bottleneck: optimised.predicted_bottleneck.clone(),
             source,

@@ -17,10 +17,10 @@ use suki_deploy::{Deployed, Error, Kubectl, stored_flags};
 ///
 /// `--load` must never be among them, because a user who can edit the ConfigMap could then run a command on the deploying host.
 #[rustfmt::skip]
-const REMEMBERED: [&str; 29] = [
+const REMEMBERED: [&str; 30] = [
     "plan", "image", "image-pull-secret", "http", "cert-manager", "without-tls", "env", "env-from-secret", "memory", "volume",
     "callee", "disk", "storage-class", "fault-domain", "apart", "target", "profile", "objective", "max-machines", "max-latency",
-    "min-throughput", "max-price", "time-limit", "prove", "flush", "colocate", "fixed-addresses", "routed", "patches",
+    "min-throughput", "max-price", "time-limit", "prove", "flush", "colocate", "fixed-addresses", "routed", "patches", "rates",
 ];
 /// The value of `--unset` that stands for every flag.
 const ALL: &str = "all";

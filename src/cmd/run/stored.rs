@@ -142,8 +142,10 @@ fn hash_of_text(text: &str) -> String {
 
 /// Returns the flags that ask for a certain plan. A file counts by its contents.
 pub fn flags(search: &Search) -> Flags {
-    // These two describe the service, like `--data` and `--http`.
-    let (given, defaults) = (Search { durable: false, gateway: false, ..search.clone() }, json!(Search::with(&[])));
+    let rates = search.rates.filter(|rates| *rates != crate::args::Rates::Derived);
+    // `durable` and `gateway` describe the service, like `--data` and `--http`.
+    let (given, defaults) =
+        (Search { durable: false, gateway: false, rates, ..search.clone() }, json!(Search::with(&[])));
     let Value::Object(mut flags) = json!(given) else { unreachable!("it is a struct") };
     flags.retain(|name, value| *value != defaults[name]);
     for name in ["target", "profile"] {

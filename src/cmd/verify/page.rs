@@ -25,6 +25,8 @@ impl Render for Report {
         if self.coverage.schedules > 0 {
             let _ = writeln!(page, "  coverage     {}", coverage(&self.coverage, self.expects_answers, self.seed));
         }
+        let origin = self.rates.map_or("from --plan".into(), |rates| format!("found with --rates {rates}"));
+        let _ = writeln!(page, "  plan         {}, {origin}", self.plan_hash);
         let _ = writeln!(page, "  certificate  {}", certificate(&self.certificate));
         let _ = writeln!(page, "  clauses      {}", clauses(&self.clauses, &self.refinement, self.has_timers));
         let _ = writeln!(page, "  refinement   {}", refinement(&self.refinement, self.has_timers));

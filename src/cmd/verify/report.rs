@@ -13,6 +13,10 @@ use suki_meaning::refine::{Replayed, Violation};
 pub struct Report {
     /// The program's name.
     pub program: String,
+    /// The hash of the plan.
+    pub plan_hash: String,
+    /// The value of `--rates` that gives this plan; null if the plan was supplied.
+    pub rates: Option<&'static str>,
     /// The value of `--seed`.
     pub seed: u64,
     /// The parts of the plan that the random schedules have reached.

@@ -11,7 +11,7 @@ use crate::program::SimulatedProgram;
 use crate::report::{FailedSeed, Findings, Replies, Report};
 use crate::script::{self, Ending, Replay, Script};
 use crate::shrink::{FailingRun, shrink};
-use crate::simulation::{RunRecord, Setting, simulate};
+use crate::simulation::{RunRecord, Setting, count, simulate};
 
 use crate::trace::Trace;
 use std::cell::RefCell;
@@ -30,7 +30,7 @@ thread_local! {
 }
 
 /// The `main` of a simulation: reads the flags, simulates, and prints the report. Exit codes: 0 no violation, 1 a
-/// violation, 2 wrong flags.
+/// violation, 2 wrong flags. With the single flag `--count`, it prints the totals of the streams in one run instead.
 pub fn main<P, S>(simulated: &SimulatedProgram, program: P, spec: impl Fn() -> S + Sync) -> ExitCode
 where
     P: Program + Sync,
@@ -55,7 +55,35 @@ where
     P::Reply: 'static,
 {
     let (companions, program) = (Companions { callees, successor: None }, erased::shared_program::<P, S>(program));
+    if host::arguments().eq(["--count"]) {
+        return print_counts(simulated, &program, erased::spec(spec()));
+    }
     finish(start(simulated, companions, &program, &|| erased::spec(spec()), host::arguments().collect()))
+}
+
+/// Prints the counts of a run without faults as JSON, or else the reason why it has failed.
+fn print_counts(
+    simulated: &SimulatedProgram,
+    program: &ErasedProgram<dyn ProgramObject + Sync>,
+    spec: ErasedSpec,
+) -> ExitCode {
+    let run = || {
+        let flags = Flags::read(std::iter::empty(), simulated.plan)?;
+        let deployment = Deployment::new(simulated, Companions::default(), &flags, false)?;
+        let (topology, Flags { kinds, survives, bounded, durable, .. }) = (&deployment.main.topology, flags.clone());
+        let setting = Setting { simulated, topology, program, kinds, survives, bounded, durable };
+        let mut record = RunRecord::new(Choices::of_seed(0), Trace::default());
+        count(&setting, spec, &mut record).map_err(|violation| violation.why)
+    };
+    keep_messages();
+    let counted = crate::probe::scope(|| catch_unwind(AssertUnwindSafe(run)));
+    match counted.unwrap_or_else(|_| Err("the program has panicked".into())) {
+        Ok(counts) => {
+            host::say(&serde_json::to_string(&counts).unwrap_or_default());
+            ExitCode::SUCCESS
+        }
+        Err(why) => finish(Err(why)),
+    }
 }
 
 /// Runs a campaign. It is not generic, so that it is compiled with this crate.

@@ -6,7 +6,8 @@
 //! `processes` whole processes of the runtime under faults of disks, connections and clocks; `facts` checks of what the program claims of
 //! its streams; `faults` counts of faults; `links` partial partitions; `oracle` kinds of violations; `convergence` values
 //! that must become equal; [`epochs`] programs that end by themselves; `probe` the clock and checks of closures; `history` the operations of clients;
-//! `open_order` the order of elements within a process; `shrink` and `script` smaller failing runs; `campaign` many seeds; `limits`.
+//! `open_order` the order of elements within a process; `shrink` and `script` smaller failing runs; `campaign` many seeds;
+//! `count` the rates of streams, for planning; `limits`.
 //! **Out of scope**: the simulated disk, network and scheduler (`suki_runtime::simulation`); programs and plans (generated code passes a
 //! [`SimulatedProgram`] with the same nodes as in real processes); the check of replies (`suki-runtime`'s client).
 //!
@@ -16,6 +17,8 @@ mod campaign;
 mod choices;
 mod clients;
 mod convergence;
+#[doc(hidden)]
+pub mod count;
 pub mod epochs;
 mod event_queue;
 mod facts;

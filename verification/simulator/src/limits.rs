@@ -76,3 +76,7 @@ pub const PATIENCE_MS: u64 = 20_000;
 pub const POLL_MS: u64 = 50;
 /// The distance by which the agreed time may be ahead: a root process and its helper each tolerate a second.
 pub const TIME_LEAD_MS_MAX: u64 = 2_000;
+/// The number of requests whose elements are counted for planning.
+pub const COUNTED_REQUESTS: u32 = 2_000;
+/// The time after the last answer in which a counting run lets the remaining messages arrive, such as the votes beyond a quorum.
+pub const COUNTING_PAUSE_US: u64 = 5_000;

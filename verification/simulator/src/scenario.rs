@@ -140,6 +140,35 @@ impl Scenario {
         scenario
     }
 
+    /// Returns a scenario with busy clients, a fast network and no faults. Each client begins with one request.
+    pub fn steady(topology: &Topology) -> Scenario {
+        let (places, clients) = (topology.places.len(), 10);
+        Scenario {
+            jitter_us: BASE_JITTER_US,
+            tail_permille: 0,
+            tail_us: 0,
+            turn_us: 0,
+            sync_us: 100,
+            loss_permille: 0,
+            clock_permille: vec![1_000; places],
+            clients,
+            all_clients: clients,
+            outstanding: 4,
+            requests: 1,
+            think_us: 0,
+            clocks_drift: false,
+            lag_us: vec![0; places],
+            channel_lag_us: Vec::new(),
+            number_bound: u64::MAX,
+            has_extremes: false,
+            workload_seed: 0,
+            faults_end_us: 0,
+            faults: Vec::new(),
+            lasting_partition: None,
+            has_visitors: false,
+        }
+    }
+
     /// Replaces the faults by a series of changes of members, during which requests and other faults continue.
     ///
     /// Other seeds are so short that most of their changes complete on an idle, calm network.

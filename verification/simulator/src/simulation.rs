@@ -1,7 +1,7 @@
 //! Runs one simulation, event by event, until all requests are answered and the system is quiet, or a check fails.
 
 mod convergence;
-
+mod counting;
 mod fault_injection;
 mod lazy;
 mod logs;
@@ -30,6 +30,7 @@ use crate::script::{Action, Recording, Replay};
 use crate::topology::{Topology, client_id};
 use crate::trace::Trace;
 
+pub use counting::count;
 use fault_injection::Partition;
 use lazy::LazyLog;
 use members::{Life, Members};
@@ -209,41 +210,8 @@ where
     P: Program,
     S: Spec<Request = P::Request, Reply = P::Reply>,
 {
-    let topology = setting.topology;
-    crate::probe::set_clock(0, 1_000);
-    let number = record.choices.below(u32::MAX);
-    crate::random::begin(number);
-    crate::open_order::begin_simulation(number);
-    let scenario = Scenario::draw(&mut record.choices, topology, &setting.repertoire());
-    let endpoints = topology.places.len() + scenario.all_clients as usize;
-    let mut simulation = Simulation {
-        clients: Clients::new(setting.program, spec, &scenario),
-        network: Network::new(topology.plan.channels.len(), endpoints),
-        processes: topology
-            .domain_of
-            .iter()
-            .map(|it| Process { storage: setting.storage(*it), ..Process::default() })
-            .collect(),
-        checks_retries: vec![false; scenario.all_clients as usize],
-        leaving: Vec::new(),
-        setting,
-        record,
-        scenario,
-        event_queue: EventQueue::default(),
-        partitions: Vec::new(),
-        cuts: Vec::new(),
-        parked: Vec::new(),
-        sides: Vec::new(),
-        members: Members::default(),
-        facts: Facts::default(),
-        latest_values: LatestValues::default(),
-        now_us: 0,
-        answered_us: 0,
-        is_silent: false,
-        may_lose: false,
-        outbox: Collected::default(),
-        outgoing: Vec::new(),
-    };
+    let draw = |choices: &mut Choices| Scenario::draw(choices, setting.topology, &setting.repertoire());
+    let mut simulation = Simulation::new(setting, spec, record, &draw);
     let result = simulation.begin().and_then(|()| match simulation.record.replay.clone() {
         Some(replay) => simulation.replay(&replay),
         None => simulation.complete(),
@@ -251,11 +219,54 @@ where
     result.map_err(|violation| simulation.clients.explain(violation, &mut simulation.record.trace))
 }
 
-impl<P, S> Simulation<'_, P, S>
+impl<'a, P, S> Simulation<'a, P, S>
 where
     P: Program,
     S: Spec<Request = P::Request, Reply = P::Reply>,
 {
+    fn new(
+        setting: &'a Setting<'a, P>,
+        spec: S,
+        record: &'a mut RunRecord,
+        draw: &dyn Fn(&mut Choices) -> Scenario,
+    ) -> Self {
+        let topology = setting.topology;
+        crate::probe::set_clock(0, 1_000);
+        let number = record.choices.below(u32::MAX);
+        crate::random::begin(number);
+        crate::open_order::begin_simulation(number);
+        let scenario = draw(&mut record.choices);
+        let endpoints = topology.places.len() + scenario.all_clients as usize;
+        Simulation {
+            clients: Clients::new(setting.program, spec, &scenario),
+            network: Network::new(topology.plan.channels.len(), endpoints),
+            processes: topology
+                .domain_of
+                .iter()
+                .map(|it| Process { storage: setting.storage(*it), ..Process::default() })
+                .collect(),
+            checks_retries: vec![false; scenario.all_clients as usize],
+            leaving: Vec::new(),
+            setting,
+            record,
+            scenario,
+            event_queue: EventQueue::default(),
+            partitions: Vec::new(),
+            cuts: Vec::new(),
+            parked: Vec::new(),
+            sides: Vec::new(),
+            members: Members::default(),
+            facts: Facts::default(),
+            latest_values: LatestValues::default(),
+            now_us: 0,
+            answered_us: 0,
+            is_silent: false,
+            may_lose: false,
+            outbox: Collected::default(),
+            outgoing: Vec::new(),
+        }
+    }
+
     fn begin(&mut self) -> Result<(), Violation> {
         self.found();
         for (place, domain) in (0..).zip(&self.setting.topology.domain_of) {

@@ -1,0 +1,191 @@
+//! The evaluation of calls: of the program's functions, of closures, and of the common parts of the standard library.
+
+use super::{Members, Path, Reader};
+use crate::cases::items::{Function, is_capitalized, last_names};
+use crate::cases::value::{Fields, Value, numbered};
+use crate::variants::expand_matches;
+use syn::punctuated::Punctuated;
+use syn::{Expr, FnArg, Token};
+
+/// The number of nested calls that are entered. It ends recursion.
+const CALLS_MAX: usize = 8;
+
+impl Path {
+    /// Returns the last two segments of `name`, with `Self` replaced by its type.
+    pub(super) fn resolve(&self, name: &syn::Path) -> (String, String) {
+        let resolved = |name: String| match (name == "Self").then(|| self.local("Self")) {
+            Some(Some(Value::State(owner))) => owner.to_string(),
+            _ => name,
+        };
+        let (owner, name) = last_names(name);
+        (resolved(owner), resolved(name))
+    }
+}
+
+impl Reader<'_> {
+    pub(super) fn construct(&self, name: &syn::Path, fields: Fields, path: &Path) -> Value {
+        let (owner, name) = path.resolve(name);
+        let kind = if self.items.is_variant(&owner, &name) { Value::Variant } else { Value::Record };
+        kind(name.into(), fields)
+    }
+
+    pub(super) fn call(&self, call: &syn::ExprCall, path: Path) -> Vec<Path> {
+        self.with_operands(&Vec::from_iter(&call.args), path, &|arguments, path| match &*call.func {
+            Expr::Path(callee) => self.call_named(&callee.path, arguments, path),
+            callee => self.with_operands(&[callee], path, &|it, path| self.apply(&it[0], arguments.clone(), path)),
+        })
+    }
+
+    fn call_named(&self, callee: &syn::Path, arguments: Vec<Value>, path: Path) -> Vec<Path> {
+        let (owner, name) = path.resolve(callee);
+        if let Some(function @ Value::Closure(_)) = path.local(&name).filter(|_| owner.is_empty()).cloned() {
+            return self.apply(&function, arguments, path);
+        }
+        let ty = if is_capitalized(&owner) { owner.as_str() } else { "" };
+        if let Some(function) = self.items.function(&name, arguments.len(), &|owner| owner == ty) {
+            return self.enter(function, arguments, path);
+        }
+        let value = match (owner.as_str(), name.as_str(), arguments.as_slice()) {
+            _ if is_capitalized(&name) => self.construct(callee, numbered(arguments), &path),
+            (_, "self_id", []) => Value::OwnId,
+            ("Vec" | "VecDeque", "new" | "with_capacity" | "default", _) => Value::List(Vec::new()),
+            (_, "once", [item]) => Value::List(vec![(item.clone(), 1)]),
+            ("MemberId" | "Box" | "Rc" | "Arc", "new", [inner]) => inner.clone(),
+            ("Vec" | "u32" | "u64" | "usize", "from" | "from_iter", [inner]) => inner.clone(),
+            (_, "default" | "new", []) if !matches!(ty, "" | "Default") => Value::Record(ty.into(), numbered([])),
+            _ => return self.call_unknown(&arguments, path),
+        };
+        path.yields(value)
+    }
+
+    /// Calls a value: a closure, or the constructor of a variant.
+    pub(super) fn apply(&self, function: &Value, arguments: Vec<Value>, path: Path) -> Vec<Path> {
+        match (function, arguments.as_slice()) {
+            (Value::Closure(closure), _) => self.call_closure(closure, arguments, path),
+            (Value::Variant(name, _), _) => path.yields(Value::Variant(name.clone(), numbered(arguments))),
+            // This is a conversion, such as `MemberId::new`.
+            (_, [index @ Value::Index(_)]) => path.yields(index.clone()),
+            _ => self.call_unknown(&arguments, path),
+        }
+    }
+
+    pub(super) fn call_closure(&self, closure: &syn::ExprClosure, arguments: Vec<Value>, path: Path) -> Vec<Path> {
+        returned(self.scope(path, &|mut path| {
+            for (position, pattern) in closure.inputs.iter().enumerate() {
+                self.bind(pattern, arguments.get(position).unwrap_or(&Value::Unknown), &mut path);
+            }
+            self.eval(&closure.body, path)
+        }))
+    }
+
+    fn enter(&self, function: &Function, arguments: Vec<Value>, path: Path) -> Vec<Path> {
+        if path.locals.iter().filter(|(name, _)| &**name == "Self").count() >= CALLS_MAX {
+            return self.call_unknown(&arguments, path);
+        }
+        returned(self.scope(path, &|mut path| {
+            path.locals.push(("Self".into(), Value::State(function.owner.clone())));
+            for (parameter, argument) in function.signature.inputs.iter().zip(&arguments) {
+                match parameter {
+                    FnArg::Receiver(_) => path.locals.push(("self".into(), argument.clone())),
+                    FnArg::Typed(it) => self.bind(&it.pat, argument, &mut path),
+                }
+            }
+            self.block(&function.body, path)
+        }))
+    }
+
+    /// Evaluates a function without a known body. It may call each closure among its arguments, and push to each buffer.
+    fn call_unknown(&self, arguments: &[Value], path: Path) -> Vec<Path> {
+        let mut paths = vec![path];
+        for argument in arguments {
+            paths = self.then(paths, &|path| match argument {
+                Value::Buffer(buffer) => path.extend(*buffer, &Value::Unknown),
+                Value::Closure(closure) => [self.call_closure(closure, Vec::new(), path.clone()), vec![path]].concat(),
+                _ => vec![path],
+            });
+        }
+        self.then(paths, &|path| path.yields(Value::Unknown))
+    }
+
+    pub(super) fn method_call(&self, call: &syn::ExprMethodCall, path: Path) -> Vec<Path> {
+        let (name, operands) =
+            (call.method.to_string(), Vec::from_iter([&*call.receiver].into_iter().chain(&call.args)));
+        self.with_operands(&operands, path, &|values, path| {
+            let fits = |owner: &str| match &values[0] {
+                Value::State(ty) | Value::Record(ty, _) if !ty.is_empty() => **ty == *owner,
+                Value::Variant(name, _) => {
+                    self.items.vocabulary.enums.get(owner).is_some_and(|all| all.iter().any(|it| it.0 == **name))
+                }
+                Value::Unknown | Value::Request | Value::State(_) => !owner.is_empty(),
+                _ => false,
+            };
+            match self.items.function(&name, values.len(), &fits) {
+                Some(function) => self.enter(function, values, path),
+                None => self.standard_method(&name, &values, path),
+            }
+        })
+    }
+
+    /// Evaluates a method of the standard library. The first of `values` is the receiver.
+    fn standard_method(&self, name: &str, values: &[Value], path: Path) -> Vec<Path> {
+        match (name, values) {
+            ("push" | "push_back" | "push_front" | "insert", [Value::Buffer(buffer), .., item]) => {
+                path.extend(*buffer, &Value::option(Some(item.clone())))
+            }
+            ("extend" | "append" | "extend_from_slice", [Value::Buffer(buffer), items]) => path.extend(*buffer, items),
+            ("clone" | "cloned" | "copied" | "to_owned" | "to_vec" | "as_ref" | "as_mut" | "index", [same])
+            | ("iter" | "iter_mut" | "into_iter" | "rev" | "collect" | "drain", [same, ..])
+            | ("into", [same @ (Value::List(_) | Value::OwnId | Value::Index(_))]) => path.yields(same.clone()),
+            ("unwrap" | "expect", [option, ..]) => path.yields(option.field("0")),
+            ("is_some" | "is_none", [Value::Variant(variant, _)]) => {
+                path.yields(Value::Bool((&**variant == "Some") == (name == "is_some")))
+            }
+            ("is_multiple_of", [_, Value::Number(period)]) if self.is_period(*period) => {
+                path.fork(Members::Periodically(*period), Members::All)
+            }
+            ("then" | "then_some", [condition, result]) => {
+                self.then(self.decide(path.yields(condition.clone())), &|path| match name {
+                    _ if !path.is_true() => path.yields(Value::option(None)),
+                    "then_some" => path.yields(Value::option(Some(result.clone()))),
+                    _ => self.adapt("map", &Value::option(Some(Value::Unknown)), result, path),
+                })
+            }
+            ("map" | "filter" | "filter_map" | "flat_map" | "and_then", [items, function]) => {
+                self.adapt(name, items, function, path)
+            }
+            ("for_each", [items, function]) => {
+                self.for_each(items, path, &|item, path| self.apply(function, vec![item], path))
+            }
+            ("chain", [first, second]) => {
+                let mut paths = Vec::new();
+                for first in path.contents(first) {
+                    let chained = path.contents(second).into_iter().map(|second| [first.clone(), second].concat());
+                    paths.extend(chained.map(|items| path.clone().with(Value::List(items))));
+                }
+                paths
+            }
+            _ => self.call_unknown(&values[1..], path),
+        }
+    }
+
+    pub(super) fn macro_call(&self, call: &syn::Macro, path: Path) -> Vec<Path> {
+        let arguments = || call.parse_body_with(Punctuated::<Expr, Token![,]>::parse_terminated);
+        match last_names(&call.path).1.as_str() {
+            "panic" | "unreachable" => Vec::new(),
+            "matches" => match call.parse_body_with(expand_matches) {
+                Ok(expanded) => self.eval(&expanded, path),
+                Err(_) => path.yields(Value::Unknown),
+            },
+            name => match arguments() {
+                Ok(items) if name == "vec" => self.list(&Vec::from_iter(&items), path),
+                Ok(all) => self.with_operands(&Vec::from_iter(&all), path, &|all, path| self.call_unknown(&all, path)),
+                Err(_) => path.yields(Value::Unknown),
+            },
+        }
+    }
+}
+
+fn returned(mut paths: Vec<Path>) -> Vec<Path> {
+    paths.iter_mut().for_each(|path| path.jump = None);
+    paths
+}
