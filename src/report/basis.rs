@@ -14,7 +14,10 @@ pub fn plan_hash(plan: &Program) -> String {
             *closure = closure.with_cost_ns(None);
         }
     }
-    let hash = hash_text(HASH_START, &suki_ir::canonicalize(plan).to_string());
+    // The semantic hash in the mark of a split handler depends on `#[cost_ns]`.
+    let (splits, text) = (suki_ir::handler_part::splits(&plan), suki_ir::canonicalize(plan).to_string());
+    let text = splits.iter().fold(text, |text, it| text.replace(&format!("meaning {:x}", it.meaning), ""));
+    let hash = hash_text(HASH_START, &text);
     format!("{:08x}", (hash ^ (hash >> 32)) as u32)
 }
 

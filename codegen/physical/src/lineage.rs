@@ -30,6 +30,7 @@ impl StateLayout {
         };
         let (whole, shapes): (Vec<_>, Vec<_>) = program.operator_ids().map(effects).unzip();
         let hashes = [&whole, &shapes].map(|effects| unrolled(&program, effects));
+        let is_split = plan.order().any(|id| HandlerPart::of(plan.op(id)).is_some());
         let describe = |id: OperatorId| {
             let (State { op, location, meaning, key, .. }, operator) = (self.state(plan, id, ""), program.operator(id));
             let [inputs, shape] =
@@ -37,10 +38,13 @@ impl StateLayout {
             // In a Rust program, only `#[distinct]` may distinguish two closures.
             let texts = operator.op.closures().into_iter().map(|closure| closure.text());
             let own = texts.fold(whole[id.index()].apply(std::iter::empty()), hash_text);
+            // A plan may spell out the name of an unnamed operator, whose number is still only a position.
+            let stem = name(id).trim_end_matches(|letter: char| letter.is_ascii_digit()).trim_end_matches('_');
+            let is_generated = (is_split || stem.starts_with(NARROWED_JOIN)) && stem.ends_with(&format!("_{op}"));
             let described = json!({
                 "name": name(id), "location": location, "op": op, "meaning": meaning,
                 "part_key": HandlerPart::of(plan.op(id)).map(|_| key),
-                "is_unnamed": plan.program.operator(id).name.is_none(),
+                "is_unnamed": is_generated || plan.program.operator(id).name.is_none(),
                 "is_narrowed": op == "join" && name(id).starts_with(NARROWED_JOIN),
                 "hashes": { "own": own, "inputs": inputs, "shape": shape },
             });

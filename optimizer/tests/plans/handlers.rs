@@ -131,6 +131,10 @@ fn no_event_may_reach_an_entry_in_flight() {
             &[("| (leader, accept))", "| (MemberId::new(leader.index() ^ 1), accept))")],
             &[("| (leader, accept)).demux", "| accept).broadcast")],
             &[("leader.term.raise()", "leader.next = 0")],
+            &[
+                ("=> { let slot", "=> match (0, 0) { (_n, _) | (_, _n) if { let slot"),
+                ("Accept(slot, client)); }", "Accept(slot, client)); false } => {} _ => {} },"),
+            ],
             &[("leader.term.raise()", "out.push(Effect::Accept(leader.next, ClientId::new(0)))")],
             &[("leader.next += 1;", "if slot < 9 { leader.next += 1; }")],
             &[("leader.next += 1; REQUEST", "REQUEST if slot > 9 { return; } leader.next += 1;")],

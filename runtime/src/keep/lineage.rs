@@ -195,11 +195,18 @@ impl<'a> Pairs<'a> {
     pub fn objection(&self, at: usize) -> Option<String> {
         let new = &self.new[at];
         let Some(chosen) = self.continued(at) else {
+            let is_twin = |old: &&Lineage| {
+                old.hashes.is_none() && old.entries > 0 && old.has_kind_of(new) && old.meaning == new.meaning
+            };
+            if let Some(Lineage { name, .. }) = self.unpaired()[0].iter().map(|old| &self.old[*old]).find(is_twin) {
+                return Some(format!("it may continue `{name}`: assign each state with `--rename OLD=NEW`"));
+            }
             let is_wider = |old: &&Lineage| {
                 old.has_kind_of(new) && old.entries > 0 && old.agrees(new, |it| it.shape) != Some(false)
             };
             return self.old.iter().find(is_wider).filter(|_| new.is_narrowed).map(|Lineage { name, .. }| {
-                format!("this plan filters or projects its inputs, so the elements of `{name}` do not fit it: keep the old plan")
+                format!("this plan filters or projects its inputs, so the elements of `{name}` do not fit it: keep the old plan, \
+ or use `--drop {}` if this join is new", new.name)
             });
         };
         let is_rival = |other: &Lineage, of: &Lineage| {
@@ -218,7 +225,8 @@ impl<'a> Pairs<'a> {
                 Some(_) => "first give each its own `let` under the old plan",
             };
             format!(
-                "its state cannot be distinguished from that of `{name}`: {fix}, or assign each with `--rename OLD=NEW`"
+                "its state cannot be distinguished from that of `{name}`: {fix}, or assign each with `--rename OLD=NEW`, \
+                 in which both names may be the same"
             )
         })
     }

@@ -83,7 +83,9 @@ impl Loading {
     /// Finds the saved states of the operators in `list` by their lineage, and no longer by their headers alone.
     pub(super) fn follow_lineages(&mut self, list: &str) -> Result<(), KeepError> {
         let (old, new, titles) = (Lineage::saved(&mut self.files)?, Lineage::parse(list)?, old_titles(&self.files));
-        let new = if self.part.is_some() { Lineage::assembled(new) } else { new };
+        let mut new = if self.part.is_some() { Lineage::assembled(new) } else { new };
+        // A restart reads only the snapshot of this process, so the operators of other processes are no candidates.
+        new.retain(|it| self.part.is_some() || self.taken.iter().any(|taken| it.describes(&taken.stream)));
         let pairs = Pairs::of(&old, &new);
         // A process resumes from its own snapshot only if the channels are the same.
         let may_be_reordered = !self.is_same_plan && self.part.is_some();

@@ -182,3 +182,21 @@ fn without_lineages_only_names_distinguish_the_uses_of_a_flow() {
     check(without_lineages(version(unnamed)), unnamed, "cannot be distinguished");
     check(without_lineages(version(named)), named, "x<x y<y");
 }
+
+#[test]
+fn without_lineages_renamed_uses_of_a_flow_are_not_lost() {
+    let old = "let one = y.T; let two = z.T; let all = x.T.union(one).union(two);";
+    check(without_lineages(version(old)), &old.replace("one", "first").replace("two", "second"), "--rename OLD=NEW");
+}
+
+#[test]
+fn the_names_that_a_split_plan_spells_out_are_only_positions() {
+    let mark = "version 1; handler h; role hold; rule split-with-copies; operator 0; closures 0; meaning 0";
+    let state = TALLY.trim_end_matches(".values()");
+    let split = format!(
+        "let h = z.arrival_order().scan(#[part({mark:?})] || 0u8, |_, x, out| out.push(x));
+        let all_scan = x{stage}{state}; let all_scan_2 = y{stage}{state}; let all = all_scan.values().union(all_scan_2.values()).union(h);",
+        stage = STAGES[0]
+    );
+    check(without_lineages(version("let all = x.T.union(y.T);")), &split, "cannot be distinguished");
+}

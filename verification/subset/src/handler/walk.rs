@@ -92,7 +92,7 @@ pub(super) struct Walk<'a> {
     /// The results of the early exits from the innermost function.
     returned: Vec<Value>,
     pub calls: Vec<String>,
-    /// Whether the code is in a loop or a closure.
+    /// Whether the code is in a loop, a closure or a guard.
     may_repeat: bool,
     depth: u32,
     fuel: usize,
@@ -400,7 +400,13 @@ impl<'a> Walk<'a> {
         for Arm { pattern, guard, body } in arms {
             let (is_last, result) = self.scoped(|this| match this.bind(pattern, value.clone()) {
                 Some(false) => Some((false, Value::Never)),
-                matches => Some((this.values(guard)?.is_empty() && matches == Some(true), this.value(body)?)),
+                matches => {
+                    // A guard runs once for each alternative of an or-pattern that matches.
+                    let outer = std::mem::replace(&mut this.may_repeat, true);
+                    this.values(guard)?;
+                    this.may_repeat = outer;
+                    Some((guard.is_none() && matches == Some(true), this.value(body)?))
+                }
             })?;
             all = anything().select(result, all);
             if is_last {
