@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use suki_cost_model::{Profile, rates};
 use suki_ir::handler_part::{HandlerPart, HandlerSplit, SplitRule};
+use suki_ir::state::Meanings;
 use suki_ir::{Diagnostic, Fact, Kind, Op, Operator, OperatorId, Program, Shape, Stream};
 use suki_rewrites::analyses::handlers::{Handler, SplitRates, check_streams, splits, state_names};
 use suki_rewrites::analyses::lineage::Memo;
@@ -85,6 +86,9 @@ fn offers(
     memo.table_keys(init, step, element).keys.is_empty().then_some(())?;
     let all = splits((program, streams), (scan, &handler), &Vec::from_iter(handler.possible_cases()));
     let cases = all.first().and_then(|_| CaseRates::of(program, streams, profile, &handler))?;
+    // A migration knows a split handler only by its name and its semantic hash, so no other state may have that hash.
+    let meanings = Meanings::of(program, streams);
+    program.operator_ids().all(|id| id == scan || meanings.get(id) != meanings.get(scan)).then_some(())?;
     let offer = |split: HandlerSplit| {
         let moved = handler.moved_cases(&split)?;
         let (used, moved_rate) = (handler.fields(&moved, |case| &case.uses), cases.sum(|case| moved.contains(&case)));

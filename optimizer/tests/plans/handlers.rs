@@ -169,8 +169,8 @@ fn other_spellings_keep_the_counter_apart() {
         &[("out.push(Effect::Accept(slot, client))", "out.extend((slot < 9).then_some(Effect::Accept(slot, client)))")],
         &[("broadcast(acceptors)", "broadcast(leaders)"), ("MemberId<acceptors>", "MemberId<leaders>")],
         &[(
-            "requests.union(",
-            "requests.arrival_order().ordered_by(|_| ()).key_by(|_| 0u8).values().broadcast(leaders).map(|x| x.1).union(",
+            ".map(|(client, _)|",
+            ".arrival_order().ordered_by(|_| ()).key_by(|_| 0u8).values().broadcast(leaders).map(|(_, (client, _))|",
         )],
     ];
     for edits in edits {
@@ -188,4 +188,25 @@ fn other_states_keep_their_names() {
         ["effects_back", "votes_scan", "votes_unique"].iter().all(|name| names.iter().any(|it| it == name)),
         "{plan}"
     );
+}
+
+#[test]
+fn a_durable_plan_waits_for_no_copies() {
+    let program = read(&leader(SplitRule::Copies, &[("|leader, event", "#[cost_ns(200_000)] |leader, event")])).0;
+    let has_copies = |target| {
+        let outcome = suki_optimizer::optimize(&program, &Default::default(), &target, &Default::default());
+        splits(&outcome.expect("it has a plan").plan).iter().any(|split| split.rule == SplitRule::Copies)
+    };
+    let target = crate::support::target("emulated-cluster");
+    assert_eq!([target.clone(), target.durable()].map(has_copies), [true, false]);
+}
+
+#[test]
+fn handlers_that_a_migration_could_confuse_stay_whole() {
+    let one = leader(SplitRule::Independent, &[]);
+    let statements = one[one.find("let requests").expect("it is the first statement")..].to_string();
+    let names = ["requests", "events", "effects", "accepts", "votes", "\"in", "\"out"];
+    let twin = names.iter().fold(statements, |text, name| text.replace(name, &format!("{name}_2")));
+    let count = |other: &str| splits(&planned(&format!("{one}{other}"), false).plan).len();
+    assert_eq!([count(&twin), count(&twin.replace("next += 1", "next += 2"))], [0, 2]);
 }
