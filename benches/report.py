@@ -61,7 +61,8 @@ def measure(suki_opt: str, row: Row, result: Path) -> None:
     if not result.exists():
         seconds = ["--seconds", "4"] if row.file.stem == "store" else []
         try:
-            result.write_text(output(suki_opt, "bench", row.file, *row.flags, *seconds, "--message-format", "json"))
+            flags = [*row.flags, *seconds, "--rates", "derived", "--message-format", "json"]
+            result.write_text(output(suki_opt, "bench", row.file, *flags))
         except subprocess.CalledProcessError:
             return
     row.cells.append(json.loads(result.read_text())["cells"][0])
