@@ -84,7 +84,8 @@ impl CaseGraph {
                     [once()].into_iter().chain(selects(op).then(Outcome::default)).collect()
                 };
                 // A declared rate may count other branches than a loop over the members, so the receivers become unknown.
-                if stated.declared[reader.index()] {
+                let branches = outcomes.iter().map(|outcome| outcome.pushes.len()).sum::<usize>();
+                if stated.declared[reader.index()] && branches > 1 {
                     let pushes = outcomes.iter_mut().flat_map(|outcome| &mut outcome.pushes);
                     pushes.for_each(|(value, _)| *value = value.case(|leaf| *leaf == Value::Request));
                 }
