@@ -20,7 +20,7 @@ fn check(body: &str, sent: &[u64], expect: &[&str]) {
 fn what_is_on_disk_is_recovered() {
     let back = "let old = x.persist_to(\"log\"); let z = a.recover::<u64>(\"log\");";
     check(back, &[1], &["", "1"]);
-    check(back, &[1, 2], &["", "1", "1 2", "2"]);
+    check(back, &[1, 2], &["", "1", "1 2", "2", "2 1"]);
 }
 
 /// The output 3 alone is impossible: a process that has added 1 before the crash does not know of it afterwards.
