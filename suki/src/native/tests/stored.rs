@@ -10,14 +10,29 @@ use suki_runtime::host::random;
 use suki_runtime::keep::Image;
 use suki_runtime::{ClientId, MemberId};
 
-/// The hashes of `voting` as written and as planned, of `history`, and of `sections`.
+/// The hashes of `voting` as written and as planned, of `history`, and of `sections`, as 0.1.5 stores them.
 const PINNED: [u64; 4] = [15296827550718516946, 9715611121440327707, 13066717309615848994, 2941944126953000799];
 
-/// Returns a hash of the topology, the fingerprints, and a snapshot of each process before its first turn.
-fn stored(executable: &Executable) -> u64 {
+/// The same hashes, including the optional section that lists the lineage of states.
+const WITH_LINEAGE: [u64; 4] = [15227890447160693667, 3136013657097948447, 9742454959654759434, 10984327661387739810];
+
+/// Returns a hash of the topology, the fingerprints, and a snapshot of each process before its first turn, which `show` prints.
+fn stored(executable: &Executable, show: fn(Image) -> String) -> u64 {
     let image = |place| Image::of(&mut *executable.node(place, random)).expect("the process can be saved");
-    let images: Vec<Image> = executable.plan().places().map(image).collect();
-    hash_text(HASH_START, &format!("{:?} {:?} {images:?}", executable.plan(), executable.forms()))
+    let images = Vec::from_iter(executable.plan().places().map(image).map(show)).join(", ");
+    hash_text(HASH_START, &format!("{:?} {:?} [{images}]", executable.plan(), executable.forms()))
+}
+
+/// Prints an image without its lineage section: a title with its length, one block with its length, and an end marker.
+fn without_lineage(image: Image) -> String {
+    const TITLE: &[u8] = b"the lineage of states, version 1";
+    let text = format!("{image:?}");
+    let mut bytes: Vec<u8> = text.split(['[', ' ', ',', ']']).filter_map(|byte| byte.parse().ok()).collect();
+    let title = bytes.windows(TITLE.len()).position(|it| it == TITLE).expect("the image has the section");
+    let block = title + TITLE.len();
+    let length = u64::from_le_bytes(*bytes[block..].first_chunk().expect("a block follows")) as usize;
+    bytes.drain(title - 6..block + 8 + length + 8);
+    format!("Image({bytes:?})")
 }
 
 /// Returns `voting` as written and as planned, with the doc comment of the release, because the plan hash covers that comment.
@@ -60,5 +75,7 @@ fn sections() -> Executable {
 fn stored_descriptors_and_fingerprints_never_change() {
     let [written, planned] = released_voting();
     let history = Executable::new("history", &history::program().1, &history::makes()).expect("all code is there");
-    assert_eq!([written, planned, history, sections()].each_ref().map(stored), PINNED);
+    let executables = [written, planned, history, sections()];
+    assert_eq!(executables.each_ref().map(|it| stored(it, without_lineage)), PINNED);
+    assert_eq!(executables.each_ref().map(|it| stored(it, |image| format!("{image:?}"))), WITH_LINEAGE);
 }
