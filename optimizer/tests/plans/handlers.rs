@@ -192,7 +192,7 @@ fn other_states_keep_their_names() {
 
 #[test]
 fn a_durable_plan_waits_for_no_copies() {
-    let program = read(&leader(SplitRule::Copies, &[("|leader, event", "#[cost_ns(200_000)] |leader, event")])).0;
+    let program = read(&leader(SplitRule::Copies, &[])).0;
     let has_copies = |target| {
         let outcome = suki_optimizer::optimize(&program, &Default::default(), &target, &Default::default());
         splits(&outcome.expect("it has a plan").plan).iter().any(|split| split.rule == SplitRule::Copies)

@@ -23,15 +23,17 @@ fn stored(executable: &Executable, show: fn(Image) -> String) -> u64 {
     hash_text(HASH_START, &format!("{:?} {:?} [{images}]", executable.plan(), executable.forms()))
 }
 
-/// Prints an image without its lineage section: a title with its length, one block with its length, and an end marker.
+/// Prints an image without its lineage section: a title with its length, one block with its length and count, and an end marker.
 fn without_lineage(image: Image) -> String {
-    const TITLE: &[u8] = b"the lineage of states, version 1";
+    const NAME: &[u8] = b"the lineage of states, version 1";
     let text = format!("{image:?}");
     let mut bytes: Vec<u8> = text.split(['[', ' ', ',', ']']).filter_map(|byte| byte.parse().ok()).collect();
-    let title = bytes.windows(TITLE.len()).position(|it| it == TITLE).expect("the image has the section");
-    let block = title + TITLE.len();
+    let name = bytes.windows(NAME.len()).position(|it| it == NAME).expect("the image has the section");
+    // The title is short, so the last three bytes of its length are zero.
+    let start = bytes[..name].windows(4).rposition(|it| it[1..] == [0; 3]).expect("the title has a length");
+    let block = start + 4 + usize::from(bytes[start]);
     let length = u64::from_le_bytes(*bytes[block..].first_chunk().expect("a block follows")) as usize;
-    bytes.drain(title - 6..block + 8 + length + 8);
+    bytes.drain(start..block + 12 + length + 8);
     format!("Image({bytes:?})")
 }
 
