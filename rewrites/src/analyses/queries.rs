@@ -12,7 +12,7 @@ use suki_ir::{LocationId, OperatorId, Program, Stream, TickId};
 use suki_subset::Unknown;
 
 impl Encoded {
-    /// Returns the source program, with the closures of [`twins`] marked.
+    /// Returns the source program, with the closures of twins marked.
     pub fn program(&self) -> &Program {
         self.view().program()
     }
