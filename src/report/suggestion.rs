@@ -25,7 +25,7 @@ pub struct Suggestion {
     pub how: String,
     /// The changed lines of the source. It is empty if the change is no edit, or the program has no text.
     pub lines: Vec<EditedLine>,
-    /// The same edit as a unified diff; null if there are no `lines`.
+    /// The edit as a unified diff; null if there are no `lines`.
     pub diff: Option<String>,
     /// The command that tests the edited program; null unless the edit weakens a guarantee.
     pub test: Option<String>,

@@ -136,8 +136,8 @@ impl Peers {
         self.family_missing == 0 && !self.family_waits
     }
 
-    /// Whether a process of the family is silent or unreachable. The others wait for it, and do nothing that anybody could notice: to other
-    /// locations the family is one process, which is slow.
+    /// Returns whether a process of the fault domain is silent or unreachable. The others then wait without observable effects, so other
+    /// locations see the fault domain as one slow process.
     #[inline]
     pub fn family_waits(&self) -> bool {
         self.family_waits
