@@ -75,6 +75,11 @@ pub(crate) fn certificates(kubectl: &Kubectl, deployment: &Deployment) -> Result
     }
 }
 
+/// Returns the deployment's PodMonitors in the cluster, if it uses the Prometheus operator.
+pub(crate) fn pod_monitors(kubectl: &Kubectl, deployment: &Deployment) -> Result<Vec<Value>> {
+    if deployment.has_pod_monitor { own(kubectl, deployment, POD_MONITORS) } else { Ok(Vec::new()) }
+}
+
 /// Returns the Certificate for clients. Every plan has it, whereas those of an earlier plan's processes are never updated.
 fn of_clients<'a>(deployment: &Deployment, objects: &'a [Value]) -> Option<&'a Value> {
     objects.iter().find(|object| name_of(object) == deployment.client_secret())

@@ -7,9 +7,10 @@
 //! A pod may be recreated from a new template at any time. Its init container therefore waits until the Job has *admitted* the
 //! version of that template in the record. A version that needs a migration is never admitted.
 //!
-//! Disruption budgets and Certificates would take effect at once. They are therefore *deferred*: the base lacks them, and the Job
-//! writes them after the admission, for the namespace in which it runs.
+//! The other objects that depend on the version are [`draft`]s until then. The Services and the NetworkPolicy are the same in all
+//! versions, and the number of gateways does not fall before the admission.
 
+pub(crate) mod draft;
 mod job;
 #[cfg(test)]
 mod tests;
@@ -31,6 +32,8 @@ use suki_supervisor::IoContext;
 
 const KUSTOMIZATION: &str = "kustomization.yaml";
 const OBJECTS: &str = "objects.json";
+/// The directory of the nested kustomization with the drafts.
+const DRAFTS: &str = "drafts";
 /// The first line of the kustomization, without which it is not overwritten.
 const MARKER: &str = "# Written by `suki-opt deploy --kustomize`. Put your changes in an overlay.\n";
 /// The annotation of the Service with the result of the last Job, as text. Unlike the record, the Service exists before any Job runs.
@@ -123,24 +126,41 @@ impl Base {
     }
 
     /// Writes the base to `dir`. With a `cluster`, it has the members and volumes that the service has there.
+    ///
+    /// A lower number of gateways would apply even if this version is refused. Unless the cluster has admitted it, the base therefore
+    /// retains the number in the cluster, or without one, that of the earlier base in `dir`.
     pub fn write(&self, manifest: &Manifest, cluster: Option<&Kubectl>, dir: &Path) -> Result<()> {
+        Self::check_directory(dir)?;
         let (mut deployment, mut present) = (self.deployment.clone(), Vec::new());
+        let mut retained = gateways(&read_objects(dir).unwrap_or_default());
         if let Some(kubectl) = cluster {
-            present = kubectl.list("statefulsets", &deployment.selector())?;
+            present = kubectl.list("statefulsets,deployments", &deployment.selector())?;
+            retained = gateways(&present);
             if let Some(configmap) = kubectl.json(&["get", "configmap", &deployment.name])? {
                 let record = Record::parse(&configmap, &manifest.program, kubectl)?;
                 deployment.slots = slots(&record.members, &record.clusters(), takes_part);
+                retained = retained.filter(|_| record.admitted("gateway") != Some(&self.version()));
             }
         }
-        let mut objects = self.objects(&deployment, manifest);
+        if let (Some((_, pods)), Some(retained)) = (&mut deployment.gateway, retained) {
+            *pods = retained.max(*pods);
+        }
+        let (drafts, mut objects): (Vec<_>, Vec<_>) =
+            self.objects(&deployment, manifest).into_iter().partition(draft::is_deferred);
         objects::retain_volumes(&mut objects, &present);
-        let namespace = deployment.namespace.map(|name| format!("namespace: {}\n", json!(name))).unwrap_or_default();
+        self.write_kustomization(dir, &objects, &format!("- {DRAFTS}"))?;
+        self.write_kustomization(&dir.join(DRAFTS), &drafts, &format!("nameSuffix: {}", draft::SUFFIX))
+    }
+
+    /// Writes the `objects` to `dir`, and a kustomization whose `last_line` follows its list of resources.
+    fn write_kustomization(&self, dir: &Path, objects: &[Value], last_line: &str) -> Result<()> {
+        let namespace = self.deployment.namespace.as_ref();
+        let namespace = namespace.map(|name| format!("namespace: {}\n", json!(name))).unwrap_or_default();
         let header = "apiVersion: kustomize.config.k8s.io/v1beta1\nkind: Kustomization";
         let files = [
-            (KUSTOMIZATION, format!("{MARKER}{header}\n{namespace}resources:\n- {OBJECTS}\n")),
+            (KUSTOMIZATION, format!("{MARKER}{header}\n{namespace}resources:\n- {OBJECTS}\n{last_line}\n")),
             (OBJECTS, format!("{:#}\n", json!({ "apiVersion": "v1", "kind": "List", "items": objects }))),
         ];
-        Self::check_directory(dir)?;
         std::fs::create_dir_all(dir).context("create", dir)?;
         for (name, text) in files {
             std::fs::write(dir.join(name), text).context("write", dir.join(name))?;
@@ -161,33 +181,42 @@ impl Base {
     /// Returns all objects, for the members in the slots of `deployment`.
     fn objects(&self, deployment: &Deployment, manifest: &Manifest) -> Vec<Value> {
         let mut objects = deployment.objects(manifest).split_off(1);
-        objects.retain(|object| !is_deferred(object));
         objects.push(network_policy(deployment));
         image::configure(&mut objects, &self.pull_secrets);
         self.patches.apply(&mut objects);
         let (version, job) = (self.version(), self.job(&objects, manifest));
         objects.iter_mut().filter(|object| !container(object).is_null()).for_each(|it| gate(it, &version));
-        objects.iter_mut().for_each(|object| mark(object, &version));
+        for object in &mut objects {
+            // Every version has the Service of the processes, so its annotation shows which base was applied last.
+            object["metadata"]["annotations"][VERSION] = json!(version);
+            match draft::is_deferred(object) {
+                true => draft::deactivate(object, &deployment.scope()),
+                false => protect(object),
+            }
+        }
         objects.extend(self.permissions());
         objects.push(job);
         objects
     }
 }
 
-/// Returns whether the Job writes an object, instead of the base containing it.
-pub(crate) fn is_deferred(object: &Value) -> bool {
-    object["kind"] == "PodDisruptionBudget" || object["kind"] == "Certificate"
+/// Returns the objects of the base in `dir`, except its drafts.
+fn read_objects(dir: &Path) -> Option<Vec<Value>> {
+    let list: Value = serde_json::from_slice(&std::fs::read(dir.join(OBJECTS)).ok()?).ok()?;
+    list["items"].as_array().cloned()
 }
 
-/// Marks an object with its `version`, and protects it from pruning: a version that lacks it may be refused.
-///
-/// Every version has the Service of the processes, so its mark shows which base was applied last.
-fn mark(object: &mut Value, version: &str) {
+/// Returns the number of gateways that the `objects` of a deployment specify.
+fn gateways(objects: &[Value]) -> Option<u32> {
+    objects.iter().find(|object| object["kind"] == "Deployment")?["spec"]["replicas"].as_u64()?.try_into().ok()
+}
+
+/// Protects an object from pruning, because a version that lacks it may be refused.
+fn protect(object: &mut Value) {
     let annotations = &mut object["metadata"]["annotations"];
     let others = annotations[SYNC_OPTIONS].as_str().map(|options| format!("{options},")).unwrap_or_default();
     annotations[SYNC_OPTIONS] = json!(format!("{others}Prune=false"));
     annotations["kustomize.toolkit.fluxcd.io/prune"] = json!("disabled");
-    annotations[VERSION] = json!(version);
 }
 
 /// Returns the largest of some `quantities` and `least`.

@@ -8,7 +8,8 @@ use suki_codegen::deploy::{LOST_EXIT_CODE, PAUSED, STORAGE_ANNOTATION};
 ///
 /// It is written together with the change, so an upgrade can be undone from the cluster alone.
 const PREVIOUS: &str = "suki-opt/previous";
-const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
+/// The annotation in which `kubectl apply` stores the applied form of an object.
+pub const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 /// The annotation of an object with the version of the [base](crate::Base) that it comes from.
 pub const VERSION: &str = "suki-opt/version";
 /// The update strategy of the StatefulSets of a base.

@@ -111,6 +111,7 @@ impl Base {
             Certificates::Issuer { .. } => rules.push(rule("cert-manager.io", &["certificates"], &write)),
             Certificates::None => {}
         }
+        rules.extend(self.deployment.has_pod_monitor.then(|| rule("monitoring.coreos.com", &["podmonitors"], &write)));
         let (metadata, rbac) = (self.rollout_metadata(), "rbac.authorization.k8s.io");
         [
             json!({ "apiVersion": "v1", "kind": "ServiceAccount", "metadata": metadata }),

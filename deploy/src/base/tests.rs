@@ -4,10 +4,13 @@ use suki_codegen::deploy::Certificates;
 /// A leader and three members, all with helpers.
 const VOTING: &str = include_str!("../../../tests/golden/voting.plan.ir");
 
+fn manifest() -> Manifest {
+    suki_codegen::compiled_manifest(&suki_ir::parse(VOTING).0, suki_codegen::Source { name: "v.ir", text: VOTING })
+}
+
 /// Returns the objects of a base with gateways and cert-manager, whose patches have the effect of `patch`.
 fn patched(patch: impl Fn(&mut Value)) -> Vec<Value> {
-    let source = suki_codegen::Source { name: "v.ir", text: VOTING };
-    let manifest = suki_codegen::compiled_manifest(&suki_ir::parse(VOTING).0, source);
+    let manifest = manifest();
     let mut base = Base::new(Deployment::new("v", "v:1"));
     base.deployment.gateway = Some(("gateway".into(), 2));
     base.deployment.certificates = Certificates::Issuer { kind: "Issuer".into(), name: "ca".into() };
@@ -23,10 +26,49 @@ fn first<'a>(objects: &'a [Value], kind: &str) -> &'a Value {
 }
 
 #[test]
-fn applying_a_base_neither_replaces_nor_prunes_what_the_running_version_needs() {
-    for object in patched(|_| {}).iter().filter(|object| objects::component(object) != "rollout") {
-        let (id, annotations) = (objects::id(object), &object["metadata"]["annotations"]);
-        assert!(object["kind"] != "PodDisruptionBudget" && object["kind"] != "Certificate", "{id}");
+fn a_draft_selects_no_pod_and_has_its_own_secret_and_scope() {
+    let objects = patched(|_| {});
+    assert_eq!(first(&objects, "PodDisruptionBudget")["spec"]["selector"]["matchLabels"]["suki-opt/draft"], "true");
+    let certificate = first(&objects, "Certificate");
+    assert_eq!(certificate["spec"]["secretName"], format!("{}.draft", crate::name_of(certificate)));
+    assert_eq!(certificate["spec"]["uris"][1], "suki-scope://default/v.draft");
+}
+
+/// Returns the object that the Job writes for a draft of the base.
+fn activated(mut object: Value) -> Option<Value> {
+    object["metadata"]["name"] = json!(format!("{}.draft", crate::name_of(&object)));
+    draft::activate(&object, "suki-scope://production/v")
+}
+
+#[test]
+fn a_draft_with_a_replaced_selector_or_secret_is_refused() {
+    let check = |kind: &str, field: &str, value: Value| {
+        let mut object = first(&patched(|_| {}), kind).clone();
+        object["spec"][field] = value;
+        assert_eq!(activated(object), None);
+    };
+    check("PodDisruptionBudget", "selector", json!({ "matchLabels": { "team": "a" } }));
+    check("Certificate", "secretName", json!("ours"));
+}
+
+#[test]
+fn a_base_retains_the_gateways_of_the_one_that_it_replaces() {
+    let (dir, manifest) = (tempfile::tempdir().expect("a directory"), manifest());
+    let write = |pods| {
+        let base = Base::new(Deployment { gateway: Some(("gateway".into(), pods)), ..Deployment::new("v", "v:1") });
+        base.write(&manifest, None, dir.path()).expect("it is written");
+        gateways(&read_objects(dir.path())?)
+    };
+    assert_eq!([3, 5, 2].map(write), [3, 5, 5].map(Some));
+}
+
+#[test]
+fn nothing_that_the_running_version_needs_is_pruned() {
+    for mut object in patched(|_| {}).into_iter().filter(|object| objects::component(object) != "rollout") {
+        if draft::is_deferred(&object) {
+            object = activated(object).expect("it is unchanged");
+        }
+        let (id, annotations) = (objects::id(&object), &object["metadata"]["annotations"]);
         assert_eq!(annotations["argocd.argoproj.io/sync-options"], "Prune=false", "{id}");
         assert_eq!(annotations["kustomize.toolkit.fluxcd.io/prune"], "disabled", "{id}");
     }

@@ -3,6 +3,7 @@
 //! The templates of pods belong to the tool that has applied the base, so this rollout cannot be undone.
 //! If it fails, at most one fault domain is down. The Job of the previous base then replaces that one first.
 
+use super::admission::Deferred;
 use super::{Rollout, RolloutOptions, Target};
 use crate::members::{former_sets, refresh_pods};
 use crate::objects::{self, component, is_live, is_set, version};
@@ -48,7 +49,7 @@ impl<'a> Rollout<'a> {
         let all = self.watch.settled_workloads()?;
         let target = self.target(&all.sets);
         if !self.sets_in(self.new).iter().all(|set| all.is_ready(set) && !all.is_outdated(set))
-            || !self.deferred_changes(&target, true)?.is_empty()
+            || !self.deferred_changes(&self.deferred()?, true).is_empty()
             || !self.leftovers(&target, |_| true)?.is_empty()
         {
             return Ok(false);
@@ -77,7 +78,8 @@ impl<'a> Rollout<'a> {
             self.store(old, old.upgrade.as_ref())?;
         }
         let is_running = all.pods.iter().any(|pod| component(pod) == "instance" && is_live(pod));
-        old.iter().filter(|_| is_running).try_for_each(|old| self.restore_budgets(old))?;
+        let deferred = self.deferred()?;
+        old.iter().filter(|_| is_running).try_for_each(|old| self.restore_budgets(old, &deferred))?;
         match &old {
             Some(old) if old.upgrade.as_ref().is_some_and(Upgrade::is_migration) => old.check_finished()?,
             Some(_) => self.check_origin(old.as_ref())?,
@@ -90,7 +92,7 @@ impl<'a> Rollout<'a> {
         target.record.admit(&self.id, &self.id);
         if let Some(old) = &old {
             self.unclaimed.set(members);
-            if is_running && self.changes_issuer(&target)? {
+            if is_running && deferred.changes_issuer() {
                 return Ok(Err("the issuer of the certificates changes".into()));
             }
             if let Some(reason) = self.obstacle(old, &target, &all)? {
@@ -99,7 +101,7 @@ impl<'a> Rollout<'a> {
         }
         self.check_sets(&target, &all)?;
         self.provide_secrets()?;
-        self.admit_and_replace(old, &target)?;
+        self.admit_and_replace(old, &target, &deferred)?;
         self.check_unused(&target.record)?;
         self.create_founders(&mut target.record)?;
         self.watch.wait(&self.sets_in(self.new), Restarts::Allowed)?;
@@ -112,7 +114,7 @@ impl<'a> Rollout<'a> {
     }
 
     /// Admits the `target`, which has passed all checks, and replaces the processes of the `old` version.
-    fn admit_and_replace(&self, old: Option<Record>, target: &Target) -> Result<()> {
+    fn admit_and_replace(&self, old: Option<Record>, target: &Target, deferred: &Deferred) -> Result<()> {
         let is_repeated = old.as_ref().is_some_and(|old| old.admitted("instance") == Some(&self.id));
         let admit = |phase: Phase, record: &Record| {
             self.enter(phase, record).inspect(|()| refresh_pods(self.kubectl, &self.deployment))
@@ -121,7 +123,7 @@ impl<'a> Rollout<'a> {
             self.check_lease()?;
             // The additional pods of a refused version never become ready, but they reserve resources.
             self.kubectl.delete(&self.leftovers(target, is_set)?)?;
-            self.kubectl.apply(&self.deferred_changes(target, is_repeated)?).map(drop)
+            self.kubectl.apply(&self.deferred_changes(deferred, is_repeated)).map(drop)
         };
         // The founders of an interrupted installation have never run, so all pods may be replaced together.
         match old.filter(|_| self.unborn_founders().is_empty()) {

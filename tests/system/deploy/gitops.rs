@@ -35,7 +35,12 @@ patches:
       template:
         spec:
           containers: [{ name: main, resources: { limits: { memory: 1Gi } } }]
+- target: { kind: PodDisruptionBudget, name: .*-members }
+  patch: |
+    - { op: add, path: /metadata/labels/team, value: ours }
 ";
+/// The files of a base that depend on its version.
+const FILES: [&str; 2] = ["base/objects.json", "base/drafts/objects.json"];
 /// The flags with which kubectl applies objects as Flux does.
 const LIKE_FLUX: [&str; 3] = ["--server-side", "--force-conflicts", "--field-manager=kustomize-controller"];
 
@@ -53,12 +58,21 @@ impl<'a> Repository<'a> {
         Repository(cluster, dir, &[])
     }
 
-    /// Writes the base, and returns its objects.
+    /// Writes the base, and returns its [`FILES`].
     #[track_caller]
-    fn write(&self, file: &Path, flags: &[&str]) -> String {
+    fn write(&self, file: &Path, flags: &[&str]) -> [String; 2] {
         let run = self.0.try_deploy(file, &[&["--kustomize", path_of(&self.1.join("base"))], flags].concat());
         assert_eq!(run.code, 0, "{run:?}");
-        std::fs::read_to_string(self.1.join("base/objects.json")).expect("it is written")
+        self.read()
+    }
+
+    fn read(&self) -> [String; 2] {
+        FILES.map(|file| std::fs::read_to_string(self.1.join(file)).expect("it is written"))
+    }
+
+    /// Restores the files of an `earlier` base.
+    fn revert(&self, earlier: &[String; 2]) {
+        FILES.iter().zip(earlier).for_each(|(file, text)| std::fs::write(self.1.join(file), text).expect("a file"));
     }
 
     /// Applies the overlay, and returns the name of its Job.
@@ -115,6 +129,8 @@ impl Cluster {
         let fields =
             [".spec.serviceAccountName", ".spec.tolerations[0].key", ".spec.containers[0].resources.limits.memory"];
         assert_eq!(fields.map(|field| self.of_pods(field)), ["ours", "dedicated", "1Gi"].map(|value| [value; 3]));
+        let budget = format!("poddisruptionbudget/{}-nodes-members", self.name);
+        assert_eq!(self.kubectl(&["get", &budget, "-o", "jsonpath={.metadata.labels.team}"]), "ours");
     }
 
     /// Returns the number of UDP datagrams that each gateway has sent. All of them are DNS queries.
@@ -156,7 +172,7 @@ fn kubectl_alone_installs_and_upgrades_a_store_on_kubernetes() {
     linearizable_during(counter_in_store(cluster.gateway()), || {
         repository.roll_out();
         let images = cluster.of_pods(".spec.containers[0].image");
-        assert!(images.iter().all(|image| second.contains(image) && !first.contains(image)), "{images:?}");
+        assert!(images.iter().all(|image| second[0].contains(image) && !first.contains(image)), "{images:?}");
         let restarts = cluster.kubectl(&["get", "pods", "-o", "jsonpath={..containerStatuses..restartCount}"]);
         assert!(restarts.split(' ').all(|count| count == "0"), "{restarts}");
 
@@ -176,11 +192,11 @@ fn kubectl_alone_installs_and_upgrades_a_store_on_kubernetes() {
         assert_eq!(cluster.of_pods(".status.phase"), ["Pending", "Running", "Running"]);
 
         // Other code needs a copy of the state, which the missing pod cannot provide.
-        std::fs::write(repository.1.join("base/objects.json"), &original).expect("a file");
+        repository.revert(&original);
         repository.apply();
         repository.wait_for_failure("its state cannot be checked");
 
-        std::fs::write(repository.1.join("base/objects.json"), &second).expect("a file");
+        repository.revert(&second);
         repository.roll_out();
         assert_eq!(uids()[1..], before[1..]);
 
@@ -206,8 +222,7 @@ fn a_refused_base_with_fewer_machines_leaves_the_majority_protected_on_kubernete
         assert_eq!(ended.code, 0, "{ended:?}");
     };
     deploy("--kustomize", "base");
-    let objects = repository.1.join("base/objects.json");
-    let planned = std::fs::read(&objects).expect("it is written");
+    let planned = repository.read();
     repository.roll_out();
     assert!(cluster.pods().len() >= 6);
 
@@ -220,7 +235,7 @@ fn a_refused_base_with_fewer_machines_leaves_the_majority_protected_on_kubernete
     });
     assert!(!evict(&cluster, "shrunk-nodes-1-0-0", true));
 
-    std::fs::write(&objects, planned).expect("a file");
+    repository.revert(&planned);
     repository.roll_out();
     assert!(evict(&cluster, "shrunk-nodes-1-0-0", true));
 
