@@ -57,6 +57,11 @@ impl Context {
             stage_types: Known::default(),
         }
     }
+
+    /// Returns whether a migration retains the state of `one`, but starts `other` empty.
+    pub(crate) fn outlasts(&self, one: LocationId, other: LocationId) -> bool {
+        self.program.is_durable(one) && !self.program.is_durable(other)
+    }
 }
 
 /// Facts about a class.
@@ -337,8 +342,10 @@ pub(crate) fn kept_keys(context: &Context, logical: &Logical, keys: Vec<Fields>)
         Logical::Forget | Logical::ArrivalOrder { .. } | Logical::Effect { .. } | Logical::Keyed(Op::Unique) => keys,
         Logical::Stateless(stages) => stages.iter().fold(keys, |keys, stage| keys_image(keys, stage, &context.lineage)),
         // A sender that restarts has forgotten which elements it has emitted.
-        Logical::Hop { kind: HopKind::Send | HopKind::Broadcast, from, .. }
-            if context.program.location(*from).kind == LocationKind::Process && !context.restarting.contains(from) =>
+        Logical::Hop { kind: HopKind::Send | HopKind::Broadcast, from, to }
+            if context.program.location(*from).kind == LocationKind::Process
+                && !context.restarting.contains(from)
+                && !context.outlasts(*to, *from) =>
         {
             keys
         }

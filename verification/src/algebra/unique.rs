@@ -5,8 +5,10 @@ use crate::encode::{Encoding, View};
 use crate::kernel::terms::TermId;
 use crate::limits::KEYED_DEPTH_MAX;
 use std::collections::BTreeMap;
-use suki_ir::{Fact, LocationKind, Op, Retries};
+use suki_ir::{Fact, LocationId, LocationKind, Op, Retries};
 use suki_rewrites::{HopKind, Logical};
+
+const ONE_END_IS_DURABLE: &str = "only one end is durable, so the other loses its record of duplicates in a migration";
 
 /// Fields on which no two elements agree, by their paths.
 pub type Key = Vec<Vec<String>>;
@@ -43,6 +45,9 @@ impl Sides<'_> {
         let (pushed, below) = self.only_child(right)?;
         let (inner, y) = self.only_child(below)?;
         self.remembers(hop)?;
+        if matches!(hop, Logical::Hop { from, to, .. } if self.outlasts(*to, *from)) {
+            return Err(ONE_END_IS_DURABLE);
+        }
         let unique = Logical::Keyed(Op::Unique);
         if hop == pushed && *outer == unique && *inner == unique && x == y {
             return Ok(());
@@ -61,8 +66,15 @@ impl Sides<'_> {
         }
         match self.source.locations.get(from.index()).map(|location| &location.kind) {
             None | Some(LocationKind::External) => Err("clients do not deduplicate"),
+            Some(_) if self.outlasts(*from, *to) => Err(ONE_END_IS_DURABLE),
             Some(kind) => Ok(kind),
         }
+    }
+
+    /// Returns whether a migration retains the state of `one`, but starts `other` empty.
+    fn outlasts(&self, one: LocationId, other: LocationId) -> bool {
+        let is_durable = |at: LocationId| at.index() < self.source.locations.len() && self.source.is_durable(at);
+        is_durable(one) && !is_durable(other)
     }
 
     /// Keys of a stream: stated, made by its operator, or kept from its input.
@@ -80,8 +92,9 @@ impl Sides<'_> {
                 keys.extend(self.keys(*input, depth));
             }
             // A sender that recovers has forgotten which elements it has emitted.
-            Logical::Hop { kind: HopKind::Send | HopKind::Broadcast, from, .. }
+            Logical::Hop { kind: HopKind::Send | HopKind::Broadcast, from, to }
                 if !self.recovering.contains(from)
+                    && !self.outlasts(*to, *from)
                     && self
                         .source
                         .locations

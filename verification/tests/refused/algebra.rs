@@ -382,12 +382,14 @@ fn instances_that_do_not() {
 
 /// After a crash, a leader with a log is told again what it has been told, and tells it again.
 #[test]
-fn copies_are_not_moved_to_or_from_who_recovers() {
+fn duplicates_are_not_removed_early_if_one_end_loses_its_state() {
     let text = "process front; process leader; external clients;
         let kept = clients.input::<u64>(\"asks\").send(front).send(leader).persist_to(\"log\");
         let old = leader.recover::<(ClientId, u64)>(\"log\");
         clients.output(\"kept\", kept.union(old));";
-    let recovering = |from: &str, to: &str, again: bool| {
+    let durable = "process front; #[durable] process leader; external clients;
+        clients.output(\"kept\", clients.input::<u64>(\"asks\").send(front).send(leader));";
+    let moved = |text: &str, from: &str, to: &str, again: bool| {
         changed(Case::new(text, text, &[]), |case| {
             let [from, to] = [from, to].map(|name| case.source.location_named(name).expect("a location"));
             let hop = Logical::Hop { kind: Send, from, to };
@@ -402,17 +404,27 @@ fn copies_are_not_moved_to_or_from_who_recovers() {
             case.instance(rule, late, early);
         })
     };
-    let eliminated = changed(recovering("leader", "front", false), |case| {
-        let sent = case.certificate.instances.pop().expect("it has an instance").right;
-        let again = unique(case, sent);
-        case.instance("unique-elimination", again, sent);
-    });
+    let eliminated = |moved| {
+        changed(moved, |case| {
+            let sent = case.certificate.instances.pop().expect("it has an instance").right;
+            let again = unique(case, sent);
+            case.instance("unique-elimination", again, sent);
+        })
+    };
     let reason = "one end recovers";
     all_refused(vec![
-        ("a second `unique` at the receiver", eliminated, "may contain duplicates"),
-        ("the receiver", recovering("front", "leader", false), reason),
-        ("the sender", recovering("leader", "front", false), reason),
-        ("the receiver, which combines", recovering("front", "leader", true), reason),
-        ("the sender, which combines", recovering("leader", "front", true), reason),
+        (
+            "a second `unique` at the receiver",
+            eliminated(moved(text, "leader", "front", false)),
+            "may contain duplicates",
+        ),
+        ("the receiver", moved(text, "front", "leader", false), reason),
+        ("the sender", moved(text, "leader", "front", false), reason),
+        ("the receiver, which combines", moved(text, "front", "leader", true), reason),
+        ("the sender, which combines", moved(text, "leader", "front", true), reason),
+        ("a second, durable `unique`", eliminated(moved(durable, "front", "leader", false)), "may contain duplicates"),
+        ("a durable receiver", moved(durable, "front", "leader", false), "only one end is durable"),
+        ("a durable sender", moved(durable, "leader", "front", false), "only one end is durable"),
+        ("a durable sender, which combines", moved(durable, "leader", "front", true), "only one end is durable"),
     ]);
 }

@@ -28,7 +28,7 @@ pub(crate) const RULE: Rule = Rule {
     statement: "combine(p(hop(x))) => combine(p(hop(combine(x))))",
     condition: "combine is unique or merge; p only drops the sender's ID, or does nothing (the theorem needs this only \
                 for merge); the network operator is send or broadcast, not from clients, and neither end recovers; \
-                outside the theorem: the type is transparent",
+                outside the theorem: the type is transparent, and the receiver is durable if the sender is",
     reason: "A receiver that deduplicates or merges its input gets the same result if the senders have already done so.",
     counter_example: "Merging set sizes: two sets each have size one, but their union has size two.",
     theorem: "combine_early",
@@ -120,6 +120,7 @@ fn combined(encoded: &mut Encoded, combine: Head, hop: Node, head: &Logical) -> 
     let is_combined = encoded.graph[hop.children[0]].nodes.iter().any(|node| node.head == combine);
     if from_clients
         || recovers
+        || encoded.graph.analysis.outlasts(*from, *to)
         || is_combined
         || sent.order != Order::None
         || !encoded.types().is_transparent(hop.children[0])

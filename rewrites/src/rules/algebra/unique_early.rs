@@ -21,7 +21,7 @@ pub(crate) const RULE: Rule = Rule {
     strength: Strength::Equal,
     statement: "unique(hop(x)) => hop(unique(x))",
     condition: "the network operator is send or broadcast, not from clients, and neither end recovers; outside the \
-                theorem: the type is transparent",
+                theorem: the type is transparent, and both ends are durable or neither is",
     reason: "All elements from one sender carry the same ID, so duplicates are the same at both ends.",
     counter_example: "A request that is retried after its receiver crashed is a duplicate only to the sender.",
     theorem: "unique_early",
@@ -43,5 +43,6 @@ pub(crate) fn has_same_duplicates_at_sender(encoded: &Encoded, found: &mut Match
 // `unique` needs an unordered input, and the sent stream may have an order that the network operator discards.
 && encoded.graph[hop.children[0]].data.stream().order == Order::None
 && ![from, to].iter().any(|end| encoded.view().restarts(*end))
+&& encoded.program().is_durable(from) == encoded.program().is_durable(to)
 && encoded.types().is_transparent(found.input())
 }

@@ -26,7 +26,8 @@ pub(crate) const RULE: Rule = Rule {
     name: "unique-elimination",
     strength: Strength::Equal,
     statement: "unique(x) => x",
-    condition: "a key of the elements has no duplicates; outside the theorem: a key ends at a channel from a location that recovers",
+    condition: "a key of the elements has no duplicates; outside the theorem: a key ends at a channel from a location that recovers, \
+                or that is less durable than its receiver",
     reason: "Two equal elements would have equal keys.",
     counter_example: "A retried request: the duplicate passes and is counted.",
     theorem: "unique_elimination",
