@@ -42,17 +42,40 @@ impl<'a> Written<'a> {
         matches!(root.kind, LocationKind::Cluster { .. }).then_some(&root.name)
     }
 
+    /// Returns whether an operator is a `unique` that a plan may remove.
+    fn is_redundant(&self, id: OperatorId) -> bool {
+        self.is_redundant.get_or_init(|| redundant_uniques(self.plan.written()))[id.index()]
+    }
+
+    /// Lists the locations to which another plan may have moved the `unique` operator `id`.
+    fn senders(&self, id: OperatorId) -> Vec<&str> {
+        let program = &self.program;
+        let op = |it: &OperatorId| &program.operator(*it).op;
+        let is_sent = |it: &OperatorId| matches!(op(it), Op::Send { .. } | Op::Broadcast { .. });
+        let passes = |it: &OperatorId| {
+            is_sent(it) || *op(it) == Op::Unordered || matches!(op(it).kind(), Kind::Stateless | Kind::Move)
+        };
+        let input = |it: &OperatorId| program.operator(*it).inputs[0];
+        let path = std::iter::successors(Some(input(&id)), |it| passes(it).then(|| input(it)));
+        let path = Vec::from_iter(path.take(program.operators.len()));
+        // A plan may have removed such an operator, which then starts empty without harm.
+        if self.is_redundant(id) || path.last().is_some_and(|it| *op(it) == Op::Unique) {
+            return Vec::new();
+        }
+        let sender = |it: OperatorId| program.location(program.family(self.streams[input(&it).index()].at));
+        let senders = path.into_iter().filter(is_sent).map(sender);
+        senders.filter(|it| it.kind != LocationKind::External).map(|it| it.name.as_str()).collect()
+    }
+
     /// Returns an effect that differs between any two operators that may compute different elements.
     ///
     /// An operator that plans move stateless ones across must commute with them.
     fn effect(&self, id: OperatorId) -> Effect {
-        let Self { plan, program, streams, items, .. } = self;
+        let Self { program, streams, items, .. } = self;
         let (operator, stream) = (program.operator(id), &streams[id.index()]);
         let name = hash(operator.op.name());
         match (&operator.op, Effect::of(program, streams, items, id)) {
-            (Op::Unique, _) if self.is_redundant.get_or_init(|| redundant_uniques(plan.written()))[id.index()] => {
-                IDENTITY
-            }
+            (Op::Unique, _) if self.is_redundant(id) => IDENTITY,
             (Op::Unique, _) => Effect::Linear(name ^ u64::from(stream.clock.is_some())),
             // Plans add a `merge` before a channel.
             (Op::ArrivalOrder | Op::Merge, _) => IDENTITY,
@@ -181,7 +204,7 @@ impl StateLayout {
             // A plan may spell out the name of an unnamed operator, whose number is still only a position.
             let stem = name(id).trim_end_matches(|letter: char| letter.is_ascii_digit()).trim_end_matches('_');
             let is_generated = stem == op || stem.ends_with(&format!("_{op}"));
-            let described = json!({
+            let mut described = json!({
                 "name": name(id), "location": location, "op": op, "meaning": meaning,
                 "part_key": HandlerPart::of(plan.op(id)).map(|_| key),
                 "is_unnamed": is_generated || plan.program.operator(id).name.is_none(),
@@ -190,6 +213,10 @@ impl StateLayout {
                 "is_early_copy": is_early_copy(plan, id),
                 "readers": readers[origin.index()], "instance": instances[origin.index()],
             });
+            let senders = (*plan.op(id) == Op::Unique && !is_early_copy(plan, id)).then(|| written.senders(origin));
+            if let Some(senders) = senders.filter(|it| !it.is_empty()) {
+                described["senders"] = json!(senders);
+            }
             (program.family(plan.at(id)), described)
         };
         // A migration may lose the position of a `deal` and the flag of a `first_tick`.

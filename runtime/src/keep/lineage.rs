@@ -37,6 +37,8 @@ pub(super) struct Lineage {
     instance: u64,
     /// Whether this `unique` or `merge` withholds the elements that a later one has received.
     is_early_copy: bool,
+    /// The locations to which another plan may have moved this `unique`.
+    senders: Vec<String>,
     /// Whether the name is one of `sums`, `sums_2` and so on, as the uses of a flow in one statement are numbered.
     #[serde(skip)]
     is_numbered: bool,
@@ -255,8 +257,9 @@ impl<'a> Pairs<'a> {
 
     /// Returns the reason why the new operator at position `at` could get a wrong state from another plan or version.
     ///
-    /// Unless the operators `may_be_reordered`, the numbers in their names are trusted where nothing else distinguishes them.
-    pub fn objection(&self, at: usize, may_be_reordered: bool) -> Option<String> {
+    /// Where nothing else distinguishes operators, the numbers in their names are trusted only under the same plan, or if no lineage shows
+    /// a change. In that case, unnamed operators also need a restart, because a plan with other channels may number them differently.
+    pub fn objection(&self, at: usize, is_same_plan: bool, is_restart: bool) -> Option<String> {
         let new = &self.new[at];
         let Some(chosen) = self.continued(at) else {
             let is_alike = |old: &&Lineage| {
@@ -267,14 +270,16 @@ impl<'a> Pairs<'a> {
             }
             // `unique-early` moves the operator to the sender, where it may have merged with an equal one.
             let has_moved = |old: &&Lineage| {
+                let is_at_sender = new.senders.contains(&old.location) && old.agrees(new, |it| it.shape) != Some(false);
                 [&old.op, &new.op] == ["unique"; 2]
                     && old.location != new.location
-                    && old.hashes == new.hashes
+                    && (old.hashes == new.hashes || is_at_sender)
                     && old.entries > 0
             };
             if let Some(Lineage { name, location, .. }) = self.old.iter().find(has_moved) {
                 return Some(format!(
-                    "`{name}` at `{location}` may hold its elements: keep the old plan, or use `--drop {}` if it is new",
+                    "`{name}` at `{location}` may hold its elements: keep the old plan, write the `unique` at `{location}`, \
+                     or use `--drop {}` if it is new",
                     new.name
                 ));
             }
@@ -298,12 +303,21 @@ impl<'a> Pairs<'a> {
             ));
         }
         let is_rival = |other: &Lineage, of: &Lineage| {
-            other.name != of.name
-                && other.is_unnamed
-                && other.has_kind_of(of)
-                && other.shares_statement(of)
-                && !other.has_state_of(of)
+            other.name != of.name && other.has_kind_of(of) && other.shares_statement(of) && !other.has_state_of(of)
         };
+        let keeps_sources = |old: &Lineage, new: &Lineage| old.agrees(new, |it| it.shape) != Some(false);
+        let is_remaining_use = |old: &Lineage| {
+            is_rival(old, chosen)
+                && old.agrees(chosen, |it| it.own) == Some(true)
+                && self.new.iter().any(|it| is_rival(it, new) && keeps_sources(old, it))
+        };
+        let is_replaced = !keeps_sources(chosen, new) && self.old.iter().any(is_remaining_use);
+        if is_replaced && !is_same_plan && !chosen.is_renamed && chosen.entries > 0 {
+            return Some(format!(
+                "it has other sources than `{1}` had: start it empty with `--drop {0}`, or keep that state with `--rename {1}={0}`",
+                new.name, chosen.name
+            ));
+        }
         let mut old_rivals = self.undecided[0].iter().map(|old| &self.old[*old]).filter(|it| is_rival(it, chosen));
         let mut new_rivals = self.undecided[1].iter().map(|other| &self.new[*other]).filter(|it| is_rival(it, new));
         let rival = old_rivals.find(|it| it.entry == chosen.entry && it.entries + chosen.entries > 0);
@@ -311,7 +325,11 @@ impl<'a> Pairs<'a> {
             new_rivals
                 .find(|it| chosen.entries > 0 && chosen.agrees(it, |it| it.own).unwrap_or(it.meaning == chosen.meaning))
         });
-        rival.filter(|_| may_be_reordered && self.undecided[1].contains(&at) && (chosen.has_twin || new.has_twin || !chosen.equals(new))).map(|Lineage { name, .. }| {
+        let is_edited =
+            chosen.hashes.and(new.hashes).is_some() && (!chosen.equals(new) || chosen.readers != new.readers);
+        let is_renumbered = !is_restart && new.is_unnamed && (chosen.has_twin || new.has_twin || !chosen.equals(new));
+        let is_doubtful = !is_same_plan && self.undecided[1].contains(&at) && (is_edited || is_renumbered);
+        rival.filter(|_| is_doubtful).map(|Lineage { name, .. }| {
             let fix = match chosen.hashes {
                 None => "run the old version and plan once with this release",
                 Some(_) => "first give each its own `let` under the old plan",

@@ -88,14 +88,12 @@ impl Loading {
         new.retain(|it| self.part.is_some() || self.taken.iter().any(|taken| it.describes(&taken.stream)));
         let dropped = self.dropped.clone();
         let pairs = Pairs::of(&old, &new, &dropped);
-        // A process resumes from its own snapshot only if the channels are the same.
-        let may_be_reordered = !self.is_same_plan && self.part.is_some();
         // A restart compares the division of a handler by the headers of its parts.
         for taken in self.taken.iter_mut().filter(|it| self.part.is_some() || PartKey::of(&it.stream.key).is_none()) {
             let Some(at) = new.iter().position(|it| it.describes(&taken.stream)) else { continue };
             let section = |old: &Lineage| titles.iter().find(|it| old.describes(it) && it.part == taken.stream.part);
             taken.before = pairs.continued(at).and_then(section).cloned();
-            match pairs.objection(at, may_be_reordered) {
+            match pairs.objection(at, self.is_same_plan, self.part.is_none()) {
                 _ if pairs.is_dropped(at) => taken.outcome = Outcome::Dropped,
                 Some(why) => (taken.outcome, taken.why) = (Outcome::Refused, why),
                 None => taken.outcome = outcome(taken.before.as_ref(), taken.stream.meaning),

@@ -65,6 +65,18 @@ fn a_restart_gives_no_state_to_an_operator_of_another_process() {
 }
 
 #[test]
+fn a_restart_does_not_pair_changed_states_by_position() {
+    assert!(restarted(BOTH, &[("all", 'v'), ("all_2", 'w')], 2).contains("cannot be distinguished"));
+}
+
+#[test]
+fn a_replaced_use_does_not_inherit_the_state_at_its_position() {
+    let replaced = [BOTH[0], ("all_2", 'z')];
+    assert!(migrated(BOTH, &replaced, "").contains("`--drop all_2`"));
+    assert_eq!(migrated(BOTH, &replaced, "all_2"), "x-");
+}
+
+#[test]
 fn a_restart_refuses_to_lose_a_state() {
     assert!(restarted(BOTH, &[("all", 'x')], 1).contains("--drop all_2"));
 }

@@ -224,6 +224,52 @@ fn versions_may_add_remove_and_reorder_similar_states() {
     });
 }
 
+/// A version reorders or replaces the uses of a flow, and may edit the operators before them. No use may get the state of another.
+#[test]
+fn an_edited_version_gives_no_state_to_another_use() {
+    const INPUTS: [&str; 4] = ["x.filter(|x| x.0 > 1)", "x.filter(|x| x.0 < 2)", "y.unordered()", "z.unordered()"];
+    for_each_seed(30, |random, _| {
+        let flow = format!("flow tally(x) {{ let sums = x{}; sums.values() }}", TALLY.trim_end_matches(".values()"));
+        let (state, edit) = ([TALLY, ".tally()"][random.choose(2)], ["", STAGES[1]][random.choose(2)]);
+        let version = |[one, other]: [usize; 2], edit: &str| {
+            let (first, second) = (INPUTS[one], INPUTS[other]);
+            let program = program(&format!(
+                "{flow} let in{one} = {first}; let in{other} = {second};
+                let all = in{one}{edit}{state}.union(in{other}{edit}{state});"
+            ));
+            processes(&program, |id| {
+                let path = std::iter::successors(Some(id), |id| program.operator(*id).inputs.first().copied());
+                path.filter_map(|id| program.operator(id).name.clone()).filter(|it| it.starts_with("in")).collect()
+            })
+        };
+        let [old, new] = [[[0, 1], [1, 0]], [[0, 2], [2, 0]], [[0, 2], [0, 3]], [[0, 2], [3, 0]]][random.choose(4)];
+        let found = migrated(version(old, ""), version(new, edit));
+        let may_refuse = new.contains(&3) || new.contains(&1) && !edit.is_empty();
+        let is_own = |[own, loaded]: &[String; 2]| own == loaded || own == "in3" && loaded.is_empty();
+        let is_right = found.as_ref().map_or(may_refuse, |all| all.iter().all(is_own));
+        Some(if is_right { Ok(()) } else { Err(format!("{found:?} from {old:?} to {new:?}{edit}{state}")) })
+    });
+}
+
+/// After a migration, a pipeline withholds a repeated element exactly if one of its `unique` operators is durable.
+#[test]
+fn a_plan_remembers_duplicates_as_long_as_its_source() {
+    let remembers = |program: &Program| {
+        let mut all = program.operators.iter().zip(suki_ir::infer(program).0);
+        all.any(|(operator, stream)| operator.op == Op::Unique && program.is_durable(stream.at))
+    };
+    for_each_seed(60, |random, _| {
+        let [p, q, c] = [(); 3].map(|()| ["", "#[durable]"][random.choose(2)]);
+        let paths = [".send(q)", ".unique().send(q)", ".broadcast(c)", ".broadcast(c).send(q).map(|x| x.1)"];
+        let path = paths[random.choose(paths.len())];
+        let source =
+            program(&format!("{p} process p; {q} process q; {c} cluster c[2]; let all = x.send(p){path}.unique();"));
+        let plans = Plans::of(&source);
+        let plan = plans.draw_with(&plans.choices(|_, _| true), random)?.program;
+        Some(if remembers(&plan) == remembers(&source) { Ok(()) } else { Err(format!("{source}\n{plan}")) })
+    });
+}
+
 /// The label is the origin that the certificate states.
 #[test]
 fn each_operator_of_a_plan_with_epochs_gets_its_own_state() {
@@ -325,7 +371,12 @@ fn twins_that_nothing_distinguishes_are_refused() {
 fn a_unique_that_a_plan_has_merged_with_that_of_its_sender_does_not_start_empty() {
     let [plan, source] = ["let far = own.send(b);", "let far = x.send(b).unique();"]
         .map(|far| format!("let own = x.unique(); {far} let all = own.union(far.send(a));"));
+    let edited = source.replace("x.send(b)", "x.filter(|x| x.0 > 1).send(b)");
     check(version(&plan), &source, "`own` at `a` may hold its elements");
+    check(version(&plan), &edited, "`own` at `a` may hold its elements");
+    check(without_lineages(version(&plan)), &source, "`own` at `a` may hold its elements");
+    check(version(&plan), &source.replace("x.send(b)", "y.send(b)"), "x<x y<");
+    check(version(&plan), &source.replace("x.send(b)", "own.send(b)"), "x< x<x");
 }
 
 #[test]
