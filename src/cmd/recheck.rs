@@ -158,7 +158,9 @@ fn find_proof_with(
         |options| options.goal.flush = Flush::Each,
         |options| options.target = options.target.clone().durable(),
     ];
-    let others = flags.into_iter().filter_map(|flag| {
+    // A stored plan may route by a field that new plans for Rust avoid. The program itself checks that it can select that field.
+    let any_key: fn(&mut Options) = |options| options.goal.keeps_closures = false;
+    let others = flags.into_iter().chain(options.goal.keeps_closures.then_some(any_key)).filter_map(|flag| {
         let mut options = options.clone();
         flag(&mut options);
         suki_driver::plan(source, &options).ok()

@@ -23,7 +23,8 @@ pub fn build(trials: &mut [Trial]) -> Build {
     let (build, mut items) = (Build::new(), BTreeSet::new());
     advance(trials, |number, trial| {
         build.write(&format!("case{number}/mod.rs"), &module(&trial.case));
-        let is_type = |item: &str| ["struct", "enum", "#[derive"].iter().any(|start| item.starts_with(start));
+        let is_type =
+            |item: &str| ["struct", "enum", "#[derive", "#[serde"].iter().any(|start| item.starts_with(start));
         items.extend(
             trial.case.items.iter().map(|it| if is_type(it) { format!("#[suki::data] {it}") } else { it.clone() }),
         );

@@ -129,10 +129,48 @@ pub(crate) fn is_skipped(field: &Field) -> bool {
     attributes.has("skip") || attributes.has("skip_serializing") && attributes.has("skip_deserializing")
 }
 
-/// Checks whether serde writes a `field` of `owner` under another name.
-pub fn is_renamed(owner: &syn::ItemStruct, field: &Field) -> bool {
-    let (rule, own) = (Attributes::of(&owner.attrs).directed("rename_all"), Attributes::of(&field.attrs));
-    field.ident.as_ref().is_some_and(|name| own.field_names(name, &rule).written.is_some_and(|it| name.unraw() != it))
+/// The place of a field in the serialized form of its struct.
+#[derive(Debug)]
+pub enum FieldEncoding {
+    /// The struct is serialized as this field alone.
+    Whole,
+    /// The field is one of those that the struct passes to the serializer.
+    Part {
+        /// The name that the serializer sees, or the position of an unnamed field.
+        name: String,
+        /// That name if it is unique and not a number, and otherwise the position.
+        selector: String,
+    },
+}
+
+/// Returns where serde writes the field of `owner` with this `index`, or `None` if it may omit or convert that field.
+pub fn field_encoding(owner: &syn::ItemStruct, index: usize) -> Option<FieldEncoding> {
+    let (outer, fields) = (Attributes::of(&owner.attrs), Vec::from_iter(&owner.fields));
+    let all = Vec::from_iter(fields.iter().map(|field| Attributes::of(&field.attrs)));
+    let is_written = |it: &&Attributes| !it.has("skip") && !it.has("skip_serializing");
+    let own = all.get(index).filter(is_written)?;
+    // A macro sees the `cfg_attr` of a field before its condition is evaluated.
+    let may_have = |at: usize, word: &str| {
+        let conditional = fields[at].attrs.iter().filter(|it| it.path().is_ident("cfg_attr"));
+        let mut attributes = conditional.flat_map(|it| arguments(&it.meta)).filter(|it| it.path().is_ident("serde"));
+        attributes.any(|it| it.to_token_stream().to_string().contains(word))
+    };
+    let is_converted = outer.has("into") || own.has("with") || own.has("serialize_with");
+    let is_uncertain = ["rename", "skip", "with"].iter().any(|word| may_have(index, word));
+    if is_converted || is_uncertain || all.iter().any(|it| it.has("flatten")) {
+        return None;
+    }
+    if outer.has("transparent") {
+        return Some(FieldEncoding::Whole);
+    }
+    let name_at = |at: usize| all[at].field_names(fields[at].ident.as_ref()?, &outer.directed("rename_all")).written;
+    let is_distinct = |name: &String| {
+        name.parse::<usize>().is_err() && (0..all.len()).filter_map(name_at).filter(|it| it == name).count() == 1
+    };
+    let position = usize::from(outer.has("tag")) + all[..index].iter().filter(is_written).count();
+    let is_fixed = (0..index).all(|at| !all[at].has("skip_serializing_if") && !may_have(at, "skip"));
+    let selector = name_at(index).filter(is_distinct).or_else(|| is_fixed.then(|| position.to_string()))?;
+    Some(FieldEncoding::Part { name: name_at(index).unwrap_or_else(|| selector.clone()), selector })
 }
 
 /// Returns the words of `tokens` in PascalCase, as in `VecU8` for `Vec<u8>`.

@@ -17,7 +17,7 @@ mod shape;
 
 pub use answer::{Keys, keys};
 #[doc(hidden)]
-pub use attributes::is_renamed;
+pub use attributes::{FieldEncoding, field_encoding};
 pub use body::Parameter;
 pub use document::{Input, Interface, Method, Output, document, encoded};
 pub use idempotency::accepts_idempotency_key;

@@ -92,3 +92,18 @@ fn a_key_with_few_values_bounds_the_gain() {
         }
     }
 }
+
+/// A program in Rust selects keys through serde, and marks each struct whose attributes may hide a field.
+#[test]
+fn rust_plans_avoid_the_fields_of_a_custom_encoding() {
+    let job = r#"struct Visit { user: u64, share: f64 } process p; epoch job at p: whole;
+        let visits = p.read_from::<Visit>(json_lines("visits.jsonl")).batch(job);
+        let _counts = visits.filter(#[cost_ns(50_000)] |v| v.user > 0).key_by(|v| v.user).count().entries().sort().write_to(stdout());"#;
+    for text in [program(&keyed("v.user")), program(&table("v.user")), job.into()] {
+        for marker in ["", "impl Serialize for Visit {}"] {
+            let text = text.replace("struct Visit", &format!("{marker} #[transparent] struct Visit"));
+            let outcome = crate::sequences::planned(&text, true);
+            assert_eq!(routed_by(&outcome).contains(&"user".into()), marker.is_empty(), "{}", outcome.plan);
+        }
+    }
+}

@@ -3,7 +3,7 @@
 use super::spec::Checked;
 use super::{At, Number, Set, Workload};
 use crate::Flow;
-use crate::native::{Executable, Picks};
+use crate::native::{Executable, Picks, SerdePath};
 use std::collections::HashMap;
 use std::sync::Arc;
 use suki_calls::Part;
@@ -97,7 +97,8 @@ impl Clients {
     }
 }
 
-/// The parts by which requests and answers are known. None where ports have several, so that everything is compared.
+/// Returns the fields that match replies to requests. If a port has several, or serde may not show one, there are none, and each reply
+/// is compared with all open requests.
 fn keys(flow: &Flow) -> HashMap<usize, Picks> {
     let clauses = flow.program.workload.iter().flat_map(|workload| &workload.clauses);
     let mut keys = HashMap::new();
@@ -108,7 +109,11 @@ fn keys(flow: &Flow) -> HashMap<usize, Picks> {
         else {
             return HashMap::new();
         };
-        keys.extend(ports.into_iter().zip(paths.map(Picks::One)));
+        for (port, path) in ports.into_iter().zip(paths) {
+            let path = flow.workload.ports.get(port).and_then(|port| SerdePath::of(port.ty, &path).ok());
+            let Some(path) = path.filter(|path| !path.is_assumed) else { return HashMap::new() };
+            keys.insert(port, Picks::One(path.segments));
+        }
     }
     keys
 }

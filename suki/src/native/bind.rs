@@ -4,7 +4,7 @@ use super::make::{Make, Type};
 use super::op::fields::Parts;
 use super::op::{first_tick, interval, partial_numbers, random};
 use super::pick::Picks;
-use super::renamed::renamed_field;
+use super::serde_path::HiddenField;
 use std::fmt;
 use suki_ir::barrier::Step;
 use suki_ir::combiner::merged_parts;
@@ -237,12 +237,19 @@ fn bind_key(plan: &PhysicalPlan, id: OperatorId, make: &mut Make) -> Option<Unbo
         _ => return None,
     };
     let by_variant = || Layouts::of(&plan.program).key_by_variant(key, &plan.streams[id.index()].element);
-    make.key = Picks::of(key).or_else(|| by_variant().map(Picks::from));
-    if let Some(field) = make.key.as_ref().and_then(|key| renamed_field(key, make.element.name)) {
-        let fix = "let that field keep its name, or run the program with `--as-written`";
-        return Some(described(plan, id, format!("its partitioning key reads `{field}`, which serde renames; {fix}")));
+    let Some(written) = Picks::of(key).or_else(|| by_variant().map(Picks::from)) else {
+        return Some(described(plan, id, "its partitioning key must consist of fields of the element".into()));
+    };
+    match written.resolved(make.element.name) {
+        Ok(resolved) => {
+            make.is_key_translated = resolved != written;
+            make.key = Some(resolved);
+            None
+        }
+        Err(HiddenField(field)) => {
+            Some(described(plan, id, format!("its partitioning key reads `{field}`, which serde may omit or convert")))
+        }
     }
-    make.key.is_none().then(|| described(plan, id, "its partitioning key must consist of fields of the element".into()))
 }
 
 fn described(plan: &PhysicalPlan, id: OperatorId, why: String) -> Unbound {

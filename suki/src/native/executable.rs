@@ -1,6 +1,7 @@
 //! A program, or a plan for it, with the compiled operators that it runs.
 
 use super::bind::{Unbound, bind};
+use super::kept::RoutingMarker;
 use super::make::{Make, Type};
 use super::network;
 use super::process::{Process, Shared};
@@ -45,7 +46,8 @@ impl Executable {
             timers.iter().map(|timer| timer.id).collect(),
             logs.iter().map(|log| log.id).collect(),
         ];
-        let (constant, (descriptors, annex, hops, interface)) = (network::constant(&plan, name), Default::default());
+        let constant = network::constant(&plan, name, RoutingMarker::of(&makes));
+        let (descriptors, annex, hops, interface) = Default::default();
         let shared = Shared {
             layout: network::layout(&plan),
             plan,

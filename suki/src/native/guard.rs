@@ -2,8 +2,11 @@
 
 use super::data::{Element, State};
 use super::pick::Picks;
+use super::serde_path::SerdePath;
 use super::site::Site;
 use serde::Serialize;
+use std::any::type_name;
+use std::cell::OnceCell;
 use std::fmt::{self, Debug};
 use suki_ir::state::{Guarded, is_spread, names};
 use suki_ir::{Closure, Span};
@@ -15,13 +18,21 @@ use suki_runtime::value::{Shown, Value};
 /// Computes the part of a key.
 struct Owner {
     picks: Picks,
+    /// The same fields, resolved for the type of the keys.
+    resolved: OnceCell<Option<Picks>>,
     parts: Partitions,
 }
 
 impl Owner {
+    fn resolved(&self, ty: &'static str) -> Option<&Picks> {
+        self.resolved.get_or_init(|| self.picks.resolved(ty).ok()).as_ref()
+    }
+
     /// Checks a key, unless serde does not show the fields that it is routed by.
     fn check<K: Serialize>(&self, guard: &Guard, key: &K) {
-        if let Some(owner) = self.picks.part_if_present(key, self.parts) {
+        if let Some(picks) = self.resolved(type_name::<K>())
+            && let Some(owner) = picks.part_if_present(key, self.parts)
+        {
             guard.check_key(&Serialized(key), |_| owner);
         }
     }
@@ -129,7 +140,7 @@ impl Site<'_, '_> {
     fn owner(&self, position: usize, place: &[String]) -> Option<Owner> {
         let text = self.guarded()?.keys.get(position)?.clone()?;
         let picks = Picks::of(&Closure::from_canonical(text, Span::NONE))?.behind(place);
-        Some(Owner { picks, parts: self.builder.plan.topology.partitions(self.builder.at) })
+        Some(Owner { picks, resolved: OnceCell::new(), parts: self.builder.plan.topology.partitions(self.builder.at) })
     }
 
     /// Returns the guard of the keys from the input at `position`. It needs the plan's metadata.
@@ -138,10 +149,12 @@ impl Site<'_, '_> {
     }
 
     /// Returns the guard of a `scan` without keys, if it is split. Its tables are checked only if the plan has its metadata.
-    pub(super) fn scan_guard(&self) -> Option<ScanGuard> {
+    /// `state` is rustc's name for the type of its state.
+    pub(super) fn scan_guard(&self, state: &'static str) -> Option<ScanGuard> {
         let plan = self.builder.plan;
         let tables = self.guarded().into_iter().flat_map(|guarded| &guarded.tables);
-        let tables = tables.filter_map(|(table, place)| Some((table.join("."), self.owner(0, place)?))).collect();
+        let name = |table: &[String]| Some(SerdePath::of(state, table).ok()?.names.join("."));
+        let tables = tables.filter_map(|(table, place)| Some((name(table)?, self.owner(0, place)?))).collect();
         let Partitions { count, is_striped } = plan.topology.partitions(self.builder.at);
         let has_copies = suki_ir::barrier::is_behind_barrier(&plan.program, self.id);
         is_spread(&plan.program, &plan.streams, self.id).then(|| ScanGuard {

@@ -4,7 +4,7 @@ mod descriptors;
 mod partitioner;
 mod scanned;
 
-pub(super) use descriptors::Descriptors;
+pub(super) use descriptors::{Descriptors, RoutingMarker};
 pub(super) use partitioner::Partitioner;
 pub(super) use scanned::Scanned;
 
@@ -71,6 +71,7 @@ pub(super) fn rows<T: Table<Key: Element>>(
     parts: &mut Parts<'_>,
     partitioner: &Partitioner,
 ) -> Result<(), KeepError> {
+    let partitioner = partitioner.resolved(type_name::<T::Key>(), &[]);
     parts.rows("", table, &|key| partitioner.of(key))
 }
 

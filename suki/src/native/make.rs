@@ -37,6 +37,8 @@ pub struct Make {
     pub(super) carried: Option<Type>,
     /// The key by which a channel or log of a plan is partitioned.
     pub(super) key: Option<Picks>,
+    /// Whether serde has another path to that key than Rust.
+    pub(super) is_key_translated: bool,
     /// Makes the operators that a plan may add to combine the input of this aggregate.
     pub(super) partial: fn(&Op) -> Option<Make>,
     /// Makes the `fold` that merges the partial results of this one.
@@ -69,6 +71,7 @@ impl Make {
             leave: None,
             carried: None,
             key: None,
+            is_key_translated: false,
             partial: |_| None,
             merging: None,
             at: None,

@@ -1,11 +1,12 @@
 //! The topology as a constant for the runtime.
 
+use super::kept::RoutingMarker;
 use suki_physical::{self as physical, PhysicalPlan, fingerprint, role};
 use suki_runtime::rejoin::{Cluster, Layout, Storage};
 use suki_runtime::{Channel, Log, Plan, Process, Reach, Role, Timer};
 
 /// Returns the runtime's view of a plan. It is leaked, because the runtime needs it as long as the process lives.
-pub(super) fn constant(plan: &PhysicalPlan, name: &str) -> &'static Plan {
+pub(super) fn constant(plan: &PhysicalPlan, name: &str, marker: RoutingMarker) -> &'static Plan {
     let topology = &plan.topology;
     let process = |it: &physical::Process| Process { name: text(&it.name), members: it.members, parts: it.parts };
     let roles = plan.program.location_ids().zip(&topology.roles).map(|(at, role)| Role {
@@ -39,7 +40,7 @@ pub(super) fn constant(plan: &PhysicalPlan, name: &str) -> &'static Plan {
     let log = |it: &physical::Log| Log { name: text(&it.name), role: role(plan.at(it.id)) };
     Box::leak(Box::new(Plan {
         program: text(name),
-        hash: fingerprint::plan(plan),
+        hash: marker.apply(fingerprint::plan(plan)),
         processes: Box::leak(topology.processes.iter().map(process).collect()),
         roles: Box::leak(roles.collect()),
         channels: Box::leak(channels.chain(controls).collect()),

@@ -1,6 +1,7 @@
-//! Keys that a plan invents: fields of an element, found by their names in any type that serde knows.
+//! Keys that a plan adds, which select fields of an element through serde.
 
 use super::client;
+use super::serde_path::{HiddenField, SerdePath};
 use serde::ser::{Serialize, Serializer};
 use std::cell::RefCell;
 // The only error is that the element has no such field.
@@ -14,7 +15,7 @@ use suki_runtime::{ser_compounds, ser_methods};
 
 /// A key made of fields: `|x| (x.1.slot.clone(), x.0)`.
 ///
-/// It has the encoding, and so the part, that a compiled closure's key has.
+/// Once it is [resolved](Self::resolved) for a type, it has the encoding, and so the partition, of the compiled closure's key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Picks {
     /// One field, by its path; an empty path is the element itself.
@@ -77,13 +78,24 @@ impl Picks {
         }
         let text = text.trim_start_matches(['*', '&']);
         let text = text.strip_suffix(".clone()").unwrap_or(text);
-        let mut path = text.split('.').map(str::trim);
+        let mut path = text.split('.').map(|name| name.trim().trim_start_matches("r#"));
         let is_name =
             |part: &str| !part.is_empty() && part.chars().all(|letter| letter.is_alphanumeric() || letter == '_');
         if path.next() != Some(parameter) || !path.clone().all(is_name) {
             return None;
         }
         Some(Picks::One(path.map(String::from).collect()))
+    }
+
+    /// Translates the Rust fields in this key into those that serde shows of the type that rustc calls `ty`.
+    pub fn resolved(&self, ty: &'static str) -> Result<Picks, HiddenField> {
+        Ok(match self {
+            Picks::One(path) => Picks::One(SerdePath::of(ty, path)?.segments),
+            Picks::Tuple(items) => Picks::Tuple(items.iter().map(|item| item.resolved(ty)).collect::<Result<_, _>>()?),
+            Picks::Block(position) => Picks::Block(Box::new(position.resolved(ty)?)),
+            // The paths of cases consist of positions already.
+            Picks::Cases(_) | Picks::Sender(_) | Picks::Zeros(_) => self.clone(),
+        })
     }
 
     /// The same key of elements that do not have their sender yet.
@@ -124,9 +136,12 @@ impl Picks {
         Some(key)
     }
 
-    /// Returns the partition that handles an element. Elements without the field all go to the first part.
+    /// Returns the partition that handles an element.
+    ///
+    /// # Panics
+    /// Panics if serde does not show the key, because any partition could be the wrong one.
     pub fn part<T: Serialize + ?Sized>(&self, element: &T, parts: Partitions) -> u32 {
-        self.part_if_present(element, parts).unwrap_or(0)
+        self.part_if_present(element, parts).unwrap_or_else(|| missing_key(std::any::type_name::<T>()))
     }
 
     /// Returns the partition that handles an element, unless the element lacks a field.
@@ -163,6 +178,11 @@ impl Picks {
             Picks::Sender(Sender::Client) => Field { path: &[], key }.leaf(&client::sending().number().to_le_bytes()),
         }
     }
+}
+
+#[cold]
+fn missing_key(ty: &str) -> ! {
+    panic!("cannot partition a `{ty}`: serde does not write the field of its key. Run the program with `--as-written`")
 }
 
 /// Returns the partition that handles a key with this encoding.
@@ -407,6 +427,12 @@ mod tests {
         ] {
             assert_eq!(picks(&format!("|x| match &x.1 {{ {arm} }}")), None, "{arm}");
         }
+    }
+
+    #[test]
+    #[should_panic(expected = "cannot partition")]
+    fn an_absent_field_has_no_partition() {
+        picks("|x| x.2").unwrap().part(&(1, 2), Partitions { count: 2, is_striped: false });
     }
 
     #[test]

@@ -4,7 +4,7 @@ use super::builder::{Builder, Instance, Queues};
 use super::data;
 use super::entry::Entry;
 use super::hop;
-use super::kept::{Descriptors, Kept, Partitioner};
+use super::kept::{Descriptors, Kept, Partitioner, RoutingMarker};
 use super::make::Make;
 use super::pick::{self, Picks};
 use crate::service::Phase;
@@ -45,7 +45,7 @@ impl Shared {
     }
 
     pub fn descriptors(&self) -> &Descriptors {
-        self.descriptors.get_or_init(|| Descriptors::of(&self.plan))
+        self.descriptors.get_or_init(|| Descriptors::of(&self.plan, RoutingMarker::of(&self.makes)))
     }
 }
 
@@ -158,9 +158,8 @@ impl Node for Process {
             let Op::RecoverPart { key, at, .. } = plan.op(*id) else { return None };
             let make = makes[id.index()].as_ref()?;
             let (picks, ty, parts) = (make.key.clone()?, make.element, plan.topology.partitions(*at));
-            Some(LogKey::new(plan.topology.log(*id)?, &parts.log_key(key), move |element| {
-                ty.part(element, &picks, parts)
-            }))
+            let text = parts.log_key(key) + RoutingMarker::of(makes).0;
+            Some(LogKey::new(plan.topology.log(*id)?, &text, move |element| ty.part(element, &picks, parts)))
         });
         keys.collect()
     }

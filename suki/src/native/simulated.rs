@@ -19,14 +19,17 @@ impl Executable {
     pub fn simulated(&self) -> SimulatedProgram {
         let plan = self.physical();
         let ordered = plan.fifo_channels();
-        let resolve = |claim: suki_physical::Claim<'_>| Said {
-            fact: claim.text.leak(),
-            of_all: claim.of_all,
-            determinant: Picks::fields(claim.determinant),
-            dependent: claim.dependent.map(Picks::fields),
+        let resolve = |id, claim: suki_physical::Claim<'_>| {
+            let fields = |names| {
+                let written = Picks::fields(names);
+                // A claim compares a field only with itself, so it can also use one that serde converts.
+                self.carried(id).and_then(|ty| written.resolved(ty.name).ok()).unwrap_or(written)
+            };
+            let (determinant, dependent) = (fields(claim.determinant), claim.dependent.map(fields));
+            Said { fact: claim.text.leak(), of_all: claim.of_all, determinant, dependent }
         };
-        let claims = plan.topology.channels.iter().map(|channel| plan.claims(channel));
-        let said: Vec<Vec<Said>> = claims.map(|claims| claims.into_iter().map(resolve).collect()).collect();
+        let claims = plan.topology.channels.iter().map(|channel| (channel.id, plan.claims(channel).into_iter()));
+        let said: Vec<Vec<Said>> = claims.map(|(id, claims)| claims.map(|it| resolve(id, it)).collect()).collect();
         let claimed =
             (0..ordered.len()).map(|channel| said.get(channel).is_some_and(|said| !said.is_empty())).collect();
         let (nodes, shown, claims) = (self.clone(), self.clone(), self.clone());

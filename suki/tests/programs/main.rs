@@ -28,7 +28,6 @@ mod open_orders;
 mod outside;
 mod plans;
 mod protocols;
-mod renamed;
 mod retention;
 mod scopes;
 mod take_over;

@@ -25,6 +25,8 @@ pub struct Space<'a> {
     pub(crate) feeds: Vec<Vec<OperatorId>>,
     /// The allowed decisions for each operator.
     pub(crate) allowed: Vec<Allowed>,
+    /// See [`Space::of`].
+    pub(crate) keeps_closures: bool,
 }
 
 /// The decisions that a plan may make for one operator.
@@ -59,18 +61,19 @@ impl<'a> Space<'a> {
             merges: BTreeMap::new(),
             feeds: Vec::new(),
             allowed,
+            keeps_closures,
         };
         let readers = source.consumers();
         if space.lineage.subset().can_bind(keys::PARAMETER) && !space.shares_borrowed_stream(&readers) {
-            space.analyze((source, streams), &readers, vocabulary, keeps_closures);
+            space.analyze((source, streams), &readers, vocabulary);
         }
         space
     }
 
     pub(crate) fn into_owned(self) -> Space<'static> {
-        let Space { source, streams, lineage, order, merges, feeds, allowed } = self;
+        let Space { source, streams, lineage, order, merges, feeds, allowed, keeps_closures } = self;
         let (source, streams) = (Cow::Owned(source.into_owned()), Cow::Owned(streams.into_owned()));
-        Space { source, streams, lineage, order, merges, feeds, allowed }
+        Space { source, streams, lineage, order, merges, feeds, allowed, keeps_closures }
     }
 
     /// Returns whether every plan runs the operator at its root process, on the same elements.
@@ -119,8 +122,8 @@ impl<'a> Space<'a> {
         (source, streams): (&Program, &[Stream]),
         readers: &[Vec<OperatorId>],
         vocabulary: &Vocabulary,
-        keeps_closures: bool,
     ) {
+        let keeps_closures = self.keeps_closures;
         let (closedness, transparency) =
             (closedness(source, vocabulary, &mut Memo::default()), Transparency::of(source, vocabulary));
         let is_closed = |id: OperatorId| closedness[id.index()] != Closedness::Open;
@@ -136,7 +139,7 @@ impl<'a> Space<'a> {
             self.allowed[id.index()].can_send =
                 is_flowing && survives(id) && !is_history[id.index()] && !borrows[id.index()];
             self.allowed[id.index()].can_split = matches!(self.op(id), Op::Number { .. });
-            self.allowed[id.index()].spreading_key = keys::spreading(self.lineage.subset(), stream);
+            self.allowed[id.index()].spreading_key = keys::spreading(self, stream);
         }
         for feed in source.operator_ids().filter_map(|id| split::feed(source, readers, id)) {
             let is_bound = |id: &OperatorId| {

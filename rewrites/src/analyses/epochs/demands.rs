@@ -53,7 +53,7 @@ pub(crate) fn input_key(
 ) -> Option<Key> {
     let node = &graph[position];
     let element = &graph[node.inputs[input].from].stream.element;
-    group_key(graph, position, input).or_else(|| keys::pulled_back(&space.lineage, &node.operator.op, element, own?))
+    group_key(graph, position, input).or_else(|| keys::pulled_back(space, &node.operator.op, element, own?))
 }
 
 /// Returns the key by which a node groups an input, if it does. Its result then has that key as its first component.

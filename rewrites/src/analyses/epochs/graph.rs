@@ -145,7 +145,7 @@ impl Graph {
             Node {
                 operator: Operator::new(op, Vec::new()),
                 inputs: vec![Edge { from, hop: None }],
-                spreading_key: keys::spreading(space.lineage.subset(), &stream),
+                spreading_key: keys::spreading(space, &stream),
                 stream,
                 is_partial: true,
                 can_send: true,

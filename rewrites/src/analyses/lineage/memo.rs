@@ -1,6 +1,7 @@
 //! A cache of closure analyses, so that each closure is analyzed once for all streams and places.
 
 use super::confirm::Confirmed;
+use super::encodings::Encodings;
 use super::{Entries, Functions, Value, parts, remaining, state};
 use crate::Key;
 use rustc_hash::FxHashMap;
@@ -22,6 +23,8 @@ pub struct Memo {
     pub(crate) vocabulary: Rc<Vocabulary>,
     /// The functions of the program.
     pub(super) functions: Rc<Functions>,
+    /// The structs that [`Memo::enters_custom_encoding`] looks for.
+    pub(super) encodings: Rc<Encodings>,
     /// The results of [`Memo::is_projection`].
     projections: Known<(Closure, Ty), bool>,
     /// The results of [`Memo::output`].
@@ -84,6 +87,7 @@ impl Memo {
             subset: Rc::new(Subset::of(program)),
             vocabulary: Rc::new(Vocabulary::of(program)),
             functions: Rc::new(Functions::of(program)),
+            encodings: Rc::new(Encodings::of(program)),
             ..Self::default()
         }
     }
@@ -96,6 +100,7 @@ impl Memo {
     /// Returns whether `key` only selects data or is a block of positions, so that a program in Rust can route by it without compiled code.
     pub(crate) fn is_projection(&self, program: &Program, key: &Key, element: &Ty) -> bool {
         match key {
+            _ if self.enters_custom_encoding(key, element) => false,
             _ if super::position_of(key).is_some() => true,
             Key::Closure(key) => self.projections.get(&(key.clone(), element.clone()), || {
                 selects_by_variant(key) && Layouts::of(program).key_by_variant(key, element).is_some()

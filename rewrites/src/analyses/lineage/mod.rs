@@ -7,6 +7,7 @@
 //! tables as earlier releases spelled them, which stored plans and snapshots depend on.
 
 mod confirm;
+mod encodings;
 mod keys;
 mod memo;
 pub(crate) mod parts;

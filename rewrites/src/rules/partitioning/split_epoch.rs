@@ -133,8 +133,7 @@ impl<'a> Request<'a> {
         let need = |(position, input): (usize, &OperatorId)| {
             let stream = self.class(*input, if self.form == Form::Early { Form::Early } else { Form::Written });
             let Distribution::Hash(key) = distribution else { return Some(self.need(distribution.clone(), stream)) };
-            let pulled_back =
-                || keys::pulled_back(&space.lineage, space.op(id), &space.streams[input.index()].element, key);
+            let pulled_back = || keys::pulled_back(space, space.op(id), &space.streams[input.index()].element, key);
             Some(self.need(Distribution::Hash(demands::key_of(space.op(id), position).or_else(pulled_back)?), stream))
         };
         let needs = adjacent_inputs(&space.source, &self.encoded.is_inside, id).iter().enumerate().map(need);

@@ -4,9 +4,27 @@ use crate::native::make::Make;
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::{Mutex, OnceLock, PoisonError};
-use suki_ir::OperatorId;
+use suki_ir::{OperatorId, hash_text};
 use suki_physical::{Log, PhysicalPlan, State, StateLayout, WAITING, fingerprint};
 use suki_runtime::keep::Stream;
+
+/// The marker that distinguishes the fingerprints of a plan whose keys have other paths in serde than in Rust.
+///
+/// Releases up to 0.1.5 sent the elements of such a plan to other partitions. Their data must look like that of another plan, so that it is
+/// migrated, and their clients are refused. One key affects all states and logs behind it, so the whole plan is marked.
+#[derive(Clone, Copy)]
+pub(in crate::native) struct RoutingMarker(pub &'static str);
+
+impl RoutingMarker {
+    pub fn of(makes: &[Option<Make>]) -> Self {
+        Self(if makes.iter().flatten().any(|make| make.is_key_translated) { " translated keys" } else { "" })
+    }
+
+    /// Adds the marker, if there is one, to a fingerprint.
+    pub fn apply(self, hash: u64) -> u64 {
+        if self.0.is_empty() { hash } else { hash_text(hash, self.0) }
+    }
+}
 
 /// The descriptors of a plan. They are leaked for the runtime, so each is created only once.
 pub(in crate::native) struct Descriptors {
@@ -22,8 +40,10 @@ pub(in crate::native) struct Descriptors {
 }
 
 impl Descriptors {
-    pub fn of(plan: &PhysicalPlan) -> Self {
-        let fingerprints: &'static _ = Box::leak(Box::new(fingerprint::Native::of(plan)));
+    pub fn of(plan: &PhysicalPlan, marker: RoutingMarker) -> Self {
+        let mut fingerprints = fingerprint::Native::of(plan);
+        fingerprints.channels.iter_mut().for_each(|hash| *hash = marker.apply(*hash));
+        let fingerprints: &'static _ = Box::leak(Box::new(fingerprints));
         let log_type = |log: &Log| log.readers.first().map_or("", |id| fingerprints.elements[id].as_str());
         Descriptors {
             names: suki_ir::state::names(&plan.program, &[], suki_calls::identifier),

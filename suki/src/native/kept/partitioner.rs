@@ -39,7 +39,7 @@ impl Partitioner {
         self.parts.count > 1
     }
 
-    /// Returns the owner of the entry with this key.
+    /// Returns the owner of the entry with this key, for whose type the partitioner must be [resolved](Self::resolved).
     pub fn of<K: Serialize>(&self, key: &K) -> Share {
         if !self.is_divided() {
             return Share::All;
@@ -48,8 +48,8 @@ impl Partitioner {
         picked.map_or(Share::Unknown, |picked| Share::Part(owner(&picked, self.parts)))
     }
 
-    /// Returns the partitioner for values that contain the key at the path `fields`.
-    pub fn behind(&self, fields: &[String]) -> Self {
-        Partitioner { key: self.key.as_ref().map(|picks| picks.behind(fields)), ..self.clone() }
+    /// Returns the partitioner for values of the type `ty`, which contain the key at the path `fields`.
+    pub fn resolved(&self, ty: &'static str, fields: &[String]) -> Self {
+        Partitioner { key: self.key.as_ref().and_then(|picks| picks.behind(fields).resolved(ty).ok()), ..self.clone() }
     }
 }

@@ -2,6 +2,8 @@
 
 use super::{Partitioner, Saved};
 use crate::native::data::State;
+use crate::native::serde_path::SerdePath;
+use std::any::type_name;
 use std::cell::OnceCell;
 use suki_runtime::keep::{KeepError, Parts, Share};
 use suki_runtime::value::{Value, from_value, to_value};
@@ -17,9 +19,10 @@ impl<S: State> Saved for Scanned<S> {
         if is_indivisible || (!partitioner.is_divided() && parts.has_one_state()) {
             return parts.part("", &mut self.0);
         }
+        let tables = Table::all(type_name::<S>(), partitioner);
         if partitioner.has_copies {
-            let tables: Vec<String> = partitioner.tables.iter().map(|(table, _)| table.join(".")).collect();
-            parts.copies_outside(&Vec::from_iter(tables.iter().map(String::as_str)));
+            let names: Vec<String> = tables.iter().map(|table| table.path.join(".")).collect();
+            parts.copies_outside(&Vec::from_iter(names.iter().map(String::as_str)));
         }
         if partitioner.is_refused {
             parts.requires_equal_copies();
@@ -34,9 +37,9 @@ impl<S: State> Saved for Scanned<S> {
                 let (mut own, saved) = (to_value(state).ok()?, to_value(&saved).ok()?);
                 let empty = empty.get_or_init(|| own.clone());
                 if partitioner.has_copies {
-                    own = with_tables(saved.clone(), own, empty, partitioner)?;
+                    own = with_tables(saved.clone(), own, empty, &tables)?;
                 }
-                take(&mut own, saved, empty, partitioner, &mut |one, partitioner| is_own(share(one, partitioner)))?;
+                take(&mut own, saved, empty, &tables, &mut |one, partitioner| is_own(share(one, partitioner)))?;
                 from_value(&own).ok()
             };
             match taken() {
@@ -47,10 +50,30 @@ impl<S: State> Saved for Scanned<S> {
     }
 }
 
+/// A partitioned table of a state.
+struct Table {
+    /// The fields that lead to it, as serde names them.
+    path: Vec<String>,
+    /// The partitioner for the first key of this table in a state.
+    first: Partitioner,
+}
+
+impl Table {
+    /// Lists the tables of the type that rustc calls `state`.
+    fn all(state: &'static str, partitioner: &Partitioner) -> Vec<Self> {
+        let table = |(path, key): &(Vec<String>, Vec<String>)| Table {
+            // The entries of a table with a custom encoding have no known owner, but can still be united.
+            path: SerdePath::of(state, path).map_or_else(|_| path.clone(), |it| it.names),
+            first: partitioner.resolved(state, &[path.as_slice(), &["0".into()], key].concat()),
+        };
+        partitioner.tables.iter().map(table).collect()
+    }
+}
+
 /// Returns `state` with the partitioned tables of `other`.
-fn with_tables(mut state: Value, mut other: Value, empty: &Value, partitioner: &Partitioner) -> Option<Value> {
-    for (table, _) in &partitioner.tables {
-        let path = positions(empty, table)?;
+fn with_tables(mut state: Value, mut other: Value, empty: &Value, tables: &[Table]) -> Option<Value> {
+    for table in tables {
+        let path = positions(empty, &table.path)?;
         std::mem::swap(at(&mut state, &path)?, at(&mut other, &path)?);
     }
     Some(state)
@@ -62,12 +85,11 @@ fn take(
     own: &mut Value,
     mut saved: Value,
     empty: &Value,
-    partitioner: &Partitioner,
+    tables: &[Table],
     is_own: &mut dyn FnMut(&Value, &Partitioner) -> bool,
 ) -> Option<()> {
-    for (table, key) in &partitioner.tables {
-        let (path, mut one) = (positions(empty, table)?, empty.clone());
-        let first = partitioner.behind(&[table.as_slice(), &["0".into()], key].concat());
+    for Table { path, first } in tables {
+        let (path, mut one) = (positions(empty, path)?, empty.clone());
         let entries: Vec<Value> = match std::mem::replace(at(&mut saved, &path)?, Value::Unit) {
             Value::Map(pairs) => pairs.into_iter().map(|pair| Value::Map(vec![pair])).collect(),
             Value::Sequence(elements) => elements.into_iter().map(|element| Value::Sequence(vec![element])).collect(),
@@ -75,7 +97,7 @@ fn take(
         };
         for entry in entries {
             *at(&mut one, &path)? = entry;
-            if partitioner.is_divided() && !is_own(&one, &first) {
+            if first.is_divided() && !is_own(&one, first) {
                 continue;
             }
             match (at(own, &path)?, at(&mut one, &path)?) {

@@ -23,7 +23,7 @@ pub fn scan<T: Element, S: State, U: Element>(
     Make::new([Type::of::<T>()], Type::of::<U>(), move |site| {
         let (closures, state, out) =
             (closures.clone(), site.lasting(Scanned((closures.0)())), RefCell::new(Vec::new()));
-        let guard = site.scan_guard().map(RefCell::new);
+        let guard = site.scan_guard(std::any::type_name::<S>()).map(RefCell::new);
         let f = move |element: T, next: &Outlet<U>, net: &mut Net| {
             let mut made = out.take();
             let step = |state: &mut S| (closures.1)(state, element, &mut made);

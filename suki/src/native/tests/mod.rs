@@ -14,6 +14,7 @@ mod held;
 mod history;
 mod programs;
 mod reference;
+mod renamed;
 mod run;
 mod saved;
 #[cfg(feature = "whole-programs")]
