@@ -1,7 +1,7 @@
 //! The turns of a process.
 
 use super::Core;
-use crate::limits::{READ_BYTES_MIN, TURN_BYTES_MAX, TURN_MS_MAX};
+use crate::limits::{READ_BYTES_MAX, READ_BYTES_MIN, TURN_BYTES_MAX, TURN_MS_MAX};
 use crate::net::{Net, Storage};
 use crate::turn::step;
 use crate::turn_log::Shared;
@@ -62,11 +62,11 @@ fn slowed(work: Duration, share: f64) -> Duration {
 }
 
 /// Turns that take long handle less, so that the process soon answers others, too.
-fn next_turn_bytes(bytes: usize, taken: Duration) -> usize {
+fn next_turn_bytes(bytes: usize, taken: Duration, bytes_max: usize) -> usize {
     if taken > TURN_TIME_MAX {
         (bytes / 2).max(READ_BYTES_MIN)
     } else if taken < TURN_TIME_MAX / 4 {
-        (bytes * 2).min(TURN_BYTES_MAX)
+        (bytes * 2).min(bytes_max)
     } else {
         bytes
     }
@@ -88,13 +88,15 @@ fn turn(core: &Core) -> bool {
         _ if net.members.awaits_incarnation() => return false,
         Storage::Lazy(_) => {
             net.cx.take_again();
-            timed(core, || durable::lazy::turn(node, net));
+            timed(core, TURN_BYTES_MAX, || durable::lazy::turn(node, net));
         }
         Storage::None | Storage::Hosted(_) => {
             if net.members.exist() {
                 net.cx.take_again();
             }
-            timed(core, || step(node, net));
+            // Only a sync is worth a turn whose elements no longer fit into the processor's cache.
+            let bytes_max = if net.cx.counters.syncs > 0 { TURN_BYTES_MAX } else { READ_BYTES_MAX };
+            timed(core, bytes_max, || step(node, net));
             net.flush();
             sync_journal(node, net);
         }
@@ -102,15 +104,15 @@ fn turn(core: &Core) -> bool {
     net.cx.take_again()
 }
 
-/// Runs `turn`, and adapts the input of the next one to its duration.
-fn timed(core: &Core, turn: impl FnOnce()) {
+/// Runs `turn`, and adapts the input of the next one to its duration, up to `bytes_max` for each connection.
+fn timed(core: &Core, bytes_max: usize, turn: impl FnOnce()) {
     on_simulated_machine!(_machine => return turn());
     let start = std::time::Instant::now();
     turn();
     // A process that throttles itself sleeps after the turn, and cannot respond during that time either.
     let taken = start.elapsed();
     let taken = core.options.slow_cpu.map_or(taken, |share| slowed(taken, share));
-    core.turn_bytes.set(next_turn_bytes(core.turn_bytes.get(), taken));
+    core.turn_bytes.set(next_turn_bytes(core.turn_bytes.get(), taken, bytes_max));
 }
 
 /// Syncs the elements that the turn has passed to [`Net::persist`].
