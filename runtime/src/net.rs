@@ -47,7 +47,7 @@ use crate::limits::{QUEUE_BYTES_MAX, READ_BYTES_MAX};
 use crate::log::Level;
 use crate::quarantine::Screening;
 use crate::turn_log::TurnLog;
-use crate::wire::{WireError, frame};
+use crate::wire::{Codec, Wire, WireError, frame};
 use crate::{Flush, Instance, Place, Plan};
 use clients::Clients;
 use detour::Detour;
@@ -105,32 +105,13 @@ impl Net {
     /// or failed instances are dropped and counted, and the first one for a member that a cluster lacks is logged.
     #[inline]
     pub fn send<T: Serialize>(&mut self, channel: u16, to: Instance, value: &T) {
-        let Some(index) = self.peers.index(to) else { return self.cx.drop_misaddressed(to) };
-        if index == self.peers.own() {
-            return self.send_own(channel, value);
-        }
-        let peer = &mut self.peers[index];
-        if peer.is_closed_for(channel, self.cx.plan) {
-            return self.cx.counters.dropped += 1;
-        }
-        match frame::append_element(peer.queue.outbox.end(), channel, value) {
-            Ok(bytes) => self.sent(index, channel, bytes, 1),
-            Err(error) => self.cx.unsendable(channel, &error),
-        }
+        self.send_all(channel, &[to], value);
     }
 
     /// Sends an element to several instances; it is encoded once.
+    #[inline]
     pub fn send_all<T: Serialize>(&mut self, channel: u16, to: &[Instance], value: &T) {
-        if let [one] = to {
-            return self.send(channel, *one, value);
-        }
-        let mut scratch = std::mem::take(&mut self.scratch);
-        scratch.clear();
-        match frame::append_element(&mut scratch, channel, value) {
-            Ok(_) => to.iter().for_each(|instance| self.send_frames(channel, *instance, &scratch, 1)),
-            Err(error) => self.cx.unsendable(channel, &error),
-        }
-        self.scratch = scratch;
+        self.send_encoded(channel, to, &|out| Wire::encode(value, out));
     }
 
     /// Sends an element that `write` encodes to several instances, or to one: for code that is not compiled for each type.
@@ -140,25 +121,14 @@ impl Net {
         to: &[Instance],
         write: &dyn Fn(&mut Vec<u8>) -> Result<(), WireError>,
     ) {
-        if let [one] = to
-            && let Some(index) = self.peers.index(*one).filter(|index| *index != self.peers.own())
-        {
-            let peer = &mut self.peers[index];
-            if peer.is_closed_for(channel, self.cx.plan) {
-                return self.cx.counters.dropped += 1;
-            }
-            return match frame::append_encoded(peer.queue.outbox.end(), channel, write) {
-                Ok(bytes) => self.sent(index, channel, bytes, 1),
-                Err(error) => self.cx.unsendable(channel, &error),
-            };
+        let mut result = Ok(0);
+        self.send_batch(channel, to, &mut |out, _| {
+            result = frame::append_encoded(out, channel, write);
+            u64::from(result.is_ok())
+        });
+        if let Err(error) = result {
+            self.cx.unsendable(channel, &error);
         }
-        let mut scratch = std::mem::take(&mut self.scratch);
-        scratch.clear();
-        match frame::append_encoded(&mut scratch, channel, write) {
-            Ok(_) => to.iter().for_each(|instance| self.send_frames(channel, *instance, &scratch, 1)),
-            Err(error) => self.cx.unsendable(channel, &error),
-        }
-        self.scratch = scratch;
     }
 
     /// Sends the `frames` of `count` elements.
@@ -176,13 +146,6 @@ impl Net {
         }
         peer.queue.outbox.end().extend_from_slice(frames);
         self.sent(index, channel, frames.len(), count);
-    }
-
-    fn send_own<T: Serialize>(&mut self, channel: u16, value: &T) {
-        match frame::append_element(&mut self.own, channel, value) {
-            Ok(bytes) => self.cx.again |= !self.holds(None, channel, bytes),
-            Err(error) => self.cx.unsendable(channel, &error),
-        }
     }
 
     /// Appends an element to a log. After the turn it is synced, then [`Node::persisted`](crate::Node::persisted) is

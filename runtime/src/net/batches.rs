@@ -1,7 +1,7 @@
 //! Sends consecutive elements with the same receivers in batches, which saves most of the work for each message.
 
 use super::Net;
-use crate::wire::{Codec, Wire, WireError, frame};
+use crate::wire::{WireError, frame};
 use crate::{Flush, Instance};
 use serde::Serialize;
 
@@ -14,7 +14,7 @@ type Fill<'a> = &'a mut dyn FnMut(&mut Vec<u8>, usize) -> u64;
 impl Net {
     /// Sends each of `values` to all of `to`, with the same effect as [`send_all`](Self::send_all) for one after the other.
     pub fn send_each_to_all<T: Serialize>(&mut self, channel: u16, to: &[Instance], values: impl Iterator<Item = T>) {
-        self.send_each(channel, to, &Vec::from_iter(values), Wire::encode);
+        values.for_each(|value| self.send_all(channel, to, &value));
     }
 
     /// Sends `values` like [`send_each_to_all`](Self::send_each_to_all), in the encoding that `encode` appends.
@@ -52,8 +52,8 @@ impl Net {
     }
 
     /// Sends the frames of a batch like those of one element, and counts them all.
-    #[inline]
-    fn send_batch(&mut self, channel: u16, to: &[Instance], fill: Fill<'_>) {
+    #[inline(always)]
+    pub(super) fn send_batch(&mut self, channel: u16, to: &[Instance], fill: Fill<'_>) {
         // The log of a durable process has a checksum of single messages.
         let batch_bytes = if !self.cx.storage.is_durable() && self.cx.flush == Flush::Turn { BATCH_BYTES } else { 0 };
         if let [one] = to
