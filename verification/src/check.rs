@@ -303,7 +303,7 @@ fn check_equivalence(
     let planned = encode(plan, &mut terms)?;
     let unseen = unseen_orders(source.program, &mut terms)?;
     let idle_ticks = ticks::idle_ticks(source.program, source.streams, subset);
-    let sides = Sides::new(source, &terms, &logic, &idle_ticks);
+    let sides = Sides::new(source, plan, &terms, &logic, &idle_ticks);
     let mut equalities = matching::equalities(&sides, &table, certificate, refusals);
     equalities.extend(&unseen);
     let mut classes = Congruence::close(&terms, &equalities)?;

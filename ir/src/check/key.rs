@@ -26,10 +26,19 @@ type Fields = Vec<Path>;
 enum Scope {
     /// One tick, epoch or round.
     Tick,
+    /// The key rests on state that is not durable, and ends when a migration starts all such state empty.
+    Deployment,
     /// The key rests on an operator's state, and ends when a restart loses that state.
     Incarnation,
     /// The whole run, as the author declares.
     Run,
+}
+
+impl Scope {
+    /// Returns whether an operator can rely on such a key. It cannot if its state survives the migration that ends the key.
+    fn suffices(self, is_durable: bool) -> bool {
+        self != Scope::Deployment || !is_durable
+    }
 }
 
 #[derive(Clone)]
@@ -72,6 +81,8 @@ type Losses = BTreeMap<OperatorId, Opaque>;
 /// The keys of every stream. Those of a stream in a tick may hold only for that tick.
 pub(super) struct Keys {
     streams: Vec<StreamKeys>,
+    /// Whether each stream is at a durable location.
+    is_durable: Vec<bool>,
     losses: Losses,
 }
 
@@ -88,7 +99,8 @@ impl Keys {
                 has_retries: derived.has_retries || graph.op(id).facts.contains(&Fact::AtLeastOnce),
             };
         }
-        Self { streams: all, losses: pass.losses.into_inner() }
+        let is_durable = graph.program.operator_ids().map(|id| pass.is_durable(id)).collect();
+        Self { streams: all, is_durable, losses: pass.losses.into_inner() }
     }
 
     /// Returns the flaw of a type for which a network operator on the way to `id` has lost a key.
@@ -99,7 +111,8 @@ impl Keys {
 
     /// Returns whether no two elements agree on their component `part`.
     pub fn are_unique(&self, id: OperatorId, part: &str) -> bool {
-        !self.has_retries(id) && self.streams[id.index()].scope_of(part).is_some()
+        let scope = self.streams[id.index()].scope_of(part);
+        !self.has_retries(id) && scope.is_some_and(|it| it.suffices(self.is_durable[id.index()]))
     }
 
     /// Returns whether no two elements are equal, apart from retries.
@@ -117,7 +130,12 @@ impl Keys {
         let vote = field_type(vocabulary, &types[votes.index()], "1");
         quorum_key.parsed().filter(|_| !self.has_retries(votes)).is_some_and(|closure| {
             let copies = Copies::of(vocabulary, &vote, &closure, Passing::Borrowed);
-            self.streams[votes.index()].keys.iter().any(|key| copies.find(&for_one_member(&key.fields)).is_some())
+            let lasts = |key: &&Key| key.scope.suffices(self.is_durable[votes.index()]);
+            self.streams[votes.index()]
+                .keys
+                .iter()
+                .filter(lasts)
+                .any(|key| copies.find(&for_one_member(&key.fields)).is_some())
         })
     }
 
@@ -146,10 +164,19 @@ impl Pass<'_> {
         self.graph.op(id).facts.iter().filter_map(fields).map(|fields| Key { fields, scope: Scope::Run }).collect()
     }
 
+    fn is_durable(&self, id: OperatorId) -> bool {
+        let family = self.places[id.index()].at.and_then(|at| self.graph.family(at));
+        family.is_some_and(|(at, _)| self.graph.program.is_durable(at))
+    }
+
     fn derived(&self, known: &[StreamKeys], id: OperatorId, input: OperatorId) -> StreamKeys {
         let (before, place) = (&known[input.index()], self.places[id.index()]);
         // This is how long the operator's own state lasts.
-        let scope = if matches!(place.clock, Clock::Inside(_)) { Scope::Tick } else { Scope::Incarnation };
+        let scope = match place.clock {
+            Clock::Inside(_) => Scope::Tick,
+            _ if self.is_durable(id) => Scope::Incarnation,
+            _ => Scope::Deployment,
+        };
         let first = |scope| Key { fields: vec![vec![String::from("0")]], scope };
         let distinct = || Key { fields: whole(&self.types[id.index()]), scope };
         let mapped = |closure: &Closure, passing| {
@@ -182,6 +209,7 @@ impl Pass<'_> {
             KeyEffect::Joined => {
                 let sides = || self.graph.inputs(id).take(2).map(|side| &known[side.index()]);
                 let shortest = sides().map(|side| side.scope_of("0")).min().flatten();
+                let shortest = shortest.filter(|scope| scope.suffices(self.is_durable(id)));
                 StreamKeys { keys: Vec::from_iter(shortest.map(first)), has_retries: sides().any(|it| it.has_retries) }
             }
             // Even a declared key holds only for one epoch or round.

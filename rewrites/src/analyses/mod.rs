@@ -151,6 +151,12 @@ impl Encoded {
         }
     }
 
+    /// Returns whether some plan makes `one` durable, perhaps by fusion, while `other` need not be.
+    pub(crate) fn may_outlast(&self, one: LocationId, other: LocationId) -> bool {
+        let fusable = self.colocated.iter().filter(|group| group.contains(&one)).flatten();
+        one != other && fusable.chain([&one]).any(|at| self.graph.analysis.outlasts(*at, other))
+    }
+
     /// Returns the restrictions that types put on each class.
     pub(crate) fn types(&self) -> Types<'_> {
         Types { view: self.view(), facts: &self.source_facts.types }

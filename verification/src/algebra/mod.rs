@@ -30,6 +30,8 @@ pub struct Sides<'a> {
     own_id_in_items: bool,
     /// Locations that come back with their logs after a crash.
     recovering: BTreeSet<LocationId>,
+    /// The locations that are durable in the plan.
+    durable: BTreeSet<LocationId>,
     /// Fields on which, as the author says, no two elements of a stream of the source agree.
     stated: BTreeMap<TermId, Vec<Key>>,
     /// For the rules about ticks.
@@ -42,7 +44,7 @@ const COMPUTE_OTHERWISE: &str = "the two sides compute different results";
 
 impl<'a> Sides<'a> {
     /// Sides of terms, with what `source`, whose terms are `logic`, says of its streams.
-    pub fn new(source: &View<'a>, terms: &'a Terms, logic: &Encoding, idle_ticks: &'a [bool]) -> Self {
+    pub fn new(source: &View<'a>, plan: &View<'_>, terms: &'a Terms, logic: &Encoding, idle_ticks: &'a [bool]) -> Self {
         let own_id_in_items = source.program.items.iter().any(|item| item.mentions("self_id"));
         let recovers = |operator: &Operator| match operator.op {
             Op::Recover { at, .. } | Op::RecoverPart { at, .. } => Some(source.program.family(at)),
@@ -51,7 +53,15 @@ impl<'a> Sides<'a> {
         let recovering = source.program.operators.iter().filter_map(recovers).collect();
         let ticks = Boundary { source: source.program, idle_ticks, terms };
         let stated = unique::stated(source, logic);
-        Self { source: source.program, terms, own_id_in_items, recovering, stated, ticks }
+        Self {
+            source: source.program,
+            terms,
+            own_id_in_items,
+            recovering,
+            durable: unique::durable(source, plan),
+            stated,
+            ticks,
+        }
     }
 }
 

@@ -4,8 +4,8 @@ use super::{Function, Made, Sides, Verdict};
 use crate::encode::{Encoding, View};
 use crate::kernel::terms::TermId;
 use crate::limits::KEYED_DEPTH_MAX;
-use std::collections::BTreeMap;
-use suki_ir::{Fact, LocationId, LocationKind, Op, Retries};
+use std::collections::{BTreeMap, BTreeSet};
+use suki_ir::{AffinityKind, Fact, LocationId, LocationKind, Op, Retries};
 use suki_rewrites::{HopKind, Logical};
 
 const ONE_END_IS_DURABLE: &str = "only one end is durable, so the other loses its record of duplicates in a migration";
@@ -26,6 +26,15 @@ pub fn stated(source: &View<'_>, logic: &Encoding) -> BTreeMap<TermId, Vec<Key>>
         }
     }
     found
+}
+
+/// Returns the locations of the source that are durable, or that the plan fuses with one that is.
+pub fn durable(source: &View<'_>, plan: &View<'_>) -> BTreeSet<LocationId> {
+    let is_declared = |at: &LocationId| source.program.is_durable(*at);
+    let groups = plan.program.groups(AffinityKind::Fuse);
+    let groups = groups.iter().map(|group| Vec::from_iter(group.iter().map(|at| plan.families[at.index()])));
+    let fused = groups.filter(|group| group.iter().any(is_declared)).flatten();
+    source.program.location_ids().filter(is_declared).chain(fused).collect()
 }
 
 impl Sides<'_> {
@@ -73,8 +82,7 @@ impl Sides<'_> {
 
     /// Returns whether a migration retains the state of `one`, but starts `other` empty.
     fn outlasts(&self, one: LocationId, other: LocationId) -> bool {
-        let is_durable = |at: LocationId| at.index() < self.source.locations.len() && self.source.is_durable(at);
-        is_durable(one) && !is_durable(other)
+        self.durable.contains(&one) && !self.durable.contains(&other)
     }
 
     /// Keys of a stream: stated, made by its operator, or kept from its input.

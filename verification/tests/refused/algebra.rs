@@ -389,8 +389,10 @@ fn duplicates_are_not_removed_early_if_one_end_loses_its_state() {
         clients.output(\"kept\", kept.union(old));";
     let durable = "process front; #[durable] process leader; external clients;
         clients.output(\"kept\", clients.input::<u64>(\"asks\").send(front).send(leader));";
+    const FUSION: &str = "fuse(front, leader);";
+    let fused = &durable.replace("external", &format!("process cache; colocate(front, leader); {FUSION} external"));
     let moved = |text: &str, from: &str, to: &str, again: bool| {
-        changed(Case::new(text, text, &[]), |case| {
+        changed(Case::new(&text.replace(FUSION, ""), text, &[]), |case| {
             let [from, to] = [from, to].map(|name| case.source.location_named(name).expect("a location"));
             let hop = Logical::Hop { kind: Send, from, to };
             let (origin, op) = (OperatorId(0), case.source.operator(OperatorId(0)).op.clone());
@@ -424,6 +426,8 @@ fn duplicates_are_not_removed_early_if_one_end_loses_its_state() {
         ("the sender, which combines", moved(text, "leader", "front", true), reason),
         ("a second, durable `unique`", eliminated(moved(durable, "front", "leader", false)), "may contain duplicates"),
         ("a durable receiver", moved(durable, "front", "leader", false), "only one end is durable"),
+        ("a fused receiver", moved(fused, "cache", "front", false), "only one end is durable"),
+        ("a fused sender, which combines", moved(fused, "front", "cache", true), "only one end is durable"),
         ("a durable sender", moved(durable, "leader", "front", false), "only one end is durable"),
         ("a durable sender, which combines", moved(durable, "leader", "front", true), "only one end is durable"),
     ]);

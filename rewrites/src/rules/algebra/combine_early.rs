@@ -120,7 +120,7 @@ fn combined(encoded: &mut Encoded, combine: Head, hop: Node, head: &Logical) -> 
     let is_combined = encoded.graph[hop.children[0]].nodes.iter().any(|node| node.head == combine);
     if from_clients
         || recovers
-        || encoded.graph.analysis.outlasts(*from, *to)
+        || encoded.may_outlast(*from, *to)
         || is_combined
         || sent.order != Order::None
         || !encoded.types().is_transparent(hop.children[0])

@@ -43,6 +43,7 @@ pub(crate) fn has_same_duplicates_at_sender(encoded: &Encoded, found: &mut Match
 // `unique` needs an unordered input, and the sent stream may have an order that the network operator discards.
 && encoded.graph[hop.children[0]].data.stream().order == Order::None
 && ![from, to].iter().any(|end| encoded.view().restarts(*end))
-&& encoded.program().is_durable(from) == encoded.program().is_durable(to)
+&& !encoded.may_outlast(from, to)
+&& !encoded.may_outlast(to, from)
 && encoded.types().is_transparent(found.input())
 }

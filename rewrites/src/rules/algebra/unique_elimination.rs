@@ -66,6 +66,9 @@ fn keyed(encoded: &Encoded, stream: Id, depth: usize) -> Option<(Side, Vec<Field
         if matches!(*logical, Logical::Hop { .. }) && !encoded.types().is_transparent(stream) {
             return None;
         }
+        if matches!(*logical, Logical::Hop { from, to, .. } if encoded.may_outlast(to, from)) {
+            return None;
+        }
         let (below, keys) = keyed(encoded, input, depth)?;
         let keys = kept_keys(&encoded.graph.analysis, &logical, keys);
         (!keys.is_empty()).then(|| (Side::over(node, below), keys))

@@ -8,8 +8,8 @@ use crate::place::Plans;
 use crate::program::read;
 use std::collections::BTreeSet;
 use suki_ir::blocks::block_key;
-use suki_ir::check::Vocabulary;
-use suki_ir::{Op, OperatorId, Program};
+use suki_ir::check::{Vocabulary, operators_that_free};
+use suki_ir::{AffinityKind, Op, OperatorId, Program};
 use suki_meaning::{Choices, Seeded};
 use suki_physical::{PhysicalPlan, State, StateLayout};
 use suki_rewrites::analyses::epochs::Space;
@@ -251,22 +251,48 @@ fn an_edited_version_gives_no_state_to_another_use() {
     });
 }
 
-/// After a migration, a pipeline withholds a repeated element exactly if one of its `unique` operators is durable.
+/// After a migration, a pipeline withholds a repeated element exactly if one of its `unique` operators is durable, also by fusion.
 #[test]
 fn a_plan_remembers_duplicates_as_long_as_its_source() {
-    let remembers = |program: &Program| {
+    let remembers = |program: &Program, fused: &str| {
+        let is_durable = |at| program.is_durable(at) || program.location(program.family(at)).name == fused;
         let mut all = program.operators.iter().zip(suki_ir::infer(program).0);
-        all.any(|(operator, stream)| operator.op == Op::Unique && program.is_durable(stream.at))
+        all.any(|(operator, stream)| operator.op == Op::Unique && is_durable(stream.at))
     };
-    for_each_seed(60, |random, _| {
-        let [p, q, c] = [(); 3].map(|()| ["", "#[durable]"][random.choose(2)]);
+    for_each_seed(120, |random, _| {
+        let [p, q, c] = [(); 3].map(|()| ["", "", "#[durable]"][random.choose(3)]);
+        let partner = ["b", "p", "q"][random.choose(3)];
         let paths = [".send(q)", ".unique().send(q)", ".broadcast(c)", ".broadcast(c).send(q).map(|x| x.1)"];
         let path = paths[random.choose(paths.len())];
-        let source =
-            program(&format!("{p} process p; {q} process q; {c} cluster c[2]; let all = x.send(p){path}.unique();"));
+        let source = program(&format!(
+            "{p} process p; {q} process q; {c} cluster c[2]; #[durable] process d; colocate(d, {partner});
+            let all = x.send(d).send(p){path}.unique();"
+        ));
         let plans = Plans::of(&source);
         let plan = plans.draw_with(&plans.choices(|_, _| true), random)?.program;
-        Some(if remembers(&plan) == remembers(&source) { Ok(()) } else { Err(format!("{source}\n{plan}")) })
+        let fused = if plan.groups(AffinityKind::Fuse).is_empty() { "" } else { partner };
+        let is_right = remembers(&plan, fused) == remembers(&source, fused);
+        Some(if is_right { Ok(()) } else { Err(format!("{source}\n{plan}")) })
+    });
+}
+
+/// A key that is sent again after a migration passes every `unique` that is not durable. A durable `join` or `quorum` must still know it.
+#[test]
+fn state_is_freed_only_if_no_key_returns_after_a_migration() {
+    for_each_seed(60, |random, _| {
+        let [p, q, r] = [(); 3].map(|()| ["", "#[durable]"][random.choose(2)]);
+        let [at_p, at_q] = [(); 2].map(|()| ["", ".unique()"][random.choose(2)]);
+        let (middle, hop, last) = [
+            ("process q", "send", "let pairs = keys.map(|key| (key, ())); let all = pairs.join(pairs);"),
+            ("cluster q[2]", "broadcast", "let all = keys.quorum(|key| *key, 2);"),
+        ][random.choose(2)];
+        let source = program(&format!(
+            "#[durable] process d; {p} process p; {q} {middle}; {r} process r; let ids: u64 = x.map(|x| x.0).send(d);
+            let keys = ids.send(p){at_p}.{hop}(q){at_q}.send(r); {last}"
+        ));
+        let protects = |(disk, unique): (&str, &str)| !unique.is_empty() && (!disk.is_empty() || r.is_empty());
+        let may_free = [(p, at_p), (q, at_q)].into_iter().any(protects);
+        Some(if operators_that_free(&source).contains(&true) == may_free { Ok(()) } else { Err(source.to_string()) })
     });
 }
 
