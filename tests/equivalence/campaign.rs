@@ -47,7 +47,6 @@ impl Trial {
     pub fn plan(&mut self, text: String) -> Result<(), String> {
         self.planned = plan(&self.case, text)?;
         self.case.properties.extend(self.planned.iter().any(Planned::reshapes_state).then_some("reshaped"));
-        self.case.properties.extend(self.planned.iter().any(Planned::moves_unique).then_some("moved-unique"));
         if self.planned.is_none() {
             self.verdict = Verdict::Unchanged;
         }

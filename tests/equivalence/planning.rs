@@ -16,16 +16,12 @@ pub struct Planned {
 }
 
 impl Planned {
-    /// Returns whether a `join` of the plan stores other elements than in the source. No state can be migrated between the two.
+    /// Returns whether a `join` of the plan stores other elements than in the source, or a `unique` has moved to its sender.
+    /// No state can be migrated between the two.
     pub fn reshapes_state(&self) -> bool {
-        ["rule filter-before-join", "rule project-before-join", "rule reorder-joins"]
+        ["rule filter-before-join", "rule project-before-join", "rule reorder-joins", "rule unique-early"]
             .iter()
             .any(|rule| self.features.contains(*rule))
-    }
-
-    /// Returns whether a `unique` has moved to its sender. A migration to a plan that has it elsewhere may be refused.
-    pub fn moves_unique(&self) -> bool {
-        self.features.contains("rule unique-early")
     }
 
     /// Lists the programs that a run migrates through: the source, the plan, and one for more machines if that differs.
@@ -33,7 +29,7 @@ impl Planned {
         let mut all = self.versions.to_vec();
         if !crate::laws::NOT_MIGRATED.iter().any(|property| case.has(property)) {
             let larger = plan(&Case { spare_machines: case.spare_machines + 2, ..case.clone() }, all[0].1.clone())?;
-            let larger = larger.filter(|it| !it.reshapes_state() && (self.moves_unique() || !it.moves_unique()));
+            let larger = larger.filter(|it| !it.reshapes_state());
             all.extend(larger.map(|Planned { versions: [_, plan], .. }| plan).filter(|it| it.1 != self.versions[1].1));
         }
         Ok(all)

@@ -53,8 +53,8 @@ struct Deployment {
 }
 
 impl Deployment {
-    /// Starts the plan of `clients` with the `saved` state of another one, if there is any. Fails with the reason for a refusal.
-    fn start(clients: Clients, saved: &[(Place, Image)]) -> Result<Self, String> {
+    /// Starts the plan of `clients` with the `saved` state of another one, if there is any.
+    fn start(clients: Clients, saved: &[(Place, Image)]) -> Self {
         let (plan, ids) = (clients.plan(), Vec::from_iter((0..CLIENTS).map(|it| (clients.role(), ClientId::new(it)))));
         let start = |place: Place| {
             let mut node = (clients.subject.program.node)(place);
@@ -64,17 +64,16 @@ impl Deployment {
                 node.start(&disk).expect("its logs are empty");
             } else {
                 Image::take_over(&images, place.part, &mut *node)
-                    .map_err(|why| format!("migration refused: {}: {why}", plan.name(place)))?;
+                    .unwrap_or_else(|why| fail(&format!("migration refused: {}: {why}", plan.name(place))));
             }
             let node = SharedNode(Rc::new(node.into()));
             let host = Host::start(plan, place, 1, Box::new(node.clone()), &disk, &ids).expect("it reads no log");
-            Ok((place, node, host))
+            (place, node, host)
         };
-        let processes = plan.places().map(start).collect::<Result<_, String>>()?;
-        let mut started = Self { processes, clients, in_flight: VecDeque::new() };
+        let mut started = Self { processes: plan.places().map(start).collect(), clients, in_flight: VecDeque::new() };
         (0..started.processes.len()).for_each(|process| started.turn(process));
         started.drain();
-        Ok(started)
+        started
     }
 
     /// Runs a process until it needs no further turn.
@@ -129,21 +128,11 @@ impl Deployment {
 }
 
 /// Serves `count` requests under each of `plans`, and returns all replies.
-///
-/// If a plan is refused because it has a `unique` at another location, the previous one continues.
 fn replies(plans: &[&'static Subject], count: u64, properties: Properties, seed: u64) -> Vec<Row> {
     let (log, mut saved) = (std::sync::Arc::default(), Vec::new());
-    let clients = |subject| Clients { subject, properties, seed, crash: None, log: std::sync::Arc::clone(&log) };
-    let mut previous = plans[0];
-    for subject in plans.iter().copied() {
-        let started = match Deployment::start(clients(subject), &saved) {
-            Err(why) if properties.has("moved-unique") && why.contains("may hold its elements") => {
-                Deployment::start(clients(previous), &saved)
-            }
-            other => other,
-        };
-        let mut deployment = started.unwrap_or_else(|why| fail(&why));
-        previous = deployment.clients.subject;
+    for subject in plans {
+        let clients = Clients { subject, properties, seed, crash: None, log: std::sync::Arc::clone(&log) };
+        let mut deployment = Deployment::start(clients, &saved);
         deployment.serve(count);
         saved = deployment.save();
     }
@@ -157,10 +146,8 @@ pub fn compare(subjects: &'static [Subject], properties: Properties, seed: u64) 
     if source.plan.places().any(|place| Image::of(&mut *(source.node)(place)).is_err()) {
         return;
     }
-    // The state of the source may never reach a plan that has moved a `unique`, so every other run begins with that plan.
-    let first = usize::from(properties.has("moved-unique") && seed % 2 == 1);
-    let plans = Vec::from_iter(subjects.iter().cycle().skip(first).take(subjects.len() + 1));
-    let expected = replies(&[&subjects[0]], REQUESTS * plans.len() as u64, properties, seed);
+    let plans = Vec::from_iter(subjects.iter().chain(&subjects[..1]));
+    let expected = replies(&plans[..1], REQUESTS * plans.len() as u64, properties, seed);
     let actual = replies(&plans, REQUESTS, properties, seed);
     expect_same(expected, &actual, true, &format!("with migrations, in schedule {seed}"));
 }
