@@ -78,7 +78,8 @@ pub fn advice(error: &Error) -> (Exit, Option<String>) {
         Error::Listen { .. } => "choose another port; `--http 0` selects a free one and prints it",
         Error::Exited { status, .. } if status.code() == Some(FENCED) => {
             "its peers know a later state of it. If it is a cluster member whose folder is empty or an old copy, move that folder out \
-             of the data directory: the service then runs without it"
+             of the data directory: the service then runs without it. A location that is not durable can return to durable peers \
+             only if it uses `recover` or `#[rejoin]`; see \"Partly durable programs\" in the manual"
         }
         Error::Exited { status, log, .. } if status.success() || log.is_empty() => {
             "find out what has stopped the process, then repeat the command"
@@ -124,6 +125,10 @@ pub fn advice(error: &Error) -> (Exit, Option<String>) {
         }
         Error::NoClients(flag) => return (Exit::CouldNotRun, Some(format!("remove {flag}"))),
         Error::InvalidLoad(_) => "use counts and rates above 0, times from 0, and a share from 0 to 1",
+        Error::NotDrained { in_flight, .. } if in_flight.iter().any(|it| it.ends_with("has no stored state")) => {
+            "only the folder of a receiver shows that its messages have arrived. If that folder is missing, put it back. If the \
+             location is not durable, this data cannot be migrated: `suki-opt state DIR` prints it"
+        }
         Error::NotDrained { .. } => {
             "the program keeps sending with clients and timers stopped. First upgrade to a version with the same plan and \
              messages that ends this loop, which needs no draining; `suki-opt run` with the old version resumes the service"

@@ -134,7 +134,10 @@ pub fn on_their_way(all: &[Resting], are_all: bool, may_lose: impl Fn(&Resting, 
         for (to, link, back) in direct.chain(links) {
             let bytes = link.sent().saturating_sub(back.map_or(0, |back| back.received()));
             if bytes > 0 && !may_lose(from, to) {
-                found.push(format!("{bytes} bytes from {} are still in flight to {to}", from.name));
+                found.push(match named(to) {
+                    Some(_) => format!("{bytes} bytes from {} are still in flight to {to}", from.name),
+                    None => format!("{} has sent {bytes} bytes to {to}, which has no stored state", from.name),
+                });
             }
         }
     }
