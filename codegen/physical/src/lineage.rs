@@ -47,8 +47,8 @@ impl<'a> Written<'a> {
         self.is_redundant.get_or_init(|| redundant_uniques(self.plan.written()))[id.index()]
     }
 
-    /// Lists the locations to which another plan may have moved the `unique` operator `id`.
-    fn senders(&self, id: OperatorId) -> Vec<&str> {
+    /// Lists the locations to which another plan may have moved the `unique` operator `id`. Returns `None` if it may have removed it.
+    fn senders(&self, id: OperatorId) -> Option<Vec<&str>> {
         let program = &self.program;
         let op = |it: &OperatorId| &program.operator(*it).op;
         let is_sent = |it: &OperatorId| matches!(op(it), Op::Send { .. } | Op::Broadcast { .. });
@@ -58,13 +58,22 @@ impl<'a> Written<'a> {
         let input = |it: &OperatorId| program.operator(*it).inputs[0];
         let path = std::iter::successors(Some(input(&id)), |it| passes(it).then(|| input(it)));
         let path = Vec::from_iter(path.take(program.operators.len()));
+        let is_mapped = path.iter().any(|it| matches!(op(it), Op::Map(_) | Op::FilterMap(_) | Op::FlatMap(_)));
         // A plan may have removed such an operator, which then starts empty without harm.
-        if self.is_redundant(id) || path.last().is_some_and(|it| *op(it) == Op::Unique) {
-            return Vec::new();
+        if self.is_redundant(id) || !is_mapped && path.last().is_some_and(|it| *op(it) == Op::Unique) {
+            return None;
         }
         let sender = |it: OperatorId| program.location(program.family(self.streams[input(&it).index()].at));
         let senders = path.into_iter().filter(is_sent).map(sender);
-        senders.filter(|it| it.kind != LocationKind::External).map(|it| it.name.as_str()).collect()
+        Some(senders.filter(|it| it.kind != LocationKind::External).map(|it| it.name.as_str()).collect())
+    }
+
+    /// Returns whether the results of an operator fork, as they do if it stands for several equal ones of the source.
+    fn forks(&self, id: OperatorId, consumers: &[Vec<OperatorId>]) -> bool {
+        // No plan merges two choices of an order.
+        let is_mergeable = |it: &OperatorId| self.program.operator(*it).op != Op::ArrivalOrder;
+        let path = std::iter::successors(Some(id), |it| consumers[it.index()].first().copied().filter(is_mergeable));
+        path.take(consumers.len()).any(|it| consumers[it.index()].len() > 1)
     }
 
     /// Returns an effect that differs between any two operators that may compute different elements.
@@ -194,6 +203,7 @@ impl StateLayout {
             .map(|adapt| Vec::from_iter(program.operator_ids().map(|id| adapt(&written, id, effects[id.index()]))));
         let [whole, shapes, instances] = adapted.each_ref().map(|effects| unrolled(program, effects));
         let readers = unrolled_backwards(program, &adapted[0]);
+        let consumers = program.consumers();
         let describe = |id: OperatorId| {
             let State { op, location, meaning, key, .. } = self.state(plan, id, "");
             let origin = plan.stages.as_ref().map_or(id, |stages| stages.origin(id));
@@ -214,8 +224,13 @@ impl StateLayout {
                 "readers": readers[origin.index()], "instance": instances[origin.index()],
             });
             let senders = (*plan.op(id) == Op::Unique && !is_early_copy(plan, id)).then(|| written.senders(origin));
-            if let Some(senders) = senders.filter(|it| !it.is_empty()) {
-                described["senders"] = json!(senders);
+            match senders {
+                Some(None) => described["is_removable"] = json!(true),
+                Some(Some(senders)) if !senders.is_empty() => described["senders"] = json!(senders),
+                _ => {}
+            }
+            if plan.scope(id).is_none() && written.forks(origin, &consumers) {
+                described["forks"] = json!(true);
             }
             (program.family(plan.at(id)), described)
         };

@@ -39,6 +39,10 @@ pub(super) struct Lineage {
     is_early_copy: bool,
     /// The locations to which another plan may have moved this `unique`.
     senders: Vec<String>,
+    /// Whether another plan may have removed this `unique`.
+    is_removable: bool,
+    /// Whether its results fork, so that it may stand for several equal operators of the source.
+    forks: bool,
     /// Whether the name is one of `sums`, `sums_2` and so on, as the uses of a flow in one statement are numbered.
     #[serde(skip)]
     is_numbered: bool,
@@ -255,6 +259,18 @@ impl<'a> Pairs<'a> {
         self.found[at].map(|old| &self.old[old])
     }
 
+    /// Returns an old operator that may also have served the readers of `new`, which continues none.
+    fn merged_with(&self, new: &Lineage) -> Option<&Lineage> {
+        if new.is_removable || new.is_early_copy || new.is_narrowed {
+            return None;
+        }
+        let is_alike = |old: &Lineage| {
+            old.has_kind_of(new) && [old.agrees(new, |it| it.shape), old.agrees(new, |it| it.own)].contains(&Some(true))
+        };
+        let with_other_readers = |at: usize| self.continued(at).filter(|old| old.readers != self.new[at].readers);
+        (0..self.new.len()).filter_map(with_other_readers).find(|old| old.forks && old.entries > 0 && is_alike(old))
+    }
+
     /// Returns the reason why the new operator at position `at` could get a wrong state from another plan or version.
     ///
     /// Where nothing else distinguishes operators, the numbers in their names are trusted only under the same plan, or if no lineage shows
@@ -268,17 +284,24 @@ impl<'a> Pairs<'a> {
             if let Some(Lineage { name, .. }) = self.unpaired()[0].iter().map(|old| &self.old[*old]).find(is_alike) {
                 return Some(format!("it may continue `{name}`: assign each state with `--rename OLD=NEW`"));
             }
-            // `unique-early` moves the operator to the sender, where it may have merged with an equal one.
+            // `unique-early` moves the operator to the sender, where it may have merged with an equal one. Its entries may be at
+            // other members than the one whose snapshots this process reads, so an empty state proves nothing.
             let has_moved = |old: &&Lineage| {
                 let is_at_sender = new.senders.contains(&old.location) && old.agrees(new, |it| it.shape) != Some(false);
                 [&old.op, &new.op] == ["unique"; 2]
                     && old.location != new.location
                     && (old.hashes == new.hashes || is_at_sender)
-                    && old.entries > 0
             };
             if let Some(Lineage { name, location, .. }) = self.old.iter().find(has_moved) {
                 return Some(format!(
                     "`{name}` at `{location}` may hold its elements: keep the old plan, write the `unique` at `{location}`, \
+                     or use `--drop {}` if it is new",
+                    new.name
+                ));
+            }
+            if let Some(Lineage { name, .. }) = self.merged_with(new) {
+                return Some(format!(
+                    "the old plan may have merged it with `{name}`: first migrate the old version with `--plan source`, \
                      or use `--drop {}` if it is new",
                     new.name
                 ));
@@ -303,7 +326,8 @@ impl<'a> Pairs<'a> {
             ));
         }
         let is_rival = |other: &Lineage, of: &Lineage| {
-            other.name != of.name && other.has_kind_of(of) && other.shares_statement(of) && !other.has_state_of(of)
+            let is_other_use = other.shares_statement(of) || new.is_numbered && other.has_stem_of(of);
+            other.name != of.name && other.has_kind_of(of) && is_other_use && !other.has_state_of(of)
         };
         let keeps_sources = |old: &Lineage, new: &Lineage| old.agrees(new, |it| it.shape) != Some(false);
         let is_remaining_use = |old: &Lineage| {
@@ -325,8 +349,10 @@ impl<'a> Pairs<'a> {
             new_rivals
                 .find(|it| chosen.entries > 0 && chosen.agrees(it, |it| it.own).unwrap_or(it.meaning == chosen.meaning))
         });
-        let is_edited =
-            chosen.hashes.and(new.hashes).is_some() && (!chosen.equals(new) || chosen.readers != new.readers);
+        let is_edited = match chosen.hashes.and(new.hashes) {
+            Some(_) => !chosen.equals(new) || chosen.readers != new.readers,
+            None => chosen.meaning != new.meaning,
+        };
         let is_renumbered = !is_restart && new.is_unnamed && (chosen.has_twin || new.has_twin || !chosen.equals(new));
         let is_doubtful = !is_same_plan && self.undecided[1].contains(&at) && (is_edited || is_renumbered);
         rival.filter(|_| is_doubtful).map(|Lineage { name, .. }| {

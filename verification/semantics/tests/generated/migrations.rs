@@ -251,6 +251,23 @@ fn an_edited_version_gives_no_state_to_another_use() {
     });
 }
 
+/// The old version is a plan in which `own` also stands for an equal `twin`. The new one edits `twin`, which must not start empty.
+#[test]
+fn a_merged_state_does_not_start_empty_after_an_edit() {
+    for_each_seed(20, |random, _| {
+        let state = [".unique()", ".join(z).map(|x| x.1)"][random.choose(2)];
+        let edit = [STAGES[0], STAGES[1], ".union(y)"][random.choose(3)];
+        let with = |twin: &str| {
+            let all = format!("let all = own.union(twin{});", STAGES[2]);
+            version(&format!("let own = x{state}; let twin = {twin}; {all}"))
+        };
+        let edited = format!("x{edit}{state}");
+        let [merged, added] = ["own", "x"].map(|old| migrated(with(&format!("{old}.unordered()")), with(&edited)));
+        let is_right = merged.as_ref().is_err_and(|why| why.contains("may have merged it")) && added.is_ok();
+        Some(if is_right { Ok(()) } else { Err(format!("{merged:?}, {added:?} for {edited}")) })
+    });
+}
+
 /// After a migration, a pipeline withholds a repeated element exactly if one of its `unique` operators is durable, also by fusion.
 #[test]
 fn a_plan_remembers_duplicates_as_long_as_its_source() {
@@ -399,10 +416,14 @@ fn a_unique_that_a_plan_has_merged_with_that_of_its_sender_does_not_start_empty(
         .map(|far| format!("let own = x.unique(); {far} let all = own.union(far.send(a));"));
     let edited = source.replace("x.send(b)", "x.filter(|x| x.0 > 1).send(b)");
     check(version(&plan), &source, "`own` at `a` may hold its elements");
+    let mut idle_member = version(&plan);
+    idle_member.iter_mut().flat_map(|it| &mut it.states).for_each(|(_, labels)| labels.clear());
+    check(idle_member, &source, "`own` at `a` may hold its elements");
     check(version(&plan), &edited, "`own` at `a` may hold its elements");
     check(without_lineages(version(&plan)), &source, "`own` at `a` may hold its elements");
     check(version(&plan), &source.replace("x.send(b)", "y.send(b)"), "x<x y<");
     check(version(&plan), &source.replace("x.send(b)", "own.send(b)"), "x< x<x");
+    check(version(&plan), &source.replace("x.send(b)", "own.map(|x| (x.0, x.0)).send(b)"), "may hold its elements");
 }
 
 #[test]
@@ -416,6 +437,15 @@ fn without_lineages_only_names_distinguish_the_uses_of_a_flow() {
     let [unnamed, named] = ["let all = x.T.union(y.T);", "let other = y.T; let all = x.T.union(other);"];
     check(without_lineages(version(unnamed)), unnamed, "cannot be distinguished");
     check(without_lineages(version(named)), named, "x<x y<y");
+}
+
+#[test]
+fn without_lineages_edited_uses_of_a_flow_are_not_paired_by_position() {
+    let state = TALLY.trim_end_matches(".values()");
+    let old = format!("flow tally(v) {{ let sums = v{state}; sums.values() }} let all = x.tally().union(y.tally());");
+    let new = old.replace("x.tally().union(y", "y.tally().union(x").replace("+= 1", "+= 2");
+    check(without_lineages(version(&old)), &old, "x<x y<y");
+    check(without_lineages(version(&old)), &new, "cannot be distinguished");
 }
 
 #[test]
