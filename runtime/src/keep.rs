@@ -16,7 +16,7 @@ pub(crate) mod handlers;
 #[cfg(feature = "durable")]
 mod image;
 #[cfg(feature = "durable")]
-mod lineage;
+pub(crate) mod lineage;
 #[cfg(feature = "durable")]
 pub(crate) mod loading;
 #[cfg(feature = "durable")]

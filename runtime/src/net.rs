@@ -77,6 +77,9 @@ pub struct Net {
     pub(crate) journal: Journal,
     pub(crate) screening: Screening,
     pub(crate) scopes: runs::Scopes,
+    /// The [incomplete](crate::keep::lineage::INCOMPLETE) states, which each snapshot passes on to the next.
+    #[cfg(feature = "durable")]
+    pub(crate) incomplete_states: Vec<String>,
     inlets: Vec<arrival::Inlet>,
     /// A broadcast's frame, encoded once.
     scratch: Vec<u8>,
@@ -95,6 +98,8 @@ impl Net {
             journal,
             screening: Screening::Off,
             scopes: runs::Scopes::default(),
+            #[cfg(feature = "durable")]
+            incomplete_states: Vec::new(),
             inlets: arrival::inlets(plan, me),
             scratch: Vec::new(),
             own: Vec::new(),

@@ -76,7 +76,14 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
         };
     let (build, context) = (began.elapsed(), &supervisor::context(folder, &asked, ui));
     if let Some(data) = args.run.data.as_deref().filter(|data| data.is_dir()) {
-        previous::rebuild_if_needed(Migration { manifest: &manifest, context }, data, &args.file, args.build, ui)?;
+        previous::rebuild_if_needed(
+            Migration { manifest: &manifest, context },
+            data,
+            &args.file,
+            &stored,
+            args.build,
+            ui,
+        )?;
     }
     let run = Run {
         args: &args.run,

@@ -162,8 +162,9 @@ impl NewProgram {
         // With the gateway, this is the same build as that of `run`.
         let Built { manifest, stored, folder, .. } = self.built(file, &choice, service == Some(true), &asked, ui)?;
         let context = &supervisor::context(folder, &asked, ui);
-        let (migration, stored) = (Migration { manifest: &manifest, context }, is_supervised.then_some(stored));
-        previous::rebuild_if_needed(migration, data, file, self.build, ui)?;
+        let migration = Migration { manifest: &manifest, context };
+        previous::rebuild_if_needed(migration, data, file, &stored, self.build, ui)?;
+        let stored = is_supervised.then_some(stored);
         Ok((upgrade::stage(migration, data, out, &self.missing.changes(), stored.as_deref())?, stored))
     }
 

@@ -17,6 +17,26 @@ fn hash(text: &str) -> u64 {
     hash_text(HASH_START, text)
 }
 
+/// A state of the source that has no operator of its own in the plan.
+struct Omitted<'a> {
+    op: &'a str,
+    name: &'a str,
+    location: &'a str,
+    /// The operator of the plan that does its work.
+    holder: Option<&'a str>,
+}
+
+impl<'a> Omitted<'a> {
+    /// Parses a `//!` line of a plan. `rewrites/src/decode/omitted.rs` defines the format.
+    fn parse(line: &'a str) -> Option<Self> {
+        match Vec::from_iter(line.strip_prefix("Shared or omitted state (format 1): ")?.split(' '))[..] {
+            [op, name, "at", location] => Some(Self { op, name, location, holder: None }),
+            [op, name, "at", location, "in", holder] => Some(Self { op, name, location, holder: Some(holder) }),
+            _ => None,
+        }
+    }
+}
+
 /// A plan without its locks, barriers and combiners, and before its scopes are lowered.
 struct Written<'a> {
     plan: &'a PhysicalPlan,
@@ -68,12 +88,18 @@ impl<'a> Written<'a> {
         Some(senders.filter(|it| it.kind != LocationKind::External).map(|it| it.name.as_str()).collect())
     }
 
-    /// Returns whether the results of an operator fork, as they do if it stands for several equal ones of the source.
-    fn forks(&self, id: OperatorId, consumers: &[Vec<OperatorId>]) -> bool {
-        // No plan merges two choices of an order.
-        let is_mergeable = |it: &OperatorId| self.program.operator(*it).op != Op::ArrivalOrder;
-        let path = std::iter::successors(Some(id), |it| consumers[it.index()].first().copied().filter(is_mergeable));
-        path.take(consumers.len()).any(|it| consumers[it.index()].len() > 1)
+    /// Returns for each operator whether its results reach an output or an effect. A plan may remove the others.
+    fn are_read(&self) -> Vec<bool> {
+        let program = &self.program;
+        let is_end = |id: &OperatorId| matches!(program.operator(*id).op.kind(), Kind::Sink | Kind::Effect);
+        let mut open = Vec::from_iter(program.operator_ids().filter(is_end));
+        let mut are_read = vec![false; program.operators.len()];
+        while let Some(id) = open.pop() {
+            if !std::mem::replace(&mut are_read[id.index()], true) {
+                open.extend(&program.operator(id).inputs);
+            }
+        }
+        are_read
     }
 
     /// Returns an effect that differs between any two operators that may compute different elements.
@@ -203,7 +229,8 @@ impl StateLayout {
             .map(|adapt| Vec::from_iter(program.operator_ids().map(|id| adapt(&written, id, effects[id.index()]))));
         let [whole, shapes, instances] = adapted.each_ref().map(|effects| unrolled(program, effects));
         let readers = unrolled_backwards(program, &adapted[0]);
-        let consumers = program.consumers();
+        let are_read = written.are_read();
+        let omitted = Vec::from_iter(plan.written().docs.iter().filter_map(|line| Omitted::parse(line)));
         let describe = |id: OperatorId| {
             let State { op, location, meaning, key, .. } = self.state(plan, id, "");
             let origin = plan.stages.as_ref().map_or(id, |stages| stages.origin(id));
@@ -229,8 +256,12 @@ impl StateLayout {
                 Some(Some(senders)) if !senders.is_empty() => described["senders"] = json!(senders),
                 _ => {}
             }
-            if plan.scope(id).is_none() && written.forks(origin, &consumers) {
-                described["forks"] = json!(true);
+            if !are_read[origin.index()] {
+                described["is_removable"] = json!(true);
+            }
+            let held = Vec::from_iter(omitted.iter().filter(|it| it.holder == Some(name(id))).map(|it| it.name));
+            if !held.is_empty() {
+                described["stands_for"] = json!(held);
             }
             (program.family(plan.at(id)), described)
         };
@@ -244,7 +275,13 @@ impl StateLayout {
         let all = Vec::from_iter(plan.order().filter(is_listed).map(describe));
         let list = |process: &crate::Process| {
             let own = all.iter().filter(|(root, _)| process.locations.iter().any(|at| program.family(*at) == *root));
-            json!(Vec::from_iter(own.map(|(_, described)| described))).to_string()
+            let is_here = |it: &&Omitted<'_>| {
+                process.locations.iter().any(|at| program.location(program.family(*at)).name == it.location)
+                    || own.clone().any(|(_, described)| described["name"].as_str() == it.holder)
+            };
+            let absent =
+                omitted.iter().filter(is_here).map(|it| json!({ "name": it.name, "op": it.op, "is_omitted": true }));
+            json!(Vec::from_iter(own.clone().map(|(_, described)| described.clone()).chain(absent))).to_string()
         };
         plan.topology.processes.iter().map(list).collect()
     }

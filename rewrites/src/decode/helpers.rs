@@ -1,10 +1,10 @@
-//! The helper locations of a plan.
+//! The helper locations of a plan, and the keys that select their partitions.
 
-use crate::Role;
 use crate::analyses::epochs;
 use crate::analyses::space::{Selection, Space};
+use crate::{Distribution, Key, Role};
 use std::collections::{BTreeMap, BTreeSet};
-use suki_ir::{Location, LocationId, LocationKind, Program};
+use suki_ir::{Closure, Location, LocationId, LocationKind, Program, Span};
 
 /// The location of each role.
 pub(super) struct Helpers(pub BTreeMap<Role, LocationId>);
@@ -46,4 +46,21 @@ fn fresh(plan: &Program, role: Role, replaces: bool) -> String {
     };
     let numbered = (2..).map(|number| format!("{stem}{number}"));
     std::iter::once(stem.clone()).chain(numbered).find(|name| !taken(name)).unwrap_or(stem)
+}
+
+/// Returns the key by which a network operator selects a helper's partition, or `None` for a root process.
+pub(super) fn hop_key(role: Role, distribution: &Distribution) -> Option<Closure> {
+    match (role, distribution) {
+        (Role::Home(_), _) => None,
+        (_, Distribution::Hash(key)) => Some(closure(key)),
+        // A helper with one partition receives everything, so any key will do.
+        _ => Some(closure(&Key::Tuple(Vec::new()))),
+    }
+}
+
+/// Writes a partitioning key as a closure.
+pub(super) fn closure(key: &Key) -> Closure {
+    let text = key.to_closure_text();
+    let tokens = text.parse().map_or_else(|_| text.clone(), suki_ir::text::tokens);
+    Closure::from_canonical(tokens, Span::NONE)
 }

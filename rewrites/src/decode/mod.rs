@@ -10,6 +10,7 @@ mod draft;
 mod helpers;
 mod locks;
 mod names;
+mod omitted;
 mod packing;
 mod region;
 mod scopes;
@@ -19,20 +20,21 @@ mod variables;
 pub use barrier::is_degenerate;
 pub use certify::certify;
 pub use draft::Draft;
+pub use omitted::OMITTED_STATE;
 
 use crate::analyses::Encoded;
 use crate::analyses::combiner::Rewriting;
 use crate::analyses::space::{Choice, Selection, SiteIndex, Space};
 use crate::language::{Implementation, SEND_BY_KEY};
 use crate::limits::RATE_STEPS;
-use crate::{Distribution, HopKind, Key, Logical, Origin, Placement, Role};
+use crate::{Distribution, HopKind, Logical, Origin, Placement, Role};
 use egg::Id;
-use helpers::Helpers;
+use helpers::{Helpers, closure, hop_key};
 use names::Names;
 use rustc_hash::FxHashMap;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
-use suki_ir::{Affinity, AffinityKind, Closure, Fact, Kind, LocationId, Op, Operator, OperatorId, Program, Span};
+use suki_ir::{Affinity, AffinityKind, Fact, Kind, LocationId, Op, Operator, OperatorId, Program, Span};
 
 /// A plan, with the data that its certificate records about each operator.
 pub struct Decoded {
@@ -478,22 +480,7 @@ impl Decoder<'_> {
             .collect();
         origins.sort_by_key(|origin| (origin.plan, origin.source));
         origins.dedup();
-        Decoded { program, placements, origins, streams, helpers: self.helpers.0 }
+        let decoded = Decoded { program, placements, origins, streams, helpers: self.helpers.0 };
+        omitted::recorded(decoded, self.encoded, &self.names)
     }
-}
-
-/// Returns the key by which a network operator selects a helper's partition, or `None` for a root process.
-fn hop_key(role: Role, distribution: &Distribution) -> Option<Closure> {
-    match (role, distribution) {
-        (Role::Home(_), _) => None,
-        (_, Distribution::Hash(key)) => Some(closure(key)),
-        // A helper with one partition receives everything, so any key will do.
-        _ => Some(closure(&Key::Tuple(Vec::new()))),
-    }
-}
-
-fn closure(key: &Key) -> Closure {
-    let text = key.to_closure_text();
-    let tokens = text.parse().map_or_else(|_| text.clone(), suki_ir::text::tokens);
-    Closure::from_canonical(tokens, Span::NONE)
 }

@@ -153,12 +153,7 @@ impl Names {
             (plan.consumers(), std::cell::LazyCell::new(|| suki_ir::state::names(source, &[], identifier)));
         for id in BTreeSet::from_iter(reached(plan.operator_ids().filter(is_new), |id| readers[id.index()].clone())) {
             let Operator { op, name: None, .. } = plan.operator(id) else { continue };
-            let is_state = |written: &&OperatorId| match op.properties().state {
-                _ if source.operator(**written).op.name() != op.name() => false,
-                State::Nothing => false,
-                State::Outside => encoded.streams()[written.index()].clock.is_none(),
-                State::Always => true,
-            };
+            let is_state = |it: &&OperatorId| source.operator(**it).op.name() == op.name() && has_state(encoded, **it);
             let written = streams[id.index()].and_then(|class| self.by_class.get(&class)?.iter().find(is_state));
             let Some(name) = written.map(|id| &names[id.index()]) else { continue };
             let stays =
@@ -179,9 +174,23 @@ impl Names {
         self.by_class.contains_key(&stream)
     }
 
+    /// Returns whether the operator `source` of the source yields the stream.
+    pub fn is_result_of(&self, stream: Id, source: OperatorId) -> bool {
+        self.by_class.get(&stream).is_some_and(|all| all.contains(&source))
+    }
+
     /// Gives a stateless operator the selectivity that the source declares for the same operator.
     pub fn stage_facts(&self, operator: &mut Operator) {
         operator.facts.extend(self.selectivities.get(&operator.op).cloned());
+    }
+}
+
+/// Returns whether an operator of the source has state that outlasts a tick.
+pub(super) fn has_state(encoded: &Encoded, id: OperatorId) -> bool {
+    match encoded.program().operator(id).op.properties().state {
+        State::Nothing => false,
+        State::Outside => encoded.streams()[id.index()].clock.is_none(),
+        State::Always => true,
     }
 }
 

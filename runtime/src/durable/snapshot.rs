@@ -6,6 +6,7 @@ use crate::Node;
 use crate::block_file::BlockError;
 use crate::disk::{self, File};
 use crate::folder::{Folder, PART};
+use crate::keep::lineage::{INCOMPLETE, incomplete_states};
 use crate::keep::loading::Loading;
 use crate::keep::sections::{Saved, Writer};
 use crate::keep::{CLIENTS_FORM, Parts};
@@ -44,6 +45,9 @@ fn write(path: &Path, head: &Head, node: &mut dyn Node, net: &Net) -> Result<Fil
     writer.value(GENERATION, &net.clients.generation())?;
     if let Some(members) = net.members.saved(&net.cx, &net.peers) {
         writer.value(MEMBERS, &members)?;
+    }
+    if !net.incomplete_states.is_empty() {
+        writer.value(INCOMPLETE, &net.incomplete_states)?;
     }
     node.keep(&mut Parts::save(&mut writer))?;
     Ok(writer.finish()?)
@@ -86,6 +90,7 @@ pub fn load(path: &Path, node: &mut dyn Node, net: &mut Net) -> Result<(Head, bo
             if may_differ && node.is_opaque() {
                 old_log.read(net.cx.me.member, &mut saved)?;
             }
+            let incomplete = incomplete_states(&mut saved)?;
             let mut loading = if may_differ {
                 let mut streams = Vec::new();
                 node.keep(&mut Parts::check(&mut streams))?;
@@ -95,6 +100,7 @@ pub fn load(path: &Path, node: &mut dyn Node, net: &mut Net) -> Result<(Head, bo
             };
             loading.is_same_plan = head.plan() == net.cx.plan.hash;
             node.keep(&mut Parts::load(&mut loading))?;
+            net.incomplete_states = loading.incomplete.take().unwrap_or(incomplete);
             if let Some(why) = loading.refused().or_else(|| old_log.has_calls().then(|| OLD_CALLS.into())) {
                 return Err(BlockError::Refused(why));
             }

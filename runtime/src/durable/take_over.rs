@@ -163,6 +163,7 @@ pub fn take_over(
     loading.is_same_plan = is_same_plan;
     loading.drop_streams(&from.dropped);
     node.keep(&mut Parts::load(&mut loading)).map_err(|error| failed(error.into()))?;
+    net.incomplete_states = loading.incomplete.take().unwrap_or_default();
     callers::take_over(&callers, loading.clients_form, &mut net).map_err(|why| failed(BlockError::Refused(why)))?;
     // New clients are told that others have used the state.
     identities.into_iter().for_each(|found| net.clients.merge_identities(found));

@@ -15,6 +15,15 @@ use serde::Deserialize;
 /// The name of the section with the list, as JSON.
 pub(super) const SECTION: &str = "the lineage of states, version 1";
 
+/// The name of the section that lists the *incomplete* states: those that have started empty in a migration while no result depended
+/// on them. It is absent if there are none.
+pub(crate) const INCOMPLETE: &str = "incomplete states, version 1";
+
+/// Returns the names of the [`INCOMPLETE`] states in a snapshot.
+pub(crate) fn incomplete_states(file: &mut Saved) -> Result<Vec<String>, KeepError> {
+    if file.find(|title| title.name == INCOMPLETE).is_some() { file.value(INCOMPLETE) } else { Ok(Vec::new()) }
+}
+
 /// The description of one stateful operator.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default)]
@@ -39,10 +48,15 @@ pub(super) struct Lineage {
     is_early_copy: bool,
     /// The locations to which another plan may have moved this `unique`.
     senders: Vec<String>,
-    /// Whether another plan may have removed this `unique`.
+    /// Whether no result depends on its state, because it is a redundant `unique` or has no readers.
     is_removable: bool,
-    /// Whether its results fork, so that it may stand for several equal operators of the source.
-    forks: bool,
+    /// Whether this is a state of the source without an operator of its own in the plan. Only `name` and `op` are then set.
+    is_omitted: bool,
+    /// The omitted states whose work it does.
+    stands_for: Vec<String>,
+    /// Whether its snapshot lists it as [`INCOMPLETE`].
+    #[serde(skip)]
+    is_incomplete: bool,
     /// Whether the name is one of `sums`, `sums_2` and so on, as the uses of a flow in one statement are numbered.
     #[serde(skip)]
     is_numbered: bool,
@@ -70,9 +84,23 @@ struct Hashes {
 }
 
 impl Lineage {
+    fn entries(list: &str) -> Result<Vec<Self>, KeepError> {
+        serde_json::from_str(list).map_err(|error| KeepError::new(format!("`{SECTION}`: {error}")))
+    }
+
+    /// Lists the states that the plan of `files` has omitted.
+    pub fn omitted(files: &mut [Saved]) -> Result<Vec<Self>, KeepError> {
+        let mut all = Vec::new();
+        for file in files.iter_mut().filter(|file| file.find(|title| title.name == SECTION).is_some()) {
+            all.extend(Self::entries(&file.value::<String>(SECTION)?)?.into_iter().filter(|it| it.is_omitted));
+        }
+        Ok(all)
+    }
+
+    /// Describes the operators in `list`.
     pub fn parse(list: &str) -> Result<Vec<Self>, KeepError> {
-        let mut all: Vec<Self> =
-            serde_json::from_str(list).map_err(|error| KeepError::new(format!("`{SECTION}`: {error}")))?;
+        let mut all = Self::entries(list)?;
+        all.retain(|it| !it.is_omitted);
         for at in 0..all.len() {
             let own = &all[at];
             let alike = Vec::from_iter(all.iter().filter(|it| it.has_kind_of(own) && it.has_stem_of(own)));
@@ -102,6 +130,7 @@ impl Lineage {
         for file in files {
             let has_list = file.find(|title| title.name == SECTION).is_some();
             let listed = if has_list { Self::parse(&file.value::<String>(SECTION)?)? } else { Vec::new() };
+            let incomplete = incomplete_states(file)?;
             for section in file.sections.iter().filter(|section| section.title.is_stream()) {
                 if let Some(known) = all.iter_mut().find(|it| it.describes(&section.title)) {
                     known.entries += section.entries;
@@ -112,8 +141,9 @@ impl Lineage {
                 let found = listed.iter().find(|it| it.name == original.unwrap_or(&name));
                 let found =
                     found.cloned().unwrap_or_else(|| Self { is_unnamed: is_generated(&name, &op), ..Self::default() });
-                let is_renamed = original.is_some();
-                all.push(Self { name, location, op, meaning, entry, entries: section.entries, is_renamed, ..found });
+                let (is_renamed, is_incomplete, entries) =
+                    (original.is_some(), incomplete.contains(&found.name), section.entries);
+                all.push(Self { name, location, op, meaning, entry, entries, is_renamed, is_incomplete, ..found });
             }
         }
         Ok(all)
@@ -127,6 +157,14 @@ impl Lineage {
             _ => self.name == title.name,
         };
         is_named && self.location == title.location && self.op == title.op
+    }
+
+    /// Returns whether this operator has the name of an `omitted` state, or does the work of a state with that name.
+    fn replaces(&self, omitted: &Self) -> bool {
+        // A back end also numbers a name that it has reserved.
+        let is_named = [self.name.as_str(), without_number(&self.name)].contains(&omitted.name.as_str())
+            || (self.is_unnamed || self.is_numbered) && self.has_stem_of(omitted);
+        self.op == omitted.op && (is_named || self.stands_for.contains(&omitted.name))
     }
 
     fn has_kind_of(&self, other: &Self) -> bool {
@@ -259,16 +297,32 @@ impl<'a> Pairs<'a> {
         self.found[at].map(|old| &self.old[old])
     }
 
-    /// Returns an old operator that may also have served the readers of `new`, which continues none.
-    fn merged_with(&self, new: &Lineage) -> Option<&Lineage> {
-        if new.is_removable || new.is_early_copy || new.is_narrowed {
-            return None;
+    /// Lists the new operators that are [`INCOMPLETE`] after the migration.
+    pub fn incomplete(&self) -> Vec<String> {
+        let is_incomplete =
+            |at: &usize| self.new[*at].is_removable && self.continued(*at).is_none_or(|old| old.is_incomplete);
+        (0..self.new.len()).filter(is_incomplete).map(|at| self.new[at].name.clone()).collect()
+    }
+
+    /// Returns the reason why the new operator at position `at` needs elements that were never stored for it.
+    pub fn missing_history(&self, at: usize, omitted: &[Lineage]) -> Option<String> {
+        let new = Some(&self.new[at]).filter(|new| !new.is_removable)?;
+        match self.continued(at) {
+            Some(old) => (old.is_incomplete && !old.is_renamed).then(|| {
+                format!(
+                    "it started empty in an earlier migration, when no result depended on it, so it lacks older elements: \
+                     accept that with `--rename {}={}`",
+                    old.name, new.name
+                )
+            }),
+            None => omitted.iter().find(|it| new.replaces(it) && (!new.is_early_copy || new.name == it.name)).map(|Lineage { name, .. }| {
+                format!(
+                    "the old plan has no separate state for `{name}`: if it was merged with an equal one, first migrate the old \
+                     version with `--plan source`; otherwise `--drop {}` starts it empty",
+                    new.name
+                )
+            }),
         }
-        let is_alike = |old: &Lineage| {
-            old.has_kind_of(new) && [old.agrees(new, |it| it.shape), old.agrees(new, |it| it.own)].contains(&Some(true))
-        };
-        let with_other_readers = |at: usize| self.continued(at).filter(|old| old.readers != self.new[at].readers);
-        (0..self.new.len()).filter_map(with_other_readers).find(|old| old.forks && old.entries > 0 && is_alike(old))
     }
 
     /// Returns the reason why the new operator at position `at` could get a wrong state from another plan or version.
@@ -285,7 +339,8 @@ impl<'a> Pairs<'a> {
                 return Some(format!("it may continue `{name}`: assign each state with `--rename OLD=NEW`"));
             }
             // `unique-early` moves the operator to the sender, where it may have merged with an equal one. Its entries may be at
-            // other members than the one whose snapshots this process reads, so an empty state proves nothing.
+            // other members than the one whose snapshots this process reads, so an empty state proves nothing. Plans of
+            // 0.1.5 do not list it as omitted.
             let has_moved = |old: &&Lineage| {
                 let is_at_sender = new.senders.contains(&old.location) && old.agrees(new, |it| it.shape) != Some(false);
                 [&old.op, &new.op] == ["unique"; 2]
@@ -295,13 +350,6 @@ impl<'a> Pairs<'a> {
             if let Some(Lineage { name, location, .. }) = self.old.iter().find(has_moved) {
                 return Some(format!(
                     "`{name}` at `{location}` may hold its elements: keep the old plan, write the `unique` at `{location}`, \
-                     or use `--drop {}` if it is new",
-                    new.name
-                ));
-            }
-            if let Some(Lineage { name, .. }) = self.merged_with(new) {
-                return Some(format!(
-                    "the old plan may have merged it with `{name}`: first migrate the old version with `--plan source`, \
                      or use `--drop {}` if it is new",
                     new.name
                 ));

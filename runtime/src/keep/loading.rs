@@ -29,6 +29,8 @@ pub struct Loading {
     pub dropped: Vec<String>,
     /// What the clients of the program that loads depend on.
     pub clients_form: Option<u64>,
+    /// The [incomplete](super::lineage::INCOMPLETE) states, if a migration has determined them anew.
+    pub(crate) incomplete: Option<Vec<String>>,
 }
 
 /// Takes the next entry from the input. See [`Loading::each`].
@@ -45,6 +47,7 @@ impl Loading {
             taken: Vec::new(),
             dropped: Vec::new(),
             clients_form: None,
+            incomplete: None,
         }
     }
 
@@ -77,6 +80,7 @@ impl Loading {
             taken,
             dropped: Vec::new(),
             clients_form: None,
+            incomplete: None,
         }
     }
 
@@ -86,16 +90,19 @@ impl Loading {
         let mut new = if self.part.is_some() { Lineage::assembled(new) } else { new };
         // A restart reads only the snapshot of this process, so the operators of other processes are no candidates.
         new.retain(|it| self.part.is_some() || self.taken.iter().any(|taken| it.describes(&taken.stream)));
-        let dropped = self.dropped.clone();
+        let (dropped, omitted) = (self.dropped.clone(), Lineage::omitted(&mut self.files)?);
         let pairs = Pairs::of(&old, &new, &dropped);
+        self.incomplete = Some(pairs.incomplete());
         // A restart compares the division of a handler by the headers of its parts.
         for taken in self.taken.iter_mut().filter(|it| self.part.is_some() || PartKey::of(&it.stream.key).is_none()) {
             let Some(at) = new.iter().position(|it| it.describes(&taken.stream)) else { continue };
             let section = |old: &Lineage| titles.iter().find(|it| old.describes(it) && it.part == taken.stream.part);
             taken.before = pairs.continued(at).and_then(section).cloned();
-            match pairs.objection(at, self.is_same_plan, self.part.is_none()) {
+            let objection = pairs.objection(at, self.is_same_plan, self.part.is_none());
+            match objection.or_else(|| pairs.missing_history(at, &omitted)) {
                 _ if pairs.is_dropped(at) => taken.outcome = Outcome::Dropped,
-                Some(why) => (taken.outcome, taken.why) = (Outcome::Refused, why),
+                // The supervisor passes `--drop` on only for a state with conflicts.
+                Some(why) => (taken.outcome, taken.why, taken.has_conflicts) = (Outcome::Refused, why, true),
                 None => taken.outcome = outcome(taken.before.as_ref(), taken.stream.meaning),
             }
         }
@@ -103,7 +110,8 @@ impl Loading {
             if !self.dropped.contains(&title.name) {
                 let why =
                     format!("the new program does not have this stream: `--drop {}` discards its state", title.name);
-                self.refuse(title.clone(), why);
+                let (stream, outcome) = (title.clone(), Outcome::Refused);
+                self.taken.push(StateMigration { stream, before: None, outcome, why, entries: 0, has_conflicts: true });
             }
         }
         Ok(())

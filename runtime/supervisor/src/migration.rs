@@ -237,16 +237,21 @@ impl Migration<'_> {
                 query::<ProcessMigration>(&bin.join(&it.kind.name), &it.kind.name, &args)
             })
         };
-        let results = run(Vec::new())?;
-        // Dropping applies to a stream that the new program still has only if its state cannot be merged, and to what a service cannot keep.
-        let states = || results.iter().flat_map(|result| &result.taken);
-        let has_conflicts = |name: &&String| states().any(|state| state.has_conflicts && state.stream.name == **name);
-        let dropped: Vec<String> = changes.drop.iter().filter(has_conflicts).cloned().collect();
-        if dropped.is_empty() {
-            return Ok(results);
+        let mut dropped = Vec::new();
+        // Dropping applies to a stream that the new program still has only if its state has conflicts, and to what a service cannot keep.
+        // It can cause a conflict for another stream.
+        loop {
+            let (results, known) = (run(dropped.clone())?, dropped.len());
+            for state in results.iter().flat_map(|result| &result.taken).filter(|state| state.has_conflicts) {
+                if changes.drop.contains(&state.stream.name) && !dropped.contains(&state.stream.name) {
+                    dropped.push(state.stream.name.clone());
+                }
+            }
+            if dropped.len() == known {
+                return Ok(results);
+            }
+            std::fs::remove_dir_all(out).context("remove", out)?;
         }
-        std::fs::remove_dir_all(out).context("remove", out)?;
-        run(dropped)
     }
 
     /// Returns the processes with the new executables in place of those that wrote their logs.

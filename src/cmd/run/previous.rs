@@ -1,7 +1,8 @@
 //! Rebuilds the plan of a data directory whose own executables cannot write the snapshots that a migration needs.
 //!
 //! Up to 0.1.4, generated code never saved a state with a hash table that the program iterates over. In 0.1.5, the snapshots of a plan
-//! with locks may not list its accumulators. The same plan, built by this release, replays the logs and saves all of that.
+//! with locks may not list its accumulators, and no snapshot has the lineage that distinguishes the uses of a flow.
+//! The same plan, built by this release, replays the logs and saves all of that.
 
 use super::build::Profile;
 use crate::cmd::compile::Building;
@@ -12,19 +13,27 @@ use crate::cmd::{cache, generate, recheck, workspace};
 use crate::problem::Problem;
 use crate::ui::Ui;
 use std::path::Path;
+use suki_ir::OperatorId;
+use suki_ir::op::State;
+use suki_ir::state::Meanings;
+use suki_rewrites::analyses::handlers::state_names;
 use suki_supervisor::{Migration, stored_plan};
 
 /// Adds the rebuilt executables to the run directory of `migration`, if `data` needs them to move to the program in `file`.
+/// `new` is the plan of that program, as a data directory stores it.
 pub fn rebuild_if_needed(
     migration: Migration<'_>,
     data: &Path,
     file: &Path,
+    new: &str,
     profile: Profile,
     ui: &Ui,
 ) -> Result<(), Problem> {
     let Some(stored) = stored_plan(data)?.filter(|_| !Compiled::is_at(file)) else { return Ok(()) };
     let has_hash_table = stored.contains("HashMap") || stored.contains("HashSet");
-    let is_needed = may_lack_accumulators(&stored) || has_hash_table && migration.lacks_snapshots(data);
+    let is_needed = may_lack_accumulators(&stored)
+        || needs_lineages(&stored, new)
+        || has_hash_table && migration.lacks_snapshots(data);
     let Some(plan) = is_needed.then(|| recheck::valid(&stored)).flatten() else { return Ok(()) };
     ui.say(&format!(
         "the executables in {} cannot save all of their state, so its plan is built again",
@@ -46,4 +55,52 @@ fn may_lack_accumulators(stored: &str) -> bool {
     let plan = Some(stored).filter(|text| !super::stored::has_layouts(text)).and_then(recheck::valid);
     plan.filter(suki_ir::locks::are_used)
         .is_some_and(|plan| recheck::layouts(&plan).values().any(|layout| !layout.accumulators().is_empty()))
+}
+
+/// Returns whether the edit that leads to the plan `new` may have reordered states that the snapshots of `stored` only number.
+fn needs_lineages(stored: &str, new: &str) -> bool {
+    let is_edited_release = !super::stored::has_layouts(stored) && !super::stored::have_same_program(stored, new);
+    let Some(plan) = is_edited_release.then(|| recheck::valid(stored)).flatten() else { return false };
+    let (streams, names) = (suki_ir::infer(&plan).0, state_names(&plan));
+    let meanings = Meanings::of(&plan, &streams);
+    let states = Vec::from_iter(plan.operator_ids().filter(|id| match plan.operator(*id).op.properties().state {
+        State::Nothing => false,
+        State::Outside => streams[id.index()].clock.is_none(),
+        State::Always => true,
+    }));
+    let stem =
+        |id: OperatorId| names[id.index()].trim_end_matches(|letter: char| letter.is_ascii_digit() || letter == '_');
+    let are_alike = |one: OperatorId, other: OperatorId| {
+        stem(one) == stem(other)
+            && (plan.operator(one).op == plan.operator(other).op || meanings.get(one) == meanings.get(other))
+    };
+    states.iter().enumerate().any(|(at, one)| states[..at].iter().any(|other| are_alike(*one, *other)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::cmd::run::stored::{Flags, Stored};
+
+    /// Returns the `plan.ir` of a program that outputs `all`.
+    fn stored(all: &str) -> String {
+        let text = format!(
+            r#"process a; external clients; flow once(x) {{ let seen = x.unique(); seen.filter(|x| x.1 > 0) }}
+            let x = clients.input::<u64>("x").send(a); let y = clients.input::<u64>("y").send(a);
+            let all = {all}; clients.output("out", all);"#
+        );
+        let plan = recheck::valid(&text).expect("it is valid");
+        Stored { plan: plan.clone(), flags: Flags::new(), certificate: None }.text(&plan)
+    }
+
+    #[test]
+    fn only_an_edit_of_a_release_with_numbered_states_needs_lineages() {
+        let [both, reordered, single] =
+            ["x.once().union(y.once())", "y.once().union(x.once())", "x.once().union(y)"].map(stored);
+        let released = |text: &str| text.replace("\"layouts\"", "\"unknown\"");
+        assert!(needs_lineages(&released(&both), &reordered));
+        assert!(!needs_lineages(&released(&both), &both));
+        assert!(!needs_lineages(&released(&single), &both));
+        assert!(!needs_lineages(&both, &reordered));
+    }
 }

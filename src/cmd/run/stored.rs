@@ -43,6 +43,14 @@ pub fn has_layouts(text: &str) -> bool {
     Origin::of(text).is_some_and(|origin| origin.layouts.is_some())
 }
 
+/// Returns whether two stored plans are known to belong to the same version of a program.
+pub fn have_same_program(one: &str, other: &str) -> bool {
+    match Origin::of(one).zip(Origin::of(other)) {
+        Some((one, other)) => one.program == other.program,
+        None => suki_ir::parse(one).0 == suki_ir::parse(other).0,
+    }
+}
+
 /// Returns `program` with the library functions and flows of the stored plan `text`, if an update of these is its only change since
 /// that plan.
 ///

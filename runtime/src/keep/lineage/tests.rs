@@ -8,6 +8,11 @@ use serde_json::json;
 /// An unnamed `unique`: its name, and the label of its input. All have the same semantic hash.
 type Operator = (&'static str, char);
 
+/// The label of an input without duplicates.
+const REDUNDANT: char = 'r';
+/// The label of an operator that the plan omits.
+const OMITTED: char = 'o';
+
 fn stream((name, _): &Operator) -> &'static Stream {
     Box::leak(Box::new(Stream { name, op: "unique", location: "server", meaning: 1, ..Stream::default() }))
 }
@@ -18,18 +23,23 @@ fn keep(operators: &[Operator], labels: &mut [char], mut parts: Parts<'_>) {
         let hashes = json!({ "own": 0, "inputs": u32::from(*input), "shape": u32::from(*input) });
         json!({
             "name": name, "location": "server", "op": "unique", "meaning": 1, "is_unnamed": true, "hashes": hashes,
-            "is_early_copy": *name == "early",
+            "is_early_copy": *name == "early", "is_removable": *input == REDUNDANT, "is_omitted": *input == OMITTED,
         })
     };
     parts.lineages(&json!(Vec::from_iter(operators.iter().map(describe))).to_string()).expect("it is a list");
-    for (operator, label) in operators.iter().zip(labels) {
+    for (operator, label) in operators.iter().zip(labels).filter(|(it, _)| it.1 != OMITTED) {
         parts.of(stream(operator));
         parts.part("", label).expect("the types fit");
     }
 }
 
 fn saved(operators: &[Operator]) -> Saved {
+    saved_with(operators, &[])
+}
+
+fn saved_with(operators: &[Operator], incomplete: &[String]) -> Saved {
     let mut writer = Writer::in_memory();
+    writer.value(super::INCOMPLETE, &incomplete).expect("it is written to memory");
     keep(operators, &mut Vec::from_iter(operators.iter().map(|it| it.1)), Parts::save(&mut writer));
     Saved::of(std::io::Cursor::new(writer.into_bytes())).expect("it is a snapshot")
 }
@@ -99,4 +109,40 @@ fn an_early_copy_does_not_outlast_the_state_of_its_receiver() {
     assert_eq!(migrated(&both, &both, ""), "xy");
     assert!(migrated(&both, &both, "late").contains("`--drop early`"));
     assert!(migrated(&both, &[("early", 'z'), both[1]], "").contains("`--drop early`"));
+}
+
+fn loaded(old: Saved, new: &[Operator]) -> Loading {
+    let mut loading = Loading::take_over(vec![old], 0, &Vec::from_iter(new.iter().map(stream)));
+    keep(new, &mut vec!['-'; new.len()], Parts::load(&mut loading));
+    loading
+}
+
+#[test]
+fn an_omitted_state_starts_empty_only_if_it_is_dropped() {
+    let (old, new) = ([("seen", OMITTED)], [("seen", 'x')]);
+    assert!(restarted(&old, &new, 1).contains("`--drop seen`"));
+    assert_eq!(migrated(&old, &new, "seen"), "-");
+    assert_eq!(migrated(&old, &[("added", 'x')], ""), "-");
+}
+
+/// The supervisor ignores `--drop` for a refused state without conflicts.
+#[test]
+fn refusals_that_advise_a_drop_are_conflicts() {
+    for old in [&[("all", OMITTED)][..], BOTH] {
+        let taken = loaded(saved(old), &[("all", 'y')]).into_taken();
+        assert!(taken.iter().any(|it| it.has_conflicts && it.why.contains("`--drop all`")), "{taken:?}");
+    }
+}
+
+#[test]
+fn a_redundant_state_that_started_empty_stays_incomplete() {
+    let (redundant, needed) = ([("seen", REDUNDANT)], [("seen", 'x')]);
+    let mut snapshot = saved(&[("seen", OMITTED)]);
+    for _ in 0..2 {
+        let loading = loaded(snapshot, &redundant);
+        assert_eq!(loading.misfit(), None);
+        snapshot = saved_with(&redundant, &loading.incomplete.expect("it has followed the lineages"));
+    }
+    assert!(loaded(snapshot, &needed).misfit().is_some_and(|why| why.contains("`--rename seen=seen`")));
+    assert_eq!(migrated(&redundant, &needed, ""), "r");
 }

@@ -251,20 +251,33 @@ fn an_edited_version_gives_no_state_to_another_use() {
     });
 }
 
-/// The old version is a plan in which `own` also stands for an equal `twin`. The new one edits `twin`, which must not start empty.
+/// A plan may merge, remove or move `twin`. After an edit of it or of `own`, neither may start empty, but an added state may.
 #[test]
-fn a_merged_state_does_not_start_empty_after_an_edit() {
-    for_each_seed(20, |random, _| {
-        let state = [".unique()", ".join(z).map(|x| x.1)"][random.choose(2)];
-        let edit = [STAGES[0], STAGES[1], ".union(y)"][random.choose(3)];
-        let with = |twin: &str| {
-            let all = format!("let all = own.union(twin{});", STAGES[2]);
-            version(&format!("let own = x{state}; let twin = {twin}; {all}"))
+fn an_omitted_state_does_not_start_empty_after_an_edit() {
+    for_each_seed(30, |random, _| {
+        let [own, twin, reader] = [
+            ["x.unique()", "x.unique()", "twin"],
+            ["x.join(z)", "x.join(z)", "twin"],
+            ["x.unique()", "own.unique()", "twin"],
+            ["x.unique()", "x.send(b).unique()", "twin.send(a)"],
+        ][random.choose(4)];
+        let text =
+            |[own, twin]: [&str; 2]| format!("let own = {own}; let twin = {twin}; let all = own.union({reader});");
+        let plan = Plans::of(&program(&text([own, twin]))).draw(random)?.program.to_string();
+        let states = |program: &Program| processes(program, |_| "old".into());
+        let edit = |state: &str| state.replacen('.', ".union(y).", 1);
+        let edited =
+            if own == twin && random.choose(2) == 0 { text([&edit(own), twin]) } else { text([own, &edit(twin)]) };
+        let extended = format!(
+            r#"{plan} let added = clients.input::<u64>("w").send(a).unique(); clients.output("added", added);"#
+        );
+        let [edited, extended] =
+            [program(&edited), read(&extended)].map(|new| migrated(states(&read(&plan)), states(&new)));
+        let is_right = match &edited {
+            Ok(all) => all.iter().all(|[_, loaded]| !loaded.is_empty()),
+            Err(why) => why.contains("--drop"),
         };
-        let edited = format!("x{edit}{state}");
-        let [merged, added] = ["own", "x"].map(|old| migrated(with(&format!("{old}.unordered()")), with(&edited)));
-        let is_right = merged.as_ref().is_err_and(|why| why.contains("may have merged it")) && added.is_ok();
-        Some(if is_right { Ok(()) } else { Err(format!("{merged:?}, {added:?} for {edited}")) })
+        Some(if is_right && extended.is_ok() { Ok(()) } else { Err(format!("{edited:?}, {extended:?}\n{plan}")) })
     });
 }
 
