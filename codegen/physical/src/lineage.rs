@@ -67,6 +67,16 @@ impl<'a> Written<'a> {
         self.is_redundant.get_or_init(|| redundant_uniques(self.plan.written()))[id.index()]
     }
 
+    /// Lists the `unique` and `quorum` operators that make the `unique` operator `id` redundant, nearest first.
+    fn deduplicators(&self, id: OperatorId) -> impl Iterator<Item = OperatorId> {
+        let deduplicates = |it: &OperatorId| matches!(self.program.operator(*it).op, Op::Unique | Op::Quorum { .. });
+        let before = move |it: &OperatorId| match self.program.operator(*it).inputs[..] {
+            [input] if !deduplicates(it) || self.is_redundant(*it) => Some(input),
+            _ => None,
+        };
+        std::iter::successors(before(&id), before).take(self.program.operators.len()).filter(deduplicates)
+    }
+
     /// Lists the locations to which another plan may have moved the `unique` operator `id`. Returns `None` if it may have removed it.
     fn senders(&self, id: OperatorId) -> Option<Vec<&str>> {
         let program = &self.program;
@@ -231,9 +241,11 @@ impl StateLayout {
         let readers = unrolled_backwards(program, &adapted[0]);
         let are_read = written.are_read();
         let omitted = Vec::from_iter(plan.written().docs.iter().filter_map(|line| Omitted::parse(line)));
+        let origin_of = |id: OperatorId| plan.stages.as_ref().map_or(id, |stages| stages.origin(id));
+        let uniques = Vec::from_iter(plan.order().filter(|id| *plan.op(*id) == Op::Unique));
         let describe = |id: OperatorId| {
             let State { op, location, meaning, key, .. } = self.state(plan, id, "");
-            let origin = plan.stages.as_ref().map_or(id, |stages| stages.origin(id));
+            let origin = origin_of(id);
             let before =
                 |all: &[u64], start| Effect::Mix(start).apply(written.inputs(origin).map(|it| all[it.index()]));
             let (inputs, shape) = (before(&whole, plan.scope(id).map_or(0, |_| meaning)), before(&shapes, 0));
@@ -259,7 +271,10 @@ impl StateLayout {
             if !are_read[origin.index()] {
                 described["is_removable"] = json!(true);
             }
-            let held = Vec::from_iter(omitted.iter().filter(|it| it.holder == Some(name(id))).map(|it| it.name));
+            let is_served = |it: &&OperatorId| written.deduplicators(origin_of(**it)).any(|it| it == origin);
+            let served = Vec::from_iter(uniques.iter().filter(is_served).map(|it| name(*it)));
+            let is_held = |it: &&Omitted<'_>| it.holder.is_some_and(|it| it == name(id) || served.contains(&it));
+            let held = Vec::from_iter(omitted.iter().filter(is_held).map(|it| it.name).chain(served.iter().copied()));
             if !held.is_empty() {
                 described["stands_for"] = json!(held);
             }

@@ -49,7 +49,8 @@ pub(super) fn recorded(mut decoded: Decoded, encoded: &Encoded, names: &Names) -
             _ => None,
         };
         let path = std::iter::successors(plan.operator_ids().find(yields), before);
-        let holder = own.or_else(|| path.take(plan.operators.len()).find(has_op));
+        let deduplicates = |it: &OperatorId| matches!(plan.operator(*it).op, Op::Unique | Op::Quorum { .. });
+        let holder = own.or_else(|| path.take(plan.operators.len()).find(deduplicates));
         let holder = holder.map(|it| format!(" in {}", plan_names[it.index()])).unwrap_or_default();
         let location = &source.location(source.family(encoded.streams()[id.index()].at)).name;
         Some(format!("{OMITTED_STATE}{} {} at {location}{holder}", op.name(), source_names[id.index()]))

@@ -52,7 +52,7 @@ pub(super) struct Lineage {
     is_removable: bool,
     /// Whether this is a state of the source without an operator of its own in the plan. Only `name` and `op` are then set.
     is_omitted: bool,
-    /// The omitted states whose work it does.
+    /// The omitted or redundant states whose work it does.
     stands_for: Vec<String>,
     /// Whether its snapshot lists it as [`INCOMPLETE`].
     #[serde(skip)]
@@ -304,10 +304,25 @@ impl<'a> Pairs<'a> {
         (0..self.new.len()).filter(is_incomplete).map(|at| self.new[at].name.clone()).collect()
     }
 
+    /// Returns a `unique` without a complete state of its own, whose work passes from another operator to the new one at position `at`.
+    fn inherited(&self, at: usize, omitted: &[Lineage]) -> Option<&String> {
+        let (new, continued) = (&self.new[at], self.continued(at));
+        let lacking = || omitted.iter().chain(self.old.iter().filter(|old| old.is_incomplete));
+        let has_passed = |name: &String| {
+            let holders = Vec::from_iter(self.old.iter().filter(|old| old.stands_for.contains(name)));
+            continued
+                .is_none_or(|old| !old.is_renamed && !holders.is_empty() && !holders.iter().any(|it| it.equals(old)))
+        };
+        let is_lacking = |name: &String| lacking().any(|it| it.op == "unique" && it.name == *name);
+        new.stands_for
+            .iter()
+            .find(|name| !new.is_early_copy && **name != new.name && is_lacking(name) && has_passed(name))
+    }
+
     /// Returns the reason why the new operator at position `at` needs elements that were never stored for it.
     pub fn missing_history(&self, at: usize, omitted: &[Lineage]) -> Option<String> {
         let new = Some(&self.new[at]).filter(|new| !new.is_removable)?;
-        match self.continued(at) {
+        let own = match self.continued(at) {
             Some(old) => (old.is_incomplete && !old.is_renamed).then(|| {
                 format!(
                     "it started empty in an earlier migration, when no result depended on it, so it lacks older elements: \
@@ -322,7 +337,16 @@ impl<'a> Pairs<'a> {
                     new.name
                 )
             }),
-        }
+        };
+        own.or_else(|| {
+            let name = self.inherited(at, omitted)?;
+            let flag = self.continued(at).map_or("--drop ".into(), |old| format!("--rename {}=", old.name));
+            Some(format!(
+                "`{name}` has relied on another state to remove its duplicates, so it could emit old elements again: \
+                 accept that with `{flag}{}`",
+                new.name
+            ))
+        })
     }
 
     /// Returns the reason why the new operator at position `at` could get a wrong state from another plan or version.

@@ -89,7 +89,7 @@ fn processes(program: &Program, label: impl Fn(OperatorId) -> String) -> Vec<Pro
             Op::Unique => {
                 plan.clock(*id).is_none() && plan.scope(*id).is_none() && plan.program.operator(*id).name.is_some()
             }
-            op => matches!(op, Op::Join { .. }) && plan.clock(*id).is_none(),
+            op => matches!(op, Op::Join { .. } | Op::Quorum { .. }) && plan.clock(*id).is_none(),
         };
         let states = own.filter(is_saved).map(state);
         Process { lineages: Some(lineages), states: states.collect() }
@@ -278,6 +278,24 @@ fn an_omitted_state_does_not_start_empty_after_an_edit() {
             Err(why) => why.contains("--drop"),
         };
         Some(if is_right && extended.is_ok() { Ok(()) } else { Err(format!("{edited:?}, {extended:?}\n{plan}")) })
+    });
+}
+
+/// A plan removes `once`, which then has no record of its elements. An edit that puts it behind another state must be refused.
+#[test]
+fn a_removed_unique_stays_behind_the_state_that_has_its_elements() {
+    for_each_seed(40, |random, _| {
+        let state = [".unique()", ".broadcast(n).send(a).quorum(|x| *x, 2)"][random.choose(2)];
+        let both = format!("let own: (u64, u64) = x{state}; let other: (u64, u64) = y{state};");
+        let added = format!("let new: (u64, u64) = z{state}; let once = new");
+        let [source, edited] = ["let once = own", ["let once = other", &added][random.choose(2)]]
+            .map(|once| program(&format!("{both} {once}.unique(); let all = own.union(other).union(once);")));
+        let plan = Some(Plans::of(&source).draw(random)?.program).filter(|it| it.docs.concat().contains("once at"))?;
+        let edited = if random.choose(2) == 0 { Plans::of(&edited).draw(random)?.program } else { edited };
+        let states = |program: &Program| processes(program, |_| "old".into());
+        let [same, changed] = [&source, &edited].map(|new| migrated(states(&plan), states(new)));
+        let is_right = same.is_ok() && changed.as_ref().is_err_and(|why| why.contains("`once`"));
+        Some(if is_right { Ok(()) } else { Err(format!("{same:?}, {changed:?}\n{plan}\n{edited}")) })
     });
 }
 
