@@ -1,9 +1,9 @@
 //! Programs that send, join or keep more than they read, and plans that do not.
 
 use crate::sequences::{plan, program};
-use crate::support::plan::gain;
+use crate::support::plan::{Ask, gain};
 use suki_ir::{Kind, Op, OperatorId};
-use suki_optimizer::Outcome;
+use suki_optimizer::{Outcome, optimize};
 
 /// How often a rule is used.
 fn uses(outcome: &Outcome, rule: &str) -> usize {
@@ -68,6 +68,14 @@ fn duplicates_are_removed_once_before_sending() {
     for rule in ["unique-early", "unique-elimination"] {
         assert!(uses(&outcome, rule) > 0, "{rule}\n{}", outcome.plan);
     }
+}
+
+/// A later version may need the elements that a redundant `unique` has seen.
+#[test]
+fn durable_plans_remove_no_unique() {
+    let (ask, source) = (Ask::machines(2), crate::support::read(&program("echoes")).0);
+    let outcome = optimize(&source, &Default::default(), &ask.target().durable(), &ask.goal()).unwrap();
+    assert_eq!(uses(&outcome, "unique-elimination"), 0, "{}", outcome.plan);
 }
 
 /// Each member sends an item once, and a price that is higher than all it has sent.

@@ -28,7 +28,7 @@ pub use rule::{Apply, Rule, Strength};
 enum Property {
     /// The rule may add closures. Partitioning keys do not count, because they only select fields.
     InventsClosures,
-    /// The rule changes which elements or pairs a join stores, so a migration cannot give them to another plan.
+    /// The rule changes what a join stores, or removes a state, so a migration lacks elements that another plan or version needs.
     PinsState,
     /// Results wait for a message that the quarantine of a durable process could skip.
     AwaitsConfirmation,
@@ -55,7 +55,7 @@ table! {
     algebra::filter_before_map [InventsClosures],
     algebra::reorder_joins [InventsClosures, PinsState],
     algebra::stateless_before_union,
-    algebra::unique_elimination,
+    algebra::unique_elimination [PinsState],
     algebra::unique_early,
     algebra::combine_early [InventsClosures],
     algebra::map_across_batch,
