@@ -19,6 +19,9 @@ pub(super) const SECTION: &str = "the lineage of states, version 1";
 /// on them. It is absent if there are none.
 pub(crate) const INCOMPLETE: &str = "incomplete states, version 1";
 
+/// The suffix with which that section also lists the *diverged* states: those that an edit has made equal to one with another history.
+const DIVERGED: &str = " (diverged)";
+
 /// Returns the names of the [`INCOMPLETE`] states in a snapshot.
 pub(crate) fn incomplete_states(file: &mut Saved) -> Result<Vec<String>, KeepError> {
     if file.find(|title| title.name == INCOMPLETE).is_some() { file.value(INCOMPLETE) } else { Ok(Vec::new()) }
@@ -57,6 +60,9 @@ pub(super) struct Lineage {
     /// Whether its snapshot lists it as [`INCOMPLETE`].
     #[serde(skip)]
     is_incomplete: bool,
+    /// Whether its snapshot lists it as [`DIVERGED`].
+    #[serde(skip)]
+    is_diverged: bool,
     /// Whether the name is one of `sums`, `sums_2` and so on, as the uses of a flow in one statement are numbered.
     #[serde(skip)]
     is_numbered: bool,
@@ -139,8 +145,10 @@ impl Lineage {
                 let SectionHeader { name, location, op, meaning, entry, .. } = section.title.clone();
                 let original = file.original_name(&name);
                 let found = listed.iter().find(|it| it.name == original.unwrap_or(&name));
-                let found =
+                let mut found =
                     found.cloned().unwrap_or_else(|| Self { is_unnamed: is_generated(&name, &op), ..Self::default() });
+                found.is_diverged = incomplete.contains(&format!("{}{DIVERGED}", found.name));
+                found.has_twin |= found.is_diverged && (found.is_unnamed || found.is_numbered);
                 let (is_renamed, is_incomplete, entries) =
                     (original.is_some(), incomplete.contains(&found.name), section.entries);
                 all.push(Self { name, location, op, meaning, entry, entries, is_renamed, is_incomplete, ..found });
@@ -177,7 +185,8 @@ impl Lineage {
 
     /// Returns whether two operators of one list always have the same state, so that a plan may have one in place of both.
     fn has_state_of(&self, other: &Self) -> bool {
-        self.equals(other) && self.instance == other.instance
+        let has_diverged = (self.is_diverged || other.is_diverged) && self.name != other.name;
+        self.equals(other) && self.instance == other.instance && !has_diverged
     }
 
     /// Returns whether both have the same semantic hash, and are not known to have different sources.
@@ -297,11 +306,32 @@ impl<'a> Pairs<'a> {
         self.found[at].map(|old| &self.old[old])
     }
 
-    /// Lists the new operators that are [`INCOMPLETE`] after the migration.
+    /// Lists the new operators that are [`INCOMPLETE`] or [`DIVERGED`] after the migration.
     pub fn incomplete(&self) -> Vec<String> {
         let is_incomplete =
             |at: &usize| self.new[*at].is_removable && self.continued(*at).is_none_or(|old| old.is_incomplete);
-        (0..self.new.len()).filter(is_incomplete).map(|at| self.new[at].name.clone()).collect()
+        let diverged = (0..self.new.len()).filter(|at| self.diverges(*at));
+        let diverged = diverged.map(|at| format!("{}{DIVERGED}", self.new[at].name));
+        (0..self.new.len()).filter(is_incomplete).map(|at| self.new[at].name.clone()).chain(diverged).collect()
+    }
+
+    /// Returns whether a plan could merge the new operator at position `at` with one that continues another state.
+    fn diverges(&self, at: usize) -> bool {
+        let history = |at: usize| self.continued(at).filter(|_| !self.is_dropped(at));
+        let mut equal = (0..self.new.len()).filter(|other| self.new[*other].has_state_of(&self.new[at]));
+        equal.any(|other| match (history(at), history(other)) {
+            (Some(one), Some(other)) if one.hashes.is_none() => one.meaning != other.meaning,
+            (Some(one), Some(other)) => !one.has_state_of(other),
+            (one, other) => one.is_some() != other.is_some(),
+        })
+    }
+
+    /// Returns the name of a state with another history that replaces `old`, because the new plan merges their operators.
+    pub fn replacement(&self, old: &Lineage) -> Option<&str> {
+        let at = self.new.iter().position(|new| new.op == old.op && new.stands_for.contains(&old.name))?;
+        let is_kept = self.found.iter().flatten().any(|other| self.old[*other].has_state_of(old));
+        let other = self.continued(at)?;
+        (!is_kept && !old.is_removable && old.entries + other.entries > 0).then_some(other.name.as_str())
     }
 
     /// Returns a `unique` without a complete state of its own, whose work passes from another operator to the new one at position `at`.
@@ -439,10 +469,14 @@ impl<'a> Pairs<'a> {
         })
     }
 
-    /// Lists the old operators whose entries are lost, although an operator with the same semantic hash is continued.
+    /// Lists the old operators whose entries are lost, although an operator with the same semantic hash is continued, and the empty
+    /// ones that have a [replacement](Self::replacement).
     pub fn hidden_losses(&self) -> impl Iterator<Item = &Lineage> {
         let continued = || self.found.iter().flatten().map(|old| &self.old[*old]);
-        self.old.iter().filter(|old| old.entries > 0 && old.hashes.is_some()).filter(move |old| {
+        self.old.iter().filter(|old| old.hashes.is_some()).filter(move |old| {
+            if old.entries == 0 {
+                return self.replacement(old).is_some();
+            }
             continued().any(|other| other.has_kind_of(old) && other.meaning == old.meaning)
                 && !continued().any(|other| other.has_state_of(old))
         })

@@ -106,10 +106,17 @@ impl Loading {
                 None => taken.outcome = outcome(taken.before.as_ref(), taken.stream.meaning),
             }
         }
-        for title in pairs.hidden_losses().filter_map(|old| titles.iter().find(|it| old.describes(it))) {
+        for old in pairs.hidden_losses() {
+            let Some(title) = titles.iter().find(|it| old.describes(it)) else { continue };
             if !self.dropped.contains(&title.name) {
-                let why =
-                    format!("the new program does not have this stream: `--drop {}` discards its state", title.name);
+                let name = &title.name;
+                let why = match pairs.replacement(old) {
+                    Some(other) => format!(
+                        "this plan merges it with `{other}`, which has another history: `--plan source` keeps both, and \
+                         `--drop {name}` replaces its state by that of `{other}`"
+                    ),
+                    None => format!("the new program does not have this stream: `--drop {name}` discards its state"),
+                };
                 let (stream, outcome) = (title.clone(), Outcome::Refused);
                 self.taken.push(StateMigration { stream, before: None, outcome, why, entries: 0, has_conflicts: true });
             }

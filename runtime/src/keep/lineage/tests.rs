@@ -24,6 +24,7 @@ fn keep(operators: &[Operator], labels: &mut [char], mut parts: Parts<'_>) {
         json!({
             "name": name, "location": "server", "op": "unique", "meaning": 1, "is_unnamed": true, "hashes": hashes,
             "is_early_copy": *name == "early", "is_removable": *input == REDUNDANT, "is_omitted": *input == OMITTED,
+            "stands_for": Vec::from_iter((*name == "holder").then_some("merged")),
         })
     };
     parts.lineages(&json!(Vec::from_iter(operators.iter().map(describe))).to_string()).expect("it is a list");
@@ -145,4 +146,35 @@ fn a_redundant_state_that_started_empty_stays_incomplete() {
     }
     assert!(loaded(snapshot, &needed).misfit().is_some_and(|why| why.contains("`--rename seen=seen`")));
     assert_eq!(migrated(&redundant, &needed, ""), "r");
+}
+
+/// Two equal operators. A plan that merges them has only the first.
+const EQUAL: &[Operator] = &[("holder", 'x'), ("merged", 'x')];
+
+#[test]
+fn an_added_state_gets_a_copy_of_an_equal_one() {
+    assert_eq!(migrated(&EQUAL[..1], EQUAL, ""), "xx");
+    assert_eq!(restarted(&EQUAL[..1], EQUAL, 2), "xx");
+}
+
+#[test]
+fn equal_states_are_merged_only_if_they_have_the_same_history() {
+    let refusal = |earlier_input: char| {
+        let mut snapshot = saved(&[EQUAL[0], ("merged", earlier_input)]);
+        for _ in 0..2 {
+            let loading = loaded(snapshot, EQUAL);
+            assert_eq!(loading.misfit(), None);
+            snapshot = saved_with(EQUAL, &loading.incomplete.expect("it has followed the lineages"));
+        }
+        loaded(snapshot, &EQUAL[..1]).misfit()
+    };
+    assert_eq!(refusal('x'), None);
+    assert!(refusal('y').is_some_and(|why| why.contains("merges it with `holder`")));
+}
+
+#[test]
+fn an_empty_state_is_not_merged_with_one_that_has_another_history() {
+    let mut snapshot = saved(&[EQUAL[0], ("merged", 'y')]);
+    snapshot.sections.iter_mut().filter(|it| it.title.name == "merged").for_each(|it| it.entries = 0);
+    assert!(loaded(snapshot, &EQUAL[..1]).misfit().is_some_and(|why| why.contains("merges it with `holder`")));
 }
