@@ -78,6 +78,14 @@ fn durable_plans_remove_no_unique() {
     assert_eq!(uses(&outcome, "unique-elimination"), 0, "{}", outcome.plan);
 }
 
+/// After an edit, the state at a sender could withhold elements that the receiver has never had.
+#[test]
+fn durable_plans_do_not_combine_early() {
+    let (ask, source) = (Ask::machines(5), crate::support::read(&program("bids")).0);
+    let outcome = optimize(&source, &Default::default(), &ask.target().durable(), &ask.goal()).unwrap();
+    assert_eq!(uses(&outcome, "combine-early"), 0, "{}", outcome.plan);
+}
+
 /// Each member sends an item once, and a price that is higher than all it has sent.
 #[test]
 fn members_combine_what_they_send() {

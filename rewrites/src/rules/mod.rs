@@ -28,7 +28,8 @@ pub use rule::{Apply, Rule, Strength};
 enum Property {
     /// The rule may add closures. Partitioning keys do not count, because they only select fields.
     InventsClosures,
-    /// The rule changes what a join stores, or removes a state, so a migration lacks elements that another plan or version needs.
+    /// The rule changes what a join stores, removes a state, or makes one depend on another, so a migration lacks elements that
+    /// another plan or version needs.
     PinsState,
     /// Results wait for a message that the quarantine of a durable process could skip.
     AwaitsConfirmation,
@@ -57,7 +58,7 @@ table! {
     algebra::stateless_before_union,
     algebra::unique_elimination [PinsState],
     algebra::unique_early,
-    algebra::combine_early [InventsClosures],
+    algebra::combine_early [InventsClosures, PinsState],
     algebra::map_across_batch,
     algebra::filter_across_batch,
     algebra::stateless_across_all_ticks,
