@@ -260,7 +260,7 @@ impl<'a> Parts<'a> {
                 // Only these operators copy one side of their state. Any other copy is whole, and is read from the first partition.
                 let has_sides = ["join", "cross_product"].contains(&title.op.as_str());
                 let own = own.filter(|_| has_sides || title.copied.is_none());
-                let mut duplicates = merge::Duplicates::default();
+                let (mut duplicates, mut has_surplus) = (merge::Duplicates::default(), false);
                 from.each(&title, false, &mut |entry: T::Entry, repeated| {
                     let Some(entry) = T::without(entry, repeated).filter(|_| has_sides || repeated.is_none()) else {
                         return true;
@@ -276,11 +276,15 @@ impl<'a> Parts<'a> {
                         if is_checked && let Some(key) = table.duplicate(&entry) {
                             duplicates.add(key);
                         }
+                        has_surplus |= T::has_surplus(&entry);
                         table.add(entry);
                     }
                     true
                 })?;
                 from.refuse_merge(&title, duplicates.conflict("").as_slice());
+                if has_surplus {
+                    from.refuse_surplus(&title);
+                }
             }
             Mode::LoadFirst(_) => return Err(KeepError::new(NAMELESS)),
         }

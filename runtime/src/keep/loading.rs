@@ -260,6 +260,19 @@ impl Loading {
         }
     }
 
+    /// Refuses a join that now frees its pairs, because several saved elements wait for the same key.
+    pub(super) fn refuse_surplus(&mut self, title: &SectionHeader) {
+        let found = self.taken.iter_mut().find(|taken| is_of(title, &taken.stream));
+        if let Some(taken) = found.filter(|taken| taken.outcome != Outcome::Refused) {
+            (taken.outcome, taken.has_conflicts) = (Outcome::Refused, true);
+            taken.why = format!(
+                "its keys are now unique, but several stored elements wait for the same key: run the old version until \
+                 they have matched, or start it empty with `--drop {}`",
+                title.name
+            );
+        }
+    }
+
     /// Refuses a state if its parts have `conflicts`.
     pub fn refuse_merge(&mut self, title: &SectionHeader, conflicts: &[String]) {
         let found = self.taken.iter_mut().find(|taken| is_of(title, &taken.stream));

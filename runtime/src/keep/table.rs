@@ -49,6 +49,12 @@ pub trait Table {
         None
     }
 
+    /// Returns whether `entry` has more waiting elements of a join than this table can hold for one key.
+    #[doc(hidden)]
+    fn has_surplus(_entry: &Self::Entry) -> bool {
+        false
+    }
+
     /// An entry of a join without the elements of one `side`, 0 for the left one; none if nothing remains.
     fn without(entry: Self::Entry, _side: Option<u8>) -> Option<Self::Entry> {
         Some(entry)

@@ -130,6 +130,10 @@ impl<K: Name, L: Data, R: Data> Table for UniqueJoin<K, L, R> {
         }
     }
 
+    fn has_surplus((_, lefts, rights): &Self::Entry) -> bool {
+        matches!((lefts.len(), rights.len()), (2.., 0) | (0, 2..))
+    }
+
     fn without(entry: Self::Entry, side: Option<u8>) -> Option<Self::Entry> {
         without(entry, side)
     }

@@ -353,3 +353,27 @@ fn a_queue_of_long_arrays_is_saved_and_restored() {
     keep(&mut Parts::load(&mut Loading::own(opened(&path))), &mut restored);
     assert_eq!((&queue, &restored), (&messages, &messages));
 }
+
+#[test]
+fn a_join_that_begins_to_free_its_pairs_loses_no_waiting_element() {
+    static PAIRS: Stream = described("pairs", "join", "", "");
+    let refusal = |lefts: u8, rights: u8| {
+        let mut old = Join::<u64, u8, u8>::new();
+        (0..lefts).for_each(|left| old.left(1, left));
+        (0..rights).for_each(|right| old.right(1, right));
+        let mut writer = Writer::in_memory();
+        let mut parts = Parts::save(&mut writer);
+        parts.of(&PAIRS);
+        parts.rows("", &mut old, &|_| Share::All).expect("it is written to memory");
+        let saved = Saved::of(std::io::Cursor::new(writer.into_bytes())).expect("it is a snapshot");
+        let mut loading = Loading::take_over(vec![saved], 0, &[&PAIRS]);
+        let mut parts = Parts::load(&mut loading);
+        parts.of(&PAIRS);
+        parts.rows("", &mut UniqueJoin::<u64, u8, u8>::new(), &|_| Share::All).expect("the types fit");
+        loading.misfit()
+    };
+    assert_eq!([refusal(1, 0), refusal(1, 1)], [None, None]);
+    for why in [refusal(2, 0), refusal(0, 2)] {
+        assert!(why.is_some_and(|why| why.contains("`--drop pairs`")));
+    }
+}
