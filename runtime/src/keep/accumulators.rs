@@ -123,10 +123,17 @@ impl LastIds {
     }
 }
 
-/// Merges two partial values of the type `ty`.
+/// Merges two partial values that were saved with the type `ty`. The new version may have read them as another type.
 fn merged(merge: &str, ty: &str, one: Value, other: Value) -> Option<Value> {
     let unused_bits = 128_u32.checked_sub(ty.get(1..)?.parse().unwrap_or(64))?;
     Some(match (merge, one, other) {
+        // A sum wraps like its saved type.
+        ("sum", Value::Signed(a), Value::Signed(b)) if ty.starts_with('u') => {
+            Value::Signed(i128::try_from(a.wrapping_add(b).cast_unsigned() << unused_bits >> unused_bits).ok()?)
+        }
+        ("sum", Value::Unsigned(a), Value::Unsigned(b)) if ty.starts_with('i') => {
+            Value::Unsigned(u128::try_from(a.wrapping_add(b).cast_signed() << unused_bits >> unused_bits).ok()?)
+        }
         ("sum", Value::Unsigned(a), Value::Unsigned(b)) => {
             Value::Unsigned(a.wrapping_add(b) << unused_bits >> unused_bits)
         }
@@ -191,6 +198,16 @@ mod tests {
     fn partial_values_are_merged_even_if_they_are_equal() {
         assert_eq!(migrated(&[(5, 3), (5, -4), (5, 2)], [BOTH, &[]], 0), Ok((15, 3)));
         assert_eq!(migrated(&[(u8::MAX, 0), (3, 0)], [BOTH, &[]], 1), Ok((2, 0)));
+    }
+
+    #[test]
+    fn a_sum_keeps_its_value_when_its_signedness_changes() {
+        let was_unsigned: &[[&str; 3]] = &[["1", "sum", "u8"]];
+        assert_eq!(migrated(&[(0, 100), (0, 100)], [was_unsigned, &[]], 0), Ok((0, 200)));
+        assert_eq!(migrated(&[(0, 255), (0, 201)], [was_unsigned, &[]], 0), Ok((0, 200)));
+        let was_signed: &[[&str; 3]] = &[["0", "sum", "i8"]];
+        assert_eq!(migrated(&[(100, 0), (27, 0)], [was_signed, &[]], 0), Ok((127, 0)));
+        assert!(migrated(&[(100, 0), (28, 0)], [was_signed, &[]], 0).is_err_and(|why| why.contains("a part of `0`")));
     }
 
     #[test]
