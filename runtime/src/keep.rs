@@ -23,6 +23,8 @@ pub(crate) mod loading;
 mod merge;
 mod omission;
 #[cfg(feature = "durable")]
+mod restart;
+#[cfg(feature = "durable")]
 mod table;
 
 pub use crate::stored::{KeepError, SectionHeader, Stream};
@@ -42,7 +44,7 @@ use serde::de::DeserializeOwned;
 #[cfg(feature = "durable")]
 pub use table::{Entries, Share, Table};
 #[cfg(feature = "durable")]
-use {first_form::FirstReader, loading::Loading, sections::Writer, std::collections::BTreeSet};
+use {first_form::FirstReader, loading::Loading, sections::Writer};
 
 /// The name of the section that [`Parts::clients`] writes.
 pub(crate) const CLIENTS_FORM: &str = "what clients depend on";
@@ -260,11 +262,13 @@ impl<'a> Parts<'a> {
                 // Only these operators copy one side of their state. Any other copy is whole, and is read from the first partition.
                 let has_sides = ["join", "cross_product"].contains(&title.op.as_str());
                 let own = own.filter(|_| has_sides || title.copied.is_none());
-                let (mut duplicates, mut has_surplus) = (merge::Duplicates::default(), false);
+                let restarted = from.restarted.filter(|_| title.copied.is_none() && title.op != "window");
+                let (mut duplicates, mut has_surplus, mut has_foreign) = (merge::Duplicates::default(), false, false);
                 from.each(&title, false, &mut |entry: T::Entry, repeated| {
                     let Some(entry) = T::without(entry, repeated).filter(|_| has_sides || repeated.is_none()) else {
                         return true;
                     };
+                    has_foreign |= restarted.is_some_and(|own| restart::is_foreign(share(T::key(&entry)), own));
                     let own = match own.map(|own| (own, share(T::key(&entry)))) {
                         Some((own, Share::Part(part))) if part != own => {
                             title.copied.and_then(|side| T::without(entry, Some(1 - side)))
@@ -284,6 +288,8 @@ impl<'a> Parts<'a> {
                 from.refuse_merge(&title, duplicates.conflict("").as_slice());
                 if has_surplus {
                     from.refuse_surplus(&title);
+                } else if has_foreign {
+                    from.refuse_state(&title, restart::REDIVIDED.into());
                 }
             }
             Mode::LoadFirst(_) => return Err(KeepError::new(NAMELESS)),
@@ -307,20 +313,13 @@ impl<'a> Parts<'a> {
         let (partitioned, declared) = (self.partitioned.take(), std::mem::take(&mut self.accumulators));
         let may_unite = !std::mem::take(&mut self.requires_equal_copies);
         if !self.is_migration() {
-            if let (Mode::Load(from), Some(title)) = (&mut self.mode, self.stream.map(SectionHeader::from))
-                && from.is_take_over()
-                && !from.is_same_plan
-                && from.is_saved(&title)
-                && BTreeSet::from_iter(from.accumulators(&title)?) != BTreeSet::from_iter(declared)
-            {
-                from.refuse_state(&title, "its partitions now accumulate other numbers: run `suki-opt upgrade`".into());
-            }
-            return self.part(name, state);
+            return self.own_tables(name, state, take, partitioned, declared);
         }
         let title = self.title(name);
         let Mode::Load(from) = &mut self.mode else { return Ok(()) };
         let (own, mut merge) = (from.part, merge::Merge::new(state, from.was_split(&title), partitioned.clone()));
-        let (mut audit, mut totals) = (audit::Audit::new(state), accumulators::Totals::new(from.accumulators(&title)?));
+        let (mut audit, mut totals) =
+            (audit::Audit::new(state), accumulators::Totals::new(from.list(&title, accumulators::section)?));
         let mut ids = accumulators::LastIds::default();
         from.each_state(&title, from.initial(&title, state)?, &mut |saved: T| {
             audit.add(&saved);

@@ -99,6 +99,8 @@ pub fn load(path: &Path, node: &mut dyn Node, net: &mut Net) -> Result<(Head, bo
                 Loading::own(saved)
             };
             loading.is_same_plan = head.plan() == net.cx.plan.hash;
+            let is_partitioned = net.cx.plan.processes[usize::from(net.cx.me.process)].parts > 1;
+            loading.restarted = (is_partitioned && !loading.is_same_plan).then_some(net.cx.me.part);
             node.keep(&mut Parts::load(&mut loading))?;
             net.incomplete_states = loading.incomplete.take().unwrap_or(incomplete);
             if let Some(why) = loading.refused().or_else(|| old_log.has_calls().then(|| OLD_CALLS.into())) {

@@ -98,7 +98,7 @@ pub(super) fn encoded(value: &impl Serialize) -> Result<Verbatim, Error> {
     msgpack::encode(value, &mut bytes).map(|()| Verbatim(bytes))
 }
 
-fn decoded<T: DeserializeOwned>(value: &Verbatim) -> Result<T, Error> {
+pub(super) fn decoded<T: DeserializeOwned>(value: &Verbatim) -> Result<T, Error> {
     msgpack::decode(&mut Input::new(&mut &value.0[..]))
 }
 

@@ -1,7 +1,6 @@
 //! Where the parts of a state come from: the snapshot of the same process, or those of another version of the program, or of
 //! another plan.
 
-use crate::keep::accumulators::{self, Accumulator};
 use crate::keep::handlers::{self, PartKey};
 use crate::keep::lineage::{Lineage, Pairs};
 use crate::keep::sections::Saved;
@@ -23,6 +22,8 @@ pub struct Loading {
     is_take_over: bool,
     /// Whether the same plan has written the snapshot. It then has the same accumulators, even if it does not list them.
     pub is_same_plan: bool,
+    /// The partition that restarts with an edited program, if its location has several.
+    pub(crate) restarted: Option<u32>,
     /// What it takes over.
     taken: Vec<StateMigration>,
     /// The names of the states that may be discarded.
@@ -44,6 +45,7 @@ impl Loading {
             part: None,
             is_take_over: false,
             is_same_plan: true,
+            restarted: None,
             taken: Vec::new(),
             dropped: Vec::new(),
             clients_form: None,
@@ -77,6 +79,7 @@ impl Loading {
             part: Some(part),
             is_take_over: true,
             is_same_plan: false,
+            restarted: None,
             taken,
             dropped: Vec::new(),
             clients_form: None,
@@ -243,11 +246,15 @@ impl Loading {
             && self.files.iter().any(|file| file.find(|title| !title.is_stream() && title.name == GUARDED).is_none())
     }
 
-    /// Lists the accumulators of the saved state that `title` continues.
-    pub(super) fn accumulators(&mut self, title: &SectionHeader) -> Result<Vec<Accumulator>, KeepError> {
+    /// Reads a list about the saved state that `title` continues. `section` derives its name from that of the stream.
+    pub(super) fn list<T: DeserializeOwned>(
+        &mut self,
+        title: &SectionHeader,
+        section: fn(&str) -> String,
+    ) -> Result<Vec<T>, KeepError> {
         let old = self.taken(title).filter(|_| self.is_saved(title)).and_then(|taken| taken.before.as_ref());
         let Some(SectionHeader { name, .. }) = old else { return Ok(Vec::new()) };
-        let name = accumulators::section(self.files.iter().find_map(|file| file.original_name(name)).unwrap_or(name));
+        let name = section(self.files.iter().find_map(|file| file.original_name(name)).unwrap_or(name));
         let file = self.files.iter_mut().find(|file| file.find(|it| !it.is_stream() && it.name == name).is_some());
         file.map_or(Ok(Vec::new()), |file| file.value(&name))
     }
