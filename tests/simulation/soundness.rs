@@ -53,7 +53,7 @@ fn explain_names_the_expression_outside_the_subset() {
     for (program, expected) in [
         (
             "counter_helper",
-            "`scan` in `ids`: `next` may change a value that all keys share\n    help: if it counts IDs",
+            "`scan` in `ids`: `next` may change a value that all keys share\n    help: partitions can change only values",
         ),
         ("cfg_let", "`#[cfg]` may change which code is compiled"),
         ("const_generic", "`fn window` is generic"),
