@@ -16,7 +16,7 @@ pub(super) const REDIVIDED: &str =
 
 /// Returns the name of the section that lists the partitioned tables of a stream whose other tables are copied.
 fn section(stream: &str) -> String {
-    format!("the partitioned tables of {stream}")
+    format!("the partitioned tables of {stream}, version 1")
 }
 
 /// Returns whether an entry belongs to another partition than the `restarted` one.
