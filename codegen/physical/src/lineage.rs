@@ -88,9 +88,11 @@ impl<'a> Written<'a> {
         let input = |it: &OperatorId| program.operator(*it).inputs[0];
         let path = std::iter::successors(Some(input(&id)), |it| passes(it).then(|| input(it)));
         let path = Vec::from_iter(path.take(program.operators.len()));
-        let is_mapped = path.iter().any(|it| matches!(op(it), Op::Map(_) | Op::FilterMap(_) | Op::FlatMap(_)));
+        let keeps_distinct =
+            |it: &OperatorId| op(it).kind() != Kind::Stateless || matches!(op(it), Op::Filter(_) | Op::Unordered);
+        let follows_unique = path.iter().all(keeps_distinct) && path.last().is_some_and(|it| *op(it) == Op::Unique);
         // A plan may have removed such an operator, which then starts empty without harm.
-        if self.is_redundant(id) || !is_mapped && path.last().is_some_and(|it| *op(it) == Op::Unique) {
+        if self.is_redundant(id) || follows_unique {
             return None;
         }
         let sender = |it: OperatorId| program.location(program.family(self.streams[input(&it).index()].at));
