@@ -54,7 +54,8 @@ pub(crate) fn merge_scopes(
     let (mut former, wanted) = (scopes(of_clients(deployment, present)?), scopes(of_clients(deployment, objects)?));
     former.retain(|scope| !wanted.contains(scope));
     let is_renewed = |it: &Value| is_issued(it) && scopes(it).iter().any(|scope| wanted.contains(scope));
-    if former.is_empty() || (!always && objects.iter().filter_map(|it| find(present, it)).all(is_renewed)) {
+    let certificates = objects.iter().filter(|object| object["kind"] == "Certificate");
+    if former.is_empty() || (!always && certificates.filter_map(|it| find(present, it)).all(is_renewed)) {
         return None;
     }
     for uris in objects.iter_mut().filter_map(|object| object.pointer_mut("/spec/uris")?.as_array_mut()) {
