@@ -63,8 +63,7 @@ impl Fragments {
             let (tokens, end) = (cursor.tokens(), range.start + shape.spaces.len());
             cursor.advance_to(end);
             let text = with_spaces(tokens, range.start, &shape.spaces);
-            #[cfg(test)]
-            assert_eq!(text, canonical(tokens, range.start..end));
+            debug_assert_eq!(text, canonical(tokens, range.start..end));
             return Ok(Quoted::from_canonical(text, tokens.span(range.start).to(tokens.span(end - 1))));
         }
         let (quoted, parameters) = closure(cursor, parameters)?;

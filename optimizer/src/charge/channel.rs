@@ -52,7 +52,7 @@ pub(crate) fn state_packed_sizes(decoded: &mut Decoded, volumes: &Volumes) {
         let stream = decoded.streams[id.index()].filter(|_| is_packed);
         if let (Some(stream), [channel]) = (stream, &decoded.program.operator(id).inputs.clone()[..]) {
             let channel = &mut decoded.program.operators[channel.index()];
-            assert_eq!(channel.op.kind(), Kind::Move);
+            debug_assert_eq!(channel.op.kind(), Kind::Move);
             channel.facts.push(Fact::Bytes(volumes.get(stream).bytes.ceil() as u64));
         }
     }
