@@ -2,7 +2,7 @@
 //!
 //! Up to 0.1.4, generated code never saved a state with a hash table that the program iterates over. In 0.1.5, the snapshots of a plan
 //! with locks may not list its accumulators, and no snapshot has the lineage that distinguishes the uses of a flow.
-//! The same plan, built by this release, replays the logs and saves all of that.
+//! A build of that plan by this release replays the logs and saves all of that.
 
 use super::build::Profile;
 use crate::cmd::compile::Building;

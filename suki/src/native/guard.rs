@@ -18,7 +18,7 @@ use suki_runtime::value::{Shown, Value};
 /// Computes the part of a key.
 struct Owner {
     picks: Picks,
-    /// The same fields, resolved for the type of the keys.
+    /// The fields of `picks`, resolved for the type of the keys.
     resolved: OnceCell<Option<Picks>>,
     parts: Partitions,
 }
