@@ -141,17 +141,18 @@ mod tests {
     /// Returns the second generation of a Certificate, of which the generation `issued` is in its secret.
     fn certificate(name: &str, uris: &[&str], issued: u32) -> Value {
         let status = json!({ "conditions": [{ "type": "Ready", "status": "True", "observedGeneration": issued }] });
-        json!({ "metadata": { "name": name, "generation": 2 }, "spec": { "uris": uris }, "status": status })
+        json!({ "kind": "Certificate", "metadata": { "name": name, "generation": 2 }, "spec": { "uris": uris }, "status": status })
     }
 
     #[test]
     fn a_former_scope_remains_until_all_certificates_are_renewed() {
         let check = |client: &[&str], process: &[&str], issued, always, expected: &[&str]| {
             let removed = certificate("kvs-removed-0-0", &[OLD], 2);
-            let present = [certificate("kvs-client", client, 2), certificate("kvs-a-0-0", process, issued), removed];
-            let mut objects = ["kvs-client", "kvs-a-0-0"].map(|name| certificate(name, &[NEW], 0));
+            let budget = json!({ "kind": "PodDisruptionBudget", "metadata": { "name": "kvs" } });
+            let present = [certificate("kvs-client", client, 2), certificate("kvs-a-0-0", process, issued), removed, budget.clone()];
+            let mut objects = [certificate("kvs-client", &[NEW], 0), certificate("kvs-a-0-0", &[NEW], 0), budget];
             merge_scopes(&Deployment::new("kvs", ""), &mut objects, &present, always);
-            assert_eq!(objects.each_ref().map(scopes), [expected; 2], "{present:?}");
+            assert_eq!(objects.each_ref().map(scopes), [expected, expected, &[]], "{present:?}");
         };
         let both = &[NEW, OLD];
         check(&[OLD], &[OLD], 2, false, both);
