@@ -107,3 +107,23 @@ fn rust_plans_avoid_the_fields_of_a_custom_encoding() {
         }
     }
 }
+
+#[test]
+fn planner_and_checker_refuse_a_key_inside_an_unknown_type() {
+    let known = format!(
+        "struct User {{ id: u64 }} {}",
+        program(&keyed("-> u64 { v.user.id }")).replace("user: u64", "user: User")
+    );
+    let import = r#"#[dependency("1")] extern crate other; #[transparent] use other::User;"#;
+    let unknown = known.replace("struct User { id: u64 }", import);
+    assert!(!routed_by(&crate::sequences::planned(&unknown, true)).contains(&"user".into()));
+
+    let (mut outcome, source) = (crate::sequences::planned(&known, true), crate::support::read(&unknown).0);
+    assert_eq!(routed_by(&outcome), ["user"]);
+    outcome.plan.items.clone_from(&source.items);
+    let refusals = suki_verification::check(&source, &outcome.plan, &outcome.certificate).unwrap_err();
+    assert!(
+        refusals.iter().any(|refusal| refusal.to_string().contains("`1.user.id` does not have a valid key type")),
+        "{refusals:?}"
+    );
+}

@@ -23,7 +23,7 @@ pub(crate) fn is_hashable(subset: &Subset, element: &Ty, key: &Key) -> bool {
 /// Returns whether `key` is hashable, and the back end can select its fields.
 fn is_usable(space: &Space<'_>, element: &Ty, key: &Key) -> bool {
     is_hashable(space.lineage.subset(), element, key)
-        && !(space.keeps_closures && space.lineage.enters_custom_encoding(key, element))
+        && (!space.keeps_closures || space.lineage.selects_plain_fields(key, element))
 }
 
 /// Returns a key that distributes a stream: the whole element if it can be hashed, or else its first field that can.

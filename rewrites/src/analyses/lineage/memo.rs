@@ -23,7 +23,7 @@ pub struct Memo {
     pub(crate) vocabulary: Rc<Vocabulary>,
     /// The functions of the program.
     pub(super) functions: Rc<Functions>,
-    /// The structs that [`Memo::enters_custom_encoding`] looks for.
+    /// The structs that [`Memo::selects_plain_fields`] looks for.
     pub(super) encodings: Rc<Encodings>,
     /// The results of [`Memo::is_projection`].
     projections: Known<(Closure, Ty), bool>,
@@ -100,12 +100,13 @@ impl Memo {
     /// Returns whether `key` only selects data or is a block of positions, so that a program in Rust can route by it without compiled code.
     pub(crate) fn is_projection(&self, program: &Program, key: &Key, element: &Ty) -> bool {
         match key {
-            _ if self.enters_custom_encoding(key, element) => false,
-            _ if super::position_of(key).is_some() => true,
-            Key::Closure(key) => self.projections.get(&(key.clone(), element.clone()), || {
-                selects_by_variant(key) && Layouts::of(program).key_by_variant(key, element).is_some()
-            }),
-            other => super::fields(other).is_some(),
+            // `key_by_variant` rejects every element with a type that is unknown, or transparent only by a declaration.
+            Key::Closure(closure) if super::position_of(key).is_none() => {
+                self.projections.get(&(closure.clone(), element.clone()), || {
+                    selects_by_variant(closure) && Layouts::of(program).key_by_variant(closure, element).is_some()
+                })
+            }
+            _ => self.selects_plain_fields(key, element),
         }
     }
 
