@@ -138,6 +138,15 @@ fn find_proof(
     }))
 }
 
+/// The ways in which the options of a stored plan may have differed from those that it shows.
+const VARIATIONS: [fn(&mut Options); 4] = [
+    |options| options.goal.machines_max = None,
+    |options| options.goal.flush = Flush::Each,
+    |options| options.target = options.target.clone().durable(),
+    // A stored plan may route by a field that new plans for Rust avoid. The program itself checks that it can select that field.
+    |options| options.goal.keeps_closures = false,
+];
+
 /// Searches for a certificate like [`find_proof`], at the prices of `options` alone.
 fn find_proof_with(
     source: &Program,
@@ -152,26 +161,20 @@ fn find_proof_with(
             && growing(stored) <= growing(found.program())
     };
     let best = suki_driver::plan(source, options)?;
-    if proves(&best, best.certificate()) {
-        return Ok(Ok(best.certificate().clone()));
+    let others = VARIATIONS.into_iter().filter_map(|vary| {
+        let mut varied = options.clone();
+        vary(&mut varied);
+        let is_new = varied.goal != options.goal || varied.target != options.target;
+        is_new.then(|| suki_driver::plan(source, &varied).ok())?
+    });
+    let mut all = Vec::new();
+    for found in std::iter::once(best).chain(others) {
+        if proves(&found, found.certificate()) {
+            return Ok(Ok(found.certificate().clone()));
+        }
+        all.push(found);
     }
-    let flags: [fn(&mut Options); 3] = [
-        |options| options.goal.machines_max = None,
-        |options| options.goal.flush = Flush::Each,
-        |options| options.target = options.target.clone().durable(),
-    ];
-    // A stored plan may route by a field that new plans for Rust avoid. The program itself checks that it can select that field.
-    let any_key: fn(&mut Options) = |options| options.goal.keeps_closures = false;
-    let others = flags.into_iter().chain(options.goal.keeps_closures.then_some(any_key)).filter_map(|flag| {
-        let mut options = options.clone();
-        flag(&mut options);
-        suki_driver::plan(source, &options).ok()
-    });
-    let mut all: Vec<CheckedPlan> = std::iter::once(best).chain(others).collect();
-    let proof = all.iter().find_map(|found| {
-        let own = proves(found, found.certificate()).then(|| found.certificate().clone());
-        own.or_else(|| certificate::assembled(stored, found, &all).filter(|assembled| proves(found, assembled)))
-    });
+    let proof = all.iter().find_map(|found| certificate::assembled(stored, found, &all).filter(|it| proves(found, it)));
     Ok(proof.ok_or_else(|| Box::new(all.swap_remove(0))))
 }
 
@@ -249,6 +252,25 @@ mod tests {
         assert!(is_kept("", ".exchange(server_helper, |x| x.0.clone())"));
         assert!(is_kept(".exchange(server_helper, |x| x.1.user.clone())", ""));
         assert!(!is_kept(".exchange(server_helper, |x| x.1.note.clone())", ""));
+    }
+
+    #[test]
+    fn a_plan_that_routes_by_a_field_of_a_custom_encoding_is_kept() {
+        let text = r#"#[transparent] struct Visit { user: u64, page: u64 }
+            process server; external clients;
+            let visits = clients.input::<Visit>("visits").send(server).arrival_order();
+            let pages = visits.scan(|| std::collections::BTreeMap::<u64, u64>::new(), #[cost_ns(5000)] |counts, (client, visit), out| {
+                *counts.entry(visit.user).or_insert(0) += 1;
+                out.push((client, visit.page));
+            });
+            clients.output("pages", pages);
+            workload { observe("pages", bag); }"#;
+        let plan = |of: &Program| suki_driver::plan(of, &options_of(of, of).within(4)).unwrap().program().clone();
+        let source = valid(&format!("impl Serialize for Visit {{}} {text}")).unwrap();
+        // Releases up to 0.1.5 planned as if the encoding were derived.
+        let stored = Program { items: source.items.clone(), ..plan(&valid(text).unwrap()) };
+        assert_eq!([split_states(&stored).len(), split_states(&plan(&source)).len()], [1, 0]);
+        assert!(recheck("visits.plan", &source, &stored).is_ok_and(|unproved| unproved.is_none()), "{stored}");
     }
 
     #[test]
