@@ -38,17 +38,34 @@ fn driver(service: &Service, seconds: &str) -> Command {
     driver
 }
 
-/// Has it send requests, each of which must have one right answer. Returns its report.
+/// The state of a service when a load driver starts.
+#[derive(Clone, Copy, PartialEq)]
+enum Store {
+    Empty,
+    Used,
+}
+
+/// Runs the load driver, checks that each request has one right answer, and returns the report.
+///
+/// The driver checks its history against an empty store, so that verdict counts only for [`Store::Empty`]. Its own detection of other
+/// clients does not help here: it counts the idle gateway, and processes that have changed their plan refuse its question.
 #[track_caller]
-fn drive(service: &Service, seconds: &str) -> Value {
-    let driven = run(&mut driver(service, seconds));
+fn drive(service: &Service, seconds: &str, store: Store) -> Value {
+    let mut driver = driver(service, seconds);
+    if store == Store::Empty {
+        // A driver with a fixed identity does not ask about other clients.
+        driver.args(["--identity", "1"]);
+    }
+    let driven = run(&mut driver);
     let report: Value = serde_json::from_str(driven.stdout.lines().last().unwrap_or_default()).unwrap_or_default();
-    assert!(driven.code == 0 && report["replies"].as_u64() > Some(0), "{driven:?}");
+    let rejects_history = report["linearizable"]["verdict"].as_str().is_some_and(|verdict| verdict != "holds");
+    let code = i32::from(store == Store::Used && rejects_history);
+    assert!(driven.code == code && report["replies"].as_u64() > Some(0), "{driven:?}");
     assert_eq!(["lost", "duplicated", "wrong"].map(|count| report[count].as_u64()), [Some(0); 3], "{report}");
     report
 }
 
-/// Changes a service over under load, while one of its processes is killed now and then. Returns the report of the first driver, which
+/// Changes a new service over under load, while one of its processes is killed now and then. Returns the report of the first driver, which
 /// runs for `seconds`, and how many were killed.
 fn change(service: &Service, data: &Path, to: &Path, seconds: &str, dice: &mut Dice) -> (Value, u64) {
     let (report, kills, changed) = std::thread::scope(|scope| {
@@ -65,9 +82,9 @@ fn change(service: &Service, data: &Path, to: &Path, seconds: &str, dice: &mut D
             }
             kills
         });
-        let report = drive(service, seconds);
+        let report = drive(service, seconds, Store::Empty);
         while !changing.is_finished() {
-            drive(service, "1");
+            drive(service, "1", Store::Used);
         }
         (report, killer.join().expect("no panic"), changing.join().expect("no panic"))
     });
@@ -119,7 +136,7 @@ fn a_service_changes_one_family_at_a_time() {
     });
     assert!(data.join("stage").exists(), "the change was interrupted");
     let service = Service::start("families", &source, &data);
-    drive(&service, "0.2");
+    drive(&service, "0.2", Store::Used);
     assert!(!data.join("stage").exists() && !data.join("leader_part-0-1").exists());
     service.end("-INT");
 }
@@ -131,7 +148,9 @@ fn a_long_campaign_of_plan_changes() {
     let chosen = std::env::var("SUKI_PROGRAM").ok();
     let now = SystemTime::now().duration_since(UNIX_EPOCH).expect("it is later than 1970").as_secs();
     let mut dice = dice(now);
-    for (example, machines) in [("paxos", "20"), ("two_pc", "20"), ("primary_backup", "8")] {
+    // The workload of `two_pc` has an invariant instead of a `linearizable` clause.
+    let examples = [("paxos", "20", Some("holds")), ("two_pc", "20", None), ("primary_backup", "8", Some("holds"))];
+    for (example, machines, verdict) in examples {
         if chosen.as_ref().is_some_and(|chosen| chosen != example) {
             continue;
         }
@@ -141,8 +160,8 @@ fn a_long_campaign_of_plan_changes() {
             let data = states("changes");
             let service = Service::start("changes", &plans[number % 2], &data);
             let (report, kills) = change(&service, &data, &plans[1 - number % 2], "20", &mut dice);
-            let verdict = report["linearizable"]["verdict"].as_str().unwrap_or("not checked");
-            println!("{example}: {} answers, {kills} kills, linearizable: {verdict}", report["replies"]);
+            assert_eq!(report["linearizable"]["verdict"].as_str(), verdict, "{report}");
+            println!("{example}: {} answers, {kills} kills", report["replies"]);
             service.end("-INT");
         }
     }
