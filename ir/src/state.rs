@@ -7,6 +7,7 @@ mod initializer;
 mod items;
 mod meaning;
 mod names;
+mod omitted;
 mod plan_file;
 
 pub use annex::{Annex, Guarded, Route};
@@ -16,7 +17,9 @@ pub use initializer::has_pure_initializer;
 pub use initializer::is_pure;
 pub use items::{Items, hash_tokens, items, types_and_constants};
 pub use meaning::{Meanings, key_text, own_meaning, unmoved};
-#[doc(hidden)]
-pub use names::identifier;
 pub use names::{NARROWED_JOIN, names};
+#[doc(hidden)]
+pub use names::{identifier, stem};
+#[doc(hidden)]
+pub use omitted::{OmittedState, Premises, Substitute, is_transport};
 pub use plan_file::{CHECKER_VERSION, Stamp, plan_file, split_plan_file};

@@ -263,12 +263,14 @@ impl<'a> Parts<'a> {
                 let has_sides = ["join", "cross_product"].contains(&title.op.as_str());
                 let own = own.filter(|_| has_sides || title.copied.is_none());
                 let restarted = from.restarted.filter(|_| title.copied.is_none() && title.op != "window");
+                let is_edited = title.is_stream() && title.part.is_empty() && !from.has_same_inputs(&title);
                 let (mut duplicates, mut has_surplus, mut has_foreign) = (merge::Duplicates::default(), false, false);
                 from.each(&title, false, &mut |entry: T::Entry, repeated| {
                     let Some(entry) = T::without(entry, repeated).filter(|_| has_sides || repeated.is_none()) else {
                         return true;
                     };
-                    has_foreign |= restarted.is_some_and(|own| restart::is_foreign(share(T::key(&entry)), own));
+                    has_foreign |=
+                        restarted.is_some_and(|own| restart::may_move(share(T::key(&entry)), own, is_edited));
                     let own = match own.map(|own| (own, share(T::key(&entry)))) {
                         Some((own, Share::Part(part))) if part != own => {
                             title.copied.and_then(|side| T::without(entry, Some(1 - side)))
@@ -280,7 +282,7 @@ impl<'a> Parts<'a> {
                         if is_checked && let Some(key) = table.duplicate(&entry) {
                             duplicates.add(key);
                         }
-                        has_surplus |= T::has_surplus(&entry);
+                        has_surplus |= T::has_surplus(&entry, is_edited);
                         table.add(entry);
                     }
                     true

@@ -15,9 +15,8 @@ use suki_codegen::{Source, compiled_annex};
 use suki_cost_model::Flush;
 use suki_driver::{CheckedPlan, Options, PlanError, Request, permissions};
 use suki_ir::check::keeps_all;
-use suki_ir::state::{Annex, Stamp, is_spread, names, split_plan_file};
+use suki_ir::state::{Annex, OmittedState, Stamp, is_spread, names, split_plan_file};
 use suki_ir::{AffinityKind, Fact, Kind, LocationId, Op, Program, dataflow};
-use suki_rewrites::decode::OMITTED_STATE;
 use suki_rewrites::{Certificate, Layouts};
 use suki_verification::check_with_layouts;
 
@@ -102,7 +101,8 @@ pub fn recheck(name: &str, source: &Program, stored: &Program) -> Result<Option<
 /// # Errors
 /// Returns the checker's objections to the `known` certificate, if it has got that far.
 pub fn proof(source: &Program, stored: &Program, known: Option<Certificate>) -> Result<Certificate, Vec<String>> {
-    let docs = |of: &Program| Vec::from_iter(of.docs.iter().filter(|line| !line.starts_with(OMITTED_STATE)).cloned());
+    let docs =
+        |of: &Program| Vec::from_iter(of.docs.iter().filter(|line| OmittedState::parse(line).is_none()).cloned());
     if (docs(source), &source.items, &source.workload) != (docs(stored), &stored.items, &stored.workload) {
         return Err(Vec::new());
     }

@@ -4,10 +4,11 @@ use crate::history::{Effect, unrolled, unrolled_backwards};
 use crate::meanings::as_written;
 use crate::{PhysicalPlan, State, StateLayout, Storage};
 use serde_json::json;
-use std::cell::OnceCell;
+use std::cell::{LazyCell, OnceCell};
 use suki_ir::check::redundant_uniques;
+use suki_ir::durability::has_state;
 use suki_ir::handler_part::HandlerPart;
-use suki_ir::state::{Items, NARROWED_JOIN};
+use suki_ir::state::{Items, NARROWED_JOIN, OmittedState, Premises, Substitute, identifier, is_transport, names, stem};
 use suki_ir::{Fact, HASH_START, Idiom, Kind, LocationId, LocationKind, Op, OperatorId, Program, Stream, hash_text};
 
 /// The effect of an operator that does not change the elements.
@@ -15,26 +16,6 @@ const IDENTITY: Effect = Effect::Linear(0);
 
 fn hash(text: &str) -> u64 {
     hash_text(HASH_START, text)
-}
-
-/// A state of the source that has no operator of its own in the plan.
-struct Omitted<'a> {
-    op: &'a str,
-    name: &'a str,
-    location: &'a str,
-    /// The operator of the plan that does its work.
-    holder: Option<&'a str>,
-}
-
-impl<'a> Omitted<'a> {
-    /// Parses a `//!` line of a plan. `rewrites/src/decode/omitted.rs` defines the format.
-    fn parse(line: &'a str) -> Option<Self> {
-        match Vec::from_iter(line.strip_prefix("Shared or omitted state (format 1): ")?.split(' '))[..] {
-            [op, name, "at", location] => Some(Self { op, name, location, holder: None }),
-            [op, name, "at", location, "in", holder] => Some(Self { op, name, location, holder: Some(holder) }),
-            _ => None,
-        }
-    }
 }
 
 /// A plan without its locks, barriers and combiners, and before its scopes are lowered.
@@ -67,51 +48,17 @@ impl<'a> Written<'a> {
         self.is_redundant.get_or_init(|| redundant_uniques(self.plan.written()))[id.index()]
     }
 
-    /// Lists the `unique` and `quorum` operators that make the `unique` operator `id` redundant, nearest first.
-    fn deduplicators(&self, id: OperatorId) -> impl Iterator<Item = OperatorId> {
-        let deduplicates = |it: &OperatorId| matches!(self.program.operator(*it).op, Op::Unique | Op::Quorum { .. });
-        let before = move |it: &OperatorId| match self.program.operator(*it).inputs[..] {
-            [input] if !deduplicates(it) || self.is_redundant(*it) => Some(input),
-            _ => None,
-        };
-        std::iter::successors(before(&id), before).take(self.program.operators.len()).filter(deduplicates)
-    }
-
-    /// Lists the locations to which another plan may have moved the `unique` operator `id`. Returns `None` if it may have removed it.
-    fn senders(&self, id: OperatorId) -> Option<Vec<&str>> {
+    /// Lists the locations to which another plan may have moved the `unique` operator `id`.
+    fn senders(&self, id: OperatorId) -> Vec<&str> {
         let program = &self.program;
         let op = |it: &OperatorId| &program.operator(*it).op;
-        let is_sent = |it: &OperatorId| matches!(op(it), Op::Send { .. } | Op::Broadcast { .. });
-        let passes = |it: &OperatorId| {
-            is_sent(it) || *op(it) == Op::Unordered || matches!(op(it).kind(), Kind::Stateless | Kind::Move)
-        };
+        let passes = |it: &OperatorId| is_transport(op(it)) || op(it).kind() == Kind::Stateless;
         let input = |it: &OperatorId| program.operator(*it).inputs[0];
         let path = std::iter::successors(Some(input(&id)), |it| passes(it).then(|| input(it)));
-        let path = Vec::from_iter(path.take(program.operators.len()));
-        let keeps_distinct =
-            |it: &OperatorId| op(it).kind() != Kind::Stateless || matches!(op(it), Op::Filter(_) | Op::Unordered);
-        let follows_unique = path.iter().all(keeps_distinct) && path.last().is_some_and(|it| *op(it) == Op::Unique);
-        // A plan may have removed such an operator, which then starts empty without harm.
-        if self.is_redundant(id) || follows_unique {
-            return None;
-        }
-        let sender = |it: OperatorId| program.location(program.family(self.streams[input(&it).index()].at));
-        let senders = path.into_iter().filter(is_sent).map(sender);
-        Some(senders.filter(|it| it.kind != LocationKind::External).map(|it| it.name.as_str()).collect())
-    }
-
-    /// Returns for each operator whether its results reach an output or an effect. A plan may remove the others.
-    fn are_read(&self) -> Vec<bool> {
-        let program = &self.program;
-        let is_end = |id: &OperatorId| matches!(program.operator(*id).op.kind(), Kind::Sink | Kind::Effect);
-        let mut open = Vec::from_iter(program.operator_ids().filter(is_end));
-        let mut are_read = vec![false; program.operators.len()];
-        while let Some(id) = open.pop() {
-            if !std::mem::replace(&mut are_read[id.index()], true) {
-                open.extend(&program.operator(id).inputs);
-            }
-        }
-        are_read
+        let sent =
+            path.take(program.operators.len()).filter(|it| matches!(op(it), Op::Send { .. } | Op::Broadcast { .. }));
+        let senders = sent.map(|it| program.location(program.family(self.streams[input(&it).index()].at)));
+        senders.filter(|it| it.kind != LocationKind::External).map(|it| it.name.as_str()).collect()
     }
 
     /// Returns an effect that differs between any two operators that may compute different elements.
@@ -207,9 +154,7 @@ impl<'a> Written<'a> {
         let program = &self.program;
         let before = move |input: &OperatorId| {
             let sent = program.operator(*input);
-            let is_passed = matches!(sent.op, Op::Send { .. } | Op::Broadcast { .. } | Op::Unordered)
-                || sent.op.kind() == Kind::Move;
-            (is_passed && program.operator(id).op == Op::Unique).then(|| sent.inputs[0])
+            (is_transport(&sent.op) && program.operator(id).op == Op::Unique).then(|| sent.inputs[0])
         };
         let first =
             move |input: &OperatorId| std::iter::successors(Some(*input), before).take(program.operators.len()).last();
@@ -241,10 +186,9 @@ impl StateLayout {
             .map(|adapt| Vec::from_iter(program.operator_ids().map(|id| adapt(&written, id, effects[id.index()]))));
         let [whole, shapes, instances] = adapted.each_ref().map(|effects| unrolled(program, effects));
         let readers = unrolled_backwards(program, &adapted[0]);
-        let are_read = written.are_read();
-        let omitted = Vec::from_iter(plan.written().docs.iter().filter_map(|line| Omitted::parse(line)));
+        let streams = LazyCell::new(|| suki_ir::infer(plan.written()).0);
+        let premises = LazyCell::new(|| Premises::of(plan.written(), &streams));
         let origin_of = |id: OperatorId| plan.stages.as_ref().map_or(id, |stages| stages.origin(id));
-        let uniques = Vec::from_iter(plan.order().filter(|id| *plan.op(*id) == Op::Unique));
         let describe = |id: OperatorId| {
             let State { op, location, meaning, key, .. } = self.state(plan, id, "");
             let origin = origin_of(id);
@@ -253,7 +197,7 @@ impl StateLayout {
             let (inputs, shape) = (before(&whole, plan.scope(id).map_or(0, |_| meaning)), before(&shapes, 0));
             let own = effects[origin.index()].apply(std::iter::empty());
             // A plan may spell out the name of an unnamed operator, whose number is still only a position.
-            let stem = name(id).trim_end_matches(|letter: char| letter.is_ascii_digit()).trim_end_matches('_');
+            let stem = stem(name(id));
             let is_generated = stem == op || stem.ends_with(&format!("_{op}"));
             let mut described = json!({
                 "name": name(id), "location": location, "op": op, "meaning": meaning,
@@ -264,23 +208,20 @@ impl StateLayout {
                 "is_early_copy": is_early_copy(plan, id),
                 "readers": readers[origin.index()], "instance": instances[origin.index()],
             });
-            let senders = (*plan.op(id) == Op::Unique && !is_early_copy(plan, id)).then(|| written.senders(origin));
-            match senders {
-                Some(None) => described["is_removable"] = json!(true),
-                Some(Some(senders)) if !senders.is_empty() => described["senders"] = json!(senders),
-                _ => {}
+            let is_omissible = has_state(plan.op(id), &plan.streams[id.index()])
+                && plan.scope(id).is_none()
+                && HandlerPart::of(plan.op(id)).is_none()
+                && !plan.is_transient(id)
+                && !is_early_copy(plan, id);
+            (described["is_omissible"], described["frees"]) = (json!(is_omissible), json!(plan.frees(id)));
+            if is_omissible && *plan.op(id) == Op::Unique {
+                if premises.is_removable(origin) {
+                    described["premise"] = json!(premises.hash(origin));
+                } else {
+                    described["senders"] = json!(written.senders(origin));
+                }
             }
-            if !are_read[origin.index()] {
-                described["is_removable"] = json!(true);
-            }
-            let is_served = |it: &&OperatorId| written.deduplicators(origin_of(**it)).any(|it| it == origin);
-            let served = Vec::from_iter(uniques.iter().filter(is_served).map(|it| name(*it)));
-            let is_held = |it: &&Omitted<'_>| it.holder.is_some_and(|it| it == name(id) || served.contains(&it));
-            let held = Vec::from_iter(omitted.iter().filter(is_held).map(|it| it.name).chain(served.iter().copied()));
-            if !held.is_empty() {
-                described["stands_for"] = json!(held);
-            }
-            (program.family(plan.at(id)), described)
+            ([location; 2], described)
         };
         // A migration may lose the position of a `deal` and the flag of a `first_tick`.
         let is_listed = |id: &OperatorId| {
@@ -289,16 +230,33 @@ impl StateLayout {
                 && plan.stages.as_ref().is_none_or(|it| it.written().operator(it.origin(*id)).op == *plan.op(*id))
                 && !matches!(plan.op(*id), Op::Deal { .. } | Op::FirstTick(_))
         };
-        let all = Vec::from_iter(plan.order().filter(is_listed).map(describe));
+        let plan_names = LazyCell::new(|| names(plan.written(), &[], identifier));
+        let describe_omitted = |line| {
+            let OmittedState { op, name: own, location, substitute } = OmittedState::parse(line)?;
+            let mut described = json!({ "name": own, "op": op, "location": location, "is_omitted": true });
+            let mut stored_at = location;
+            match substitute {
+                Substitute::Premise(hash) => described["premise"] = json!(hash),
+                // If the plan has lost the holder, the state stays unexplained, so that it cannot start empty.
+                Substitute::Holder(holder) => {
+                    if let Some(id) = plan.order().find(|id| plan_names[origin_of(*id).index()] == holder) {
+                        if !is_listed(&id) || plan.is_transient(id) || HandlerPart::of(plan.op(id)).is_some() {
+                            return None;
+                        }
+                        stored_at = plan.location_name(program.family(plan.at(id)));
+                        (described["holder"], described["is_moved"]) = (json!(name(id)), json!(stored_at != location));
+                    }
+                }
+            }
+            Some(([location, stored_at], described))
+        };
+        let omitted = plan.written().docs.iter().map(String::as_str).filter_map(describe_omitted);
+        let all = Vec::from_iter(plan.order().filter(is_listed).map(describe).chain(omitted));
         let list = |process: &crate::Process| {
-            let own = all.iter().filter(|(root, _)| process.locations.iter().any(|at| program.family(*at) == *root));
-            let is_here = |it: &&Omitted<'_>| {
-                process.locations.iter().any(|at| program.location(program.family(*at)).name == it.location)
-                    || own.clone().any(|(_, described)| described["name"].as_str() == it.holder)
-            };
-            let absent =
-                omitted.iter().filter(is_here).map(|it| json!({ "name": it.name, "op": it.op, "is_omitted": true }));
-            json!(Vec::from_iter(own.clone().map(|(_, described)| described.clone()).chain(absent))).to_string()
+            let is_here =
+                |root: &&str| process.locations.iter().any(|at| plan.location_name(program.family(*at)) == *root);
+            let own = all.iter().filter(|(roots, _)| roots.iter().any(is_here));
+            json!(Vec::from_iter(own.map(|(_, described)| described))).to_string()
         };
         plan.topology.processes.iter().map(list).collect()
     }

@@ -39,6 +39,11 @@ fn free(name: String, taken: &mut BTreeSet<String>) -> String {
     free
 }
 
+/// Returns a name without the number that distinguishes it from an equal one.
+pub fn stem(name: &str) -> &str {
+    name.rsplit_once('_').filter(|(_, last)| last.parse::<u32>().is_ok()).map_or(name, |(stem, _)| stem)
+}
+
 /// Returns the identifier for the name of a port.
 pub fn identifier(text: &str) -> String {
     let mut name: String =

@@ -20,7 +20,6 @@ mod variables;
 pub use barrier::is_degenerate;
 pub use certify::certify;
 pub use draft::Draft;
-pub use omitted::OMITTED_STATE;
 
 use crate::analyses::Encoded;
 use crate::analyses::combiner::Rewriting;

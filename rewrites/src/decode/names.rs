@@ -8,7 +8,6 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use std::collections::BTreeSet;
 use std::mem::discriminant;
 use suki_ir::check::Closedness;
-use suki_ir::op::State;
 use suki_ir::state::{NARROWED_JOIN, identifier};
 use suki_ir::{Fact, HASH_START, Kind, Op, Operator, OperatorId, Program, hash_text};
 
@@ -187,11 +186,7 @@ impl Names {
 
 /// Returns whether an operator of the source has state that outlasts a tick.
 pub(super) fn has_state(encoded: &Encoded, id: OperatorId) -> bool {
-    match encoded.program().operator(id).op.properties().state {
-        State::Nothing => false,
-        State::Outside => encoded.streams()[id.index()].clock.is_none(),
-        State::Always => true,
-    }
+    suki_ir::durability::has_state(&encoded.program().operator(id).op, &encoded.streams()[id.index()])
 }
 
 /// Returns the name of the statement that will contain an operator, unless that name is yet to be generated.

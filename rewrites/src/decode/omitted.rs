@@ -1,62 +1,74 @@
-//! Records the states of the source that have no operator of their own in a plan.
-//!
-//! A plan merges equal operators, removes or moves a `unique`, and leaves out streams that nothing reads. A later version may need such
-//! a state, which a migration must not mistake for a new one. The plan therefore has one `//!` line for each, which `suki-physical` reads:
-//!
-//! ```text
-//! //! Shared or omitted state (format 1): unique twin at front in own
-//! ```
-//!
-//! The line has the operator, its name and its location. It ends with the operator of the plan that does its work, if there is one.
+//! Finds the states of the source that have no operator of their own in a plan, and records each as an [`OmittedState`].
 
 use super::Decoded;
 use super::names::{Names, has_state};
+use crate::Logical;
 use crate::analyses::handlers::state_names;
 use crate::analyses::{Encoded, reached};
+use egg::Id;
 use std::cell::LazyCell;
+use suki_ir::state::{OmittedState, Premises, Substitute, unmoved};
 use suki_ir::{Kind, Op, OperatorId};
 
-/// The start of each line. Stored plans contain it, so it never changes.
-#[doc(hidden)]
-pub const OMITTED_STATE: &str = "Shared or omitted state (format 1): ";
-
-/// Adds the lines to a finished plan. All of several merged states get one, because an edit may separate any of them.
+/// Adds the lines to a finished plan. All states that share an operator get one, because an edit may separate any of them.
+///
+/// A state that nothing reads gets none, because it does not run in the source either.
 pub(super) fn recorded(mut decoded: Decoded, encoded: &Encoded, names: &Names) -> Decoded {
-    let (source, plan) = (encoded.program(), &decoded.program);
-    let ends = source.operator_ids().filter(|id| matches!(source.operator(*id).op.kind(), Kind::Sink | Kind::Effect));
-    let read = reached(ends, |id| source.operator(id).inputs.clone());
-    let states =
-        Vec::from_iter(source.operator_ids().filter(|id| has_state(encoded, *id) && !encoded.is_inside[id.index()]));
-    let class = |id: OperatorId| encoded.classes[id.index()].map(|class| encoded.graph.find(class));
-    let [source_names, plan_names] = [source, plan].map(|program| LazyCell::new(move || state_names(program)));
-    let line = |id: OperatorId| {
-        let op = &source.operator(id).op;
-        let is_merged = class(id).is_some()
-            && states
-                .iter()
-                .any(|it| *it != id && class(*it) == class(id) && source.operator(*it).op.name() == op.name());
-        if !is_merged && *op != Op::Unique && read.contains(&id) {
-            return None;
-        }
-        let yields = |it: &OperatorId| decoded.streams[it.index()].is_some_and(|class| names.is_result_of(class, id));
-        let has_op = |it: &OperatorId| plan.operator(*it).op.name() == op.name();
-        let own = plan.operator_ids().filter(has_op).find(yields);
-        if own.is_some() && !is_merged {
-            return None;
-        }
-        let before = |it: &OperatorId| match &plan.operator(*it).inputs[..] {
-            [input] if *op == Op::Unique => Some(*input),
-            _ => None,
-        };
-        let path = std::iter::successors(plan.operator_ids().find(yields), before);
-        let deduplicates = |it: &OperatorId| matches!(plan.operator(*it).op, Op::Unique | Op::Quorum { .. });
-        let holder = own.or_else(|| path.take(plan.operators.len()).find(deduplicates));
-        let holder = holder.map(|it| format!(" in {}", plan_names[it.index()])).unwrap_or_default();
-        let location = &source.location(source.family(encoded.streams()[id.index()].at)).name;
-        Some(format!("{OMITTED_STATE}{} {} at {location}{holder}", op.name(), source_names[id.index()]))
-    };
-    let lines = Vec::from_iter(states.iter().copied().filter_map(line).filter(|line| !plan.docs.contains(line)));
-    drop((source_names, plan_names));
+    let lines = lines(&decoded, encoded, names);
     decoded.program.docs.extend(lines);
     decoded
+}
+
+fn lines(decoded: &Decoded, encoded: &Encoded, names: &Names) -> Vec<String> {
+    let (source, plan) = (encoded.program(), &decoded.program);
+    let op = |id: OperatorId| &source.operator(id).op;
+    let ends = source.operator_ids().filter(|id| matches!(op(*id).kind(), Kind::Sink | Kind::Effect));
+    let read = reached(ends, |id| source.operator(id).inputs.clone());
+    let is_state = |id: &OperatorId| has_state(encoded, *id) && !encoded.is_inside[id.index()] && read.contains(id);
+    let states = Vec::from_iter(source.operator_ids().filter(is_state));
+    let class = |id: OperatorId| encoded.classes[id.index()].map(|class| encoded.graph.find(class));
+    let are_equal =
+        |one, other| class(one).is_some() && class(one) == class(other) && op(one).name() == op(other).name();
+    let premises = LazyCell::new(|| Premises::of(source, encoded.streams()));
+    // Returns the operator of the plan that has the entries of a state, and whether it also has its result.
+    let holder = |id: OperatorId| {
+        let find = |fits: &dyn Fn(Id) -> bool| {
+            let mut alike = plan.operator_ids().filter(|it| plan.operator(*it).op.name() == op(id).name());
+            alike.find(|it| decoded.streams[it.index()].is_some_and(fits))
+        };
+        let is_unique = *op(id) == Op::Unique;
+        if is_unique && are_equal(id, unmoved(source, source.operator(id).inputs[0])) {
+            return (None, false);
+        }
+        match find(&|class| names.is_result_of(class, id)) {
+            None if is_unique && !premises.is_removable(id) => {
+                let sent = reached(class(id), |class| sent_streams(encoded, class));
+                (find(&|class| sent.contains(&class)), false)
+            }
+            own => (own, own.is_some()),
+        }
+    };
+    let may_be_omitted =
+        |id: &&OperatorId| *op(**id) == Op::Unique || states.iter().any(|it| it != *id && are_equal(*it, **id));
+    let held = Vec::from_iter(states.iter().filter(may_be_omitted).map(|id| (*id, holder(*id))));
+    let [source_names, plan_names] = [source, plan].map(|program| LazyCell::new(move || state_names(program)));
+    let line = |&(id, (holder, is_own)): &(OperatorId, (Option<OperatorId>, bool))| {
+        if is_own && held.iter().all(|(other, (shared, _))| *other == id || *shared != holder) {
+            return None;
+        }
+        let substitute = match holder {
+            Some(holder) => Substitute::Holder(&plan_names[holder.index()]),
+            None => Substitute::Premise(premises.hash(id)),
+        };
+        let location = &source.location(source.family(encoded.streams()[id.index()].at)).name;
+        Some(OmittedState { op: op(id).name(), name: &source_names[id.index()], location, substitute }.to_string())
+    };
+    held.iter().filter_map(line).filter(|line| !plan.docs.contains(line)).collect()
+}
+
+/// Lists the streams that become `stream` when they are sent or lose their order.
+fn sent_streams(encoded: &Encoded, stream: Id) -> Vec<Id> {
+    let nodes = encoded.graph[stream].nodes.iter();
+    let hops = nodes.filter(|node| matches!(encoded.logical(node), Some(Logical::Hop { .. } | Logical::Forget)));
+    hops.map(|node| encoded.graph.find(node.children[0])).collect()
 }

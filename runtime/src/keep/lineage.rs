@@ -6,11 +6,18 @@
 //!
 //! Equal lineages do not imply equal states: two *twins* may have seen other orders of arrival, losses or random numbers. Their statements
 //! or their readers must then distinguish them.
+//!
+//! This module finds the pairs, and refuses ambiguous ones. [`inexact`] decides about states that a plan does not store as its source
+//! would, and [`unlisted`] about data without these records.
+
+mod inexact;
+mod unlisted;
 
 use super::handlers::PartKey;
 use super::sections::Saved;
 use super::{KeepError, SectionHeader};
 use serde::Deserialize;
+use std::collections::BTreeSet;
 
 /// The name of the section with the list, as JSON.
 pub(super) const SECTION: &str = "the lineage of states, version 1";
@@ -21,6 +28,9 @@ pub(crate) const INCOMPLETE: &str = "incomplete states, version 1";
 
 /// The suffix with which that section also lists the *diverged* states: those that an edit has made equal to one with another history.
 const DIVERGED: &str = " (diverged)";
+
+/// The entry of that section which marks the data of a plan from 0.1.5 or earlier, for as long as that plan runs.
+const UNLISTED: &str = "(unlisted)";
 
 /// Returns the names of the [`INCOMPLETE`] states in a snapshot.
 pub(crate) fn incomplete_states(file: &mut Saved) -> Result<Vec<String>, KeepError> {
@@ -51,12 +61,20 @@ pub(super) struct Lineage {
     is_early_copy: bool,
     /// The locations to which another plan may have moved this `unique`.
     senders: Vec<String>,
-    /// Whether no result depends on its state, because it is a redundant `unique` or has no readers.
-    is_removable: bool,
-    /// Whether this is a state of the source without an operator of its own in the plan. Only `name` and `op` are then set.
+    /// Whether it is a join or quorum that frees its completed keys.
+    frees: bool,
+    /// Whether a plan could merge or remove it.
+    is_omissible: bool,
+    /// The hash of the operators that make this state unnecessary, if there are such.
+    premise: Option<u64>,
+    /// Whether this is a state of the source without an operator of its own in the plan. It then has a `premise` or a `holder`.
     is_omitted: bool,
-    /// The omitted or redundant states whose work it does.
-    stands_for: Vec<String>,
+    /// The operator that has the entries of this omitted state, and whether that is at another location.
+    holder: Option<String>,
+    is_moved: bool,
+    /// The name in its list, which `--rename` does not change.
+    #[serde(skip)]
+    listed_name: String,
     /// Whether its snapshot lists it as [`INCOMPLETE`].
     #[serde(skip)]
     is_incomplete: bool,
@@ -94,17 +112,8 @@ impl Lineage {
         serde_json::from_str(list).map_err(|error| KeepError::new(format!("`{SECTION}`: {error}")))
     }
 
-    /// Lists the states that the plan of `files` has omitted.
-    pub fn omitted(files: &mut [Saved]) -> Result<Vec<Self>, KeepError> {
-        let mut all = Vec::new();
-        for file in files.iter_mut().filter(|file| file.find(|title| title.name == SECTION).is_some()) {
-            all.extend(Self::entries(&file.value::<String>(SECTION)?)?.into_iter().filter(|it| it.is_omitted));
-        }
-        Ok(all)
-    }
-
     /// Describes the operators in `list`.
-    pub fn parse(list: &str) -> Result<Vec<Self>, KeepError> {
+    fn parse(list: &str) -> Result<Vec<Self>, KeepError> {
         let mut all = Self::entries(list)?;
         all.retain(|it| !it.is_omitted);
         for at in 0..all.len() {
@@ -114,12 +123,13 @@ impl Lineage {
             let has_twin =
                 (own.is_unnamed || is_numbered) && all.iter().any(|it| it.equals(own) && !it.has_state_of(own));
             (all[at].is_numbered, all[at].has_twin) = (is_numbered, has_twin);
+            all[at].listed_name = all[at].name.clone();
         }
         Ok(all)
     }
 
     /// Replaces the parts of each split handler by that handler, as a migration does with their sections.
-    pub fn assembled(all: Vec<Self>) -> Vec<Self> {
+    fn assembled(all: Vec<Self>) -> Vec<Self> {
         let (parts, mut all): (Vec<_>, Vec<_>) = all.into_iter().partition(|it| it.part_key.is_some());
         for part in parts {
             let handler = part.part_key.as_deref().and_then(PartKey::of).and_then(PartKey::handler).map(String::from);
@@ -131,7 +141,7 @@ impl Lineage {
     }
 
     /// Describes each operator that has a section in `files`.
-    pub fn saved(files: &mut [Saved]) -> Result<Vec<Self>, KeepError> {
+    fn saved(files: &mut [Saved]) -> Result<Vec<Self>, KeepError> {
         let mut all: Vec<Self> = Vec::new();
         for file in files {
             let has_list = file.find(|title| title.name == SECTION).is_some();
@@ -167,12 +177,28 @@ impl Lineage {
         is_named && self.location == title.location && self.op == title.op
     }
 
-    /// Returns whether this operator has the name of an `omitted` state, or does the work of a state with that name.
-    fn replaces(&self, omitted: &Self) -> bool {
-        // A back end also numbers a name that it has reserved.
-        let is_named = [self.name.as_str(), without_number(&self.name)].contains(&omitted.name.as_str())
-            || (self.is_unnamed || self.is_numbered) && self.has_stem_of(omitted);
-        self.op == omitted.op && (is_named || self.stands_for.contains(&omitted.name))
+    /// Returns the header under which a report lists this state if it has no section.
+    pub fn header(&self) -> SectionHeader {
+        let Self { name, location, op, .. } = self.clone();
+        SectionHeader { name, location, op, place: "the plan".into(), ..SectionHeader::default() }
+    }
+
+    /// Returns the hash of the operators before a narrowed join, which decide what it stores.
+    fn narrowing(&self) -> Option<u64> {
+        self.hashes.filter(|_| self.is_narrowed).map(|it| it.inputs)
+    }
+
+    /// Describes the refusal of this old state, which nothing distinguishes from `rival`.
+    fn confusion_with(&self, rival: &Self) -> String {
+        let fix = match self.hashes {
+            None => "run the old version and plan once with this release",
+            Some(_) => "first give each its own `let` under the old plan",
+        };
+        format!(
+            "its state cannot be distinguished from that of `{}`: {fix}, or assign each with `--rename OLD=NEW`, in which both \
+             names may be the same",
+            rival.name
+        )
     }
 
     fn has_kind_of(&self, other: &Self) -> bool {
@@ -243,8 +269,41 @@ const EVIDENCE: [fn(&Lineage, &Lineage) -> bool; 12] = [
     |old, new| old.shares_statement(new) && new.is_unnamed,
 ];
 
+/// The states of the saved plan and of the one that loads them, as far as one process can see them.
+pub(super) struct Versions {
+    old: Vec<Lineage>,
+    pub new: Vec<Lineage>,
+    /// The states that the old and the new plan omit.
+    omitted: [Vec<Lineage>; 2],
+    /// Whether the old plan may omit other states, because it is from 0.1.5 or earlier.
+    is_unlisted: bool,
+    is_same_plan: bool,
+    is_restart: bool,
+}
+
+impl Versions {
+    /// Reads the old states from `files`, and the new ones from `list`.
+    pub fn read(files: &mut [Saved], list: &str, is_same_plan: bool, is_restart: bool) -> Result<Self, KeepError> {
+        let (old, new) = (Lineage::saved(files)?, Lineage::parse(list)?);
+        let new = if is_restart { new } else { Lineage::assembled(new) };
+        let has_list = |file: &Saved| file.find(|title| title.name == SECTION).is_some();
+        let mut is_unlisted = !files.is_empty() && !files.iter().any(has_list);
+        let mut omitted = [Vec::new(), Lineage::entries(list)?];
+        for file in files.iter_mut().filter(|file| has_list(file)) {
+            is_unlisted |= incomplete_states(file)?.iter().any(|it| it == UNLISTED);
+            omitted[0].extend(Lineage::entries(&file.value::<String>(SECTION)?)?);
+        }
+        for states in &mut omitted {
+            let mut seen = BTreeSet::new();
+            states.retain(|it| it.is_omitted && seen.insert(it.name.clone()));
+        }
+        Ok(Self { old, new, omitted, is_unlisted, is_same_plan, is_restart })
+    }
+}
+
 /// The old operator that each new one continues.
 pub(super) struct Pairs<'a> {
+    versions: &'a Versions,
     old: &'a [Lineage],
     new: &'a [Lineage],
     /// The arguments of `--drop`.
@@ -255,8 +314,10 @@ pub(super) struct Pairs<'a> {
 }
 
 impl<'a> Pairs<'a> {
-    pub fn of(old: &'a [Lineage], new: &'a [Lineage], dropped: &'a [String]) -> Self {
-        let mut pairs = Self { old, new, dropped, found: vec![None; new.len()], undecided: Default::default() };
+    pub fn of(versions: &'a Versions, dropped: &'a [String]) -> Self {
+        let Versions { old, new, .. } = versions;
+        let mut pairs =
+            Self { versions, old, new, dropped, found: vec![None; new.len()], undecided: Default::default() };
         EVIDENCE.into_iter().for_each(|fits| pairs.add(fits));
         pairs.undecided = pairs.unpaired();
         pairs.add(|old, new| old.name == new.name);
@@ -306,13 +367,13 @@ impl<'a> Pairs<'a> {
         self.found[at].map(|old| &self.old[old])
     }
 
-    /// Lists the new operators that are [`INCOMPLETE`] or [`DIVERGED`] after the migration.
+    /// Returns the entries of the section [`INCOMPLETE`] after the migration.
     pub fn incomplete(&self) -> Vec<String> {
-        let is_incomplete =
-            |at: &usize| self.new[*at].is_removable && self.continued(*at).is_none_or(|old| old.is_incomplete);
+        let incomplete = (0..self.new.len()).filter(|at| self.is_incomplete(*at));
+        let unlisted = (self.versions.is_unlisted && self.versions.is_same_plan).then(|| UNLISTED.into());
         let diverged = (0..self.new.len()).filter(|at| self.diverges(*at));
         let diverged = diverged.map(|at| format!("{}{DIVERGED}", self.new[at].name));
-        (0..self.new.len()).filter(is_incomplete).map(|at| self.new[at].name.clone()).chain(diverged).collect()
+        incomplete.map(|at| self.new[at].name.clone()).chain(diverged).chain(unlisted).collect()
     }
 
     /// Returns whether a plan could merge the new operator at position `at` with one that continues another state.
@@ -326,88 +387,19 @@ impl<'a> Pairs<'a> {
         })
     }
 
-    /// Returns the name of a state with another history that replaces `old`, because the new plan merges their operators.
-    pub fn replacement(&self, old: &Lineage) -> Option<&str> {
-        let at = self.new.iter().position(|new| new.op == old.op && new.stands_for.contains(&old.name))?;
-        let is_kept = self.found.iter().flatten().any(|other| self.old[*other].has_state_of(old));
-        let other = self.continued(at)?;
-        (!is_kept && !old.is_removable && old.entries + other.entries > 0).then_some(other.name.as_str())
+    /// Returns the reason why the new operator at position `at`, which has this `header`, could get a wrong state.
+    pub fn objection(&self, at: usize, header: &SectionHeader) -> Option<String> {
+        self.missing_record(at, header).or_else(|| self.doubt(at)).or_else(|| self.freed_keys(at))
     }
 
-    /// Returns a `unique` without a complete state of its own, whose work passes from another operator to the new one at position `at`.
-    fn inherited(&self, at: usize, omitted: &[Lineage]) -> Option<&String> {
-        let (new, continued) = (&self.new[at], self.continued(at));
-        let lacking = || omitted.iter().chain(self.old.iter().filter(|old| old.is_incomplete));
-        let has_passed = |name: &String| {
-            let holders = Vec::from_iter(self.old.iter().filter(|old| old.stands_for.contains(name)));
-            continued
-                .is_none_or(|old| !old.is_renamed && !holders.is_empty() && !holders.iter().any(|it| it.equals(old)))
-        };
-        let is_lacking = |name: &String| lacking().any(|it| it.op == "unique" && it.name == *name);
-        new.stands_for
-            .iter()
-            .find(|name| !new.is_early_copy && **name != new.name && is_lacking(name) && has_passed(name))
-    }
-
-    /// Returns the reason why the new operator at position `at` needs elements that were never stored for it.
-    pub fn missing_history(&self, at: usize, omitted: &[Lineage]) -> Option<String> {
-        let new = Some(&self.new[at]).filter(|new| !new.is_removable)?;
-        let own = match self.continued(at) {
-            Some(old) => (old.is_incomplete && !old.is_renamed).then(|| {
-                format!(
-                    "it started empty in an earlier migration, when no result depended on it, so it lacks older elements: \
-                     accept that with `--rename {}={}`",
-                    old.name, new.name
-                )
-            }),
-            None => omitted.iter().find(|it| new.replaces(it) && (!new.is_early_copy || new.name == it.name)).map(|Lineage { name, .. }| {
-                format!(
-                    "the old plan has no separate state for `{name}`: if it was merged with an equal one, first migrate the old \
-                     version with `--plan source`; otherwise `--drop {}` starts it empty",
-                    new.name
-                )
-            }),
-        };
-        own.or_else(|| {
-            let name = self.inherited(at, omitted)?;
-            let flag = self.continued(at).map_or("--drop ".into(), |old| format!("--rename {}=", old.name));
-            Some(format!(
-                "`{name}` has relied on another state to remove its duplicates, so it could emit old elements again: \
-                 accept that with `{flag}{}`",
-                new.name
-            ))
-        })
-    }
-
-    /// Returns the reason why the new operator at position `at` could get a wrong state from another plan or version.
+    /// Returns the reason why the new operator at position `at` may continue another state than the one that it is paired with.
     ///
     /// Where nothing else distinguishes operators, the numbers in their names are trusted only under the same plan, or if no lineage shows
     /// a change. In that case, unnamed operators also need a restart, because a plan with other channels may number them differently.
-    pub fn objection(&self, at: usize, is_same_plan: bool, is_restart: bool) -> Option<String> {
+    fn doubt(&self, at: usize) -> Option<String> {
+        let Versions { is_same_plan, is_restart, .. } = *self.versions;
         let new = &self.new[at];
         let Some(chosen) = self.continued(at) else {
-            let is_alike = |old: &&Lineage| {
-                old.hashes.is_none() && old.entries > 0 && old.has_kind_of(new) && old.meaning == new.meaning
-            };
-            if let Some(Lineage { name, .. }) = self.unpaired()[0].iter().map(|old| &self.old[*old]).find(is_alike) {
-                return Some(format!("it may continue `{name}`: assign each state with `--rename OLD=NEW`"));
-            }
-            // `unique-early` moves the operator to the sender, where it may have merged with an equal one. Its entries may be at
-            // other members than the one whose snapshots this process reads, so an empty state proves nothing. Plans of
-            // 0.1.5 do not list it as omitted.
-            let has_moved = |old: &&Lineage| {
-                let is_at_sender = new.senders.contains(&old.location) && old.agrees(new, |it| it.shape) != Some(false);
-                [&old.op, &new.op] == ["unique"; 2]
-                    && old.location != new.location
-                    && (old.hashes == new.hashes || is_at_sender)
-            };
-            if let Some(Lineage { name, location, .. }) = self.old.iter().find(has_moved) {
-                return Some(format!(
-                    "`{name}` at `{location}` may hold its elements: keep the old plan, write the `unique` at `{location}`, \
-                     or use `--drop {}` if it is new",
-                    new.name
-                ));
-            }
             let is_wider = |old: &&Lineage| {
                 old.has_kind_of(new) && old.entries > 0 && old.agrees(new, |it| it.shape) != Some(false)
             };
@@ -457,26 +449,13 @@ impl<'a> Pairs<'a> {
         };
         let is_renumbered = !is_restart && new.is_unnamed && (chosen.has_twin || new.has_twin || !chosen.equals(new));
         let is_doubtful = !is_same_plan && self.undecided[1].contains(&at) && (is_edited || is_renumbered);
-        rival.filter(|_| is_doubtful).map(|Lineage { name, .. }| {
-            let fix = match chosen.hashes {
-                None => "run the old version and plan once with this release",
-                Some(_) => "first give each its own `let` under the old plan",
-            };
-            format!(
-                "its state cannot be distinguished from that of `{name}`: {fix}, or assign each with `--rename OLD=NEW`, \
-                 in which both names may be the same"
-            )
-        })
+        rival.filter(|_| is_doubtful).map(|rival| chosen.confusion_with(rival))
     }
 
-    /// Lists the old operators whose entries are lost, although an operator with the same semantic hash is continued, and the empty
-    /// ones that have a [replacement](Self::replacement).
+    /// Lists the old operators whose entries are lost, although an operator with the same semantic hash is continued.
     pub fn hidden_losses(&self) -> impl Iterator<Item = &Lineage> {
         let continued = || self.found.iter().flatten().map(|old| &self.old[*old]);
-        self.old.iter().filter(|old| old.hashes.is_some()).filter(move |old| {
-            if old.entries == 0 {
-                return self.replacement(old).is_some();
-            }
+        self.old.iter().filter(|old| old.hashes.is_some() && old.entries > 0).filter(move |old| {
             continued().any(|other| other.has_kind_of(old) && other.meaning == old.meaning)
                 && !continued().any(|other| other.has_state_of(old))
         })

@@ -1,8 +1,9 @@
 //! Where the parts of a state come from: the snapshot of the same process, or those of another version of the program, or of
 //! another plan.
 
+mod edits;
+
 use crate::keep::handlers::{self, PartKey};
-use crate::keep::lineage::{Lineage, Pairs};
 use crate::keep::sections::Saved;
 use crate::keep::{CLIENTS_FORM, FORM, GUARDED, KeepError, SectionHeader, Stream};
 use crate::msgpack;
@@ -32,6 +33,8 @@ pub struct Loading {
     pub clients_form: Option<u64>,
     /// The [incomplete](super::lineage::INCOMPLETE) states, if a migration has determined them anew.
     pub(crate) incomplete: Option<Vec<String>>,
+    /// The states before which no operator has changed.
+    same_inputs: Vec<String>,
 }
 
 /// Takes the next entry from the input. See [`Loading::each`].
@@ -50,6 +53,7 @@ impl Loading {
             dropped: Vec::new(),
             clients_form: None,
             incomplete: None,
+            same_inputs: Vec::new(),
         }
     }
 
@@ -84,47 +88,8 @@ impl Loading {
             dropped: Vec::new(),
             clients_form: None,
             incomplete: None,
+            same_inputs: Vec::new(),
         }
-    }
-
-    /// Finds the saved states of the operators in `list` by their lineage, and no longer by their headers alone.
-    pub(super) fn follow_lineages(&mut self, list: &str) -> Result<(), KeepError> {
-        let (old, new, titles) = (Lineage::saved(&mut self.files)?, Lineage::parse(list)?, old_titles(&self.files));
-        let mut new = if self.part.is_some() { Lineage::assembled(new) } else { new };
-        // A restart reads only the snapshot of this process, so the operators of other processes are no candidates.
-        new.retain(|it| self.part.is_some() || self.taken.iter().any(|taken| it.describes(&taken.stream)));
-        let (dropped, omitted) = (self.dropped.clone(), Lineage::omitted(&mut self.files)?);
-        let pairs = Pairs::of(&old, &new, &dropped);
-        self.incomplete = Some(pairs.incomplete());
-        // A restart compares the division of a handler by the headers of its parts.
-        for taken in self.taken.iter_mut().filter(|it| self.part.is_some() || PartKey::of(&it.stream.key).is_none()) {
-            let Some(at) = new.iter().position(|it| it.describes(&taken.stream)) else { continue };
-            let section = |old: &Lineage| titles.iter().find(|it| old.describes(it) && it.part == taken.stream.part);
-            taken.before = pairs.continued(at).and_then(section).cloned();
-            let objection = pairs.objection(at, self.is_same_plan, self.part.is_none());
-            match objection.or_else(|| pairs.missing_history(at, &omitted)) {
-                _ if pairs.is_dropped(at) => taken.outcome = Outcome::Dropped,
-                // The supervisor passes `--drop` on only for a state with conflicts.
-                Some(why) => (taken.outcome, taken.why, taken.has_conflicts) = (Outcome::Refused, why, true),
-                None => taken.outcome = outcome(taken.before.as_ref(), taken.stream.meaning),
-            }
-        }
-        for old in pairs.hidden_losses() {
-            let Some(title) = titles.iter().find(|it| old.describes(it)) else { continue };
-            if !self.dropped.contains(&title.name) {
-                let name = &title.name;
-                let why = match pairs.replacement(old) {
-                    Some(other) => format!(
-                        "this plan merges it with `{other}`, which has another history: `--plan source` keeps both, and \
-                         `--drop {name}` replaces its state by that of `{other}`"
-                    ),
-                    None => format!("the new program does not have this stream: `--drop {name}` discards its state"),
-                };
-                let (stream, outcome) = (title.clone(), Outcome::Refused);
-                self.taken.push(StateMigration { stream, before: None, outcome, why, entries: 0, has_conflicts: true });
-            }
-        }
-        Ok(())
     }
 
     /// Whether the state is that of another program or plan.
@@ -252,11 +217,20 @@ impl Loading {
         title: &SectionHeader,
         section: fn(&str) -> String,
     ) -> Result<Vec<T>, KeepError> {
+        Ok(self.record(title, section)?.unwrap_or_default())
+    }
+
+    /// Reads a section like [`Self::list`], but returns `None` if no snapshot has it.
+    pub(super) fn record<T: DeserializeOwned>(
+        &mut self,
+        title: &SectionHeader,
+        section: fn(&str) -> String,
+    ) -> Result<Option<T>, KeepError> {
         let old = self.taken(title).filter(|_| self.is_saved(title)).and_then(|taken| taken.before.as_ref());
-        let Some(SectionHeader { name, .. }) = old else { return Ok(Vec::new()) };
+        let Some(SectionHeader { name, .. }) = old else { return Ok(None) };
         let name = section(self.files.iter().find_map(|file| file.original_name(name)).unwrap_or(name));
         let file = self.files.iter_mut().find(|file| file.find(|it| !it.is_stream() && it.name == name).is_some());
-        file.map_or(Ok(Vec::new()), |file| file.value(&name))
+        file.map(|file| file.value(&name)).transpose()
     }
 
     /// Refuses a state for the reason `why`, unless it has been refused already.
@@ -264,19 +238,6 @@ impl Loading {
         let found = self.taken.iter_mut().find(|taken| is_of(title, &taken.stream));
         if let Some(taken) = found.filter(|taken| taken.outcome != Outcome::Refused) {
             (taken.outcome, taken.why) = (Outcome::Refused, why);
-        }
-    }
-
-    /// Refuses a join that now frees its pairs, because several saved elements wait for the same key.
-    pub(super) fn refuse_surplus(&mut self, title: &SectionHeader) {
-        let found = self.taken.iter_mut().find(|taken| is_of(title, &taken.stream));
-        if let Some(taken) = found.filter(|taken| taken.outcome != Outcome::Refused) {
-            (taken.outcome, taken.has_conflicts) = (Outcome::Refused, true);
-            taken.why = format!(
-                "its keys are now unique, but several stored elements wait for the same key: run the old version until \
-                 they have matched, or start it empty with `--drop {}`",
-                title.name
-            );
         }
     }
 

@@ -1,7 +1,7 @@
 //! Checks that an edited program divides its state among partitions as the saved version did.
 //!
 //! An edit of a closure can change that division without changing a channel. A restart reads only the snapshot of its own
-//! partition, so such an edit needs a migration.
+//! partition, so it accepts only entries that are known to belong there.
 
 use super::accumulators::{self, Accumulator};
 use super::handlers::{decoded, encoded};
@@ -12,16 +12,21 @@ use std::collections::BTreeSet;
 
 /// The reason why a restart refuses a state that is divided differently.
 pub(super) const REDIVIDED: &str =
-    "its entries are now divided among partitions in another way: run `suki-opt upgrade`";
+    "its entries may now be divided among partitions in another way: run `suki-opt upgrade`";
 
 /// Returns the name of the section that lists the partitioned tables of a stream whose other tables are copied.
 fn section(stream: &str) -> String {
     format!("the partitioned tables of {stream}, version 1")
 }
 
-/// Returns whether an entry belongs to another partition than the `restarted` one.
-pub(super) fn is_foreign(share: Share, restarted: u32) -> bool {
-    matches!(share, Share::Part(part) if part != restarted)
+/// Returns whether an entry may belong to another partition than the `restarted` one. If its key does not show the partition, any
+/// edit of the operators that have placed it may move it.
+pub(super) fn may_move(share: Share, restarted: u32, is_edited: bool) -> bool {
+    match share {
+        Share::Part(part) => part != restarted,
+        Share::All => false,
+        Share::Unknown => is_edited,
+    }
 }
 
 impl Parts<'_> {
@@ -48,11 +53,13 @@ impl Parts<'_> {
             from.refuse_state(&title, "its partitions now accumulate other numbers: run `suki-opt upgrade`".into());
         }
         let Some(own) = from.restarted else { return Ok(()) };
-        let before: Vec<String> = from.list(&title, section)?;
-        let mut is_redivided = partitioned.is_some_and(|now| before.iter().any(|table| !now.contains(table)));
+        let (before, is_edited) = (from.record::<Vec<String>>(&title, section)?, !from.is_unedited(&title));
+        // Without the list, any table may have been partitioned.
+        let mut is_redivided =
+            partitioned.is_some_and(|now| before.is_none_or(|all| all.iter().any(|it| !now.contains(it))));
         let copy = || encoded(&*state).and_then(|it| decoded::<T>(&it)).map_err(|it| KeepError::new(it.to_string()));
         take(&mut copy()?, copy()?, &mut |share| {
-            is_redivided |= is_foreign(share, own);
+            is_redivided |= may_move(share, own, is_edited);
             false
         });
         if is_redivided {
@@ -95,16 +102,18 @@ mod tests {
 
     fn tables((partitioned, owner): (&[&str], u32), parts: &mut Parts<'_>) {
         parts.of(&SCAN);
-        parts.copies_outside(partitioned);
+        if !partitioned.is_empty() {
+            parts.copies_outside(partitioned);
+        }
         let mut state = (BTreeMap::from([(1_u8, 2_u8)]), BTreeMap::from([(3_u8, 4_u8)]));
         parts
             .tables("n", &mut state, |into, from, is_own| take(&mut into.0, from.0, |_| is_own(Share::Part(owner))))
             .expect("the types fit");
     }
 
-    fn rows(owner: u32, parts: &mut Parts<'_>) {
+    fn rows(share: Share, parts: &mut Parts<'_>) {
         parts.of(&SCAN);
-        parts.table("n", &mut BTreeMap::from([(1_u8, 2_u8)]), |_| Share::Part(owner)).expect("the types fit");
+        parts.table("n", &mut BTreeMap::from([(1_u8, 2_u8)]), |_| share).expect("the types fit");
     }
 
     #[test]
@@ -112,13 +121,15 @@ mod tests {
         let both: &[&str] = &["0", "1"];
         assert!(!is_refused([(both, 0), (both, 0)], tables));
         assert!(is_refused([(both, 0), (&both[..1], 0)], tables));
+        assert!(is_refused([(&both[..0], 0), (&both[..1], 0)], tables), "0.1.5 has saved no list");
     }
 
     #[test]
     fn a_restart_cannot_move_entries() {
         let first: &[&str] = &["0"];
         assert!(is_refused([(first, 0), (first, 1)], tables));
-        assert!(!is_refused([0, 0], rows));
-        assert!(is_refused([0, 1], rows));
+        assert!(!is_refused([0, 0].map(Share::Part), rows));
+        assert!(is_refused([0, 1].map(Share::Part), rows));
+        assert!(is_refused([Share::Unknown; 2], rows));
     }
 }

@@ -1,6 +1,8 @@
 //! Saves a node in an [`Image`], and restores it.
 
 use crate::Node;
+use crate::control::StateMigration;
+use crate::keep::lineage::INCOMPLETE;
 use crate::keep::loading::Loading;
 use crate::keep::sections::Writer;
 use crate::keep::{Image, KeepError, Parts};
@@ -11,7 +13,19 @@ impl Image {
     /// # Errors
     /// It has a part that cannot be saved.
     pub fn of(node: &mut dyn Node) -> Result<Image, KeepError> {
+        Self::with_record(node, &[])
+    }
+
+    /// Saves a node with the `record` that [`Image::load`] has returned.
+    ///
+    /// # Errors
+    /// Fails like [`Image::of`].
+    #[doc(hidden)]
+    pub fn with_record(node: &mut dyn Node, record: &[String]) -> Result<Image, KeepError> {
         let mut writer = Writer::in_memory();
+        if !record.is_empty() {
+            writer.value(INCOMPLETE, &record)?;
+        }
         node.keep(&mut Parts::save(&mut writer))?;
         Ok(Image::from_bytes(writer.into_bytes()))
     }
@@ -29,12 +43,31 @@ impl Image {
     /// # Errors
     /// A state does not fit.
     pub fn take_over(all: &[Image], part: u32, node: &mut dyn Node) -> Result<(), KeepError> {
+        Self::load(all, Some(part), node).map(drop)
+    }
+
+    /// Migrates like [`Image::take_over`], or restarts from the last image if there is no `part`. Returns the report, and the record of
+    /// incomplete states for [`Image::with_record`].
+    ///
+    /// # Errors
+    /// Fails if a state does not fit.
+    #[doc(hidden)]
+    pub fn load(
+        all: &[Image],
+        part: Option<u32>,
+        node: &mut dyn Node,
+    ) -> Result<(Vec<StateMigration>, Vec<String>), KeepError> {
         let mut streams = Vec::new();
         node.keep(&mut Parts::check(&mut streams))?;
-        let mut files = all.iter().map(Image::saved).collect::<Result<_, _>>()?;
-        crate::keep::handlers::assemble(&mut files, &[])?;
-        let mut loading = Loading::take_over(files, part, &streams);
+        let mut files: Vec<_> = all.iter().map(Image::saved).collect::<Result<_, _>>()?;
+        let mut loading = if let Some(part) = part {
+            crate::keep::handlers::assemble(&mut files, &[])?;
+            Loading::take_over(files, part, &streams)
+        } else {
+            Loading::earlier(files.pop().ok_or_else(|| KeepError::new("there is no snapshot"))?, &streams)
+        };
         node.keep(&mut Parts::load(&mut loading))?;
-        loading.misfit().map_or(Ok(()), |why| Err(KeepError::new(why)))
+        let record = loading.incomplete.take().unwrap_or_default();
+        loading.misfit().map_or_else(|| Ok((loading.into_taken(), record)), |why| Err(KeepError::new(why)))
     }
 }

@@ -130,8 +130,8 @@ impl<K: Name, L: Data, R: Data> Table for UniqueJoin<K, L, R> {
         }
     }
 
-    fn has_surplus((_, lefts, rights): &Self::Entry) -> bool {
-        matches!((lefts.len(), rights.len()), (2.., 0) | (0, 2..))
+    fn has_surplus((_, lefts, rights): &Self::Entry, may_return: bool) -> bool {
+        lefts.len() + rights.len() > 1 && (may_return || lefts.is_empty() || rights.is_empty())
     }
 
     fn without(entry: Self::Entry, side: Option<u8>) -> Option<Self::Entry> {

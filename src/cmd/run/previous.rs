@@ -14,8 +14,8 @@ use crate::problem::Problem;
 use crate::ui::Ui;
 use std::path::Path;
 use suki_ir::OperatorId;
-use suki_ir::op::State;
-use suki_ir::state::Meanings;
+use suki_ir::durability::has_state;
+use suki_ir::state::{Meanings, stem};
 use suki_rewrites::analyses::handlers::state_names;
 use suki_supervisor::{Migration, stored_plan};
 
@@ -57,22 +57,17 @@ fn may_lack_accumulators(stored: &str) -> bool {
         .is_some_and(|plan| recheck::layouts(&plan).values().any(|layout| !layout.accumulators().is_empty()))
 }
 
-/// Returns whether the edit that leads to the plan `new` may have reordered states that the snapshots of `stored` only number.
+/// Returns whether a migration to the plan `new` must distinguish states that the snapshots of `stored` only number.
 fn needs_lineages(stored: &str, new: &str) -> bool {
-    let is_edited_release = !super::stored::has_layouts(stored) && !super::stored::have_same_program(stored, new);
-    let Some(plan) = is_edited_release.then(|| recheck::valid(stored)).flatten() else { return false };
+    let plan = Some(stored).filter(|text| !super::stored::has_layouts(text)).and_then(recheck::valid);
+    let Some(plan) = plan.filter(|plan| *plan != suki_ir::parse(new).0) else { return false };
     let (streams, names) = (suki_ir::infer(&plan).0, state_names(&plan));
-    let meanings = Meanings::of(&plan, &streams);
-    let states = Vec::from_iter(plan.operator_ids().filter(|id| match plan.operator(*id).op.properties().state {
-        State::Nothing => false,
-        State::Outside => streams[id.index()].clock.is_none(),
-        State::Always => true,
-    }));
-    let stem =
-        |id: OperatorId| names[id.index()].trim_end_matches(|letter: char| letter.is_ascii_digit() || letter == '_');
+    let (meanings, is_edited) = (Meanings::of(&plan, &streams), !super::stored::have_same_program(stored, new));
+    let op = |id: OperatorId| &plan.operator(id).op;
+    let states = Vec::from_iter(plan.operator_ids().filter(|id| has_state(op(*id), &streams[id.index()])));
     let are_alike = |one: OperatorId, other: OperatorId| {
-        stem(one) == stem(other)
-            && (plan.operator(one).op == plan.operator(other).op || meanings.get(one) == meanings.get(other))
+        stem(&names[one.index()]) == stem(&names[other.index()])
+            && (meanings.get(one) == meanings.get(other) || is_edited && op(one) == op(other))
     };
     states.iter().enumerate().any(|(at, one)| states[..at].iter().any(|other| are_alike(*one, *other)))
 }
@@ -94,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn only_an_edit_of_a_release_with_numbered_states_needs_lineages() {
+    fn only_another_plan_for_a_release_with_numbered_states_needs_lineages() {
         let [both, reordered, single] =
             ["x.once().union(y.once())", "y.once().union(x.once())", "x.once().union(y)"].map(stored);
         let released = |text: &str| text.replace("\"layouts\"", "\"unknown\"");

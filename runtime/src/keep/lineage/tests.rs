@@ -23,11 +23,16 @@ fn keep(operators: &[Operator], labels: &mut [char], mut parts: Parts<'_>) {
         let hashes = json!({ "own": 0, "inputs": u32::from(*input), "shape": u32::from(*input) });
         json!({
             "name": name, "location": "server", "op": "unique", "meaning": 1, "is_unnamed": true, "hashes": hashes,
-            "is_early_copy": *name == "early", "is_removable": *input == REDUNDANT, "is_omitted": *input == OMITTED,
-            "stands_for": Vec::from_iter((*name == "holder").then_some("merged")),
+            "is_early_copy": *name == "early", "is_omitted": *input == OMITTED, "is_omissible": true,
+            "premise": matches!(*input, REDUNDANT | OMITTED).then_some(1),
         })
     };
-    parts.lineages(&json!(Vec::from_iter(operators.iter().map(describe))).to_string()).expect("it is a list");
+    let shared =
+        |name| json!({ "name": name, "location": "server", "op": "unique", "is_omitted": true, "holder": "holder" });
+    let merged = ["holder", "merged"].map(shared).into_iter().filter(|_| operators == &EQUAL[..1]);
+    parts
+        .lineages(&json!(Vec::from_iter(operators.iter().map(describe).chain(merged))).to_string())
+        .expect("it is a list");
     for (operator, label) in operators.iter().zip(labels).filter(|(it, _)| it.1 != OMITTED) {
         parts.of(stream(operator));
         parts.part("", label).expect("the types fit");
@@ -123,7 +128,23 @@ fn an_omitted_state_starts_empty_only_if_it_is_dropped() {
     let (old, new) = ([("seen", OMITTED)], [("seen", 'x')]);
     assert!(restarted(&old, &new, 1).contains("`--drop seen`"));
     assert_eq!(migrated(&old, &new, "seen"), "-");
-    assert_eq!(migrated(&old, &[("added", 'x')], ""), "-");
+    assert!(migrated(&old, &[("renamed", 'x')], "").contains("`--drop renamed`"));
+    assert_eq!(migrated(&old, &[("seen", REDUNDANT), ("added", 'x')], ""), "--");
+}
+
+#[test]
+fn data_of_a_release_stays_suspect_while_its_plan_runs() {
+    let (old, new) = ([("own", 'x')], [("own", 'x'), ("twin", 'y')]);
+    for is_same_plan in [true, false] {
+        let mut released = saved(&old);
+        released.sections.retain(|it| it.title.name != super::SECTION);
+        let mut loading = Loading::earlier(released, &[stream(&old[0])]);
+        loading.is_same_plan = is_same_plan;
+        keep(&old, &mut ['-'], Parts::load(&mut loading));
+        let refusal =
+            loaded(saved_with(&old, &loading.incomplete.expect("it has followed the lineages")), &new).misfit();
+        assert_eq!(refusal.is_some_and(|why| why.contains("0.1.5")), is_same_plan);
+    }
 }
 
 /// The supervisor ignores `--drop` for a refused state without conflicts.
@@ -153,8 +174,8 @@ const EQUAL: &[Operator] = &[("holder", 'x'), ("merged", 'x')];
 
 #[test]
 fn an_added_state_gets_a_copy_of_an_equal_one() {
-    assert_eq!(migrated(&EQUAL[..1], EQUAL, ""), "xx");
-    assert_eq!(restarted(&EQUAL[..1], EQUAL, 2), "xx");
+    assert_eq!(migrated(&EQUAL[1..], EQUAL, ""), "xx");
+    assert_eq!(restarted(&EQUAL[1..], EQUAL, 2), "xx");
 }
 
 #[test]

@@ -3,6 +3,9 @@
 //! A stand-in for each process saves a label in place of each state, through the descriptors and the snapshots that both back ends use.
 //! After a migration, each operator must have its own label.
 
+mod edits;
+mod execution;
+
 use crate::pipelines::for_each_seed;
 use crate::place::Plans;
 use crate::program::read;
@@ -70,16 +73,17 @@ impl Node for Process {
     }
 }
 
+fn header(plan: &PhysicalPlan, layout: &StateLayout, id: OperatorId, names: &[String]) -> &'static Stream {
+    let State { op, location, meaning, .. } = layout.state(plan, id, "");
+    let (name, location) = (names[id.index()].clone().leak(), location.to_string().leak());
+    Box::leak(Box::new(Stream { name, op, location, meaning, ..Stream::default() }))
+}
+
 fn processes(program: &Program, label: impl Fn(OperatorId) -> String) -> Vec<Process> {
     let (plan, names) = (PhysicalPlan::of(program), suki_ir::state::names(program, &[], str::to_string));
     let layout = StateLayout::of(&plan);
     let state = |id: OperatorId| {
-        let State { op, location, meaning, .. } = layout.state(&plan, id, "");
-        let (name, location) = (names[id.index()].clone().leak(), location.to_string().leak());
-        (
-            &*Box::leak(Box::new(Stream { name, op, location, meaning, ..Stream::default() })),
-            vec![label(plan.stages.as_ref().map_or(id, |it| it.origin(id)))],
-        )
+        (header(&plan, &layout, id, &names), vec![label(plan.stages.as_ref().map_or(id, |it| it.origin(id)))])
     };
     let lineages = layout.lineages(&plan, |id| &names[id.index()]);
     let all = plan.topology.processes.iter().zip(lineages).map(|(process, lineages)| {
@@ -251,36 +255,6 @@ fn an_edited_version_gives_no_state_to_another_use() {
     });
 }
 
-/// A plan may merge, remove or move `twin`. After an edit of it or of `own`, neither may start empty, but an added state may.
-#[test]
-fn an_omitted_state_does_not_start_empty_after_an_edit() {
-    for_each_seed(30, |random, _| {
-        let [own, twin, reader] = [
-            ["x.unique()", "x.unique()", "twin"],
-            ["x.join(z)", "x.join(z)", "twin"],
-            ["x.unique()", "own.unique()", "twin"],
-            ["x.unique()", "x.send(b).unique()", "twin.send(a)"],
-        ][random.choose(4)];
-        let text =
-            |[own, twin]: [&str; 2]| format!("let own = {own}; let twin = {twin}; let all = own.union({reader});");
-        let plan = Plans::of(&program(&text([own, twin]))).draw(random)?.program.to_string();
-        let states = |program: &Program| processes(program, |_| "old".into());
-        let edit = |state: &str| state.replacen('.', ".union(y).", 1);
-        let edited =
-            if own == twin && random.choose(2) == 0 { text([&edit(own), twin]) } else { text([own, &edit(twin)]) };
-        let extended = format!(
-            r#"{plan} let added = clients.input::<u64>("w").send(a).unique(); clients.output("added", added);"#
-        );
-        let [edited, extended] =
-            [program(&edited), read(&extended)].map(|new| migrated(states(&read(&plan)), states(&new)));
-        let is_right = match &edited {
-            Ok(all) => all.iter().all(|[_, loaded]| !loaded.is_empty()),
-            Err(why) => why.contains("--drop"),
-        };
-        Some(if is_right && extended.is_ok() { Ok(()) } else { Err(format!("{edited:?}, {extended:?}\n{plan}")) })
-    });
-}
-
 /// A plan removes `once`, which then has no record of its elements. An edit that puts it behind another state must be refused.
 #[test]
 fn a_removed_unique_stays_behind_the_state_that_has_its_elements() {
@@ -421,7 +395,7 @@ fn check(old: Vec<Process>, new: &str, expect: &str) {
 fn another_use_of_a_flow_starts_empty() {
     let [old, new] = ["let all = x.T;", "let added = y.T; let all = x.T.union(added);"];
     check(version(old), new, "x<x y<");
-    check(without_lineages(version(old)), new, "x<x y<");
+    check(without_lineages(version(old)), new, "if it is new, confirm that with `--drop added_scan`");
     check(version(old), "let all = x.T.union(y.T);", "x<x y<");
 }
 
@@ -475,7 +449,11 @@ fn without_lineages_edited_uses_of_a_flow_are_not_paired_by_position() {
     let state = TALLY.trim_end_matches(".values()");
     let old = format!("flow tally(v) {{ let sums = v{state}; sums.values() }} let all = x.tally().union(y.tally());");
     let new = old.replace("x.tally().union(y", "y.tally().union(x").replace("+= 1", "+= 2");
-    check(without_lineages(version(&old)), &old, "x<x y<y");
+    check(
+        without_lineages(version(&old)),
+        &old.replace("x.tally().union(y", "y.tally().union(x"),
+        "cannot be distinguished",
+    );
     check(without_lineages(version(&old)), &new, "cannot be distinguished");
 }
 

@@ -1,0 +1,73 @@
+//! Refusals for data of releases up to 0.1.5, whose snapshots have no lineages and whose plans do not list their omitted states.
+//!
+//! Such data cannot show that a program is unedited, unless its plan is the same. A state is therefore refused if the missing records
+//! could change the decision about it.
+
+use super::{Lineage, Pairs, without_number};
+use crate::keep::SectionHeader;
+
+impl Pairs<'_> {
+    /// Returns the reason why the new operator at position `at`, which has this `header`, needs a record that the data lacks.
+    pub(super) fn missing_record(&self, at: usize, header: &SectionHeader) -> Option<String> {
+        let new = Some(&self.new[at]).filter(|_| !self.versions.is_same_plan)?;
+        match self.continued(at) {
+            Some(old) => self.known_by_number(old, new),
+            None => self
+                .possibly_renamed(new)
+                .or_else(|| self.possibly_moved(new))
+                .or_else(|| self.possibly_omitted(new, header)),
+        }
+    }
+
+    /// Refuses a pair if only a number in a name distinguishes one of its states from another.
+    fn known_by_number(&self, old: &Lineage, new: &Lineage) -> Option<String> {
+        let rival = [(old, self.old), (new, self.new)].into_iter().find_map(|(own, all)| {
+            let is_numbered = all.iter().any(|it| it.name == without_number(&own.name));
+            let mut alike =
+                all.iter().filter(|it| it.has_kind_of(own) && it.has_stem_of(own) && it.meaning == own.meaning);
+            alike.find(|it| is_numbered && it.name != own.name && !it.has_state_of(own) && it.entries + old.entries > 0)
+        });
+        rival
+            .filter(|_| old.hashes.is_none() && new.hashes.is_some() && !old.is_renamed)
+            .map(|rival| old.confusion_with(rival))
+    }
+
+    fn possibly_renamed(&self, new: &Lineage) -> Option<String> {
+        let is_alike = |old: &&Lineage| {
+            old.hashes.is_none() && old.entries > 0 && old.has_kind_of(new) && old.meaning == new.meaning
+        };
+        let Lineage { name, .. } = self.unpaired()[0].iter().map(|old| &self.old[*old]).find(is_alike)?;
+        Some(format!("it may continue `{name}`: assign each state with `--rename OLD=NEW`"))
+    }
+
+    /// Refuses to start a `unique` empty that `unique-early` may have moved. This also covers new data of a plan that 0.1.5 has saved.
+    ///
+    /// Its entries may be at other members than the one whose snapshots this process reads, so an empty state proves nothing.
+    fn possibly_moved(&self, new: &Lineage) -> Option<String> {
+        let has_moved = |old: &&Lineage| {
+            let is_at_sender = new.senders.contains(&old.location) && old.agrees(new, |it| it.shape) != Some(false);
+            [&old.op, &new.op] == ["unique"; 2]
+                && old.location != new.location
+                && (old.hashes == new.hashes || is_at_sender)
+        };
+        let Lineage { name, location, .. } = self.old.iter().find(has_moved)?;
+        Some(format!(
+            "`{name}` at `{location}` may hold its elements: keep the old plan, write the `unique` at `{location}`, or use \
+             `--drop {}` if it is new",
+            new.name
+        ))
+    }
+
+    /// Refuses to start a state empty that the old plan may have removed, or merged with one of the same type.
+    fn possibly_omitted(&self, new: &Lineage, header: &SectionHeader) -> Option<String> {
+        let could_hold = |old: &Lineage| old.has_kind_of(new) && old.entries > 0 && old.entry == header.entry;
+        let is_suspect = self.versions.is_unlisted && new.is_omissible && new.premise.is_none();
+        (is_suspect && (new.op == "unique" || self.old.iter().any(could_hold))).then(|| {
+            format!(
+                "the data is from 0.1.5 or earlier, whose plan may have merged or removed this state: if it is new, confirm \
+                 that with `--drop {}`; otherwise first migrate the unedited program with `--plan source`",
+                new.name
+            )
+        })
+    }
+}
