@@ -58,9 +58,14 @@ pub struct Trial {
 }
 
 impl Trial {
-    /// Returns the ratio of the throughputs at equal core speed. The speed of a shared core can halve between two trials.
-    fn gain_over(&self, other: &Trial) -> f64 {
-        (self.per_s / self.core_speed) / (other.per_s / other.core_speed)
+    /// Returns the lower and the upper bound on the ratio of the throughputs at equal core speed.
+    ///
+    /// The speed of a shared core can halve between two trials. The throughput follows it only in part, so the true ratio lies between
+    /// the measured one and the one that is corrected for the speed.
+    fn gain_over(&self, other: &Trial) -> (f64, f64) {
+        let measured = self.per_s / other.per_s;
+        let corrected = measured * other.core_speed / self.core_speed;
+        (measured.min(corrected), measured.max(corrected))
     }
 }
 
@@ -111,12 +116,12 @@ fn double<E>(
         }
         let clients = Clients { think_ms: think_ms(in_flight_s(raised, best_trial.per_s)), ..raised };
         let trial = run(clients)?;
-        let gain = trial.gain_over(&fastest);
-        if gain > 1.0 {
+        let (gain_min, gain_max) = trial.gain_over(&fastest);
+        if gain_min > 1.0 {
             fastest = trial;
         }
         // A trial counts even if it is idle: larger batches can free the quota that many small turns have used up.
-        if gain >= RETAINED_MIN {
+        if gain_max >= RETAINED_MIN {
             (best, best_trial) = (clients, trial);
         } else if last != best {
             // One miss is tolerated, because other work on the machine may have slowed that trial.
@@ -295,6 +300,15 @@ mod tests {
             Ok::<_, ()>(Trial { per_s, core_speed: if clients.outstanding == 10 { 0.88 } else { 1.0 }, is_idle: false })
         });
         assert_eq!(found.expect("no trial fails").outstanding, 249);
+    }
+
+    #[test]
+    fn a_trial_that_a_slow_core_has_hardly_affected_does_not_end_the_search() {
+        let found = climb(Clients { connections: 10, outstanding: 40, think_ms: 0 }, |clients| {
+            let per_s = 1_000.0 * f64::from(clients.outstanding.min(40)).sqrt();
+            Ok::<_, ()>(Trial { per_s, core_speed: if clients.outstanding == 10 { 0.4 } else { 1.0 }, is_idle: false })
+        });
+        assert!(found.expect("no trial fails").outstanding >= 40);
     }
 
     #[test]
