@@ -342,7 +342,9 @@ impl<'a> Pairs<'a> {
         let fits = |old: usize, new: usize| olds[old].has_kind_of(&news[new]) && fits(&olds[old], &news[new]);
         for at in &new {
             let candidates = Vec::from_iter(old.iter().copied().filter(|old| fits(*old, *at)));
-            let fullest = candidates.iter().copied().max_by_key(|old| olds[*old].entries);
+            // Of equal states, leave those that another operator may continue by name.
+            let is_free = |old: usize| new.iter().all(|other| other == at || news[*other].name != olds[old].name);
+            let fullest = candidates.iter().copied().max_by_key(|old| (olds[*old].entries, is_free(*old)));
             self.found[*at] = fullest.filter(|chosen| {
                 candidates.iter().all(|other| other == chosen || olds[*other].has_state_of(&olds[*chosen]))
                     && new

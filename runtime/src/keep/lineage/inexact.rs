@@ -146,8 +146,9 @@ impl<'a> Pairs<'a> {
         // The entries of a moved state may be at other members than the one whose snapshots this process reads.
         let was_empty = is_empty(old.content) && !old.state.is_moved;
         let starts_empty = is_empty(new.content) || matches!(new.content, Content::Empty | Content::Implied(_));
-        // An exact state that no operator continues is reported as removed.
-        let is_decided = old.is_exact() && (new.is_exact() || new.state.is_moved || new.content == Content::Elsewhere);
+        // An exact state is reported as removed, unless an operator continues an equal one.
+        let is_reported = old.is_exact() && self.found.iter().flatten().all(|at| self.stored(*at) != old.content);
+        let is_decided = is_reported && (new.is_exact() || new.state.is_moved || new.content == Content::Elsewhere);
         old.state.has_kind_of(new.state) && !(is_decided || was_empty && starts_empty)
     }
 
@@ -157,6 +158,9 @@ impl<'a> Pairs<'a> {
         let is_shared = new.state.holder.is_some();
         let or_drop = if is_shared { String::new() } else { format!(", or start it empty with `--drop {name}`") };
         match (old.content, new.content) {
+            _ if old.is_exact() && new.is_exact() => format!(
+                "it may have become `{name}`: `--rename {was}={name}` moves its state, and `--drop {was}` discards it"
+            ),
             (_, Content::Stored(other)) if old.is_exact() => format!(
                 "this plan merges it with `{0}`, which has another history: `--plan source` keeps both, and `--drop {was}` \
                  replaces its state by that of `{0}`",

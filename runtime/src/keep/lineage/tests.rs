@@ -179,6 +179,14 @@ fn an_added_state_gets_a_copy_of_an_equal_one() {
 }
 
 #[test]
+fn an_edited_state_is_not_lost_beside_an_equal_one() {
+    assert_eq!(migrated(&[("one", 'x'), ("two", 'x')], &[("first", 'x'), ("two", 'y')], ""), "xx");
+    let renamed = [EQUAL[0], ("other", 'y')];
+    assert!(migrated(EQUAL, &renamed, "").contains("`--rename merged=other`"));
+    assert_eq!(migrated(EQUAL, &renamed, "merged"), "x-");
+}
+
+#[test]
 fn equal_states_are_merged_only_if_they_have_the_same_history() {
     let refusal = |earlier_input: char| {
         let mut snapshot = saved(&[EQUAL[0], ("merged", earlier_input)]);
