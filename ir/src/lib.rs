@@ -58,6 +58,8 @@ mod location;
 #[doc(hidden)]
 pub mod locks;
 pub mod membership;
+#[doc(hidden)]
+pub mod omitted;
 pub mod op;
 pub mod packing;
 mod placed;

@@ -7,7 +7,6 @@ mod initializer;
 mod items;
 mod meaning;
 mod names;
-mod omitted;
 mod plan_file;
 
 pub use annex::{Annex, Guarded, Route};
@@ -20,6 +19,4 @@ pub use meaning::{Meanings, key_text, own_meaning, unmoved};
 pub use names::{NARROWED_JOIN, names};
 #[doc(hidden)]
 pub use names::{identifier, stem};
-#[doc(hidden)]
-pub use omitted::{OmittedState, Premises, Substitute, is_transport};
 pub use plan_file::{CHECKER_VERSION, Stamp, plan_file, split_plan_file};

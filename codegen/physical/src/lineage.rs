@@ -8,7 +8,8 @@ use std::cell::{LazyCell, OnceCell};
 use suki_ir::check::redundant_uniques;
 use suki_ir::durability::has_state;
 use suki_ir::handler_part::HandlerPart;
-use suki_ir::state::{Items, NARROWED_JOIN, OmittedState, Premises, Substitute, identifier, is_transport, names, stem};
+use suki_ir::omitted::{OmittedState, Premises, Substitute, is_transport};
+use suki_ir::state::{Items, NARROWED_JOIN, identifier, names, stem};
 use suki_ir::{Fact, HASH_START, Idiom, Kind, LocationId, LocationKind, Op, OperatorId, Program, Stream, hash_text};
 
 /// The effect of an operator that does not change the elements.

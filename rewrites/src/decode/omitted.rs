@@ -7,7 +7,8 @@ use crate::analyses::handlers::state_names;
 use crate::analyses::{Encoded, reached};
 use egg::Id;
 use std::cell::LazyCell;
-use suki_ir::state::{OmittedState, Premises, Substitute, unmoved};
+use suki_ir::omitted::{OmittedState, Premises, Substitute};
+use suki_ir::state::unmoved;
 use suki_ir::{Kind, Op, OperatorId};
 
 /// Adds the lines to a finished plan. All states that share an operator get one, because an edit may separate any of them.

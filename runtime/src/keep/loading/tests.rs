@@ -355,9 +355,9 @@ fn a_queue_of_long_arrays_is_saved_and_restored() {
 }
 
 #[test]
-fn a_join_that_begins_to_free_its_pairs_loses_no_waiting_element() {
+fn a_join_that_begins_to_free_its_pairs_loses_no_element_that_may_match() {
     static PAIRS: Stream = described("pairs", "join", "", "");
-    let refusal = |lefts: u8, rights: u8| {
+    let refusal = |lefts: u8, rights: u8, is_same_plan| {
         let mut old = Join::<u64, u8, u8>::new();
         (0..lefts).for_each(|left| old.left(1, left));
         (0..rights).for_each(|right| old.right(1, right));
@@ -367,13 +367,14 @@ fn a_join_that_begins_to_free_its_pairs_loses_no_waiting_element() {
         parts.rows("", &mut old, &|_| Share::All).expect("it is written to memory");
         let saved = Saved::of(std::io::Cursor::new(writer.into_bytes())).expect("it is a snapshot");
         let mut loading = Loading::take_over(vec![saved], 0, &[&PAIRS]);
+        loading.is_same_plan = is_same_plan;
         let mut parts = Parts::load(&mut loading);
         parts.of(&PAIRS);
         parts.rows("", &mut UniqueJoin::<u64, u8, u8>::new(), &|_| Share::All).expect("the types fit");
         loading.misfit()
     };
-    assert_eq!([refusal(1, 0), refusal(1, 1)], [None, None]);
-    for why in [refusal(2, 0), refusal(0, 2)] {
+    assert_eq!([refusal(1, 0, false), refusal(1, 1, true)], [None, None]);
+    for why in [refusal(2, 0, true), refusal(0, 2, true), refusal(1, 1, false)] {
         assert!(why.is_some_and(|why| why.contains("`--drop pairs`")));
     }
 }

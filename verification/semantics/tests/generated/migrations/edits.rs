@@ -172,3 +172,13 @@ fn the_advised_routes_keep_the_state() {
         assert_eq!(new.run(&requests).len(), 1, "only the port `rest` repeats the element");
     }
 }
+
+#[test]
+fn an_edit_may_not_change_whether_a_used_join_frees_its_pairs() {
+    for stages in [[0, 5], [5, 0]] {
+        let [mut old, mut new] = stages.map(|stage| Execution::of(&source(4, &[[0, stage, 0, 1]])));
+        old.run(&["x", "z"].map(|port| (port, Value::pair(Value::number(1), Value::number(1)))));
+        let found = new.load(&old, false);
+        assert!(found.as_ref().is_err_and(|why| why.contains("frees its completed keys")), "{found:?}");
+    }
+}

@@ -8,8 +8,8 @@
 //! //! Shared or omitted state (format 1): unique once at front given 5f0c2a91d3b47e68
 //! ```
 
-use super::{Items, own_meaning};
 use crate::check::redundant_uniques;
+use crate::state::{Items, own_meaning};
 use crate::{HASH_START, Kind, Op, OperatorId, Program, Stream, hash_text};
 use quote::ToTokens;
 use std::collections::BTreeMap;
