@@ -54,7 +54,7 @@ impl<S: Spec> Checker<S> {
     #[inline]
     pub fn over(&mut self, operation: Operation<S::Request, S::Reply>) -> bool {
         let Some(key) = self.spec.key(&operation.request) else { return false };
-        if self.share < u64::MAX && hash(&key) > self.share {
+        if self.share < u64::MAX && hash(&key) >= self.share {
             return false;
         }
         self.collected.push(operation);
