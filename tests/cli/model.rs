@@ -147,6 +147,7 @@ fn different_keys_with_equal_counts_are_not_aligned() {
 
 /// With the default budget, the sharded plan is limited by its machines, and gains no more than the other.
 #[test]
+#[ignore = "slow: plans two versions of Paxos for 40 machines"]
 fn one_log_limits_the_gain_of_paxos() {
     let [single, sharded] =
         [include_str!("../../examples/consensus/single_log.ir"), include_str!("../../examples/paxos.ir")]

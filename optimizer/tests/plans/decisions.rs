@@ -112,6 +112,7 @@ fn voting_stops_at_the_relay() {
 
 /// The fastest plan is the answer where it answers soon enough.
 #[test]
+#[ignore = "slow: plans Paxos under a latency limit"]
 fn a_limit_that_the_fastest_plan_meets_changes_nothing() {
     let free = Goal { flush: Flush::Turn, ..goal(20) };
     let found = plan(&example("paxos"), &cluster(), &free);

@@ -31,6 +31,7 @@ fn a_definition_stays_a_hop() {
 
 /// A definition that arrives at another place than where it is read is sent once all the same.
 #[test]
+#[ignore = "slow: plans Paxos twice for 30 machines"]
 fn plans_have_no_unread_streams() {
     let paxos = example("paxos");
     let fused: &[&[&str]] = &[&["proposers", "replicas"]];

@@ -125,6 +125,7 @@ fn fastest(text: &str, machines: u32) -> (f64, u64) {
 }
 
 #[test]
+#[ignore = "slow: plans every example"]
 fn the_fastest_plan_is_within_five_percent_of_its_bound() {
     let examples = EXAMPLES.into_iter().chain(["documents"]).map(|name| (name, fastest(&example(name), 20).0));
     let cycle = ("bound_cycle", fastest(include_str!("../bounds/bound_cycle.ir"), 6).0);

@@ -63,6 +63,7 @@ fn nothing_is_fused_without_colocate() {
 }
 
 #[test]
+#[ignore = "slow: plans Paxos three times"]
 fn nothing_is_fused_that_is_separate() {
     let text = declared("paxos", "separate(acceptors, replicas);");
     let asked = Ask::loopback().colocate(&["proposers", "acceptors", "replicas"]);

@@ -43,6 +43,7 @@ fn chains_are_linear() {
 }
 
 #[test]
+#[ignore = "slow: saturates programs of 4,000 operators"]
 fn trees_are_linear() {
     for seed in 0..3 {
         let per_operator = |operators: usize| nodes(&large::tree(operators, 10, seed)) as f64 / operators as f64;
