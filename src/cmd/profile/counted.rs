@@ -11,8 +11,8 @@ use suki_ir::{Clause, Kind, OperatorId, Program};
 /// Bytes of a frame's header, which are no part of an element.
 const HEADER_BYTES: u64 = 6;
 
-/// The smallest significant time of an operator. Timing noise gives trivial ones up to 90 ns.
-const SIGNIFICANT_NS_MIN: f64 = 100.0;
+/// The smallest significant time of an operator. Smaller ones differ by up to 100 ns between runs, which can change a plan.
+const SIGNIFICANT_NS_MIN: f64 = 250.0;
 
 /// The most requests for each call of a significant operator. A rarer one has few samples, and those with cold caches.
 const REQUESTS_PER_CALL_MAX: u64 = 100;
@@ -195,7 +195,7 @@ mod tests {
 
     #[test]
     fn noise_does_not_change_significant_costs() {
-        assert_eq!([20, 90, 370, 430].map(|ns| cost("", 10_000, ns)), [None, None, Some(400.0), Some(400.0)]);
+        assert_eq!([90, 200, 370, 430].map(|ns| cost("", 10_000, ns)), [None, None, Some(397.0), Some(397.0)]);
     }
 
     #[test]
