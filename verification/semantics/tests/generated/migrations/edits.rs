@@ -182,3 +182,53 @@ fn an_edit_may_not_change_whether_a_used_join_frees_its_pairs() {
         assert!(found.as_ref().is_err_and(|why| why.contains("frees its completed keys")), "{found:?}");
     }
 }
+
+/// Returns a program with two joins at `site`. The first reads the elements of `x` and `y` once, and the second reads `joined`.
+fn two_joins(site: &str, second: &str, joined: Option<&str>) -> Program {
+    let output = |port, stream: &str| format!("clients.output(\"{port}\", {stream}.map(|x| (ClientId::new(0), x)));");
+    let joins = joined.map(|joined| {
+        format!("let left = one.join(keys); let right = {joined}.join(keys);")
+            + &output("l", "left")
+            + &output("r", "right")
+    });
+    read(&format!(
+        "{HEAD} let first = x.union(y).unique(); let second = {second};
+        let one = first{site}; let two = second{site}; let keys = z{site}; {} {}",
+        output("rest", "one.union(two).union(keys)"),
+        joins.unwrap_or_default()
+    ))
+}
+
+/// Two joins with equal lineages read separate states. An edit then gives both the same input, so that a plan can merge them.
+#[test]
+fn states_behind_different_states_are_not_merged() {
+    let [equal, other, each] =
+        ["x.union(y).unique()", "z.map(|x| (x.1, x.0)).unique()", "x.unique().union(y.unique())"];
+    let [writes, reads] =
+        [["x", "y"], ["z"; 2]].map(|it| it.map(|port| (port, Value::pair(Value::number(1), Value::number(1)))));
+    let mut wrong = Vec::new();
+    for site in [".unordered()", ".send(b)"] {
+        let rewired = two_joins(site, other, Some("one"));
+        let merged = plan(&rewired, RULES[1], &mut Seeded::new(0)).0;
+        for (before, after, may_merge) in [(equal, equal, true), (other, equal, false), (each, each, false)] {
+            let versions = [two_joins(site, before, None), two_joins(site, after, Some("two"))];
+            let [mut first, mut old, mut written, mut planned] =
+                [&versions[0], &versions[1], &rewired, &merged].map(Execution::of);
+            first.run(&writes);
+            assert_eq!(old.load(&first, false), Ok(()));
+            old.run(&writes);
+            // Only the joins matter here, so the other states need not find a successor.
+            old.clear_uniques();
+            let mut accepted = vec![planned.load(&old, false).is_ok()];
+            for is_restart in [false, !may_merge] {
+                assert_eq!(written.load(&old, is_restart), Ok(()));
+                accepted.push(planned.load(&written, false).is_ok());
+            }
+            let outputs = written.run(&reads);
+            let [left, right] = ["l ", "r "].map(|port| outputs.iter().filter(|it| it.starts_with(port)).count());
+            assert_eq!(left == right, may_merge, "{outputs:?}");
+            wrong.extend((accepted != [may_merge; 3]).then_some((site, before, accepted)));
+        }
+    }
+    assert_eq!(wrong, []);
+}

@@ -56,6 +56,11 @@ impl Execution {
         outputs
     }
 
+    /// Removes the entries of each `unique`.
+    pub fn clear_uniques(&mut self) {
+        self.states.iter_mut().filter(|(id, _)| *self.plan.op(**id) == Op::Unique).for_each(|(_, seen)| seen.clear());
+    }
+
     fn step(&mut self, id: OperatorId, side: usize, value: Value) -> Vec<Value> {
         let op = self.plan.op(id);
         let call = |at: usize, arguments: &mut [Value]| {
