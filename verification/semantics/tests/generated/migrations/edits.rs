@@ -214,7 +214,7 @@ fn states_behind_different_states_are_not_merged() {
             let versions = [two_joins(site, before, None), two_joins(site, after, Some("two"))];
             let [mut first, mut old, mut written, mut planned] =
                 [&versions[0], &versions[1], &rewired, &merged].map(Execution::of);
-            first.run(&writes);
+            first.run(if before == after { &[] } else { &writes });
             assert_eq!(old.load(&first, false), Ok(()));
             old.run(&writes);
             // Only the joins matter here, so the other states need not find a successor.
