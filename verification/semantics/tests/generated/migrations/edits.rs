@@ -206,27 +206,29 @@ fn states_behind_different_states_are_not_merged() {
         ["x.union(y).unique()", "z.map(|x| (x.1, x.0)).unique()", "x.unique().union(y.unique())"];
     let [writes, reads] =
         [["x", "y"], ["z"; 2]].map(|it| it.map(|port| (port, Value::pair(Value::number(1), Value::number(1)))));
+    let loaded = |plan: &Program, old: &Execution, is_restart| {
+        let mut new = Execution::of(plan);
+        new.load(old, is_restart).map(|()| new)
+    };
     let mut wrong = Vec::new();
     for site in [".unordered()", ".send(b)"] {
         let rewired = two_joins(site, other, Some("one"));
         let merged = plan(&rewired, RULES[1], &mut Seeded::new(0)).0;
         for (before, after, may_merge) in [(equal, equal, true), (other, equal, false), (each, each, false)] {
-            let versions = [two_joins(site, before, None), two_joins(site, after, Some("two"))];
-            let [mut first, mut old, mut written, mut planned] =
-                [&versions[0], &versions[1], &rewired, &merged].map(Execution::of);
+            let mut first = Execution::of(&two_joins(site, before, None));
             first.run(if before == after { &[] } else { &writes });
-            assert_eq!(old.load(&first, false), Ok(()));
+            let mut old = loaded(&two_joins(site, after, Some("two")), &first, false).expect("the joins are new");
             old.run(&writes);
             // Only the joins matter here, so the other states need not find a successor.
             old.clear_uniques();
-            let mut accepted = vec![planned.load(&old, false).is_ok()];
+            let mut accepted = vec![loaded(&merged, &old, false).is_ok()];
             for is_restart in [false, !may_merge] {
-                assert_eq!(written.load(&old, is_restart), Ok(()));
-                accepted.push(planned.load(&written, false).is_ok());
+                let mut written = loaded(&rewired, &old, is_restart).expect("the source keeps both joins");
+                accepted.push(loaded(&merged, &written, false).is_ok());
+                let outputs = written.run(&reads);
+                let [left, right] = ["l ", "r "].map(|port| outputs.iter().filter(|it| it.starts_with(port)).count());
+                assert_eq!(left == right, may_merge, "{outputs:?}");
             }
-            let outputs = written.run(&reads);
-            let [left, right] = ["l ", "r "].map(|port| outputs.iter().filter(|it| it.starts_with(port)).count());
-            assert_eq!(left == right, may_merge, "{outputs:?}");
             wrong.extend((accepted != [may_merge; 3]).then_some((site, before, accepted)));
         }
     }
