@@ -5,10 +5,12 @@ use crate::meanings::as_written;
 use crate::{PhysicalPlan, State, StateLayout, Storage};
 use serde_json::json;
 use std::cell::{LazyCell, OnceCell};
+use std::collections::BTreeSet;
 use suki_ir::check::redundant_uniques;
 use suki_ir::durability::has_state;
 use suki_ir::handler_part::HandlerPart;
 use suki_ir::omitted::{OmittedState, Premises, Substitute, is_transport};
+use suki_ir::scope::upstream;
 use suki_ir::state::{Items, NARROWED_JOIN, identifier, names, stem};
 use suki_ir::{Fact, HASH_START, Idiom, Kind, LocationId, LocationKind, Op, OperatorId, Program, Stream, hash_text};
 
@@ -150,6 +152,23 @@ impl<'a> Written<'a> {
         }
     }
 
+    /// Extends the hash of an operator in `instances` by the input of each `unique` up to it.
+    ///
+    /// The effect of a `unique` is linear, so it does not show whether that operator comes before or after a `union`.
+    fn with_uniques(&self, id: OperatorId, instances: &[u64]) -> u64 {
+        let is_needed = |it: &OperatorId| self.program.operator(*it).op == Op::Unique && !self.is_redundant(*it);
+        let uniques = upstream(&self.program, id, |_| true).into_iter().chain([id]).filter(is_needed);
+        let inputs = BTreeSet::from_iter(uniques.flat_map(|it| self.inputs(it)).map(|it| instances[it.index()]));
+        Effect::Mix(instances[id.index()]).apply(inputs.into_iter())
+    }
+
+    /// Returns the operators before `id` that do not come before all of the `others`.
+    fn unshared(&self, id: OperatorId, others: &[OperatorId]) -> BTreeSet<OperatorId> {
+        let before = |it: &OperatorId| upstream(&self.program, *it, |_| true);
+        let own = before(&id);
+        others.iter().flat_map(|other| &own - &before(other)).collect()
+    }
+
     /// Returns the inputs of an operator. Those of a `unique` are taken before the channels that a plan may move it across.
     fn inputs(&self, id: OperatorId) -> impl Iterator<Item = OperatorId> {
         let program = &self.program;
@@ -190,6 +209,15 @@ impl StateLayout {
         let streams = LazyCell::new(|| suki_ir::infer(plan.written()).0);
         let premises = LazyCell::new(|| Premises::of(plan.written(), &streams));
         let origin_of = |id: OperatorId| plan.stages.as_ref().map_or(id, |stages| stages.origin(id));
+        // A migration may lose the position of a `deal` and the flag of a `first_tick`.
+        let is_listed = |id: &OperatorId| {
+            plan.storage(*id) != Storage::None
+                && !plan.is_per_epoch(*id)
+                && plan.stages.as_ref().is_none_or(|it| it.written().operator(it.origin(*id)).op == *plan.op(*id))
+                && !matches!(plan.op(*id), Op::Deal { .. } | Op::FirstTick(_))
+        };
+        let listed = Vec::from_iter(plan.order().filter(is_listed));
+        let instance = |id: OperatorId| instances[origin_of(id).index()];
         let describe = |id: OperatorId| {
             let State { op, location, meaning, key, .. } = self.state(plan, id, "");
             let origin = origin_of(id);
@@ -207,8 +235,18 @@ impl StateLayout {
                 "is_narrowed": op == "join" && name(id).starts_with(NARROWED_JOIN),
                 "hashes": { "own": own, "inputs": inputs, "shape": shape },
                 "is_early_copy": is_early_copy(plan, id),
-                "readers": readers[origin.index()], "instance": instances[origin.index()],
+                "readers": readers[origin.index()], "instance": instance(id),
             });
+            let is_equal = |it: &OperatorId| {
+                *it != id && instance(*it) == instance(id) && plan.op(*it).name() == plan.op(id).name()
+            };
+            let equal = Vec::from_iter(listed.iter().copied().filter(is_equal).map(origin_of));
+            if !equal.is_empty() {
+                let unshared = written.unshared(origin, &equal);
+                let unshared = listed.iter().filter(|it| unshared.contains(&origin_of(**it)));
+                described["unshared"] = json!(Vec::from_iter(unshared.map(|it| name(*it))));
+                described["instance"] = json!(written.with_uniques(origin, &instances));
+            }
             let is_omissible = has_state(plan.op(id), &plan.streams[id.index()])
                 && plan.scope(id).is_none()
                 && HandlerPart::of(plan.op(id)).is_none()
@@ -223,13 +261,6 @@ impl StateLayout {
                 }
             }
             ([location; 2], described)
-        };
-        // A migration may lose the position of a `deal` and the flag of a `first_tick`.
-        let is_listed = |id: &OperatorId| {
-            plan.storage(*id) != Storage::None
-                && !plan.is_per_epoch(*id)
-                && plan.stages.as_ref().is_none_or(|it| it.written().operator(it.origin(*id)).op == *plan.op(*id))
-                && !matches!(plan.op(*id), Op::Deal { .. } | Op::FirstTick(_))
         };
         let plan_names = LazyCell::new(|| names(plan.written(), &[], identifier));
         let describe_omitted = |line| {
@@ -252,7 +283,7 @@ impl StateLayout {
             Some(([location, stored_at], described))
         };
         let omitted = plan.written().docs.iter().map(String::as_str).filter_map(describe_omitted);
-        let all = Vec::from_iter(plan.order().filter(is_listed).map(describe).chain(omitted));
+        let all = Vec::from_iter(listed.iter().copied().map(describe).chain(omitted));
         let list = |process: &crate::Process| {
             let is_here =
                 |root: &&str| process.locations.iter().any(|at| plan.location_name(program.family(*at)) == *root);

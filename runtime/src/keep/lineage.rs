@@ -8,8 +8,9 @@
 //! or their readers must then distinguish them.
 //!
 //! This module finds the pairs, and refuses ambiguous ones. [`inexact`] decides about states that a plan does not store as its source
-//! would, and [`unlisted`] about data without these records.
+//! would, [`divergence`] about equal states with different histories, and [`unlisted`] about data without these records.
 
+mod divergence;
 mod inexact;
 mod unlisted;
 
@@ -57,6 +58,8 @@ pub(super) struct Lineage {
     readers: u64,
     /// A hash that differs between twins. It has a meaning only within one list.
     instance: u64,
+    /// The states before it that some equal operator does not read.
+    unshared: BTreeSet<String>,
     /// Whether this `unique` or `merge` withholds the elements that a later one has received.
     is_early_copy: bool,
     /// The locations to which another plan may have moved this `unique`.
@@ -78,7 +81,7 @@ pub(super) struct Lineage {
     /// Whether its snapshot lists it as [`INCOMPLETE`].
     #[serde(skip)]
     is_incomplete: bool,
-    /// Whether its snapshot lists it as [`DIVERGED`].
+    /// Whether its snapshot lists it, or one of its `unshared` states, as [`DIVERGED`].
     #[serde(skip)]
     is_diverged: bool,
     /// Whether the name is one of `sums`, `sums_2` and so on, as the uses of a flow in one statement are numbered.
@@ -158,7 +161,6 @@ impl Lineage {
                 let mut found =
                     found.cloned().unwrap_or_else(|| Self { is_unnamed: is_generated(&name, &op), ..Self::default() });
                 found.is_diverged = incomplete.contains(&format!("{}{DIVERGED}", found.name));
-                found.has_twin |= found.is_diverged && (found.is_unnamed || found.is_numbered);
                 let (is_renamed, is_incomplete, entries) =
                     (original.is_some(), incomplete.contains(&found.name), section.entries);
                 all.push(Self { name, location, op, meaning, entry, entries, is_renamed, is_incomplete, ..found });
@@ -297,7 +299,9 @@ impl Versions {
             let mut seen = BTreeSet::new();
             states.retain(|it| it.is_omitted && seen.insert(it.name.clone()));
         }
-        Ok(Self { old, new, omitted, is_unlisted, is_same_plan, is_restart })
+        let mut versions = Self { old, new, omitted, is_unlisted, is_same_plan, is_restart };
+        versions.spread_divergence();
+        Ok(versions)
     }
 }
 
@@ -376,17 +380,6 @@ impl<'a> Pairs<'a> {
         let diverged = (0..self.new.len()).filter(|at| self.diverges(*at));
         let diverged = diverged.map(|at| format!("{}{DIVERGED}", self.new[at].name));
         incomplete.map(|at| self.new[at].name.clone()).chain(diverged).chain(unlisted).collect()
-    }
-
-    /// Returns whether a plan could merge the new operator at position `at` with one that continues another state.
-    fn diverges(&self, at: usize) -> bool {
-        let history = |at: usize| self.continued(at).filter(|_| !self.is_dropped(at));
-        let mut equal = (0..self.new.len()).filter(|other| self.new[*other].has_state_of(&self.new[at]));
-        equal.any(|other| match (history(at), history(other)) {
-            (Some(one), Some(other)) if one.hashes.is_none() => one.meaning != other.meaning,
-            (Some(one), Some(other)) => !one.has_state_of(other),
-            (one, other) => one.is_some() != other.is_some(),
-        })
     }
 
     /// Returns the reason why the new operator at position `at`, which has this `header`, could get a wrong state.

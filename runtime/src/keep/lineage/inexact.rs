@@ -144,7 +144,9 @@ impl<'a> Pairs<'a> {
     fn may_be_edit(&self, old: &SourceState<'_>, new: &SourceState<'_>) -> bool {
         let is_empty = |content| matches!(content, Content::Stored(at) if self.old[at].entries == 0);
         // The entries of a moved state may be at other members than the one whose snapshots this process reads.
-        let was_empty = is_empty(old.content) && !old.state.is_moved;
+        // Those members may also be unable to see that a state before this one has diverged.
+        let decides_for_all = old.state.is_moved || old.state.is_diverged && !old.state.unshared.is_empty();
+        let was_empty = is_empty(old.content) && !decides_for_all;
         let starts_empty = is_empty(new.content) || matches!(new.content, Content::Empty | Content::Implied(_));
         // An exact state is reported as removed, unless an operator continues an equal one.
         let is_reported = old.is_exact() && self.found.iter().flatten().all(|at| self.stored(*at) != old.content);
