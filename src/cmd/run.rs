@@ -9,6 +9,7 @@ pub(super) mod previous;
 pub mod report;
 pub(super) mod serve;
 mod stored;
+mod unlisted;
 
 use super::compile::Building;
 use super::compiled::Compiled;
@@ -68,14 +69,16 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     let (is_service, has_gateway) = (args.run.is_service(), args.run.has_gateway());
     caveats::warn_of_run_flags(&args.search, args.run.data.is_some(), has_gateway, ui);
     let mode = Mode { is_service, is_durable: args.run.data.is_some(), has_gateway };
-    let choice = Choice { which: args.run.which(), search: &args.search, mode, data: args.run.data.as_deref() };
+    let data = args.run.data.as_deref();
+    let continued = data.map(|data| (data, suki_supervisor::StreamChanges::default()));
+    let choice = Choice { which: args.run.which(), search: &args.search, mode, data, continued };
     let Built { manifest, which, stored, gateway_threads, ending, folder, began } =
         match asked.interruptible(|| choice.of_executable(&args.file, ui))? {
             Some((compiled, stored)) => provided(args, compiled, stored)?,
             None => generated(args, &choice, &asked, ui)?,
         };
     let (build, context) = (began.elapsed(), &supervisor::context(folder, &asked, ui));
-    if let Some(data) = args.run.data.as_deref().filter(|data| data.is_dir()) {
+    if let Some(data) = data.filter(|data| data.is_dir()) {
         previous::rebuild_if_needed(
             Migration { manifest: &manifest, context },
             data,

@@ -153,11 +153,12 @@ impl NewProgram {
         check_has_state(data)?;
         let (service, emitted) = (request::had_gateway(data), self.search.for_emitted_code());
         let is_supervised = service.is_some() || stored_plan(data)?.is_some();
+        let continued = Some((data, self.missing.changes()));
         let choice = if is_supervised && self.plan.is_none() && self.search == Search::with(&[]) {
             let mode = Mode { is_service: service.is_some(), is_durable: true, has_gateway: service == Some(true) };
-            Choice { which: None, search: &self.search, mode, data: Some(data) }
+            Choice { which: None, search: &self.search, mode, data: Some(data), continued }
         } else {
-            Choice { which: self.plan, search: &emitted, mode: Mode::default(), data: None }
+            Choice { which: self.plan, search: &emitted, mode: Mode::default(), data: None, continued }
         };
         // With the gateway, this is the same build as that of `run`.
         let Built { manifest, stored, folder, .. } = self.built(file, &choice, service == Some(true), &asked, ui)?;
@@ -178,7 +179,8 @@ impl NewProgram {
             None => problem,
         };
         let mode = Mode { is_service: true, is_durable: true, has_gateway };
-        let choice = Choice { which: self.plan, search: &self.search, mode, data: Some(data) };
+        let continued = Some((data, self.missing.changes()));
+        let choice = Choice { which: self.plan, search: &self.search, mode, data: Some(data), continued };
         let Built { manifest, stored, gateway_threads, folder } =
             self.built(file, &choice, has_gateway, &asked, ui).map_err(explained)?;
         let (context, changes) = (&supervisor::context(folder, &asked, ui), self.missing.changes());

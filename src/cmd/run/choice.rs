@@ -5,6 +5,7 @@
 //! budget.
 
 use super::stored::{self, Stored};
+use super::unlisted::{self, Stages};
 use super::{Which, local};
 use crate::args::Search;
 use crate::cmd::compiled::Compiled;
@@ -17,7 +18,7 @@ use crate::ui::Ui;
 use std::path::{Path, PathBuf};
 use suki_driver::CheckedPlan;
 use suki_ir::Program;
-use suki_supervisor::Ending;
+use suki_supervisor::{Ending, StreamChanges};
 
 /// The way in which the processes will run.
 #[derive(Clone, Copy, Debug, Default)]
@@ -40,6 +41,8 @@ pub struct Choice<'a> {
     pub mode: Mode,
     /// The data directory whose plan may be kept.
     pub data: Option<&'a Path>,
+    /// The data directory whose state the plan will continue, and the flags for its streams.
+    pub continued: Option<(&'a Path, StreamChanges)>,
 }
 
 /// The plan of an `.ir` program.
@@ -62,6 +65,7 @@ impl Choice<'_> {
         let source = read::source(path)?;
         let written = read::usable(&source, if self.which == Some(Which::Source) { "run" } else { "plan" }, ui)?;
         let written = self.as_begun(&source, &written, ui)?.unwrap_or(written);
+        let narrowed = self.check_edit(&written, Some(&source))?;
         let (stored, planned) = match self.kept(&written, ui)? {
             Some(kept) if kept.certificate.is_some() => {
                 let planned = plan_text(&kept.plan, source.clone(), "run", ui)?;
@@ -75,7 +79,8 @@ impl Choice<'_> {
                 (self.stored(&written, plan.as_ref()), planned)
             }
         };
-        let (stored, which) = (stored.text(&written), if planned.is_some() { Which::Optimised } else { Which::Source });
+        let (stored, which) =
+            (stored.text(&written, &narrowed), if planned.is_some() { Which::Optimised } else { Which::Source });
         let workspace = cache::folder(path, which.as_str(), planned.is_some().then_some(self.search));
         let (program, text) = planned.unwrap_or((written, source));
         Ok(Chosen { program, text, which, workspace, stored })
@@ -86,24 +91,29 @@ impl Choice<'_> {
     pub fn of_executable(&self, path: &Path, ui: &Ui) -> Result<Option<(Compiled, String)>, Problem> {
         let Some(own) = Compiled::ask(path, self.which == Some(Which::Source))? else { return Ok(None) };
         let (written, _) = recheck::programs(&own.described.name, &own.described.plan)?;
+        let narrowed = self.check_edit(&written, None)?;
         let is_default = own.described.default_plan;
         let kept = if is_default || !own.described.planned { self.kept(&written, ui)? } else { None };
         // The same program in an `.ir` file may have left a plan with closures that the executable lacks.
-        if let Some((kept, Ok(compiled))) = kept.map(|kept| (kept.text(&written), own.with_plan(&written, &kept.plan)))
+        if let Some((kept, Ok(compiled))) =
+            kept.map(|kept| (kept.text(&written, &narrowed), own.with_plan(&written, &kept.plan)))
         {
             return Ok(Some((compiled, kept)));
         }
         if is_default && self.runs_as_written(&written) {
-            return Ok(Some((own.with_plan(&written, &written)?, self.stored(&written, None).text(&written))));
+            return Ok(Some((
+                own.with_plan(&written, &written)?,
+                self.stored(&written, None).text(&written, &narrowed),
+            )));
         }
         if !(is_default && (self.mode.is_service || Ending::of(&written).is_some())) {
-            let stored = self.stored(&own.program, None).text(&written);
+            let stored = self.stored(&own.program, None).text(&written, &narrowed);
             return Ok(Some((own, stored)));
         }
         let source = Text::new(format!("{}.ir", own.described.name), written.to_string());
         let (_, plan) = self.plan(source, &written, &Search { for_rust: true, ..self.search.clone() }, ui)?;
         let stored = self.stored(&written, plan.as_ref());
-        Ok(Some((own.with_plan(&written, &stored.plan)?, stored.text(&written))))
+        Ok(Some((own.with_plan(&written, &stored.plan)?, stored.text(&written, &narrowed))))
     }
 
     /// Returns the program with the library functions that its run has begun with, if an update has changed them.
@@ -120,6 +130,16 @@ impl Choice<'_> {
             ));
         }
         Ok(begun)
+    }
+
+    /// Applies [`unlisted::check`] to the continued directory. An update of the library functions in `source` is no edit.
+    fn check_edit(&self, written: &Program, source: Option<&Text>) -> Result<Vec<Stages>, Problem> {
+        let Some((data, changes)) = &self.continued else { return Ok(Vec::new()) };
+        let Some(text) = suki_supervisor::stored_plan(data)? else { return Ok(Vec::new()) };
+        unlisted::check(&text, written, changes).or_else(|refusal| {
+            let earlier = source.and_then(|source| stored::with_stored_library(&text, source, written));
+            unlisted::check(&text, &earlier.ok_or(refusal)?, changes)
+        })
     }
 
     /// Returns whether no new plan is wanted. A program without clients gets one only if a flag asks for it.

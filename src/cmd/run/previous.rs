@@ -85,7 +85,7 @@ mod tests {
             let all = {all}; clients.output("out", all);"#
         );
         let plan = recheck::valid(&text).expect("it is valid");
-        Stored { plan: plan.clone(), flags: Flags::new(), certificate: None }.text(&plan)
+        Stored { plan: plan.clone(), flags: Flags::new(), certificate: None }.text(&plan, &[])
     }
 
     #[test]

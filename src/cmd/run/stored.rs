@@ -3,6 +3,7 @@
 //! `plan.ir` has the text of the plan. Its last line is a comment with the plan's [`Origin`], which releases did not write. A stored
 //! plan is used only after the current checker has accepted it for the program, so a plan that has turned out to be wrong is replaced.
 
+use super::unlisted::{self, Stages};
 use crate::args::Search;
 use crate::cmd::read::{self, Text};
 use crate::cmd::recheck;
@@ -22,18 +23,25 @@ pub type Flags = Map<String, Value>;
 
 /// The program and the flags for which a plan was made.
 #[derive(Serialize, Deserialize)]
-struct Origin {
+pub struct Origin {
     /// The hash of the program's canonical text.
-    program: String,
+    pub program: String,
     flags: Flags,
     /// The proof of the plan; `None` if the program runs as written, or with its own `.plan` file.
-    certificate: Option<Certificate>,
+    pub certificate: Option<Certificate>,
     /// The layouts of its state. Releases up to 0.1.5 did not write them.
     layouts: Option<Layouts>,
+    /// Whether the plan is known to list the states that it merges or removes.
+    #[serde(default)]
+    pub lists_states: bool,
+    /// The stages that a plan of 0.1.5 or earlier has applied to the stored elements of a join.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub narrowed: Vec<Stages>,
 }
 
 impl Origin {
-    fn of(text: &str) -> Option<Self> {
+    /// Reads the origin of the stored plan `text`.
+    pub fn of(text: &str) -> Option<Self> {
         serde_json::from_str(text.rsplit_once(BETWEEN)?.1).ok()
     }
 }
@@ -124,13 +132,15 @@ impl Stored {
         }
     }
 
-    /// Returns the contents of `plan.ir` for this plan of `program`.
-    pub fn text(&self, program: &Program) -> String {
+    /// Returns the contents of `plan.ir` for this plan of `program`. `narrowed` is the result of [`unlisted::check`].
+    pub fn text(&self, program: &Program, narrowed: &[Stages]) -> String {
         let origin = Origin {
             program: hash(program),
             flags: self.flags.clone(),
             certificate: self.certificate.clone(),
             layouts: Some(recheck::layouts(&self.plan)),
+            lists_states: unlisted::lists_states(&self.plan, program),
+            narrowed: narrowed.to_vec(),
         };
         format!("{}{BETWEEN}{}\n", self.plan, json!(origin))
     }
@@ -140,7 +150,8 @@ impl Stored {
 #[derive(Debug)]
 struct Replaced(String);
 
-fn hash(program: &Program) -> String {
+/// Returns the hash that identifies a version of a program.
+pub fn hash(program: &Program) -> String {
     hash_of_text(&program.to_string())
 }
 
@@ -194,7 +205,7 @@ mod tests {
 
     #[test]
     fn a_plan_is_kept_for_the_same_program_and_flags() {
-        let text = stored().text(&program(KVS));
+        let text = stored().text(&program(KVS), &[]);
         assert_eq!(is_kept(&text, KVS, &[]), Some(true));
         assert_eq!(is_kept(&text, &format!("// A comment.\n{KVS}"), &["--max-machines", "3", "--durable"]), Some(true));
         assert_eq!(is_kept(&text, KVS, &["--max-machines", "4"]), Some(false));
@@ -214,7 +225,7 @@ mod tests {
 
     #[test]
     fn a_wrong_plan_is_not_kept() {
-        let text = stored().text(&program(KVS));
+        let text = stored().text(&program(KVS), &[]);
         let wrong = text.replace("x.1.key", "x.1.note");
         assert_ne!(wrong, text);
         for words in [&[][..], &["--max-machines", "3"]] {
@@ -237,7 +248,7 @@ mod tests {
             let mut earlier = now.clone();
             earlier.items.iter_mut().for_each(|item| item.text = item.text.replace(old, new));
             assert!(earlier != now, "{old}");
-            let text = Stored { plan: earlier.clone(), flags: Flags::new(), certificate: None }.text(&earlier);
+            let text = Stored { plan: earlier.clone(), flags: Flags::new(), certificate: None }.text(&earlier, &[]);
             with_stored_library(&text, &source, &now).is_some_and(|found| found == earlier)
         };
         assert!(is_taken("NAN.abs()", "NAN.exp()"));
@@ -250,7 +261,7 @@ mod tests {
             let hits = p.read_from::<(u64, u64, u64)>(csv("in.csv")).window(pane, |hit| hit.1);
             let _visits = hits.sessions::<u64, u64>(pane, 30s).write_to(json_lines("out"));"#;
         let earlier = suki_ir::read_with_earlier_flows("job.ir", JOB, &mut read::used_file).program;
-        let text = Stored { plan: earlier.clone(), flags: Flags::new(), certificate: None }.text(&earlier);
+        let text = Stored { plan: earlier.clone(), flags: Flags::new(), certificate: None }.text(&earlier, &[]);
         // This statement is in the `scan` that only the current flow has.
         assert!(
             !earlier.operators.is_empty() && !earlier.to_string().contains("earlier.append(&mut session)"),
