@@ -186,13 +186,14 @@ fn an_edit_may_not_change_whether_a_used_join_frees_its_pairs() {
 /// Returns a program with two joins at `site`. The first reads the elements of `x` and `y` once, and the second reads `joined`.
 fn two_joins(site: &str, second: &str, joined: Option<&str>) -> Program {
     let output = |port, stream: &str| format!("clients.output(\"{port}\", {stream}.map(|x| (ClientId::new(0), x)));");
+    let head = HEAD.replace(".map(|x| x.1)", ".map(|x| x.1).unordered()");
     let joins = joined.map(|joined| {
         format!("let left = one.join(keys); let right = {joined}.join(keys);")
             + &output("l", "left")
             + &output("r", "right")
     });
     read(&format!(
-        "{HEAD} let first = x.union(y).unique(); let second = {second};
+        "{head} let first = x.union(y).unique(); let second = {second};
         let one = first{site}; let two = second{site}; let keys = z{site}; {} {}",
         output("rest", "one.union(two).union(keys)"),
         joins.unwrap_or_default()
@@ -213,7 +214,8 @@ fn states_behind_different_states_are_not_merged() {
     let mut wrong = Vec::new();
     for site in [".unordered()", ".send(b)"] {
         let rewired = two_joins(site, other, Some("one"));
-        let merged = plan(&rewired, RULES[1], &mut Seeded::new(0)).0;
+        let mut plans = (0..20).map(|seed| plan(&rewired, RULES[1], &mut Seeded::new(seed)).0);
+        let merged = plans.find(|it| it.to_string().matches(".join(").count() == 1).expect("a plan merges the joins");
         for (before, after, may_merge) in [(equal, equal, true), (other, equal, false), (each, each, false)] {
             let mut first = Execution::of(&two_joins(site, before, None));
             first.run(if before == after { &[] } else { &writes });
