@@ -51,6 +51,13 @@ pub fn has_layouts(text: &str) -> bool {
     Origin::of(text).is_some_and(|origin| origin.layouts.is_some())
 }
 
+/// Returns whether the stored plan `text` is known to be its program as written.
+pub fn is_as_written(text: &str) -> bool {
+    Origin::of(text)
+        .zip(text.rsplit_once(BETWEEN))
+        .is_some_and(|(origin, (plan, _))| origin.program == hash_of_text(plan))
+}
+
 /// Returns whether two stored plans are known to belong to the same version of a program.
 pub fn have_same_program(one: &str, other: &str) -> bool {
     match Origin::of(one).zip(Origin::of(other)) {

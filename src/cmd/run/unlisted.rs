@@ -3,7 +3,7 @@
 //! Processes see only snapshots, in which such an edit looks like a change of plan. `plan.ir` also shows whether the program is edited,
 //! whether it ran as written, and which rules its plan has used.
 
-use super::stored::{Origin, hash};
+use super::stored::{Origin, hash, is_as_written};
 use crate::cmd::recheck;
 use crate::problem::Problem;
 use std::cell::LazyCell;
@@ -26,7 +26,7 @@ pub fn check(text: &str, program: &Program, changes: &StreamChanges) -> Result<V
     let Some(origin) = Origin::of(text) else { return Ok(Vec::new()) };
     let Some(plan) = recheck::valid(text) else { return Ok(origin.narrowed) };
     let old = OldPlan { is_edited: origin.program != hash(program), plan, origin };
-    if old.is_edited && !old.origin.lists_states && old.origin.program != hash(&old.plan) {
+    if old.is_edited && !old.origin.lists_states && !is_as_written(text) {
         old.check_omitted(program, changes)?;
     }
     old.check_narrowed(program, changes)
