@@ -189,8 +189,14 @@ fn is_early_copy(plan: &PhysicalPlan, id: OperatorId) -> bool {
         let path = std::iter::successors(Some(late), |it| passes(it).then(|| plan.input(*it, 0)));
         path.take(plan.streams.len()).skip(2).any(|it| it == id)
     };
+    // The text of a plan numbers an unnamed operator that has an attribute, such as its rate.
     matches!(plan.op(id), Op::Unique | Op::Merge)
-        && plan.program.operator(id).name.is_none()
+        && plan
+            .program
+            .operator(id)
+            .name
+            .as_ref()
+            .is_none_or(|name| name != stem(name) && stem(name) == plan.op(id).name())
         && plan.order().filter(|late| plan.op(*late) == plan.op(id)).any(is_sent_here)
 }
 

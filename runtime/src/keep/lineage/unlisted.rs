@@ -46,7 +46,10 @@ impl Pairs<'_> {
     fn possibly_moved(&self, new: &Lineage) -> Option<String> {
         let has_moved = |old: &&Lineage| {
             let is_at_sender = new.senders.contains(&old.location) && old.agrees(new, |it| it.shape) != Some(false);
+            // A copy at the sender may start empty, because its receiver still has all elements.
+            let is_receiver = new.is_early_copy && old.senders.contains(&new.location);
             [&old.op, &new.op] == ["unique"; 2]
+                && !is_receiver
                 && old.location != new.location
                 && (old.hashes == new.hashes || is_at_sender)
         };
