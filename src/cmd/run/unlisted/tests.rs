@@ -91,3 +91,38 @@ fn a_filter_that_was_moved_before_a_join_must_stay_under_later_plans_too() {
     assert!(refused(&old.replace("u64 = 1", "u64 = 2"), &unrelated, "").contains("before a join"));
     assert_eq!(refused(&old, plan, ""), "");
 }
+
+#[test]
+fn each_of_several_joins_must_keep_its_own_filter() {
+    let (strict, wide) = ("|(_, (l, _))| *l > MIN", "|(_, (l, _))| *l > 0");
+    let version = |one: &str, two: &str| {
+        format!("let one = x.join(y); let two = y.join(x); let out = one.filter({one}).union(two.filter({two}));")
+    };
+    let plan = "let one = x.filter(|x| x.1 > MIN).join(y); let two = y.join(x); let out = one.union(two);";
+    for source in [version(strict, strict), version(strict, wide)] {
+        let old = released(&source, plan, "filter-before-join", &[json!({ "Stateless": [{ "Filter": strict }] })]);
+        let (recorded, edit) = (reopened(&old, &source, &source), version(wide, strict));
+        for old in [&old, &recorded] {
+            for flag in ["", "two", "two=two"] {
+                assert!(refused(old, &edit, flag).contains("before a join"), "{source} {flag}");
+            }
+            assert_eq!(refused(old, &edit, "one=one"), "");
+            assert!(refused(old, &edit.replace("one", "first"), "").contains("before a join"));
+            let copied = format!(r#"{source} clients.output("all", x.join(y));"#);
+            assert!(refused(old, &copied, "").contains("before a join"));
+        }
+        assert_eq!(refused(&recorded, &format!(r#"{source} clients.output("other", y.join(y));"#), ""), "");
+    }
+}
+
+#[test]
+fn an_added_state_does_not_inherit_the_copy_at_a_sender() {
+    let source = "cluster c[2]; let seen = x.broadcast(c); let out = seen.send(a).map(|x| x.1).unique();";
+    let plan = source.replace("seen.send", "seen.unique().send");
+    let old = released(source, &plan, "combine-early", &[json!({ "Keyed": "Unique" })]);
+    let edit = format!(r#"{source} let own = seen.unique(); clients.output("own", own.send(a).map(|x| x.1));"#);
+    assert!(refused(&old, &edit, "").contains("`own` could start with"));
+    assert_eq!(refused(&old, &edit, "out_unique=own"), "");
+    assert_eq!(refused(&reopened(&old, source, source), &edit, ""), "");
+    assert_eq!(refused(&old, &format!(r#"{source} clients.output("other", y);"#), ""), "");
+}
