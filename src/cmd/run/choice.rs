@@ -5,7 +5,7 @@
 //! budget.
 
 use super::stored::{self, Stored};
-use super::unlisted::{self, Stages};
+use super::unlisted::{self, Narrowed};
 use super::{Which, local};
 use crate::args::Search;
 use crate::cmd::compiled::Compiled;
@@ -133,7 +133,7 @@ impl Choice<'_> {
     }
 
     /// Applies [`unlisted::check`] to the continued directory. An update of the library functions in `source` is no edit.
-    fn check_edit(&self, written: &Program, source: Option<&Text>) -> Result<Vec<Stages>, Problem> {
+    fn check_edit(&self, written: &Program, source: Option<&Text>) -> Result<Vec<Narrowed>, Problem> {
         let Some((data, changes)) = &self.continued else { return Ok(Vec::new()) };
         let Some(text) = suki_supervisor::stored_plan(data)? else { return Ok(Vec::new()) };
         unlisted::check(&text, written, changes).or_else(|refusal| {
@@ -175,7 +175,11 @@ impl Choice<'_> {
         }
         let file = FileRequest::of(source, written, &search, ui)?;
         let plan = if has_gateway { file.plan_with_gateway() } else { file.plan() };
-        plan.map(|plan| (file, Some(plan)))
+        let plan = plan?;
+        if self.continued.is_some() {
+            unlisted::check_new_plan(plan.certificate())?;
+        }
+        Ok((file, Some(plan)))
     }
 
     /// Returns the record of a new `plan`, or else of the `program` as it is.

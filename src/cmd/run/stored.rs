@@ -3,7 +3,7 @@
 //! `plan.ir` has the text of the plan. Its last line is a comment with the plan's [`Origin`], which releases did not write. A stored
 //! plan is used only after the current checker has accepted it for the program, so a plan that has turned out to be wrong is replaced.
 
-use super::unlisted::{self, Stages};
+use super::unlisted::{self, Narrowed};
 use crate::args::Search;
 use crate::cmd::read::{self, Text};
 use crate::cmd::recheck;
@@ -36,7 +36,7 @@ pub struct Origin {
     pub lists_states: bool,
     /// The stages that a plan of 0.1.5 or earlier has applied to the stored elements of a join.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub narrowed: Vec<Stages>,
+    pub narrowed: Vec<Narrowed>,
 }
 
 impl Origin {
@@ -140,7 +140,7 @@ impl Stored {
     }
 
     /// Returns the contents of `plan.ir` for this plan of `program`. `narrowed` is the result of [`unlisted::check`].
-    pub fn text(&self, program: &Program, narrowed: &[Stages]) -> String {
+    pub fn text(&self, program: &Program, narrowed: &[Narrowed]) -> String {
         let origin = Origin {
             program: hash(program),
             flags: self.flags.clone(),

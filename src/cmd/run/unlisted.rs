@@ -2,34 +2,69 @@
 //!
 //! Processes see only snapshots, in which such an edit looks like a change of plan. `plan.ir` also shows whether the program is edited,
 //! whether it ran as written, and which rules its plan has used.
+//!
+//! No release lists the copies of states that `combine-early` adds at senders, so the certificate decides about those too.
 
 use super::stored::{Origin, hash, is_as_written};
 use crate::cmd::recheck;
 use crate::problem::Problem;
+use serde::{Deserialize, Serialize};
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
 use suki_ir::durability::has_state;
 use suki_ir::omitted::{OmittedState, Premises, is_transport};
-use suki_ir::state::{Items, Meanings, NARROWED_JOIN};
+use suki_ir::state::{Items, Meanings, NARROWED_JOIN, stem};
 use suki_ir::{HASH_START, Kind, Op, OperatorId, Program, hash_text};
 use suki_rewrites::analyses::handlers::state_names;
 use suki_rewrites::{Certificate, Logical};
 use suki_supervisor::StreamChanges;
 
 /// The hashes of the stateless operators behind a join. If a plan has moved them before it, its state lacks what they discard.
-pub type Stages = Vec<u64>;
+type Stages = Vec<u64>;
+
+/// A join of the source whose state may lack the elements that its `stages` discard.
+#[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Narrowed {
+    name: String,
+    /// The hash of all operators before it, or `None` if it may be any join.
+    inputs: Option<u64>,
+    stages: Stages,
+}
 
 /// Checks that `program` can continue the state of the stored plan `text`.
 ///
 /// Returns the stages that later versions must keep too, because no migration restores the discarded elements.
-pub fn check(text: &str, program: &Program, changes: &StreamChanges) -> Result<Vec<Stages>, Problem> {
+pub fn check(text: &str, program: &Program, changes: &StreamChanges) -> Result<Vec<Narrowed>, Problem> {
     let Some(origin) = Origin::of(text) else { return Ok(Vec::new()) };
     let Some(plan) = recheck::valid(text) else { return Ok(origin.narrowed) };
     let old = OldPlan { is_edited: origin.program != hash(program), plan, origin };
     if old.is_edited && !old.origin.lists_states && !is_as_written(text) {
         old.check_omitted(program, changes)?;
     }
+    if old.is_edited && old.origin.certificate.as_ref().is_some_and(combines_early) {
+        old.check_copies(program, changes)?;
+    }
     old.check_narrowed(program, changes)
+}
+
+/// Refuses a migration to a plan whose senders withhold old elements, because an added or edited receiver may lack them.
+pub fn check_new_plan(certificate: &Certificate) -> Result<(), Problem> {
+    if combines_early(certificate) {
+        let why = "cannot migrate to a plan that uses `combine-early`: a sender could withhold elements that its receiver lacks";
+        return Err(Problem::failed(why).help("add `--durable`, here and wherever you generate the code of this plan"));
+    }
+    Ok(())
+}
+
+fn combines_early(certificate: &Certificate) -> bool {
+    !rewritten(certificate, &["combine-early"]).is_empty()
+}
+
+/// Returns whether `--rename` assigns a state to the new stream `name`, to which a plan may add the prefix of a narrowed join.
+fn is_assigned(name: &str, changes: &StreamChanges) -> bool {
+    changes.rename.iter().filter_map(|it| it.split_once('=')).any(|(_, new)| {
+        new.strip_prefix(NARROWED_JOIN).and_then(|it| it.split_once('_')).map_or(new, |(_, own)| own) == name
+    })
 }
 
 /// Returns whether `plan` has an operator or a `//!` line for each state of `program`.
@@ -100,34 +135,83 @@ impl OldPlan {
         Some(self.plan.operator_ids().any(|reader| premises.hash(reader) == premise))
     }
 
+    /// Refuses a state beside an unnamed one that may be a copy at a sender, whose entries the old source did not have there.
+    fn check_copies(&self, program: &Program, changes: &StreamChanges) -> Result<(), Problem> {
+        let op = |id: OperatorId| &self.plan.operator(id).op;
+        let transports = |id| readers(&self.plan, id).into_iter().filter(|it| is_transport(op(*it))).collect();
+        let is_copy = |it: &State| {
+            matches!(op(it.id), Op::Unique | Op::Merge)
+                && stem(&it.name).ends_with(&it.kind.0)
+                && reached([it.id], transports).into_iter().any(|id| op(id).kind() == Kind::Hop)
+        };
+        let new = State::all(program);
+        for copy in State::all(&self.plan).into_iter().filter(is_copy) {
+            if let Some(State { name, .. }) =
+                new.iter().find(|it| it.kind == copy.kind && !is_assigned(&it.name, changes))
+            {
+                let why = format!("`{name}` could start with the elements of `{}`", copy.name);
+                return Err(Problem::failed(format!(
+                    "cannot apply this edit to a plan that uses `combine-early`: {why}"
+                ))
+                .help(format!(
+                    "first migrate the unedited program with `upgrade --plan source`, or choose its state with \
+                     `upgrade --rename OLD={name}`"
+                )));
+            }
+        }
+        Ok(())
+    }
+
     /// Refuses an edit of the stages that this plan or an earlier one has moved before a join. Returns those that remain necessary.
-    fn check_narrowed(&self, program: &Program, changes: &StreamChanges) -> Result<Vec<Stages>, Problem> {
-        let needed =
-            if self.origin.narrowed.is_empty() { self.moved_stages(program) } else { self.origin.narrowed.clone() };
+    ///
+    /// Every join that could get the narrowed state must keep them. Unless one has the same inputs as before, that is any join.
+    fn check_narrowed(&self, program: &Program, changes: &StreamChanges) -> Result<Vec<Narrowed>, Problem> {
+        let mut needed = self.origin.narrowed.clone();
         if needed.is_empty() {
+            needed.extend(
+                self.moved_stages(program).into_iter().map(|stages| Narrowed { stages, ..Narrowed::default() }),
+            );
+        } else if !self.is_edited {
             return Ok(needed);
         }
-        let present = stages_behind_joins(program);
-        let (kept, lost): (Vec<_>, Vec<_>) =
-            needed.into_iter().partition(|it| present.iter().any(|all| all.starts_with(it)));
+        let (present, mut kept) = (LazyCell::new(|| stages_behind_joins(program)), BTreeSet::new());
+        for old in &needed {
+            let is_found = present.iter().any(|it| it.inputs == old.inputs);
+            let is_moved = changes.rename.iter().any(|it| it.starts_with(&format!("{}=", old.name)));
+            let may_be_any = !is_found && !changes.drop.contains(&old.name);
+            let heirs = present.iter().filter(|it| {
+                may_be_any
+                    || it.inputs == old.inputs
+                    || it.name == old.name
+                    || is_moved && is_assigned(&it.name, changes)
+            });
+            let (same, changed): (Vec<_>, Vec<_>) = heirs.partition(|it| it.stages.starts_with(&old.stages));
+            let is_unconfirmed = |it: &&Narrowed| !changes.drop.contains(&it.name) && !is_assigned(&it.name, changes);
+            if let Some(join) = changed.into_iter().find(is_unconfirmed).filter(|_| self.is_edited) {
+                return Err(self.lacks_elements(&join.name));
+            }
+            if same.is_empty() && !self.is_edited {
+                // Other rules may have rewritten the stages before they were moved.
+                kept.extend(present.iter().cloned());
+            }
+            kept.extend(same.into_iter().map(|it| Narrowed { stages: old.stages.clone(), ..it.clone() }));
+        }
+        Ok(Vec::from_iter(kept))
+    }
+
+    /// Describes the refusal of the new join `name`.
+    fn lacks_elements(&self, name: &str) -> Problem {
         let joins =
             Vec::from_iter(State::all(&self.plan).into_iter().filter(|it| it.kind.0 == "join").map(|it| it.name));
-        let is_confirmed = |join: &String| {
-            changes.drop.contains(join) || changes.rename.iter().any(|it| it.starts_with(&format!("{join}=")))
-        };
-        if !self.is_edited {
-            // Other rules may have rewritten the stages before they were moved.
-            return Ok(if lost.is_empty() { kept } else { present });
-        }
-        if lost.is_empty() || present.is_empty() || joins.is_empty() || joins.iter().any(is_confirmed) {
-            return Ok(kept);
-        }
-        let why = "it has moved a filter or projection before a join, and the edit may need the elements that this has discarded";
-        Err(refusal(why).help(format!(
-            "keep the operators behind the join, or accept the missing elements with `upgrade --rename OLD=NEW`, in which OLD is \
-             `{}`, and NEW is the name of that join in the new version, which may be the same",
+        let first = if self.origin.narrowed.is_empty() { "run the unedited program once, and " } else { "" };
+        let why = format!(
+            "it has moved a filter or projection before a join, and `{name}` may need the elements that this has discarded"
+        );
+        refusal(&why).help(format!(
+            "{first}keep the operators behind that join. Otherwise accept the missing elements with `upgrade --rename OLD={name}`, \
+             in which OLD is `{}`, or with `upgrade --drop {name}` if this join is new",
             joins.join("` or `")
-        )))
+        ))
     }
 
     /// Lists the stages that the plan has moved before a join without marking it, unless `program` is a copy of the plan itself.
@@ -209,7 +293,9 @@ fn forks(plan: &Program, state: OperatorId) -> bool {
 }
 
 /// Lists the stages behind each join, depth first. A fork counts as a stage, because another reader may need other elements.
-fn stages_behind_joins(program: &Program) -> Vec<Stages> {
+fn stages_behind_joins(program: &Program) -> Vec<Narrowed> {
+    let (streams, names) = (suki_ir::infer(program).0, state_names(program));
+    let premises = Premises::of(program, &streams);
     let (items, op) = (Items::of(program), |id: OperatorId| &program.operator(id).op);
     let is_join = |id: &OperatorId| matches!(op(*id), Op::Join { .. });
     let passes = |id: &OperatorId| matches!(op(*id).kind(), Kind::Stateless | Kind::Hop | Kind::Move);
@@ -221,7 +307,7 @@ fn stages_behind_joins(program: &Program) -> Vec<Stages> {
             stages.extend((next.len() > 1).then_some(next.len() as u64));
             open.extend(next.into_iter().filter(|it| passes(it) && seen.insert(*it)));
         }
-        stages
+        Narrowed { name: names[join.index()].clone(), inputs: Some(premises.hash(join)), stages }
     };
     program.operator_ids().filter(is_join).map(behind).collect()
 }

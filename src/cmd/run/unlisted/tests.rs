@@ -126,3 +126,12 @@ fn an_added_state_does_not_inherit_the_copy_at_a_sender() {
     assert_eq!(refused(&reopened(&old, source, source), &edit, ""), "");
     assert_eq!(refused(&old, &format!(r#"{source} clients.output("other", y);"#), ""), "");
 }
+
+#[test]
+fn no_migration_leads_to_a_plan_that_combines_early() {
+    let accepted = ["unique-early", "combine-early"].map(|rule| {
+        let origin = Origin::of(&released(MERGED, MERGED, rule, &[json!({ "Keyed": "Unique" })]));
+        check_new_plan(&origin.and_then(|it| it.certificate).expect("it has one")).is_ok()
+    });
+    assert_eq!(accepted, [true, false]);
+}
