@@ -178,7 +178,7 @@ impl OldPlan {
         for old in &needed {
             let is_found = present.iter().any(|it| it.inputs == old.inputs);
             let is_moved = changes.rename.iter().any(|it| it.starts_with(&format!("{}=", old.name)));
-            let may_be_any = !is_found && !changes.drop.contains(&old.name);
+            let may_be_any = old.inputs.is_none() || !is_found && !changes.drop.contains(&old.name);
             let heirs = present.iter().filter(|it| {
                 may_be_any
                     || it.inputs == old.inputs
