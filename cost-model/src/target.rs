@@ -251,6 +251,12 @@ impl Target {
         self
     }
 
+    /// Returns whether this target is the result of [`Self::durable`].
+    #[doc(hidden)]
+    pub fn is_durable(&self) -> bool {
+        self.runtime.is_durable
+    }
+
     /// Returns this target with the HTTP [gateway](crate::Gateway) in front: its instances are the only clients.
     #[must_use]
     pub fn with_gateway(mut self) -> Target {

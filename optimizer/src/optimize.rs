@@ -162,7 +162,7 @@ pub(crate) fn plan(
     purpose: Purpose<'_>,
     check: &mut Check<'_>,
 ) -> Result<(Outcome, Vec<RefusedCandidate>), Failure> {
-    let is_durable = target.link.sync_ns > 0.0;
+    let is_durable = target.is_durable();
     let is_excluded =
         |rule: &Rule| goal.keeps_closures && rule.invents_closures() || is_durable && !rule.suits_durable_plans();
     let rules: Vec<Rule> = rules().iter().filter(|rule| !is_excluded(rule)).copied().collect();

@@ -82,7 +82,10 @@ fn durable_plans_remove_no_unique() {
 #[test]
 fn durable_plans_do_not_combine_early() {
     let (ask, source) = (Ask::machines(5), crate::support::read(&program("bids")).0);
-    let outcome = optimize(&source, &Default::default(), &ask.target().durable(), &ask.goal()).unwrap();
+    // The exclusion does not depend on the time of a sync.
+    let mut target = ask.target();
+    target.operators.sync_us = Some(0.0);
+    let outcome = optimize(&source, &Default::default(), &target.durable(), &ask.goal()).unwrap();
     assert_eq!(uses(&outcome, "combine-early"), 0, "{}", outcome.plan);
 }
 
