@@ -149,7 +149,12 @@ mod tests {
         let check = |client: &[&str], process: &[&str], issued, always, expected: &[&str]| {
             let removed = certificate("kvs-removed-0-0", &[OLD], 2);
             let budget = json!({ "kind": "PodDisruptionBudget", "metadata": { "name": "kvs" } });
-            let present = [certificate("kvs-client", client, 2), certificate("kvs-a-0-0", process, issued), removed, budget.clone()];
+            let present = [
+                certificate("kvs-client", client, 2),
+                certificate("kvs-a-0-0", process, issued),
+                removed,
+                budget.clone(),
+            ];
             let mut objects = [certificate("kvs-client", &[NEW], 0), certificate("kvs-a-0-0", &[NEW], 0), budget];
             merge_scopes(&Deployment::new("kvs", ""), &mut objects, &present, always);
             assert_eq!(objects.each_ref().map(scopes), [expected, expected, &[]], "{present:?}");
