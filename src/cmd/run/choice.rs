@@ -176,8 +176,8 @@ impl Choice<'_> {
         let file = FileRequest::of(source, written, &search, ui)?;
         let plan = if has_gateway { file.plan_with_gateway() } else { file.plan() };
         let plan = plan?;
-        if self.continued.is_some() {
-            unlisted::check_new_plan(plan.certificate())?;
+        if let Some((data, _)) = &self.continued {
+            unlisted::check_new_plan(suki_supervisor::stored_plan(data)?.as_deref(), written, plan.certificate())?;
         }
         Ok((file, Some(plan)))
     }

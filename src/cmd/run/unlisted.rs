@@ -48,8 +48,10 @@ pub fn check(text: &str, program: &Program, changes: &StreamChanges) -> Result<V
 }
 
 /// Refuses a migration to a plan whose senders withhold old elements, because an added or edited receiver may lack them.
-pub fn check_new_plan(certificate: &Certificate) -> Result<(), Problem> {
-    if combines_early(certificate) {
+///
+/// Such a plan is accepted if the stored plan `text` shows that `program` is unedited.
+pub fn check_new_plan(text: Option<&str>, program: &Program, certificate: &Certificate) -> Result<(), Problem> {
+    if combines_early(certificate) && text.and_then(Origin::of).is_none_or(|origin| origin.program != hash(program)) {
         let why = "cannot migrate to a plan that uses `combine-early`: a sender could withhold elements that its receiver lacks";
         return Err(Problem::failed(why).help("add `--durable`, here and wherever you generate the code of this plan"));
     }

@@ -128,10 +128,12 @@ fn an_added_state_does_not_inherit_the_copy_at_a_sender() {
 }
 
 #[test]
-fn no_migration_leads_to_a_plan_that_combines_early() {
+fn no_edit_leads_to_a_plan_that_combines_early() {
     let accepted = ["unique-early", "combine-early"].map(|rule| {
         let origin = Origin::of(&released(MERGED, MERGED, rule, &[json!({ "Keyed": "Unique" })]));
-        check_new_plan(&origin.and_then(|it| it.certificate).expect("it has one")).is_ok()
+        let certificate = origin.and_then(|it| it.certificate).expect("it has one");
+        let stored = [Some(MERGED), Some(TWINS), None].map(|old| old.map(|old| released(old, old, "", &[])));
+        stored.map(|text| check_new_plan(text.as_deref(), &program(MERGED), &certificate).is_ok())
     });
-    assert_eq!(accepted, [true, false]);
+    assert_eq!(accepted, [[true; 3], [true, false, false]]);
 }
