@@ -414,6 +414,15 @@ impl<'a> Pairs<'a> {
                 new.name, chosen.name
             ));
         }
+        let is_shared = self.versions.omitted[0].iter().any(|it| it.holder.as_ref() == Some(&chosen.listed_name));
+        let is_own = new.is_early_copy || chosen.shares_statement(new) || is_shared || chosen.is_renamed;
+        if chosen.is_early_copy && !is_own && chosen.entries > 0 {
+            return Some(format!(
+                "it would start with the elements of `{1}`, which the old plan may have added: use `--drop {0}` if it is new, or \
+                 keep them with `--rename {1}={0}`",
+                new.name, chosen.name
+            ));
+        }
         let is_rival = |other: &Lineage, of: &Lineage| {
             let is_other_use = other.shares_statement(of) || new.is_numbered && other.has_stem_of(of);
             other.name != of.name && other.has_kind_of(of) && is_other_use && !other.has_state_of(of)

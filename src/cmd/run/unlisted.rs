@@ -140,7 +140,9 @@ impl OldPlan {
     /// Refuses a state beside an unnamed one that may be a copy at a sender, whose entries the old source did not have there.
     fn check_copies(&self, program: &Program, changes: &StreamChanges) -> Result<(), Problem> {
         let op = |id: OperatorId| &self.plan.operator(id).op;
-        let transports = |id| readers(&self.plan, id).into_iter().filter(|it| is_transport(op(*it))).collect();
+        let readers = self.plan.consumers();
+        let transports =
+            |id: OperatorId| readers[id.index()].iter().copied().filter(|it| is_transport(op(*it))).collect();
         let is_copy = |it: &State| {
             matches!(op(it.id), Op::Unique | Op::Merge)
                 && stem(&it.name).ends_with(&it.kind.0)
@@ -282,32 +284,29 @@ fn is_mergeable(op: &Op) -> bool {
     !matches!(op.kind(), Kind::Source | Kind::Sink | Kind::Effect) && !matches!(op, Op::ArrivalOrder | Op::Deal { .. })
 }
 
-/// Lists the readers of a stream, once for each input that it feeds.
-fn readers(program: &Program, id: OperatorId) -> Vec<OperatorId> {
-    let uses = |reader| program.operator(reader).inputs.iter().filter(move |it| **it == id).map(move |_| reader);
-    program.operator_ids().flat_map(uses).collect()
-}
-
 /// Returns whether the result of a state has several uses, as that of every merged state has.
 fn forks(plan: &Program, state: OperatorId) -> bool {
-    let shared = |id| readers(plan, id).into_iter().filter(|it| is_mergeable(&plan.operator(*it).op)).collect();
-    reached([state], shared).into_iter().any(|id| readers(plan, id).len() > 1)
+    let readers = plan.consumers();
+    let shared = |id: OperatorId| {
+        readers[id.index()].iter().copied().filter(|it| is_mergeable(&plan.operator(*it).op)).collect()
+    };
+    reached([state], shared).into_iter().any(|id| readers[id.index()].len() > 1)
 }
 
 /// Lists the stages behind each join, depth first. A fork counts as a stage, because another reader may need other elements.
 fn stages_behind_joins(program: &Program) -> Vec<Narrowed> {
     let (streams, names) = (suki_ir::infer(program).0, state_names(program));
-    let premises = Premises::of(program, &streams);
+    let (premises, readers) = (Premises::of(program, &streams), program.consumers());
     let (items, op) = (Items::of(program), |id: OperatorId| &program.operator(id).op);
     let is_join = |id: &OperatorId| matches!(op(*id), Op::Join { .. });
     let passes = |id: &OperatorId| matches!(op(*id).kind(), Kind::Stateless | Kind::Hop | Kind::Move);
     let behind = |join: OperatorId| {
         let (mut stages, mut seen, mut open) = (Stages::new(), BTreeSet::new(), vec![join]);
         while let Some(id) = open.pop() {
-            let next = readers(program, id);
+            let next = &readers[id.index()];
             stages.extend(stage_hash(op(id), &items));
             stages.extend((next.len() > 1).then_some(next.len() as u64));
-            open.extend(next.into_iter().filter(|it| passes(it) && seen.insert(*it)));
+            open.extend(next.iter().copied().filter(|it| passes(it) && seen.insert(*it)));
         }
         Narrowed { name: names[join.index()].clone(), inputs: Some(premises.hash(join)), stages }
     };

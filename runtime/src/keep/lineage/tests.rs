@@ -117,6 +117,13 @@ fn an_early_copy_does_not_outlast_the_state_of_its_receiver() {
     assert!(migrated(&both, &[("early", 'z'), both[1]], "").contains("`--drop early`"));
 }
 
+#[test]
+fn an_added_state_does_not_inherit_an_early_copy() {
+    let (old, new) = ([("early", 'x'), ("late", 'y')], [("added", 'x'), ("late", 'y')]);
+    assert!(restarted(&old, &new, 2).contains("`--drop added`"));
+    assert_eq!(migrated(&old, &new, "added"), "-y");
+}
+
 fn loaded(old: Saved, new: &[Operator]) -> Loading {
     let mut loading = Loading::take_over(vec![old], 0, &Vec::from_iter(new.iter().map(stream)));
     keep(new, &mut vec!['-'; new.len()], Parts::load(&mut loading));
