@@ -29,7 +29,7 @@ pub use cell::Cell;
 pub use page::headline;
 use report::Report;
 use std::sync::Once;
-use suki_ir::{Op, Program};
+use suki_ir::Program;
 use suki_supervisor::{RunDirectory, StopSignal};
 
 /// The smallest ratio that is not printed as 1.00.
@@ -109,7 +109,6 @@ impl<'a> Bench<'a> {
         let needs_state = args.data.is_none() && file.request.program().names_durable();
         let state = needs_state.then(|| Scratch::new("bench")).transpose()?;
         args.data = args.data.or_else(|| state.as_ref().map(|state| state.path().into()));
-        args.has_logs = file.request.program().operators.iter().any(|it| matches!(it.op, Op::PersistTo { .. }));
         setup::prepare_directories(&args, ui)?;
         if !read::is_driven(file.request.program()) {
             return Err(Problem::could_not_run(format!("cannot measure {}: it has no workload", file.name()))

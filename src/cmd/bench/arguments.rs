@@ -41,7 +41,7 @@ pub struct Args {
     #[arg(long, value_name = "R,..", value_delimiter = ',', value_parser = positive)]
     pub rate: Vec<f64>,
 
-    /// Measured duration of each run, in seconds [default: 3, or 10 with logs, --data, --http or --flush each]
+    /// Measured duration of each run, in seconds [default: 3, or 10 with --data, --http or --flush each]
     #[arg(long, value_name = "S", value_parser = seconds)]
     seconds: Option<f64>,
 
@@ -113,10 +113,6 @@ pub struct Args {
     /// Directory for the JSON and Markdown reports, the charts and the measured plans
     #[arg(long, value_name = "DIR")]
     pub out: Option<PathBuf>,
-
-    /// Whether the program uses `persist_to`.
-    #[arg(skip)]
-    pub has_logs: bool,
 }
 
 impl Args {
@@ -138,13 +134,13 @@ impl Args {
     }
 
     /// Returns whether requests wait for syncs or gateways, which under a quota can take over a second.
-    pub fn waits_long(&self) -> bool {
-        self.has_logs || self.data.is_some() || self.http
+    pub fn is_deployed(&self) -> bool {
+        self.data.is_some() || self.http
     }
 
     /// Returns the measured duration of each run. Slow modes need longer to outweigh their start.
     pub fn seconds(&self) -> f64 {
-        self.seconds.unwrap_or(if self.waits_long() || self.flush.contains(&When::Each) { 10.0 } else { 3.0 })
+        self.seconds.unwrap_or(if self.is_deployed() || self.flush.contains(&When::Each) { 10.0 } else { 3.0 })
     }
 
     /// The target's name or file.

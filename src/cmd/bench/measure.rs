@@ -170,7 +170,7 @@ impl<'a> One<'a, '_> {
                 details[side].overloaded = match rate_per_s {
                     Some(rate) => (per_s < ANSWERED_MIN * rate)
                         .then(|| format!("answered {per_s:.0} of {rate} requests per second")),
-                    None => saturation::overload(loads[side], per_s, args.waits_long(), chooses_load),
+                    None => saturation::overload(loads[side], per_s, args.is_deployed(), chooses_load),
                 };
             }
             self.measure_latencies(sides, quota, loads, later, &mut details).map_err(problem)?;
@@ -234,7 +234,7 @@ impl<'a> One<'a, '_> {
 
     /// Returns the usual number of trial runs for each side, and their measured duration.
     fn trials(&self) -> (usize, f64) {
-        if self.args.waits_long() {
+        if self.args.is_deployed() {
             (saturation::CLIMB_TRIALS, self.args.seconds().min(4.0))
         } else {
             // A rough throughput is enough, because these trials are not compared with each other.
@@ -285,7 +285,7 @@ impl<'a> One<'a, '_> {
             Ok(trial)
         };
         let predicted = self.clients(Some(quota))[side];
-        let clients = if self.args.waits_long() {
+        let clients = if self.args.is_deployed() {
             saturation::climb(predicted, trial)?
         } else {
             saturation::settle(predicted, self.cell.flush, quota, trial)?

@@ -34,7 +34,7 @@ const RAISE_MIN: f64 = 1.2;
 /// The longest mean time that a load may keep requests in flight. Under more, the slowest ones reach the gateway's timeout.
 const IN_FLIGHT_S_MAX: f64 = 1.5;
 
-/// That limit without syncs or a gateway, where workloads commonly retry after half a second.
+/// That limit without a gateway, where workloads commonly retry after half a second.
 const DIRECT_IN_FLIGHT_S_MAX: f64 = 0.4;
 
 /// The share of its core that the load driver should use. The rest is a margin for runs on a slower core.
@@ -175,8 +175,8 @@ pub fn drivable(quota: Quota, run: &Run) -> Option<Quota> {
 ///
 /// Long queues lower the throughput before any client retries, so the runs are valid but the ratio may be wrong. A load that
 /// `is_found` lies at the end of that range on purpose, so it gets a margin for noise.
-pub fn overload(clients: Clients, per_s: f64, waits_long: bool, is_found: bool) -> Option<String> {
-    let limit_s = if waits_long { IN_FLIGHT_S_MAX } else { DIRECT_IN_FLIGHT_S_MAX };
+pub fn overload(clients: Clients, per_s: f64, is_deployed: bool, is_found: bool) -> Option<String> {
+    let limit_s = if is_deployed { IN_FLIGHT_S_MAX } else { DIRECT_IN_FLIGHT_S_MAX };
     let seconds = in_flight_s(clients, per_s);
     (seconds > limit_s * if is_found { 2.0 } else { 1.0 })
         .then(|| format!("kept each request in flight for {seconds:.2} s, more than {limit_s} s"))
