@@ -56,3 +56,30 @@ fn nothing_overtakes_recovered_elements() {
     let moves = |name| world.choices_of(name).iter().any(|(_, choice)| choice.means == Implementation::Move);
     assert_eq!(["old", "all", "largest"].map(moves), [false, false, true]);
 }
+
+/// Returns whether a plan may move the stream `it` of a program with a log of requests.
+fn may_move(body: &str) -> bool {
+    let text = format!(
+        r#"process bank; external clients; tick t at bank;
+        let asks = clients.input::<u64>("in").send(bank); let old = bank.recover::<(ClientId, u64)>("log");
+        {body} clients.output("out", out);"#
+    );
+    World::of(&text, &[]).choices_of("it").iter().any(|(_, choice)| choice.means == Implementation::Move)
+}
+
+/// A restart would otherwise apply two writes in the opposite order.
+#[test]
+fn a_recovered_state_gets_new_elements_in_the_order_of_their_log() {
+    let moves =
+        |out: &str| may_move(&format!(r#"let it = asks.persist_to("log").map(|x| (x.0, x.1 + 1)); let out = {out};"#));
+    assert!(!moves("old.union(it).arrival_order()"));
+    assert!(!moves("old.batch(t).union(it.batch(t)).unique().all_ticks()"));
+    assert!(moves("old.union(it)"));
+}
+
+#[test]
+fn a_recovered_watermark_stays_with_its_operator() {
+    assert!(!may_move(
+        r#"let _stored = asks.persist_to("log"); let it = old.map(|x| x.1); let out = asks.unique().until(it, |x| x.1);"#
+    ));
+}

@@ -182,3 +182,29 @@ fn logs_by_key() {
         ("exchanged before an order", case("", "1.0", "1.0", moves), "may overtake"),
     ]);
 }
+
+/// Each plan passes the stream `it` through partitions, and back to the root process.
+#[test]
+fn orders_that_a_replay_depends_on() {
+    let case = |before: &str, after: &str| {
+        let text = |helper: &str, route: &str| {
+            format!(
+                r#"process bank; external clients; {helper}
+                let asks = clients.input::<u64>("asks").send(bank); let old = bank.recover::<(ClientId, u64)>("log");
+                let it = {before}; {route} {after} clients.output("done", done);"#
+            )
+        };
+        let route = "let moved = it.exchange(tills, |x| x.1.clone()); let back = moved.gather(bank);";
+        Case::new(&text("", "").replace("back", "it"), &text("helper tills of bank[3];", route), &[("moved", by("1"))])
+    };
+    let stored = r#"asks.persist_to("log")"#;
+    let logged = r#"let _stored = back.persist_to("log"); let done = old.unordered();"#;
+    let limited = format!("let _stored = {stored}; let done = asks.unique().until(back.map(|x| x.1), |x| x.1);");
+    case(stored, "let done = old.union(back);").accepted();
+    case("asks.unordered()", logged).accepted();
+    all_refused(vec![
+        ("new elements", case(stored, "let done = old.union(back).arrival_order();"), "another order than their log"),
+        ("a watermark", case("old.unordered()", &limited), "may overtake"),
+        ("an order by key", case("asks.arrival_order().ordered_by(|x| x.0)", logged), "different routes"),
+    ]);
+}

@@ -71,6 +71,8 @@ fn closures() -> NativeClosures {
         known!(|packed: change Vec<Value>, partial: own Value| packed.push(partial)),
         spelled("|(key, _)| key.clone()", known!(|x: own(Value, Value)| x.0)),
         spelled("|(_, packed)| packed", known!(|x: own(Value, Value)| x.1)),
+        spelled("|element| (MemberId::<()>::new(0), element)", known!(|x: own Value| (0, x))),
+        spelled("|element| element.clone()", known!(|x: own Value| x)),
         spelled("|_| ()", known!(|_x: lend Value| ())),
         spelled("|x| (ClientId::new(0), x)", known!(|x: own Value| (0, x))),
         spelled("|mut x| { let old = std::mem::take(&mut x.0); (x.0, old) }", known!(|x: own Pair| (0, x.0))),
@@ -161,20 +163,55 @@ fn a_join_frees_its_pairs_only_if_no_key_repeats() {
     for_each_seed(500, |random, context| {
         let (facts, requests) = INPUTS[random.choose(INPUTS.len())];
         let pipeline = Pipeline::new(facts).then_any(&[&KEY_STAGES[..], &ORDER_STAGES].concat(), 3, random).sent();
-        let joined = pipeline.clone().then("X.join(X)").program()?;
-        let join = joined.operators.iter().rposition(|operator| operator.op.name() == "join")?;
-        let program = pipeline.program().filter(|_| suki_ir::check::joins_that_free(&joined)[join])?;
-        let repeats = [0, 1].into_iter().any(|crashes| {
-            let machine =
-                Machine::new(&program, bounds(requests, crashes), Outputs::AtOnce, context).expect("it is valid");
-            (0..10 + 50 * crashes).any(|_| {
-                let (trace, mut keys) = (run(&machine, random, 500, context).expect("it runs").trace, BTreeSet::new());
-                let key =
-                    |element| context.store.as_number(context.store.component(context.store.component(element, 1), 0));
-                trace.iter().any(|event| matches!(event, Event::Out { element, .. } if !keys.insert(key(*element))))
-            })
-        });
-        Some(if repeats { Err(format!("a key repeats in\n{}", pipeline.text)) } else { Ok(()) })
+        freed_keys_are_unique(&pipeline, requests, random, context)
+    });
+}
+
+#[test]
+fn a_key_that_is_declared_again_still_has_its_retries() {
+    let lose_keys = ["X.union(clients.input::<(u64, u64)>(\"idle#\").send(L).map(|x| x.1))", ORDER_STAGES[4]];
+    for_each_seed(20, |random, context| {
+        let (facts, requests) = INPUTS[1 + 2 * random.choose(2)];
+        let mut pipeline = Pipeline::new(facts).then_any(&[&lose_keys[..], &ORDER_STAGES[..2]].concat(), 2, random);
+        pipeline.text += "#[unique(0)] ";
+        freed_keys_are_unique(&pipeline.sent(), requests, random, context)
+    });
+}
+
+/// Runs a pipeline, if a join of its last stream would free its pairs.
+fn freed_keys_are_unique(
+    pipeline: &Pipeline,
+    requests: &[(u64, u64)],
+    random: &mut Seeded,
+    context: &mut EvalContext,
+) -> Option<Result<(), String>> {
+    let joined = pipeline.clone().then("X.join(X)").program()?;
+    let join = joined.operators.iter().rposition(|operator| operator.op.name() == "join")?;
+    let program = pipeline.program().filter(|_| suki_ir::check::joins_that_free(&joined)[join])?;
+    let repeats = [0, 1].into_iter().any(|crashes| {
+        let machine = Machine::new(&program, bounds(requests, crashes), Outputs::AtOnce, context).expect("it is valid");
+        (0..10 + 50 * crashes).any(|_| {
+            let (trace, mut keys) = (run(&machine, random, 500, context).expect("it runs").trace, BTreeSet::new());
+            let key =
+                |element| context.store.as_number(context.store.component(context.store.component(element, 1), 0));
+            trace.iter().any(|event| matches!(event, Event::Out { element, .. } if !keys.insert(key(*element))))
+        })
+    });
+    Some(if repeats { Err(format!("a key repeats in\n{}", pipeline.text)) } else { Ok(()) })
+}
+
+/// Each result has the recovered watermark, so it shows if a request has overtaken that.
+#[test]
+fn no_request_overtakes_a_recovered_watermark() {
+    for_each_seed(12, |random, context| {
+        let mut pipeline = Pipeline::new("");
+        pipeline.text +=
+            "let _marks = s0.map(|x| x.1).persist_to(\"marks\"); let marks = a.recover::<u64>(\"marks\");\n";
+        let limited = ["X.unique().until(marks, |x| x.0)", "X.join(X).until(marks, |x| x.clone()).map(|x| x.1)"];
+        let pipeline = pipeline.then_any(&ORDER_STAGES[..2], 1, random).then(limited[random.choose(2)]);
+        let source = pipeline.then("X.map(|x| x.0).cross_product(marks)").program()?;
+        let (plans, bounds) = (Plans::of(&source), bounds(&[(1, 2), (1, 2)], 1));
+        (0..4).filter_map(|_| refinement([&source, &plans.draw(random)?.program], &bounds, context)).reduce(Result::and)
     });
 }
 
