@@ -10,6 +10,7 @@ use crate::{embedded_processes, print, process_main};
 use proc_macro2::{Literal, TokenStream};
 use quote::{format_ident, quote};
 use std::path::Path;
+use suki_ir::{Fact, Retries};
 use suki_physical::Claim;
 
 /// The crate of one plan.
@@ -148,9 +149,12 @@ fn main(plan: &Plan) -> TokenStream {
 /// about fields of structs that are sent unchanged are checked.
 fn claims(plan: &Plan, channels: &[ChannelEntry]) -> (Vec<bool>, Vec<TokenStream>) {
     let (mut claimed, mut code) = (Vec::new(), Vec::new());
-    for (index, (all, channel)) in plan.topology.channels.iter().map(|it| plan.claims(it)).zip(channels).enumerate() {
+    let has_retries = plan.program.operators.iter().any(|it| it.facts.contains(&Fact::AtLeastOnce));
+    for (index, (planned, channel)) in plan.topology.channels.iter().zip(channels).enumerate() {
+        let is_retried = has_retries && plan.streams[planned.id.index()].retries == Retries::AtLeastOnce;
         let fields = fields(plan, &channel.element);
-        let made: Vec<TokenStream> = all
+        let made: Vec<TokenStream> = plan
+            .claims(planned)
             .into_iter()
             .filter(|claim| {
                 claim.determinant.iter().chain(claim.dependent.unwrap_or(&[])).all(|it| fields.contains(it))
@@ -158,6 +162,8 @@ fn claims(plan: &Plan, channels: &[ChannelEntry]) -> (Vec<bool>, Vec<TokenStream
             .map(|Claim { text, determinant, dependent, of_all }| {
                 let determinant = determinant.iter().map(|name| print::ident(name));
                 let dependent = match dependent {
+                    // A retry repeats a unique key, but must be a copy.
+                    None if is_retried => quote!(Some(suki_simulator::encoded(&x))),
                     None => quote!(None),
                     Some(names) => {
                         let names = names.iter().map(|name| print::ident(name));

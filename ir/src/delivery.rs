@@ -144,12 +144,13 @@ impl<'a> Graph<'a> {
         guarantees::keeps_order(self.op(id), &self.streams[id.index()])
     }
 
-    /// See [`keys_in_order`]. A network operator observes the order, because a crash leaves a prefix.
+    /// See [`keys_in_order`]. A network operator observes the order, because a crash leaves a prefix. So does a recovered log.
     fn keys_in_order(&self) -> Vec<bool> {
         let readers = |id: OperatorId| self.readers[id.index()].iter().copied();
         let carrying = BTreeSet::from_iter(self.program.operator_ids().filter(|id| self.guarantees[*id].by_key));
         let observes = |id: OperatorId| match self.op(id) {
             op @ Op::Output { .. } => self.program.shows_order(op),
+            Op::PersistTo { .. } => self.program.operator_ids().any(|it| self.writer(it) == Some(id)),
             op => matches!(op, Op::ArrivalOrder | Op::Batch(_) | Op::Snapshot(_)),
         };
         let last = carrying.iter().filter(|id| self.op(**id).kind() == Kind::Hop || readers(**id).any(observes));
@@ -173,19 +174,17 @@ impl<'a> Graph<'a> {
 
     /// The stream that an operator's result has its order from.
     fn order_source(&self, id: OperatorId) -> Option<OperatorId> {
-        if let Some((log, at)) = self.op(id).recovers() {
-            let writes = |writer: &OperatorId| {
-                matches!(self.op(*writer), Op::PersistTo { log: written } if written == log)
-                    && self.streams[writer.index()].at == at
-            };
-            return self.program.operator_ids().find(writes);
-        }
-        self.first(id).filter(|_| self.keeps_order(id) || *self.op(id) == Op::ArrivalOrder)
+        self.writer(id).or(self.first(id).filter(|_| self.keeps_order(id) || *self.op(id) == Op::ArrivalOrder))
+    }
+
+    /// Returns the `persist_to` of the log that `id` recovers.
+    fn writer(&self, id: OperatorId) -> Option<OperatorId> {
+        crate::dataflow::writer(self.program, self.streams, id)
     }
 }
 
 /// Returns `from` and all operators that `next` leads to.
-fn reached<I: IntoIterator<Item = OperatorId>>(
+pub(crate) fn reached<I: IntoIterator<Item = OperatorId>>(
     from: impl IntoIterator<Item = OperatorId>,
     next: impl Fn(OperatorId) -> I,
 ) -> BTreeSet<OperatorId> {

@@ -112,7 +112,7 @@ pub fn condition(condition: Condition) -> (&'static str, &'static str) {
             "one key for all state of an input, or #[volatile] on state that need not survive a crash",
         ),
         Condition::ItemsFirst => (
-            "the items of source_iter come before all inputs",
+            "recovered elements and the items of source_iter come before all inputs",
             "put the items in the initial state of the scan, or in a join",
         ),
         Condition::AuthorAllowsFusion => ("fault domains are fused only with the author's consent", "colocate(a, b);"),

@@ -103,6 +103,17 @@ fn a_plan_recovers_as_its_source_does() {
     }
 }
 
+/// Each workload has an oracle for what a restart or a retry repeats.
+#[test]
+#[ignore = "slow: builds its own programs"]
+fn plans_repeat_logs_and_requests_as_their_sources_do() {
+    let files = ["closed_periods", "logged_versions", "logged_writes", "retried_orders"]
+        .map(|name| root().join(format!("tests/simulation/repetitions/{name}.ir")));
+    for plan in built_as("optimised", &["--max-machines", "6"], &files, "repetitions") {
+        assert_eq!(violation(&shown(&plan, &["--seeds", "500", "--jobs", "2"])), None, "{}", plan.program);
+    }
+}
+
 #[test]
 #[ignore = "slow: builds its own program"]
 fn fused_helpers_answer_every_request() {

@@ -7,6 +7,7 @@ use super::closure::copies::{Copies, Passing};
 use super::closure::lineage::Path;
 use super::graph::Graph;
 use super::place::{Clock, Place};
+use super::retries::retried_by_clients;
 use super::transparency::Opaque;
 use super::{Transparency, Vocabulary};
 use crate::guarantees::restarting;
@@ -92,11 +93,16 @@ impl Keys {
         let (restarting, transparency) = (restarting(graph.program), OnceCell::new());
         let pass = Pass { graph, vocabulary, places, types, restarting, transparency, losses: RefCell::default() };
         let mut all = vec![StreamKeys::default(); places.len()];
+        let retried = retried_by_clients(graph);
         for id in graph.order.iter().copied() {
             let derived = graph.input(id, 0).map(|input| pass.derived(&all, id, input)).unwrap_or_default();
+            let declared = pass.declared(id);
+            // A declared key holds only apart from retries, even behind an operator that has lost all keys.
             all[id.index()] = StreamKeys {
-                keys: pass.declared(id).into_iter().chain(derived.keys).take(KEYS_MAX).collect(),
-                has_retries: derived.has_retries || graph.op(id).facts.contains(&Fact::AtLeastOnce),
+                has_retries: derived.has_retries
+                    || graph.op(id).facts.contains(&Fact::AtLeastOnce)
+                    || !declared.is_empty() && retried.contains(&id),
+                keys: declared.into_iter().chain(derived.keys).take(KEYS_MAX).collect(),
             };
         }
         let is_durable = graph.program.operator_ids().map(|id| pass.is_durable(id)).collect();

@@ -5,10 +5,11 @@
 use super::graph::Graph;
 use super::hint::matters;
 use super::place::Place;
+use crate::delivery::reached;
 use crate::op::ResultRetries;
 use crate::slots::is_in_order;
 use crate::{Code, Diagnostic, Fact, Op, OperatorId, Retries, Shape};
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 
 /// Operators that the search for the place where repetition begins looks at.
 const BLAME_STEPS_MAX: usize = 100;
@@ -25,6 +26,21 @@ pub(super) fn retries(graph: &Graph) -> Vec<Retries> {
         }
     }
     retries
+}
+
+/// Returns the streams that the retries of clients may reach, also through a log.
+pub(super) fn retried_by_clients(graph: &Graph) -> BTreeSet<OperatorId> {
+    let retries = std::cell::LazyCell::new(|| retries(graph));
+    let inputs = graph.program.operator_ids().filter(|id| graph.op(*id).facts.contains(&Fact::AtLeastOnce));
+    reached(inputs, |id| {
+        let mut next = graph.consumers(id).to_vec();
+        if let Op::PersistTo { log } = &graph.op(id).op {
+            let replays = |it: &OperatorId| graph.op(*it).op.recovers().is_some_and(|(name, _)| name == log);
+            next.extend(graph.program.operator_ids().filter(replays));
+        }
+        next.retain(|it| retries[it.index()] == Retries::AtLeastOnce);
+        next
+    })
 }
 
 /// How often an element of an operator's result may come, by its arguments.

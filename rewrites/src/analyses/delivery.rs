@@ -132,10 +132,10 @@ impl Restricted {
     }
 }
 
-/// Returns the streams that carry the items of a `source_iter` to a timing-dependent operator of the same location.
+/// Returns the streams that carry recovered elements or the items of a `source_iter` to a timing-dependent operator of the same location.
 fn first_items(view: View<'_>) -> FxHashSet<Id> {
     let (graph, program) = (view.graph, view.program());
-    let is_source = |id: &OperatorId| matches!(program.operator(*id).op, Op::SourceIter { .. });
+    let is_source = |id: &OperatorId| matches!(program.operator(*id).op, Op::SourceIter { .. } | Op::Recover { .. });
     let sources = program.operator_ids().filter(is_source).filter(|_| view.conditions.hold(Condition::ItemsFirst));
     let mut open: Vec<Id> = sources.flat_map(|id| view.classes_of(id)).collect();
     let (mut carrying, mut read) = (FxHashSet::default(), Vec::new());

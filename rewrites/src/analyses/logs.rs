@@ -15,8 +15,8 @@ use suki_ir::{Kind, Op, OperatorId, Order, dataflow, key_order};
 pub(crate) struct Logs {
     /// For each `recover` of a log that may be split, the stream of its `persist_to`.
     writers: FxHashMap<OperatorId, Id>,
-    /// The streams that carry recovered elements to an operator that chooses an order.
-    first: FxHashSet<Id>,
+    /// The streams that carry the recovered or the new elements of a log to an operator that chooses an order.
+    in_log_order: FxHashSet<Id>,
 }
 
 impl Logs {
@@ -39,7 +39,9 @@ impl Logs {
             let written = class(writer)?;
             (splits && types.is_routable(written)).then_some((*recover, written))
         });
-        Self { writers: writers.collect(), first: first(view, recovers.iter().filter_map(|id| class(*id))) }
+        let written = |id: &OperatorId| dataflow::writer(program, streams, *id).and_then(class);
+        let ordered = recovers.iter().filter_map(|id| Some(in_log_order(view, class(*id)?, written(id))));
+        Self { writers: writers.collect(), in_log_order: ordered.flatten().collect() }
     }
 
     /// Returns the stream that is written to the log of a `recover`, if that log may be partitioned.
@@ -54,10 +56,10 @@ impl Logs {
 
     /// Returns whether a log forbids exchanging the stream.
     ///
-    /// Recovered elements must precede all others, which could overtake them on a channel. The place of a `persist_to` stream determines
-    /// where its `recover` finds the log.
+    /// Recovered elements must precede all others, which could overtake them on a channel. New elements must reach the same state
+    /// in the order in which a restart will replay them. The place of a `persist_to` stream determines where its `recover` finds the log.
     pub(crate) fn stays_with_log(&self, stream: Id) -> bool {
-        self.first.contains(&stream) || self.is_split_log(stream)
+        self.in_log_order.contains(&stream) || self.is_split_log(stream)
     }
 }
 
@@ -82,16 +84,17 @@ fn has_observable_order(
         || reached(guarantees[writer].free_order, next).into_iter().any(reads_order)
 }
 
-/// Returns the streams between the `recovered` ones and an `arrival_order` or a tick of the same location.
-fn first(view: View<'_>, recovered: impl Iterator<Item = Id>) -> FxHashSet<Id> {
+/// Returns the streams that lead from `recovered` to an `arrival_order` or a tick of its location, or from `written` to the same one.
+fn in_log_order(view: View<'_>, recovered: Id, written: Option<Id>) -> FxHashSet<Id> {
     let graph = view.graph;
     let inputs = |class: Id, is: fn(&Logical) -> bool| -> Vec<Id> {
         let nodes = graph[class].nodes.iter().filter(|node| view.logical(node).is_some_and(is));
         nodes.flat_map(|node| &node.children).map(|child| graph.find(*child)).collect()
     };
     let local = |class| inputs(class, |logical| !matches!(logical, Logical::Hop { .. }));
-    let carrying =
-        reached(recovered, |class| view.readers(class).filter(|reader| local(*reader).contains(&class)).collect());
+    let readers = |class| view.readers(class).filter(|reader| local(*reader).contains(&class)).collect();
+    let carrying = reached([recovered], readers);
     let chooses = |logical: &Logical| matches!(logical, Logical::ArrivalOrder { .. } | Logical::Trigger { .. });
-    &reached(carrying.iter().flat_map(|class| inputs(*class, chooses)), local) & &carrying
+    &reached(carrying.iter().flat_map(|class| inputs(*class, chooses)), local)
+        & &(&carrying | &reached(written, readers))
 }

@@ -165,6 +165,11 @@ impl<'a> Graph<'a> {
         &self.view.program.operator(id).inputs
     }
 
+    /// Returns the `persist_to` of the log that `id` recovers.
+    fn writer(&self, id: OperatorId) -> Option<OperatorId> {
+        suki_ir::dataflow::writer(self.view.program, self.view.streams, id)
+    }
+
     /// Lists the inputs that are in the operator's own fault domain.
     fn local_inputs(&self, id: OperatorId) -> impl Iterator<Item = OperatorId> {
         self.inputs(id).iter().copied().filter(move |_| self.flow(id) != Flow::Hop)
@@ -245,6 +250,7 @@ impl Placing<'_> {
         let (source, plan) = (Graph::of(logic), Graph::of(self.view));
         let senders = senders::in_order(&source);
         let mut broken = items::overtaken(&plan);
+        broken.extend(items::out_of_log_order(&plan));
         let mut forks = Vec::new();
         for bundle in bundles::of(&source, &senders) {
             for ends in bundle.ends_in(&plan, classes) {

@@ -1,12 +1,12 @@
-//! The items of a `source_iter` are handled before any input of their location.
+//! Recovered elements and the items of a `source_iter` are handled before any input of their location, and a replay repeats the original order.
 
 use super::{Broken, Flow, Graph, reached};
 use std::collections::BTreeSet;
-use suki_ir::OperatorId;
+use suki_ir::{Op, OperatorId};
 
 /// Returns the streams that carry recovered elements or the items of a `source_iter`.
 pub(super) fn first(graph: &Graph<'_>) -> BTreeSet<OperatorId> {
-    carrying(graph, &[Flow::Items, Flow::Recover])
+    carrying(graph, graph.ids().filter(|id| matches!(graph.flow(*id), Flow::Items | Flow::Recover)))
 }
 
 /// Returns the streams of a plan that get such elements through a move, and so no longer before other input.
@@ -20,9 +20,9 @@ fn moved(plan: &Graph<'_>, carrying: &BTreeSet<OperatorId>) -> BTreeSet<Operator
 }
 
 /// Returns the streams that have elements of these `sources` before the location handles any input.
-fn carrying(plan: &Graph<'_>, sources: &[Flow]) -> BTreeSet<OperatorId> {
+fn carrying(plan: &Graph<'_>, sources: impl IntoIterator<Item = OperatorId>) -> BTreeSet<OperatorId> {
     let mut carrying = BTreeSet::new();
-    let mut open: Vec<OperatorId> = plan.ids().filter(|id| sources.contains(&plan.flow(*id))).collect();
+    let mut open = Vec::from_iter(sources);
     while let Some(id) = open.pop() {
         if carrying.insert(id) {
             open.extend(plan.readers[id.index()].iter().filter(|reader| match plan.flow(**reader) {
@@ -36,12 +36,28 @@ fn carrying(plan: &Graph<'_>, sources: &[Flow]) -> BTreeSet<OperatorId> {
     carrying
 }
 
-/// Returns the operators that depend on timing, and that items reach through a move.
+/// Returns the operators that depend on timing, and that the [`first`] elements reach through a move.
 pub(super) fn overtaken(plan: &Graph<'_>) -> Vec<Broken> {
-    let late = moved(plan, &carrying(plan, &[Flow::Items]));
     let readers = |id: OperatorId| plan.readers[id.index()].iter().copied();
     let waits =
         |id: &OperatorId| matches!(plan.flow(*id), Flow::Choice | Flow::Entry) || plan.flow(*id).has_watermark();
-    let reason = "the items of a source_iter are moved, so that inputs may overtake them";
-    late.into_iter().flat_map(readers).filter(waits).map(|id| (id, reason.into())).collect()
+    let reason = "recovered elements or the items of a source_iter are moved, so that inputs may overtake them";
+    late(plan).into_iter().flat_map(readers).filter(waits).map(|id| (id, reason.into())).collect()
+}
+
+/// Returns each `arrival_order` and `batch` that gets the replay of a log, and gets its new elements through a move.
+pub(super) fn out_of_log_order(plan: &Graph<'_>) -> Vec<Broken> {
+    let chooses = |id: &OperatorId| matches!(plan.op(*id), Op::ArrivalOrder | Op::Batch(_));
+    let choices =
+        |streams: BTreeSet<OperatorId>| streams.into_iter().flat_map(|id| plan.local_readers(id)).filter(chooses);
+    // All entries of a tick make one choice.
+    let choice = |id: OperatorId| plan.view.streams[id.index()].group().ok_or(id);
+    let reason = "new elements may reach a recovered state in another order than their log has";
+    let mut broken = Vec::new();
+    for (recover, writer) in plan.ids().filter_map(|id| Some((id, plan.writer(id)?))) {
+        let replayed = Vec::from_iter(choices(carrying(plan, [recover])).map(choice));
+        let reordered = choices(moved(plan, &carrying(plan, [writer]))).filter(|id| replayed.contains(&choice(*id)));
+        broken.extend(reordered.map(|id| (id, reason.into())));
+    }
+    broken
 }

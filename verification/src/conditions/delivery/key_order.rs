@@ -25,6 +25,7 @@ impl Graph<'_> {
     fn observes(&self, id: OperatorId) -> bool {
         match self.flow(id) {
             Flow::Output => self.view.program.shows_order(self.op(id)),
+            Flow::Log => self.ids().any(|it| self.writer(it) == Some(id)),
             flow => matches!(flow, Flow::Choice | Flow::Entry | Flow::Hop),
         }
     }

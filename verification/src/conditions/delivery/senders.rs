@@ -35,7 +35,7 @@ pub(super) fn read(source: &Graph<'_>, forks: impl Iterator<Item = OperatorId>) 
         _ => false,
     };
     let before = |id: OperatorId| match source.flow(id) {
-        Flow::Recover => suki_ir::dataflow::writer(program, source.view.streams, id),
+        Flow::Recover => source.writer(id),
         flow if flow == Flow::Choice || source.keeps_order(id) => source.inputs(id).first().copied(),
         _ => None,
     };
