@@ -11,6 +11,7 @@ mod given;
 mod numbering;
 mod price;
 mod refused;
+mod relays;
 mod report;
 mod search;
 mod splits;

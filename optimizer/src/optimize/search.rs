@@ -6,6 +6,7 @@
 
 use super::fusions::helper_fusions;
 use super::numbering::Numbering;
+use super::relays::Relays;
 use super::traffic::Traffic;
 use super::{Planner, Purpose};
 use crate::charge::{Charges, NetworkWeights, Prices, state_lock_sizes, state_packed_sizes};
@@ -65,11 +66,27 @@ pub(super) struct Fusion {
     /// The sites of the problem if they are those of one plan with numbered helpers, instead of those of the e-graph.
     pub numbered: Option<Rc<Space>>,
     charges: Charges,
+    helpers: Vec<Vec<LocationId>>,
+    network: NetworkWeights,
+}
+
+/// Plans with the problems that they solve.
+pub(super) type Steps = Vec<(Step, Rc<Fusion>)>;
+
+/// Removes each risky step that is not clearly faster than all other steps within its budget.
+fn require_clear_gain(steps: &mut Steps, constraints: &Constraints, is_risky: impl Fn(&Step, &Fusion) -> bool) {
+    let mut risky = Vec::from_iter(steps.extract_if(.., |(step, fusion)| is_risky(step, fusion)));
+    risky.retain(|(step, _)| {
+        let mut rivals =
+            steps.iter().filter(|(other, _)| other.level <= step.level && other.found.score.keeps(constraints));
+        rivals.all(|(other, _)| other.found.score.per_s * GAIN_MIN <= step.found.score.per_s)
+    });
+    steps.append(&mut risky);
 }
 
 /// The result of all searches.
 pub(super) struct Found {
-    pub steps: Vec<(Step, Rc<Fusion>)>,
+    pub steps: Steps,
     pub bounds: Bounds,
     pub has_withheld: bool,
     pub ended: Stop,
@@ -149,14 +166,35 @@ impl Planner<'_> {
                 .rewriting(&fusion.traffic.volumes.combiners)
                 .is_some_and(|it| !it.rewritten.keyed.is_empty())
         };
-        let (mut guessed, mut steps): (Vec<_>, Vec<_>) = steps.into_iter().partition(|(_, fusion)| is_guessed(fusion));
-        guessed.retain(|(step, _)| {
-            let mut rivals =
-                steps.iter().filter(|(other, _)| other.level <= step.level && other.found.score.keeps(&constraints));
-            rivals.all(|(other, _)| other.found.score.per_s * GAIN_MIN <= step.found.score.per_s)
-        });
-        steps.append(&mut guessed);
+        require_clear_gain(&mut steps, &constraints, |_, fusion| is_guessed(fusion));
+        self.prefer_no_relays(&mut steps, fusions, &constraints);
         Some(Found { steps, bounds: bounds?, has_withheld, ended })
+    }
+
+    /// Searches again without [relays](super::relays) if the fastest step has one, and then keeps only those that gain clearly.
+    fn prefer_no_relays(&self, steps: &mut Steps, fusions: &[Vec<Vec<LocationId>>], constraints: &Constraints) {
+        // Stored plans of earlier releases must still be found.
+        if self.goal.flush == Flush::Each || self.target.is_legacy() {
+            return;
+        }
+        let Some((fastest, base)) = steps.iter().min_by_key(|(step, _)| step.found.score.rank(constraints)) else {
+            return;
+        };
+        let relays = Relays::of(&self.saturated, &base.traffic.volumes);
+        let has_relay = |step: &Step, fusion: &Fusion| {
+            relays
+                .occur_in(self.saturated.space_or(&fusion.numbered), &step.found.shape.plan.selection(&fusion.problem))
+        };
+        if !has_relay(fastest, base) {
+            return;
+        }
+        let traffic = Rc::new(base.traffic.without(&relays));
+        let grouping = Grouping { fused: &base.fused, helpers: base.helpers.clone(), traffic };
+        let (fusion, labels_max) = (Rc::new(self.fusion(&grouping, base.network)), grouping.labels_max(fusions));
+        let found =
+            self.solve(&fusion, constraints, |relaxation, task| Staircase::of(relaxation, task, labels_max, false));
+        steps.extend(found.into_iter().flat_map(|it| it.steps).map(|step| (step, fusion.clone())));
+        require_clear_gain(steps, constraints, has_relay);
     }
 
     /// Returns the steps with several unpartitioned helpers for a location that are faster than those `found` for the e-graph's problem.
@@ -165,7 +203,7 @@ impl Planner<'_> {
         (grouping, network, fusion): (&Grouping, NetworkWeights, &Fusion),
         found: &Staircase,
         constraints: &Constraints,
-    ) -> Vec<(Step, Rc<Fusion>)> {
+    ) -> Steps {
         let Saturated { encoded, space, .. } = &self.saturated;
         if !fusion.fused.is_empty() || encoded.program().has_scopes() {
             return Vec::new();
@@ -234,7 +272,16 @@ impl Planner<'_> {
         {
             problem.keys[HostId::new(host)] = KeySpread::default();
         }
-        Fusion { fused: fused.to_vec(), piggyback, traffic: traffic.clone(), problem, numbered, charges }
+        Fusion {
+            fused: fused.to_vec(),
+            piggyback,
+            traffic: traffic.clone(),
+            problem,
+            numbered,
+            charges,
+            helpers: helpers.clone(),
+            network,
+        }
     }
 
     /// Returns whether the network takes longer for the largest message than its ends do.

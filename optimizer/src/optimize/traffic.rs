@@ -9,6 +9,7 @@
 //! a log, so such a program is also searched for *direct* plans, which have no more hops than the source.
 
 use super::Planner;
+use super::relays::Relays;
 
 use crate::saturate::Saturated;
 use crate::volume::{Volume, Volumes};
@@ -39,15 +40,24 @@ pub(super) struct Traffic {
     pub unskewed: Vec<LocationId>,
     /// True if these plans move only rare streams between the processes of a fault domain.
     is_direct: bool,
+    /// The relays that these plans do not have.
+    avoided: Relays,
     pub rates: Rates,
     pub volumes: Volumes,
 }
 
 impl Traffic {
+    /// Restricts these plans to those without `relays`.
+    pub fn without(&self, relays: &Relays) -> Self {
+        Self { avoided: relays.clone(), ..self.clone() }
+    }
+
     /// Returns whether these plans may fill `site` by `choice`.
     pub fn admits(&self, Saturated { encoded, space, .. }: &Saturated, site: &Site, choice: &space::Choice) -> bool {
         let is_frequent = || self.volumes.get(site.stream).rate.total >= LATENCY_RATE_MIN;
-        if self.is_direct && choice.means == Implementation::Move && is_frequent() {
+        if self.is_direct && choice.means == Implementation::Move && is_frequent()
+            || self.avoided.include(space, site, choice)
+        {
             return false;
         }
         if let (Distribution::Hash(key), Implementation::Enter(_) | Implementation::Move) =
@@ -184,6 +194,6 @@ impl Planner<'_> {
             }
         }
         let decided = global.iter().map(|number| (*number, set.contains(number))).collect();
-        Traffic { decided, unskewed: Vec::new(), is_direct: false, rates, volumes }
+        Traffic { decided, unskewed: Vec::new(), is_direct: false, avoided: Relays::default(), rates, volumes }
     }
 }

@@ -91,3 +91,14 @@ fn siblings_do_not_move_to_a_single_partition() {
     let outcome = checked(&Ask { flush: Flush::Each, ..Ask::machines(6) }, include_str!("single_partition.ir"));
     assert!(gain(&outcome) > 1.5, "{}", outcome.plan);
 }
+
+/// The pages are far larger than assumed, so a root process that passed them on would limit the gain to 1.4.
+#[test]
+fn no_root_process_relays_for_a_tiny_gain() {
+    let text = include_str!("../../../benches/services/channels.ir")
+        .replace("|channels,", "#[cost_ns(390)] |channels,")
+        .replace("|messages,", "#[cost_ns(1993)] |messages,");
+    let outcome = checked(&Ask { flush: Flush::Turn, ..Ask::machines(20) }, &text);
+    let plan = outcome.plan.to_string();
+    assert!(gain(&outcome) > 10.0 && !plan.contains(".gather(") && !plan.contains(".exchange("), "{plan}");
+}
