@@ -94,7 +94,9 @@ fn in_log_order(view: View<'_>, recovered: Id, written: Option<Id>) -> FxHashSet
     let local = |class| inputs(class, |logical| !matches!(logical, Logical::Hop { .. }));
     let readers = |class| view.readers(class).filter(|reader| local(*reader).contains(&class)).collect();
     let carrying = reached([recovered], readers);
-    let chooses = |logical: &Logical| matches!(logical, Logical::ArrivalOrder { .. } | Logical::Trigger { .. });
+    let chooses = |logical: &Logical| {
+        matches!(logical, Logical::ArrivalOrder { .. } | Logical::Trigger { .. } | Logical::Region { .. })
+    };
     &reached(carrying.iter().flat_map(|class| inputs(*class, chooses)), local)
         & &(&carrying | &reached(written, readers))
 }

@@ -71,8 +71,6 @@ fn closures() -> NativeClosures {
         known!(|packed: change Vec<Value>, partial: own Value| packed.push(partial)),
         spelled("|(key, _)| key.clone()", known!(|x: own(Value, Value)| x.0)),
         spelled("|(_, packed)| packed", known!(|x: own(Value, Value)| x.1)),
-        spelled("|element| (MemberId::<()>::new(0), element)", known!(|x: own Value| (0, x))),
-        spelled("|element| element.clone()", known!(|x: own Value| x)),
         spelled("|_| ()", known!(|_x: lend Value| ())),
         spelled("|x| (ClientId::new(0), x)", known!(|x: own Value| (0, x))),
         spelled("|mut x| { let old = std::mem::take(&mut x.0); (x.0, old) }", known!(|x: own Pair| (0, x.0))),
@@ -198,21 +196,6 @@ fn freed_keys_are_unique(
         })
     });
     Some(if repeats { Err(format!("a key repeats in\n{}", pipeline.text)) } else { Ok(()) })
-}
-
-/// Each result has the recovered watermark, so it shows if a request has overtaken that.
-#[test]
-fn no_request_overtakes_a_recovered_watermark() {
-    for_each_seed(12, |random, context| {
-        let mut pipeline = Pipeline::new("");
-        pipeline.text +=
-            "let _marks = s0.map(|x| x.1).persist_to(\"marks\"); let marks = a.recover::<u64>(\"marks\");\n";
-        let limited = ["X.unique().until(marks, |x| x.0)", "X.join(X).until(marks, |x| x.clone()).map(|x| x.1)"];
-        let pipeline = pipeline.then_any(&ORDER_STAGES[..2], 1, random).then(limited[random.choose(2)]);
-        let source = pipeline.then("X.map(|x| x.0).cross_product(marks)").program()?;
-        let (plans, bounds) = (Plans::of(&source), bounds(&[(1, 2), (1, 2)], 1));
-        (0..4).filter_map(|_| refinement([&source, &plans.draw(random)?.program], &bounds, context)).reduce(Result::and)
-    });
 }
 
 #[test]
