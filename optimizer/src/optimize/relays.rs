@@ -1,4 +1,4 @@
-//! Recognizes *relays*: root processes that pass the requests of clients unchanged to a helper, or its replies back.
+//! Recognizes *relays*: single processes that pass the requests of clients unchanged to partitions, or their replies back.
 //!
 //! A relay saves the partitions some system calls, so it often wins by a little. But it limits the whole location if those messages are
 //! larger or more frequent than assumed.
@@ -8,7 +8,6 @@ use crate::volume::Volumes;
 use egg::Id;
 use std::collections::BTreeSet;
 use suki_ir::LocationKind;
-use suki_rewrites::Role;
 use suki_rewrites::analyses::space::{Choice, Selection, Site, Space};
 use suki_rewrites::language::Implementation;
 
@@ -33,12 +32,14 @@ impl Relays {
         Self { requests: requests.filter(is_frequent).collect(), replies: replies.filter(is_frequent).collect() }
     }
 
-    /// Returns whether filling `site` by `choice` makes a root process a relay.
+    /// Returns whether filling `site` by `choice` makes a process a relay.
     pub fn include(&self, space: &Space, site: &Site, choice: &Choice) -> bool {
-        let is_root = |site: &Site| matches!(site.place.role, Role::Home(_));
         choice.means == Implementation::Move
-            && (self.requests.contains(&site.stream) && is_root(&space.sites[choice.needs[0]])
-                || self.replies.contains(&site.stream) && is_root(site))
+            && match [&space.sites[choice.needs[0]], site].map(|end| end.place.role.is_split()) {
+                [false, true] => self.requests.contains(&site.stream),
+                [true, false] => self.replies.contains(&site.stream),
+                _ => false,
+            }
     }
 
     /// Returns whether a plan has a relay.

@@ -92,9 +92,9 @@ fn siblings_do_not_move_to_a_single_partition() {
     assert!(gain(&outcome) > 1.5, "{}", outcome.plan);
 }
 
-/// The pages are far larger than assumed, so a root process that passed them on would limit the gain to 1.4.
+/// The pages are far larger than assumed, so one process that passed them on would limit the gain to 1.4.
 #[test]
-fn no_root_process_relays_for_a_tiny_gain() {
+fn no_process_relays_for_a_tiny_gain() {
     let text = include_str!("../../../benches/services/channels.ir")
         .replace("|channels,", "#[cost_ns(390)] |channels,")
         .replace("|messages,", "#[cost_ns(1993)] |messages,");
