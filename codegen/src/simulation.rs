@@ -10,7 +10,6 @@ use crate::{embedded_processes, print, process_main};
 use proc_macro2::{Literal, TokenStream};
 use quote::{format_ident, quote};
 use std::path::Path;
-use suki_ir::{Fact, Retries};
 use suki_physical::Claim;
 
 /// The crate of one plan.
@@ -149,9 +148,8 @@ fn main(plan: &Plan) -> TokenStream {
 /// about fields of structs that are sent unchanged are checked.
 fn claims(plan: &Plan, channels: &[ChannelEntry]) -> (Vec<bool>, Vec<TokenStream>) {
     let (mut claimed, mut code) = (Vec::new(), Vec::new());
-    let has_retries = plan.program.operators.iter().any(|it| it.facts.contains(&Fact::AtLeastOnce));
+    let retried = suki_ir::check::retried_streams(plan.program);
     for (index, (planned, channel)) in plan.topology.channels.iter().zip(channels).enumerate() {
-        let is_retried = has_retries && plan.streams[planned.id.index()].retries == Retries::AtLeastOnce;
         let fields = fields(plan, &channel.element);
         let made: Vec<TokenStream> = plan
             .claims(planned)
@@ -163,7 +161,7 @@ fn claims(plan: &Plan, channels: &[ChannelEntry]) -> (Vec<bool>, Vec<TokenStream
                 let determinant = determinant.iter().map(|name| print::ident(name));
                 let dependent = match dependent {
                     // A retry repeats a unique key, but must be a copy.
-                    None if is_retried => quote!(Some(suki_simulator::encoded(&x))),
+                    None if retried.contains(&planned.id) => quote!(Some(suki_simulator::encoded(&x))),
                     None => quote!(None),
                     Some(names) => {
                         let names = names.iter().map(|name| print::ident(name));

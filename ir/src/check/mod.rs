@@ -68,6 +68,8 @@ pub(crate) use infer::infer_whole;
 pub use infer::{infer, infer_by};
 pub(crate) use loss::implicitly_lossy_hop;
 pub use memo::Memo;
+#[doc(hidden)]
+pub use retries::retried_streams;
 pub use transparency::Transparency;
 pub use vocabulary::{Vocabulary, items, parsed_items};
 

@@ -8,7 +8,7 @@ use super::place::Place;
 use crate::delivery::reached;
 use crate::op::ResultRetries;
 use crate::slots::is_in_order;
-use crate::{Code, Diagnostic, Fact, Op, OperatorId, Retries, Shape};
+use crate::{Code, Diagnostic, Fact, Op, OperatorId, Program, Retries, Shape};
 use std::collections::{BTreeSet, VecDeque};
 
 /// Operators that the search for the place where repetition begins looks at.
@@ -28,8 +28,17 @@ pub(super) fn retries(graph: &Graph) -> Vec<Retries> {
     retries
 }
 
-/// Returns the streams that the retries of clients may reach, also through a log.
+/// Returns the streams on which `#[unique(..)]` admits the retries of clients.
+///
+/// Retries also pass a log. An `#[idempotent]` scan may remove them, so a key that is declared behind one admits none.
+#[doc(hidden)]
+pub fn retried_streams(program: &Program) -> BTreeSet<OperatorId> {
+    retried_by_clients(&Graph::of(program))
+}
+
+/// See [`retried_streams`].
 pub(super) fn retried_by_clients(graph: &Graph) -> BTreeSet<OperatorId> {
+    let may_remove = |id| matches!(&graph.op(id).op, Op::Scan { step, .. } if step.has_attribute("idempotent"));
     let retries = std::cell::LazyCell::new(|| retries(graph));
     let inputs = graph.program.operator_ids().filter(|id| graph.op(*id).facts.contains(&Fact::AtLeastOnce));
     reached(inputs, |id| {
@@ -38,7 +47,7 @@ pub(super) fn retried_by_clients(graph: &Graph) -> BTreeSet<OperatorId> {
             let replays = |it: &OperatorId| graph.op(*it).op.recovers().is_some_and(|(name, _)| name == log);
             next.extend(graph.program.operator_ids().filter(replays));
         }
-        next.retain(|it| retries[it.index()] == Retries::AtLeastOnce);
+        next.retain(|it| retries[it.index()] == Retries::AtLeastOnce && !may_remove(*it));
         next
     })
 }

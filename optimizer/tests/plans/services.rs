@@ -102,3 +102,37 @@ fn no_process_relays_for_a_tiny_gain() {
     let plan = outcome.plan.to_string();
     assert!(gain(&outcome) > 10.0 && !plan.contains(".gather(") && !plan.contains(".exchange("), "{plan}");
 }
+
+/// A revoked token would otherwise be valid again after a restart.
+#[test]
+fn two_logs_are_replayed_in_the_order_of_the_source() {
+    let outcome = checked(
+        &Ask::machines(8),
+        r#"process auth; external clients;
+        let granted = clients.input::<u64>("grants").send(auth).map(|x| (x.1, (x.0, true))).persist_to("grants");
+        let revoked = clients.input::<u64>("revokes").send(auth).map(|x| (x.1, (x.0, false))).persist_to("revokes");
+        let grants = auth.recover::<(u64, (ClientId, bool))>("grants").union(granted);
+        let revokes = auth.recover::<(u64, (ClientId, bool))>("revokes").union(revoked);
+        let before: (ClientId, bool) = grants.union(revokes).key_by(|x| x.0).arrival_order()
+            .scan(|| false, #[idempotent] #[cost_ns(50_000)] |valid, (_, (client, now)), out| { out.push((client, *valid)); *valid = now; })
+            .values();
+        clients.output("before", before);"#,
+    );
+    let logs = Vec::from_iter(outcome.plan.operators.iter().filter_map(|it| Some(it.op.recovers()?.0)));
+    assert!(gain(&outcome) > 4.0 && logs == ["grants", "revokes"], "{}", outcome.plan);
+}
+
+/// The `fold` that packs siblings accepts no retries.
+#[test]
+fn retried_siblings_are_not_packed() {
+    let outcome = checked(
+        &Ask::machines(8),
+        r#"process shop; external clients;
+        #[at_least_once] let carts = clients.input::<(u64, u64)>("carts").send(shop);
+        let lines: (ClientId, u64) = carts.flat_map(#[cost_ns(50_000)] |(client, (a, b))| [(client, a), (client, b)]);
+        let highest: (ClientId, u64) = lines.arrival_order()
+            .scan(|| 0u64, #[idempotent] |highest, (client, id), out| { *highest = id.max(*highest); out.push((client, *highest)); });
+        clients.output("highest", highest);"#,
+    );
+    assert!(!outcome.plan.to_string().contains(".fold("), "{}", outcome.plan);
+}

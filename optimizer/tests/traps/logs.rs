@@ -75,6 +75,7 @@ fn a_recovered_state_gets_new_elements_in_the_order_of_their_log() {
     assert!(!moves("old.union(it).arrival_order()"));
     assert!(!moves("old.batch(t).union(it.batch(t)).unique().all_ticks()"));
     assert!(moves("old.union(it)"));
+    assert!(moves("old.union(it).max().snapshot(t).all_ticks()"));
 }
 
 #[test]

@@ -97,6 +97,12 @@ fn in_log_order(view: View<'_>, recovered: Id, written: Option<Id>) -> FxHashSet
     let chooses = |logical: &Logical| {
         matches!(logical, Logical::ArrivalOrder { .. } | Logical::Trigger { .. } | Logical::Region { .. })
     };
-    &reached(carrying.iter().flat_map(|class| inputs(*class, chooses)), local)
-        & &(&carrying | &reached(written, readers))
+    let ends = || carrying.iter().flat_map(|class| inputs(*class, chooses));
+    // A running aggregate depends on an order only through an `arrival_order` before it.
+    let passes_order = |logical: &Logical| match logical {
+        Logical::Whole(op) => op.kind() != Kind::Aggregate,
+        other => !matches!(other, Logical::Hop { .. }),
+    };
+    let new = &reached(ends(), |class| inputs(class, passes_order)) & &reached(written, readers);
+    &(&reached(ends(), local) & &carrying) | &new
 }

@@ -8,6 +8,7 @@ mod certify;
 mod combiner;
 mod draft;
 mod helpers;
+mod initial;
 mod locks;
 mod names;
 mod omitted;
@@ -463,7 +464,9 @@ impl Decoder<'_> {
                 }
             }
         }
-        let mut program = suki_ir::canonicalize(self.plan);
+        let mut program = initial::in_source_order(suki_ir::canonicalize(self.plan), |operator| {
+            self.origins.iter().find(|it| it.plan.0 == operator.span.start).map(|it| it.source)
+        });
         let old: Vec<usize> = program.operators.iter().map(|operator| operator.span.start as usize).collect();
         let mut new = vec![OperatorId(0); old.len()];
         for (position, old) in old.iter().enumerate() {

@@ -251,6 +251,7 @@ impl Placing<'_> {
         let senders = senders::in_order(&source);
         let mut broken = items::overtaken(&plan);
         broken.extend(items::out_of_log_order(&plan));
+        broken.extend(items::reversed(&plan));
         let mut forks = Vec::new();
         for bundle in bundles::of(&source, &senders) {
             for ends in bundle.ends_in(&plan, classes) {

@@ -200,11 +200,33 @@ fn orders_that_a_replay_depends_on() {
     let stored = r#"asks.persist_to("log")"#;
     let logged = r#"let _stored = back.persist_to("log"); let done = old.unordered();"#;
     let limited = format!("let _stored = {stored}; let done = asks.unique().until(back.map(|x| x.1), |x| x.1);");
+    let joined = "let table: (ClientId, u64) = bank.source_iter(|| [(ClientId::new(0), 1)]);
+        let done = old.union(back).join(table).arrival_order();";
     case(stored, "let done = old.union(back);").accepted();
     case("asks.unordered()", logged).accepted();
     all_refused(vec![
         ("new elements", case(stored, "let done = old.union(back).arrival_order();"), "another order than their log"),
+        ("a table", case(stored, joined), "another order than their log"),
         ("a watermark", case("old.unordered()", &limited), "may overtake"),
         ("an order by key", case("asks.arrival_order().ordered_by(|x| x.0)", logged), "different routes"),
     ]);
+}
+
+#[test]
+fn two_lists_of_items_keep_their_order() {
+    let text = |[first, second]: [u64; 2], reader: &str| {
+        format!(
+            r#"process p; external clients;
+            let x{first}: u64 = p.source_iter(|| [{first}]); let x{second}: u64 = p.source_iter(|| [{second}]);
+            clients.output("out", x1.union(x2){reader}.map(|x| (ClientId::new(0), x)));"#
+        )
+    };
+    let swapped = |reader| {
+        let mut case = Case::new(&text([1, 2], reader), &text([2, 1], reader), &[]);
+        let origins = &mut case.certificate.origins;
+        (origins[0].source, origins[1].source) = (origins[1].source, origins[0].source);
+        case
+    };
+    swapped("").accepted();
+    all_refused(vec![("swapped", swapped(".arrival_order()"), "in the opposite order")]);
 }

@@ -84,6 +84,24 @@ fn a_join_frees_nothing_on_a_key_that_may_repeat() {
 }
 
 #[test]
+fn a_key_that_is_declared_again_admits_retries_unless_a_scan_may_have_removed_them() {
+    let frees = |stream: &str| {
+        let (program, _) = parse(&format!(
+            r#"process a; external clients; #[at_least_once] let asked = clients.input::<(u64, u64)>("in");
+            let pairs = asked.send(a).map(|x| x.1).persist_to("log");
+            #[unique(0)] let again: (u64, u64) = {stream}; let _met = again.join(again);"#
+        ));
+        joins_that_free(&program).contains(&true)
+    };
+    let ascending =
+        "pairs.arrival_order().scan(|| 0, #[idempotent] |last, x, out| if x.0 > *last { *last = x.0; out.push(x) })";
+    assert_eq!(
+        ["pairs.flat_map(|x| [x])", r#"a.recover::<(u64, u64)>("log")"#, ascending].map(frees),
+        [false, false, true]
+    );
+}
+
+#[test]
 fn only_transparent_keys_pass_a_channel() {
     let check = |items: &str, flaw: Option<&str>| {
         let (program, _) = parse(&format!(

@@ -9,7 +9,7 @@ use crate::analyses::view::View;
 use egg::Id;
 use rustc_hash::FxHashSet;
 use suki_ir::check::Closedness;
-use suki_ir::{Kind, Op, OperatorId, Shape};
+use suki_ir::{Kind, Op, OperatorId, Retries, Shape};
 
 /// The classes of the streams that can be packed, with and without their order.
 #[derive(Default)]
@@ -75,6 +75,7 @@ fn can_pack(view: View<'_>, types: Types<'_>, is_unmoved: &dyn Fn(Id) -> bool, i
     };
     stream.group().is_none()
         && stream.shape == Shape::Collection
+        && stream.retries == Retries::ExactlyOnce
         && !view.program().is_lazy(stream.at)
         && types.can_name(&stream.element)
         && view.class(id).is_some_and(|class| view.with_forgotten(class).all(may_move))

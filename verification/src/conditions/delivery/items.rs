@@ -1,7 +1,7 @@
 //! Recovered elements and the items of a `source_iter` are handled before any input of their location, and a replay repeats the original order.
 
 use super::{Broken, Flow, Graph, reached};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use suki_ir::{Op, OperatorId};
 
 /// Returns the streams that carry recovered elements or the items of a `source_iter`.
@@ -55,9 +55,33 @@ pub(super) fn out_of_log_order(plan: &Graph<'_>) -> Vec<Broken> {
     let reason = "new elements may reach a recovered state in another order than their log has";
     let mut broken = Vec::new();
     for (recover, writer) in plan.ids().filter_map(|id| Some((id, plan.writer(id)?))) {
-        let replayed = Vec::from_iter(choices(carrying(plan, [recover])).map(choice));
-        let reordered = choices(moved(plan, &carrying(plan, [writer]))).filter(|id| replayed.contains(&choice(*id)));
+        let replayed = Vec::from_iter(choices(behind(plan, recover)).map(choice));
+        let reordered = choices(moved(plan, &behind(plan, writer))).filter(|id| replayed.contains(&choice(*id)));
         broken.extend(reordered.map(|id| (id, reason.into())));
+    }
+    broken
+}
+
+/// Returns the streams that get the elements of `start` without waiting for other input.
+fn behind(plan: &Graph<'_>, start: OperatorId) -> BTreeSet<OperatorId> {
+    let carrying = carrying(plan, first(plan).into_iter().chain([start]));
+    reached([start], |id| plan.local_readers(id).filter(|reader| carrying.contains(reader)))
+}
+
+/// Returns the operators that depend on timing, and get two logs or two `source_iter`s in another order than in the source.
+pub(super) fn reversed(plan: &Graph<'_>) -> Vec<Broken> {
+    let waits = |id: &OperatorId| plan.flow(*id) == Flow::Choice || plan.flow(*id).has_watermark();
+    let mut broken = Vec::new();
+    for flow in [Flow::Recover, Flow::Items] {
+        let mut previous = BTreeMap::new();
+        for id in plan.ids().filter(|id| plan.flow(*id) == flow) {
+            let Some(rank) = plan.view.origins[id.index()] else { continue };
+            for reader in reached([id], |it| plan.local_readers(it)).into_iter().filter(waits) {
+                if previous.insert(reader, rank).is_some_and(|earlier| earlier > rank) {
+                    broken.push((reader, "two logs or lists of items are handled in the opposite order".into()));
+                }
+            }
+        }
     }
     broken
 }
