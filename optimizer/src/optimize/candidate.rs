@@ -1,5 +1,6 @@
 //! Candidate plans: decodes the results of a search into programs with certificates and estimates, and selects the best.
 
+use super::relays::Relays;
 use super::report::{assumptions, declarations, raises, unrounded, uses};
 use super::search::{Found, Fusion};
 use super::traffic::KEYS_PER_BATCH;
@@ -14,7 +15,7 @@ use crate::score::Score;
 use crate::stop::Stop;
 use egg::Id;
 use std::rc::Rc;
-use suki_cost_model::{Assumption, Estimate, annotate_by, estimate_within};
+use suki_cost_model::{Assumption, Estimate, Flush, annotate_by, estimate_within};
 use suki_ir::scope::keeps_ends;
 use suki_ir::{Diagnostic, LocationId, OperatorId, Program, Span, Stream};
 use suki_rewrites::analyses::space::{Selection, Space};
@@ -136,7 +137,36 @@ impl Planner<'_> {
         source: &AsWritten<'_>,
     ) -> Result<Candidate, Failure> {
         let too_few = Failure::Budget { budget: self.machines_max, needed: source.estimate.machines };
-        self.best_within(&self.search(fusions).ok_or(too_few)?, self.machines_max, source)
+        let found = self.search(fusions).ok_or(too_few)?;
+        let best = self.best_within(&found, self.machines_max, source)?;
+        Ok(self.without_relays(&best, found, fusions, source).unwrap_or(best))
+    }
+
+    /// Returns a plan without the [relays](super::relays) of `best`, unless they gain clearly.
+    fn without_relays(
+        &self,
+        best: &Candidate,
+        found: Found,
+        fusions: &[Vec<Vec<LocationId>>],
+        source: &AsWritten<'_>,
+    ) -> Option<Candidate> {
+        // The stored plans of earlier releases must still be found at their prices.
+        let applies =
+            self.goal.flush == Flush::Turn && self.goal.objective == Objective::Throughput && !self.target.is_legacy();
+        let Provenance { selection, numbered, .. } =
+            best.made_of.as_ref().filter(|_| applies && best.errors.is_empty())?;
+        let (_, base) =
+            found.steps.iter().min_by_key(|(step, _)| step.found.score.rank(&Constraints::from(self.goal)))?;
+        let relays = Relays::of(&self.saturated, &base.traffic.volumes);
+        if !relays.occur_in(self.saturated.space_or(numbered), selection) {
+            return None;
+        }
+        let steps = self.steps_without(&relays, base, fusions);
+        let direct = self.best_within(&Found { steps, ..found }, self.machines_max, source).ok()?;
+        let (with, without) = (&best.outcome.after, &direct.outcome.after);
+        let is_as_good =
+            without.throughput_per_s * GAIN_MIN > with.throughput_per_s && without.machines <= with.machines;
+        (is_as_good && direct.errors.is_empty()).then_some(direct)
     }
 
     /// Returns the best plan with at most `machines_max` machines. The search may have had a larger budget.

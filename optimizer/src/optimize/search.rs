@@ -70,23 +70,9 @@ pub(super) struct Fusion {
     network: NetworkWeights,
 }
 
-/// Plans with the problems that they solve.
-pub(super) type Steps = Vec<(Step, Rc<Fusion>)>;
-
-/// Removes each risky step that is not clearly faster than all other steps within its budget.
-fn require_clear_gain(steps: &mut Steps, constraints: &Constraints, is_risky: impl Fn(&Step, &Fusion) -> bool) {
-    let mut risky = Vec::from_iter(steps.extract_if(.., |(step, fusion)| is_risky(step, fusion)));
-    risky.retain(|(step, _)| {
-        let mut rivals =
-            steps.iter().filter(|(other, _)| other.level <= step.level && other.found.score.keeps(constraints));
-        rivals.all(|(other, _)| other.found.score.per_s * GAIN_MIN <= step.found.score.per_s)
-    });
-    steps.append(&mut risky);
-}
-
 /// The result of all searches.
 pub(super) struct Found {
-    pub steps: Steps,
+    pub steps: Vec<(Step, Rc<Fusion>)>,
     pub bounds: Bounds,
     pub has_withheld: bool,
     pub ended: Stop,
@@ -166,35 +152,29 @@ impl Planner<'_> {
                 .rewriting(&fusion.traffic.volumes.combiners)
                 .is_some_and(|it| !it.rewritten.keyed.is_empty())
         };
-        require_clear_gain(&mut steps, &constraints, |_, fusion| is_guessed(fusion));
-        self.prefer_no_relays(&mut steps, fusions, &constraints);
+        let (mut guessed, mut steps): (Vec<_>, Vec<_>) = steps.into_iter().partition(|(_, fusion)| is_guessed(fusion));
+        guessed.retain(|(step, _)| {
+            let mut rivals =
+                steps.iter().filter(|(other, _)| other.level <= step.level && other.found.score.keeps(&constraints));
+            rivals.all(|(other, _)| other.found.score.per_s * GAIN_MIN <= step.found.score.per_s)
+        });
+        steps.append(&mut guessed);
         Some(Found { steps, bounds: bounds?, has_withheld, ended })
     }
 
-    /// Searches again without [relays](super::relays) if the fastest step has one, and then keeps only those that gain clearly.
-    fn prefer_no_relays(&self, steps: &mut Steps, fusions: &[Vec<Vec<LocationId>>], constraints: &Constraints) {
-        // Stored plans of earlier releases must still be found.
-        if self.goal.flush == Flush::Each || self.target.is_legacy() {
-            return;
-        }
-        let Some((fastest, base)) = steps.iter().min_by_key(|(step, _)| step.found.score.rank(constraints)) else {
-            return;
-        };
-        let relays = Relays::of(&self.saturated, &base.traffic.volumes);
-        let has_relay = |step: &Step, fusion: &Fusion| {
-            relays
-                .occur_in(self.saturated.space_or(&fusion.numbered), &step.found.shape.plan.selection(&fusion.problem))
-        };
-        if !has_relay(fastest, base) {
-            return;
-        }
-        let traffic = Rc::new(base.traffic.without(&relays));
+    /// Searches the problem of `base` again, without `relays`.
+    pub(super) fn steps_without(
+        &self,
+        relays: &Relays,
+        base: &Fusion,
+        fusions: &[Vec<Vec<LocationId>>],
+    ) -> Vec<(Step, Rc<Fusion>)> {
+        let traffic = Rc::new(base.traffic.without(relays));
         let grouping = Grouping { fused: &base.fused, helpers: base.helpers.clone(), traffic };
         let (fusion, labels_max) = (Rc::new(self.fusion(&grouping, base.network)), grouping.labels_max(fusions));
-        let found =
-            self.solve(&fusion, constraints, |relaxation, task| Staircase::of(relaxation, task, labels_max, false));
-        steps.extend(found.into_iter().flat_map(|it| it.steps).map(|step| (step, fusion.clone())));
-        require_clear_gain(steps, constraints, has_relay);
+        let search = |relaxation: &Relaxation, task: &Task| Staircase::of(relaxation, task, labels_max, false);
+        let found = self.solve(&fusion, &Constraints::from(self.goal), search);
+        found.into_iter().flat_map(|it| it.steps).map(|step| (step, fusion.clone())).collect()
     }
 
     /// Returns the steps with several unpartitioned helpers for a location that are faster than those `found` for the e-graph's problem.
@@ -203,7 +183,7 @@ impl Planner<'_> {
         (grouping, network, fusion): (&Grouping, NetworkWeights, &Fusion),
         found: &Staircase,
         constraints: &Constraints,
-    ) -> Steps {
+    ) -> Vec<(Step, Rc<Fusion>)> {
         let Saturated { encoded, space, .. } = &self.saturated;
         if !fusion.fused.is_empty() || encoded.program().has_scopes() {
             return Vec::new();
