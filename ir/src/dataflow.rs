@@ -88,9 +88,7 @@ pub fn is_restartable(program: &Program, mut order: impl Iterator<Item = Operato
 
 /// The `persist_to` whose log an operator recovers.
 pub fn writer(program: &Program, streams: &[Stream], recover: OperatorId) -> Option<OperatorId> {
-    let (name, at) = program.operator(recover).op.recovers()?;
-    let writes = |op: &Op| matches!(op, Op::PersistTo { log } if log == name);
-    program.operator_ids().find(|id| writes(&program.operator(*id).op) && streams[id.index()].at == at)
+    crate::delivery::writer(program, streams, recover)
 }
 
 /// The locations of each kind of process: one, or several that are fused.

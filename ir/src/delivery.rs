@@ -10,6 +10,7 @@ mod bundle;
 pub use crate::guarantees::collects_sequences;
 use crate::guarantees::{self, Guarantees};
 use crate::op::Matters;
+use crate::reach::reached;
 use crate::{Kind, Op, OperatorId, Order, Program, Stream, key_order};
 pub use bundle::Bundle;
 use std::collections::BTreeSet;
@@ -150,7 +151,9 @@ impl<'a> Graph<'a> {
         let carrying = BTreeSet::from_iter(self.program.operator_ids().filter(|id| self.guarantees[*id].by_key));
         let observes = |id: OperatorId| match self.op(id) {
             op @ Op::Output { .. } => self.program.shows_order(op),
-            Op::PersistTo { .. } => self.program.operator_ids().any(|it| self.writer(it) == Some(id)),
+            Op::PersistTo { .. } => {
+                self.program.operator_ids().any(|it| writer(self.program, self.streams, it) == Some(id))
+            }
             op => matches!(op, Op::ArrivalOrder | Op::Batch(_) | Op::Snapshot(_)),
         };
         let last = carrying.iter().filter(|id| self.op(**id).kind() == Kind::Hop || readers(**id).any(observes));
@@ -174,25 +177,14 @@ impl<'a> Graph<'a> {
 
     /// The stream that an operator's result has its order from.
     fn order_source(&self, id: OperatorId) -> Option<OperatorId> {
-        self.writer(id).or(self.first(id).filter(|_| self.keeps_order(id) || *self.op(id) == Op::ArrivalOrder))
-    }
-
-    /// Returns the `persist_to` of the log that `id` recovers.
-    fn writer(&self, id: OperatorId) -> Option<OperatorId> {
-        crate::dataflow::writer(self.program, self.streams, id)
+        writer(self.program, self.streams, id)
+            .or(self.first(id).filter(|_| self.keeps_order(id) || *self.op(id) == Op::ArrivalOrder))
     }
 }
 
-/// Returns `from` and all operators that `next` leads to.
-pub(crate) fn reached<I: IntoIterator<Item = OperatorId>>(
-    from: impl IntoIterator<Item = OperatorId>,
-    next: impl Fn(OperatorId) -> I,
-) -> BTreeSet<OperatorId> {
-    let (mut found, mut open) = (BTreeSet::new(), Vec::from_iter(from));
-    while let Some(id) = open.pop() {
-        if found.insert(id) {
-            open.extend(next(id));
-        }
-    }
-    found
+/// Returns the `persist_to` of the log that `recover` replays.
+pub(crate) fn writer(program: &Program, streams: &[Stream], recover: OperatorId) -> Option<OperatorId> {
+    let (name, at) = program.operator(recover).op.recovers()?;
+    let writes = |op: &Op| matches!(op, Op::PersistTo { log } if log == name);
+    program.operator_ids().find(|id| writes(&program.operator(*id).op) && streams[id.index()].at == at)
 }

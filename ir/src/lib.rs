@@ -66,6 +66,7 @@ mod placed;
 mod positions;
 mod program;
 pub mod projection;
+mod reach;
 mod reading;
 pub mod scope;
 mod serde_attribute;

@@ -124,6 +124,7 @@ const SOUND_DEFAULTS: [(&str, &[&str]); 3] = [
             "ir/src/check/closure/mod.rs::stage_type",
             "verification/src/conditions/delivery/claims.rs::has_one_result",
             "ir/src/check/element.rs::told_by_readers",
+            "ir/src/check/retries.rs::retried_by_clients",
             "ir/src/check/scope.rs::applies",
             "ir/src/check/scope.rs::operator",
             "rewrites/src/analyses/facts.rs::inferred",

@@ -5,8 +5,8 @@
 use super::graph::Graph;
 use super::hint::matters;
 use super::place::Place;
-use crate::delivery::reached;
 use crate::op::ResultRetries;
+use crate::reach::reached;
 use crate::slots::is_in_order;
 use crate::{Code, Diagnostic, Fact, Op, OperatorId, Program, Retries, Shape};
 use std::collections::{BTreeSet, VecDeque};

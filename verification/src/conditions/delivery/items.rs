@@ -2,7 +2,7 @@
 
 use super::{Broken, Flow, Graph, reached};
 use std::collections::{BTreeMap, BTreeSet};
-use suki_ir::{Op, OperatorId};
+use suki_ir::OperatorId;
 
 /// Returns the streams that carry recovered elements or the items of a `source_iter`.
 pub(super) fn first(graph: &Graph<'_>) -> BTreeSet<OperatorId> {
@@ -47,7 +47,10 @@ pub(super) fn overtaken(plan: &Graph<'_>) -> Vec<Broken> {
 
 /// Returns each `arrival_order` and `batch` that gets the replay of a log, and gets its new elements through a move.
 pub(super) fn out_of_log_order(plan: &Graph<'_>) -> Vec<Broken> {
-    let chooses = |id: &OperatorId| matches!(plan.op(*id), Op::ArrivalOrder | Op::Batch(_));
+    let chooses = |id: &OperatorId| {
+        matches!(plan.flow(*id), Flow::Choice | Flow::Entry)
+            && !plan.view.streams[plan.inputs(*id)[0].index()].shape.is_running()
+    };
     let choices =
         |streams: BTreeSet<OperatorId>| streams.into_iter().flat_map(|id| plan.local_readers(id)).filter(chooses);
     // All entries of a tick make one choice.
