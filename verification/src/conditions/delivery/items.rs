@@ -2,7 +2,7 @@
 
 use super::{Broken, Flow, Graph, reached};
 use std::collections::{BTreeMap, BTreeSet};
-use suki_ir::OperatorId;
+use suki_ir::{OperatorId, Shape};
 
 /// Returns the streams that carry recovered elements or the items of a `source_iter`.
 pub(super) fn first(graph: &Graph<'_>) -> BTreeSet<OperatorId> {
@@ -49,7 +49,7 @@ pub(super) fn overtaken(plan: &Graph<'_>) -> Vec<Broken> {
 pub(super) fn out_of_log_order(plan: &Graph<'_>) -> Vec<Broken> {
     let chooses = |id: &OperatorId| {
         matches!(plan.flow(*id), Flow::Choice | Flow::Entry)
-            && !plan.view.streams[plan.inputs(*id)[0].index()].shape.is_running()
+            && matches!(plan.view.streams[plan.inputs(*id)[0].index()].shape, Shape::Collection | Shape::Keyed)
     };
     let choices =
         |streams: BTreeSet<OperatorId>| streams.into_iter().flat_map(|id| plan.local_readers(id)).filter(chooses);
