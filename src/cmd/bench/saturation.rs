@@ -127,9 +127,6 @@ fn double<E>(
             // One miss is tolerated, because other work on the machine may have slowed that trial.
             break;
         }
-        if clients.outstanding == limit {
-            break;
-        }
         last = clients;
     }
     Ok(best)
@@ -324,8 +321,18 @@ mod tests {
             loads.push(clients.outstanding);
             Ok::<_, ()>(Trial { per_s: 400.0 + 5.0 * f64::from(clients.outstanding), core_speed: 1.0, is_idle: false })
         });
-        assert_eq!(found.expect("no trial fails").outstanding, 120);
-        assert_eq!(loads, [10, 20, 40, 80, 120]);
+        assert_eq!(found.expect("no trial fails").outstanding, 150);
+        assert_eq!(loads, [10, 20, 40, 80, 120, 150]);
+    }
+
+    /// With many clients, a process pays mostly for each connection, so more requests hardly lengthen the time in flight.
+    #[test]
+    fn the_limit_on_the_load_rises_with_the_throughput() {
+        let trial =
+            |it: Clients| Trial { per_s: 3_400.0 * f64::from(it.outstanding.min(5)), core_speed: 1.0, is_idle: false };
+        let first = Clients { connections: 600, outstanding: 1, think_ms: 0 };
+        let found = double((first, trial(first)), DIRECT_IN_FLIGHT_S_MAX, |_| 0, |it| Ok::<_, ()>(trial(it)));
+        assert_eq!(found.expect("no trial fails").outstanding, 11);
     }
 
     #[test]
