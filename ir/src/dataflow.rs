@@ -3,6 +3,7 @@
 
 use crate::check::operators_that_free;
 use crate::delivery::Delivery;
+pub use crate::delivery::writer;
 use crate::{AffinityKind, Kind, LocationId, LocationKind, Op, OperatorId, Program, Stream, scope};
 
 /// A use of a stream: its reader, and the position of the argument.
@@ -84,11 +85,6 @@ pub fn is_restartable(program: &Program, mut order: impl Iterator<Item = Operato
     order.any(|id| {
         program.operator(id).op.recovers().is_some_and(|(_, here)| program.family(here) == program.family(at))
     })
-}
-
-/// The `persist_to` whose log an operator recovers.
-pub fn writer(program: &Program, streams: &[Stream], recover: OperatorId) -> Option<OperatorId> {
-    crate::delivery::writer(program, streams, recover)
 }
 
 /// The locations of each kind of process: one, or several that are fused.

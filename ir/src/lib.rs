@@ -66,7 +66,8 @@ mod placed;
 mod positions;
 mod program;
 pub mod projection;
-mod reach;
+#[doc(hidden)]
+pub mod reach;
 mod reading;
 pub mod scope;
 mod serde_attribute;

@@ -1,17 +1,16 @@
-//! Reachability among operators.
+//! Reachability in a graph that is given by a function.
 
-use crate::OperatorId;
 use std::collections::BTreeSet;
 
-/// Returns `from` and all operators that `next` leads to.
-pub(crate) fn reached<I: IntoIterator<Item = OperatorId>>(
-    from: impl IntoIterator<Item = OperatorId>,
-    next: impl Fn(OperatorId) -> I,
-) -> BTreeSet<OperatorId> {
+/// Returns `from` and all items that `next` leads to.
+pub fn reached<T: Copy + Ord, I: IntoIterator<Item = T>>(
+    from: impl IntoIterator<Item = T>,
+    next: impl Fn(T) -> I,
+) -> BTreeSet<T> {
     let (mut found, mut open) = (BTreeSet::new(), Vec::from_iter(from));
-    while let Some(id) = open.pop() {
-        if found.insert(id) {
-            open.extend(next(id));
+    while let Some(item) = open.pop() {
+        if found.insert(item) {
+            open.extend(next(item));
         }
     }
     found

@@ -8,6 +8,7 @@ use crate::PhysicalPlan;
 use std::collections::{BTreeMap, BTreeSet};
 use suki_ir::barrier::{Role, roles};
 use suki_ir::delivery::Delivery;
+use suki_ir::reach::reached;
 use suki_ir::{Kind, Op, OperatorId, Order};
 
 /// The treatment of *siblings*: the elements that result from one input of the process, or from one tick.
@@ -153,7 +154,7 @@ impl Analysis<'_> {
     fn downstream(&self, from: impl IntoIterator<Item = OperatorId>, passes: impl Fn(OperatorId) -> bool) -> Operators {
         reached(from, |id| {
             let readers = self.plan.edges(id).iter().map(|edge| edge.reader);
-            readers.filter(|reader| passes(id) && !self.local_inputs(*reader).is_empty()).collect()
+            Vec::from_iter(readers.filter(|reader| passes(id) && !self.local_inputs(*reader).is_empty()))
         })
     }
 }
@@ -166,17 +167,6 @@ fn is_commutative(op: &Op) -> bool {
 fn observes_order(op: &Op) -> bool {
     matches!(op, Op::ArrivalOrder | Op::Batch(_) | Op::Snapshot(_) | Op::Merge)
         || matches!(op, Op::Join { until: Some(_) } | Op::Quorum { until: Some(_), .. })
-}
-
-/// Returns `from` and all operators that `next` leads to.
-fn reached(from: impl IntoIterator<Item = OperatorId>, next: impl Fn(OperatorId) -> Vec<OperatorId>) -> Operators {
-    let (mut found, mut open) = (Operators::new(), Vec::from_iter(from));
-    while let Some(id) = open.pop() {
-        if found.insert(id) {
-            open.extend(next(id));
-        }
-    }
-    found
 }
 
 #[cfg(test)]

@@ -3,8 +3,9 @@
 use super::graph::Graph;
 use super::place::{Clock, Place};
 use crate::op::{ResultRetries, Timing};
+use crate::reach::reached;
 use crate::{Clause, Code, Diagnostic, Kind, Op, OperatorId};
-use std::collections::{HashSet, VecDeque};
+use std::collections::{BTreeSet, HashSet};
 
 /// Reports timers in helpers, and warns of timers that decide what clients are told.
 pub(super) fn check(graph: &Graph, places: &[Place]) -> Vec<Diagnostic> {
@@ -46,7 +47,7 @@ fn passes_on(op: &Op) -> bool {
 
 /// Beats that are moved to helpers, where they arrive.
 fn strays(graph: &Graph, places: &[Place], timers: &[OperatorId]) -> Vec<Diagnostic> {
-    let beats = reached(graph, timers, passes_on);
+    let beats = downstream(graph, timers, passes_on);
     let away = |id: OperatorId| places[id.index()].at.filter(|at| graph.is_helper(*at));
     let arrives = |id: &OperatorId| {
         // A barrier gives all partitions the beat at one logical moment.
@@ -64,23 +65,14 @@ fn strays(graph: &Graph, places: &[Place], timers: &[OperatorId]) -> Vec<Diagnos
     graph.program.operator_ids().filter(arrives).filter_map(report).collect()
 }
 
-/// Everything that is reached from `from` through operators that `pass`.
-fn reached(graph: &Graph, from: &[OperatorId], pass: impl Fn(&Op) -> bool) -> HashSet<OperatorId> {
-    let mut seen: HashSet<OperatorId> = from.iter().copied().collect();
-    let mut queue: VecDeque<OperatorId> = from.iter().copied().collect();
-    while let Some(id) = queue.pop_front() {
-        for next in graph.consumers(id) {
-            if pass(&graph.op(*next).op) && seen.insert(*next) {
-                queue.push_back(*next);
-            }
-        }
-    }
-    seen
+/// Returns `from` and the operators behind them, as far as those `pass`.
+fn downstream(graph: &Graph, from: &[OperatorId], pass: impl Fn(&Op) -> bool) -> BTreeSet<OperatorId> {
+    reached(from.iter().copied(), |id| graph.consumers(id).iter().copied().filter(|next| pass(&graph.op(*next).op)))
 }
 
 /// Warns of in-tick guards that depend on beats and decide, without asking anybody, what an output says.
 fn guards(graph: &Graph, places: &[Place], timers: &[OperatorId]) -> Vec<Diagnostic> {
-    let timed = reached(graph, timers, |op| op.kind() != Kind::Hop && op.kind() != Kind::Sink);
+    let timed = downstream(graph, timers, |op| op.kind() != Kind::Hop && op.kind() != Kind::Sink);
     // A redirect is advice: the client asks again elsewhere.
     let advice: HashSet<&str> = redirects(graph);
     let mut outputs = Vec::new();

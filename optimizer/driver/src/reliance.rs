@@ -19,6 +19,7 @@ use classes::{Class, Classes, Mark};
 use code::Increment;
 use operators::Step;
 use std::collections::{BTreeMap, BTreeSet};
+use suki_ir::reach::reached;
 use suki_ir::{Kind, LocationKind, Op, OperatorId, Program, Stream};
 
 pub use interleave::Interleave;
@@ -80,17 +81,6 @@ impl Reliance<'_> {
     fn is_at_clients(&self, id: OperatorId) -> bool {
         self.program.location(self.streams[id.index()].at).kind == LocationKind::External
     }
-}
-
-/// Returns `start` and everything that `next` leads to from there.
-fn reached<T: Copy + Ord>(start: impl IntoIterator<Item = T>, next: impl Fn(T) -> Vec<T>) -> BTreeSet<T> {
-    let (mut open, mut found) = (Vec::from_iter(start), BTreeSet::new());
-    while let Some(item) = open.pop() {
-        if found.insert(item) {
-            open.extend(next(item));
-        }
-    }
-    found
 }
 
 #[cfg(test)]

@@ -13,6 +13,7 @@ use std::cell::LazyCell;
 use std::collections::BTreeSet;
 use suki_ir::durability::has_state;
 use suki_ir::omitted::{OmittedState, Premises, is_transport};
+use suki_ir::reach::reached;
 use suki_ir::state::{Items, Meanings, NARROWED_JOIN, stem};
 use suki_ir::{HASH_START, Kind, Op, OperatorId, Program, hash_text};
 use suki_rewrites::analyses::handlers::state_names;
@@ -141,8 +142,7 @@ impl OldPlan {
     fn check_copies(&self, program: &Program, changes: &StreamChanges) -> Result<(), Problem> {
         let op = |id: OperatorId| &self.plan.operator(id).op;
         let readers = self.plan.consumers();
-        let transports =
-            |id: OperatorId| readers[id.index()].iter().copied().filter(|it| is_transport(op(*it))).collect();
+        let transports = |id: OperatorId| readers[id.index()].iter().copied().filter(|it| is_transport(op(*it)));
         let is_copy = |it: &State| {
             matches!(op(it.id), Op::Unique | Op::Merge)
                 && stem(&it.name).ends_with(&it.kind.0)
@@ -287,9 +287,7 @@ fn is_mergeable(op: &Op) -> bool {
 /// Returns whether the result of a state has several uses, as that of every merged state has.
 fn forks(plan: &Program, state: OperatorId) -> bool {
     let readers = plan.consumers();
-    let shared = |id: OperatorId| {
-        readers[id.index()].iter().copied().filter(|it| is_mergeable(&plan.operator(*it).op)).collect()
-    };
+    let shared = |id: OperatorId| readers[id.index()].iter().copied().filter(|it| is_mergeable(&plan.operator(*it).op));
     reached([state], shared).into_iter().any(|id| readers[id.index()].len() > 1)
 }
 
@@ -330,15 +328,6 @@ fn stages_of(certificate: &Certificate, term: u32) -> &[Op] {
         Some(Logical::Stateless(stages)) => stages,
         _ => &[],
     }
-}
-
-fn reached<T: Copy + Ord>(from: impl IntoIterator<Item = T>, next: impl Fn(T) -> Vec<T>) -> BTreeSet<T> {
-    let mut open = Vec::from_iter(from);
-    let mut found = BTreeSet::from_iter(open.iter().copied());
-    while let Some(node) = open.pop() {
-        open.extend(next(node).into_iter().filter(|it| found.insert(*it)));
-    }
-    found
 }
 
 #[cfg(test)]
