@@ -97,19 +97,20 @@ const HEADINGS: &[Heading] = &[
     ]),
     ("Scripts and faults", &["run"], &["script", "kill", "freeze"]),
     ("Processes", &["run"], &["plan", "as-written", "build", "out", "tcp"]),
-    ("Plans", &["bench", "tune"], &["plan", "baseline", "budget", "flush", "target", "profile", "colocate", "data", "tls", "http"]),
+    ("Plans", &["bench", "tune"], &["plan", "baseline", "budget", "flush", "target", "profile", "rates", "colocate", "data", "tls", "http"]),
     ("Workload", &["bench", "tune"], &["clients", "rate", "seconds", "warm-up", "check-share"]),
     ("Model checking", &["verify"], &["requests", "beats", "crash", "states", "schedules", "diagram"]),
     ("Serving", &["deploy"], &["http", "autoscale", "cpu-percent", "cooldown", "cert-manager", "without-tls"]),
     ("Cluster", &["deploy"], &["name", "context", "namespace", "fault-domain", "apart", "timeout", "dry-run", "unset"]),
-    ("Image", &["deploy"], &["plan", "build", "image", "image-pull-secret", "load"]),
+    ("Image", &["deploy"], &["plan", "keep-plan", "build", "image", "image-pull-secret", "load"]),
     ("Pods", &["deploy"], &["env", "env-from-secret", "memory"]),
     ("State", &["deploy"], &["disk", "storage-class", "restore", "drop", "rename", "no-stop"]),
     ("Planning goal", PLANNERS, &[
         "max-machines", "objective", "max-latency", "min-throughput", "max-price", "time-limit", "prove",
     ]),
     ("Planning assumptions", PLANNERS, &[
-        "target", "profile", "flush", "routed", "fixed-addresses", "durable", "tls", "gateway", "colocate", "for-rust",
+        "target", "profile", "rates", "flush", "routed", "fixed-addresses", "durable", "tls", "gateway", "colocate",
+        "for-rust",
     ]),
 ];
 
