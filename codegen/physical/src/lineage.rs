@@ -11,7 +11,7 @@ use suki_ir::durability::has_state;
 use suki_ir::handler_part::HandlerPart;
 use suki_ir::omitted::{OmittedState, Premises, Substitute, is_transport};
 use suki_ir::scope::upstream;
-use suki_ir::state::{Items, NARROWED_JOIN, identifier, names, stem};
+use suki_ir::state::{Items, Meanings, NARROWED_JOIN, identifier, names, stem};
 use suki_ir::{Fact, HASH_START, Idiom, Kind, LocationId, LocationKind, Op, OperatorId, Program, Stream, hash_text};
 
 /// The effect of an operator that does not change the elements.
@@ -243,6 +243,9 @@ impl StateLayout {
                 "is_early_copy": is_early_copy(plan, id),
                 "readers": readers[origin.index()], "instance": instance(id),
             });
+            if op == "join" && Meanings::may_hide_stage(program, origin) {
+                described["may_hide_stage"] = json!(true);
+            }
             let is_equal = |it: &OperatorId| {
                 *it != id && instance(*it) == instance(id) && plan.op(*it).name() == plan.op(id).name()
             };

@@ -96,8 +96,9 @@ pub fn take_over(
     let mut streams = Vec::new();
     node.keep(&mut Parts::check(&mut streams)).map_err(|error| failed(error.into()))?;
     let mut old = Vec::new();
-    for member in fleet::members(&from.folder, &from.family)? {
-        let mut resting = Resting::read(&member)?;
+    let stored = fleet::members(&from.folder, &from.family)?;
+    for member in &stored {
+        let mut resting = Resting::read(member)?;
         resting.head.writer().check_codec().map_err(|why| failed(BlockError::Refused(why)))?;
         resting.file.rename(&from.renamed).map_err(failed)?;
         if resting.member() == Some(me.member) {
@@ -140,6 +141,12 @@ pub fn take_over(
         streams.contains(&&crate::keep::EPOCH_PROGRESS)
             && old.iter().all(|one| one.head.plan() == plan.hash && !one.head.has_other_partitioning(plan))
     });
+    let has_first_member = |one: &Resting| {
+        let first = format!("{}/0/", one.name.split('/').next().unwrap_or_default());
+        stored.iter().any(|it| it.name.starts_with(&first))
+    };
+    // A change of one fault domain follows a dry run with all of them.
+    let lacks_first_member = from.family.is_empty() && !old.iter().all(has_first_member);
     let is_same_plan = old.iter().all(|one| one.head.plan() == plan.hash);
     let mut files: Vec<_> = old.into_iter().map(|one| one.file).collect();
     for file in files.iter_mut().filter(|_| resumed.is_none()) {
@@ -160,7 +167,7 @@ pub fn take_over(
         Some(own) => Loading::earlier(files.swap_remove(own), &streams),
         None => Loading::take_over(files, me.part, &streams),
     };
-    loading.is_same_plan = is_same_plan;
+    (loading.is_same_plan, loading.lacks_first_member) = (is_same_plan, lacks_first_member);
     loading.drop_streams(&from.dropped);
     node.keep(&mut Parts::load(&mut loading)).map_err(|error| failed(error.into()))?;
     net.incomplete_states = loading.incomplete.take().unwrap_or_default();

@@ -50,6 +50,8 @@ pub(super) struct Lineage {
     is_unnamed: bool,
     /// Whether this is a join whose inputs the plan filters or projects.
     is_narrowed: bool,
+    /// Whether a plan could do so without changing `meaning`.
+    may_hide_stage: bool,
     /// The [`PartKey`] of a part of a split handler.
     part_key: Option<String>,
     /// `None` in a snapshot without the list, and for a split handler.
@@ -285,6 +287,8 @@ pub(super) struct Versions {
 
 impl Versions {
     /// Reads the old states from `files`, and the new ones from `list`.
+    ///
+    /// The caller then applies [`Self::spread_divergence`].
     pub fn read(files: &mut [Saved], list: &str, is_same_plan: bool, is_restart: bool) -> Result<Self, KeepError> {
         let (old, new) = (Lineage::saved(files)?, Lineage::parse(list)?);
         let new = if is_restart { new } else { Lineage::assembled(new) };
@@ -299,9 +303,7 @@ impl Versions {
             let mut seen = BTreeSet::new();
             states.retain(|it| it.is_omitted && seen.insert(it.name.clone()));
         }
-        let mut versions = Self { old, new, omitted, is_unlisted, is_same_plan, is_restart };
-        versions.spread_divergence();
-        Ok(versions)
+        Ok(Self { old, new, omitted, is_unlisted, is_same_plan, is_restart })
     }
 }
 

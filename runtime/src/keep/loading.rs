@@ -23,6 +23,8 @@ pub struct Loading {
     is_take_over: bool,
     /// Whether the same plan has written the snapshot. It then has the same accumulators, even if it does not list them.
     pub is_same_plan: bool,
+    /// Whether a migration has no snapshot of the first member of a cluster that this member has one of.
+    pub(crate) lacks_first_member: bool,
     /// The partition that restarts with an edited program, if its location has several.
     pub(crate) restarted: Option<u32>,
     /// What it takes over.
@@ -48,6 +50,7 @@ impl Loading {
             part: None,
             is_take_over: false,
             is_same_plan: true,
+            lacks_first_member: false,
             restarted: None,
             taken: Vec::new(),
             dropped: Vec::new(),
@@ -83,6 +86,7 @@ impl Loading {
             part: Some(part),
             is_take_over: true,
             is_same_plan: false,
+            lacks_first_member: false,
             restarted: None,
             taken,
             dropped: Vec::new(),

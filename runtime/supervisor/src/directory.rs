@@ -243,6 +243,13 @@ pub fn store_plan(data: &Path, text: &str) -> Result<()> {
     data_directory::create(data).and_then(|()| write_atomically(&path, text)).context("write", &path)
 }
 
+/// Removes the plan that `data` keeps, if any.
+#[doc(hidden)]
+pub fn forget_plan(data: &Path) -> Result<()> {
+    let path = data.join(PLAN);
+    if disk::exists(&path) { disk::remove_file(&path).context("remove", &path) } else { Ok(()) }
+}
+
 /// Returns the text that [`store_plan`] has stored in `data`, if any.
 pub fn stored_plan(data: &Path) -> Result<Option<String>> {
     let path = data.join(PLAN);

@@ -16,7 +16,7 @@ mod report;
 mod tests;
 pub mod upgrade;
 
-use crate::directory::{entry, lock_file, process_directories};
+use crate::directory::{entry, lock_file, process_directories, stored_plan};
 use crate::members::{Cluster, folders};
 use crate::{Context, Error, IoContext, Manifest, Progress, Result, admin, child, in_parallel};
 pub use foreign_log::snapshot_foreign_log;
@@ -28,7 +28,7 @@ use std::process::Stdio;
 use std::time::Duration;
 use suki_runtime_base::ProcessArgs;
 pub use suki_runtime_base::control::Outcome;
-use suki_runtime_base::control::{Inspection, Origin, ProcessMigration, StoredProcess};
+use suki_runtime_base::control::{Inspection, Origin, ProcessMigration, SectionHeader, StoredProcess};
 use suki_runtime_base::disk::{Access, File};
 use suki_runtime_base::file_lock::FileLock;
 
@@ -237,11 +237,14 @@ impl Migration<'_> {
                 query::<ProcessMigration>(&bin.join(&it.kind.name), &it.kind.name, &args)
             })
         };
-        let mut dropped = Vec::new();
+        let (mut dropped, is_verified) = (Vec::new(), stored_plan(data)?.is_some());
         // Dropping applies to a stream that the new program still has only if its state has conflicts, and to what a service cannot keep.
         // It can cause a conflict for another stream.
         loop {
-            let (results, known) = (run(dropped.clone())?, dropped.len());
+            let (mut results, known) = (run(dropped.clone())?, dropped.len());
+            for result in results.iter_mut().filter(|_| is_verified) {
+                result.taken.retain(|state| state.stream.part != SectionHeader::UNVERIFIED);
+            }
             for state in results.iter().flat_map(|result| &result.taken).filter(|state| state.has_conflicts) {
                 if changes.drop.contains(&state.stream.name) && !dropped.contains(&state.stream.name) {
                     dropped.push(state.stream.name.clone());

@@ -76,6 +76,10 @@ impl SectionHeader {
     /// If its states were converted, its `key` is the hash of the old ones, and its `meaning` that of the new ones.
     pub const SERVICE: &str = "service";
 
+    /// The `part` of a refusal that applies only if nothing else has compared the old program with the new one.
+    #[doc(hidden)]
+    pub const UNVERIFIED: &str = "unverified";
+
     /// That of something that is no stream.
     #[doc(hidden)]
     pub fn plain(name: &str) -> Self {

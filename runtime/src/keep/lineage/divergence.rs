@@ -10,13 +10,16 @@ impl Versions {
     ///
     /// The record of an earlier state may be in a snapshot that this process does not read. That state then counts as diverged, unless
     /// the decision is made elsewhere: by a later migration if the inputs stay separate, or by the first member if this migration
-    /// merges the states. That member reads the snapshots of all locations, at least in the dry run.
-    pub(super) fn spread_divergence(&mut self) {
+    /// merges the states. That member reads the snapshots of all locations, at least in the dry run. It decides nothing if it is lost.
+    pub fn spread_divergence(&mut self, lacks_first_member: bool) {
         let inherits = |old: &Lineage| {
             let is_successor = |new: &&Lineage| new.has_kind_of(old) && (new.name == old.name || old.is_unnamed);
             let stays_separate = || self.new.iter().filter(is_successor).any(|new| new.unshared == old.unshared);
-            let is_merged =
-                || !self.is_restart && self.omitted[1].iter().filter(is_successor).any(|it| it.holder.is_some());
+            let is_merged = || {
+                !self.is_restart
+                    && !lacks_first_member
+                    && self.omitted[1].iter().filter(is_successor).any(|it| it.holder.is_some())
+            };
             old.unshared.iter().any(|name| match self.old.iter().find(|it| it.listed_name == *name) {
                 Some(earlier) => earlier.is_diverged,
                 None => !(self.is_same_plan || stays_separate() || is_merged()),

@@ -2,8 +2,9 @@
 
 use crate::keep::loading::Loading;
 use crate::keep::sections::{Saved, Writer};
-use crate::keep::{Parts, Stream};
-use serde_json::json;
+use crate::keep::{Parts, SectionHeader, Stream};
+use crate::stored::report::Outcome;
+use serde_json::{Value, json};
 
 /// An unnamed `unique`: its name, and the label of its input. All have the same semantic hash.
 type Operator = (&'static str, char);
@@ -213,4 +214,87 @@ fn an_empty_state_is_not_merged_with_one_that_has_another_history() {
     let mut snapshot = saved(&[EQUAL[0], ("merged", 'y')]);
     snapshot.sections.iter_mut().filter(|it| it.title.name == "merged").for_each(|it| it.entries = 0);
     assert!(loaded(snapshot, &EQUAL[..1]).misfit().is_some_and(|why| why.contains("merges it with `holder`")));
+}
+
+/// Saves or loads one entry for each operator that has a section. The descriptions extend those of unrelated operators.
+fn keep_described(operators: &[Value], mut parts: Parts<'_>) {
+    let describe = |given: &Value| {
+        let mut all = json!({ "location": "server", "meaning": 1, "is_omissible": true });
+        all["hashes"] = json!({ "own": 0, "inputs": given["meaning"].as_u64().unwrap_or(1), "shape": 0 });
+        given.as_object().into_iter().flatten().for_each(|(key, value)| all[key] = value.clone());
+        all
+    };
+    parts.lineages(&json!(Vec::from_iter(operators.iter().map(describe))).to_string()).expect("it is a list");
+    for (stream, is_wide) in described_streams(operators) {
+        parts.of(stream);
+        if is_wide { parts.part("", &mut 0_u64) } else { parts.part("", &mut 0_u8) }.expect("the types fit");
+    }
+}
+
+fn described_streams(operators: &[Value]) -> Vec<(&'static Stream, bool)> {
+    let stream = |it: &Value| -> &'static Stream {
+        let [name, op] = ["name", "op"].map(|key| &*String::from(it[key].as_str().unwrap_or_default()).leak());
+        let meaning = it["meaning"].as_u64().unwrap_or(1);
+        Box::leak(Box::new(Stream { name, op, meaning, location: "server", ..Stream::default() }))
+    };
+    operators.iter().filter(|it| it["is_omitted"] != true).map(|it| (stream(it), it["is_wide"] == true)).collect()
+}
+
+/// Migrates from `old` to `new` with `--drop` or `--rename`, and returns the section and the reason of each refusal.
+fn refusals(old: &[Value], new: &[Value], flag: &str, adapt: fn(&mut Loading, &mut Saved)) -> Vec<(String, String)> {
+    let mut writer = Writer::in_memory();
+    keep_described(old, Parts::save(&mut writer));
+    let mut saved = Saved::of(std::io::Cursor::new(writer.into_bytes())).expect("it is a snapshot");
+    let renamed = flag.strip_prefix("--rename ").and_then(|it| it.split_once('='));
+    saved.rename(&Vec::from_iter(renamed.map(|(old, new)| (old.into(), new.into())))).expect("it has that state");
+    let mut settings = Loading::take_over(Vec::new(), 0, &[]);
+    adapt(&mut settings, &mut saved);
+    let mut loading = Loading::take_over(vec![saved], 0, &Vec::from_iter(described_streams(new).iter().map(|it| it.0)));
+    loading.lacks_first_member = settings.lacks_first_member;
+    loading.drop_streams(&Vec::from_iter(flag.strip_prefix("--drop ").map(String::from)));
+    keep_described(new, Parts::load(&mut loading));
+    let refused = loading.into_taken().into_iter().filter(|it| it.outcome == Outcome::Refused);
+    refused.map(|it| (it.stream.part, it.why)).collect()
+}
+
+fn of_release(_: &mut Loading, saved: &mut Saved) {
+    saved.sections.retain(|it| it.title.name != super::SECTION);
+}
+
+/// Each change could be an unedited upgrade, or an edit that needs elements which a plan of 0.1.5 has not stored.
+#[test]
+fn a_state_that_a_release_may_have_changed_needs_a_confirmation() {
+    let (join, fold) = (json!({ "name": "j", "op": "join" }), json!({ "name": "a", "op": "fold" }));
+    let other_fold = json!({ "name": "b", "op": "fold", "meaning": 2, "is_wide": true });
+    let removed = json!({ "name": "u", "op": "unique", "premise": 1, "is_omitted": true });
+    let copy = json!({ "name": "sent_unique", "op": "unique" });
+    let cases = [
+        (&join, vec![json!({ "name": "j", "op": "join", "meaning": 2 })], "--rename j=j"),
+        (&join, vec![json!({ "name": "j", "op": "join", "may_hide_stage": true })], "--rename j=j"),
+        (&fold, vec![fold.clone(), json!({ "name": "u", "op": "unique", "premise": 1 })], "--drop u"),
+        (&fold, vec![fold.clone(), removed], "--drop u"),
+        (&fold, vec![fold.clone(), other_fold], "--drop b"),
+        (&copy, vec![json!({ "name": "u", "op": "unique" })], "--rename sent_unique=u"),
+    ];
+    for (old, new, flag) in cases {
+        let old = std::slice::from_ref(old);
+        let found = refusals(old, &new, "", of_release);
+        assert!(
+            matches!(&found[..], [(part, why)] if part == SectionHeader::UNVERIFIED && why.contains(flag)),
+            "{found:?}"
+        );
+        assert_eq!(refusals(old, &new, flag, of_release), []);
+        assert_eq!(refusals(old, old, "", of_release), []);
+        assert_eq!(refusals(old, &new, "", |_, _| {}), [], "this release records what its plans omit");
+    }
+}
+
+#[test]
+fn other_members_decide_about_a_merge_if_the_first_is_lost() {
+    let own = |name| json!({ "name": name, "op": "unique", "unshared": ["elsewhere"] });
+    let shared = |name| json!({ "name": name, "op": "unique", "is_omitted": true, "holder": "a" });
+    let (old, new) = ([own("a"), own("b")], [json!({ "name": "a", "op": "unique" }), shared("a"), shared("b")]);
+    assert_eq!(refusals(&old, &new, "", |_, _| {}), []);
+    let found = refusals(&old, &new, "", |loading, _| loading.lacks_first_member = true);
+    assert!(found.iter().any(|(_, why)| why.contains("another history")), "{found:?}");
 }

@@ -6,7 +6,24 @@
 use super::{Lineage, Pairs, without_number};
 use crate::keep::SectionHeader;
 
-impl Pairs<'_> {
+impl Lineage {
+    /// Describes how this old state may differ from that of its source, although `new` continues it.
+    fn hidden_change(&self, new: &Self) -> Option<&'static str> {
+        let is_changed =
+            self.agrees(new, |it| it.inputs).map_or(self.meaning != new.meaning || new.may_hide_stage, |it| !it);
+        let may_be_copy = self.hashes.is_none() && self.is_unnamed && self.entries > 0;
+        match self.op.as_str() {
+            _ if self.is_renamed => None,
+            "join" if is_changed => Some("discarded elements or fields before this join"),
+            "unique" | "merge" if may_be_copy && !new.is_early_copy && !self.shares_statement(new) => {
+                Some("added the state that this one would continue")
+            }
+            _ => None,
+        }
+    }
+}
+
+impl<'a> Pairs<'a> {
     /// Returns the reason why the new operator at position `at`, which has this `header`, needs a record that the data lacks.
     pub(super) fn missing_record(&self, at: usize, header: &SectionHeader) -> Option<String> {
         let new = Some(&self.new[at]).filter(|_| !self.versions.is_same_plan)?;
@@ -17,6 +34,41 @@ impl Pairs<'_> {
                 .or_else(|| self.possibly_moved(new))
                 .or_else(|| self.possibly_omitted(new, header)),
         }
+    }
+
+    /// Lists the new states that are right only if the program is unedited, each with the reason for its refusal.
+    ///
+    /// A supervisor waives these refusals if the directory has a `plan.ir`, because `suki-opt` has then compared the two programs.
+    pub fn unverified(&self) -> Vec<(&'a Lineage, String)> {
+        if !self.versions.is_unlisted || self.versions.is_same_plan {
+            return Vec::new();
+        }
+        let stored = self.new.iter().enumerate().filter(|(at, _)| !self.is_dropped(*at));
+        let stored = stored.map(|(at, new)| (new, self.continued(at)));
+        let removed = self.versions.omitted[1].iter().filter(|it| it.premise.is_some()).map(|new| (new, None));
+        let describe = |(new, old): (&'a Lineage, Option<&Lineage>)| {
+            let name = &new.name;
+            let (risk, flag) = match old {
+                Some(old) => (old.hidden_change(new)?, format!("--rename {}={name}", old.name)),
+                None => (self.hidden_omission(new)?, format!("--drop {name}")),
+            };
+            let why = format!(
+                "the data is from 0.1.5 or earlier, whose plan may have {risk}. That is harmless unless the program is edited: \
+                 to accept it, migrate all processes at once with `{flag}`"
+            );
+            Some((new, why))
+        };
+        stored.chain(removed).filter_map(describe).collect()
+    }
+
+    /// Describes how the old plan may have omitted a state that the new one does not continue.
+    fn hidden_omission(&self, new: &Lineage) -> Option<&'static str> {
+        if new.premise.is_some() {
+            return Some("removed this `unique`, so that it lacks the old elements");
+        }
+        let could_hold = |old: &Lineage| old.has_kind_of(new) && old.entries > 0;
+        (new.is_omissible && self.old.iter().any(could_hold))
+            .then_some("merged this state with another, so that it starts empty")
     }
 
     /// Refuses a pair if only a number in a name distinguishes one of its states from another.

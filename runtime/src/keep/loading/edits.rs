@@ -11,6 +11,7 @@ impl Loading {
     pub(in crate::keep) fn follow_lineages(&mut self, list: &str) -> Result<(), KeepError> {
         let (is_restart, titles, dropped) = (self.part.is_none(), old_titles(&self.files), self.dropped.clone());
         let mut versions = Versions::read(&mut self.files, list, self.is_same_plan, is_restart)?;
+        versions.spread_divergence(self.lacks_first_member);
         let streams = Vec::from_iter(self.taken.iter().map(|taken| taken.stream.clone()));
         let is_loaded = |new: &Lineage| streams.iter().any(|it| new.describes(it));
         // A restart reads only the snapshot of this process, so the operators of other processes are no candidates.
@@ -33,6 +34,10 @@ impl Loading {
         {
             let title = streams.iter().chain(&titles).find(|it| refusal.state.describes(it));
             self.refuse_unless_dropped(title.cloned().unwrap_or_else(|| refusal.state.header()), refusal.why);
+        }
+        for (state, why) in pairs.unverified() {
+            let title = streams.iter().find(|it| state.describes(it)).cloned().unwrap_or_else(|| state.header());
+            self.refuse_unless_dropped(SectionHeader { part: SectionHeader::UNVERIFIED.into(), ..title }, why);
         }
         for title in pairs.hidden_losses().filter_map(|old| titles.iter().find(|it| old.describes(it))) {
             let why = format!("the new program does not have this stream: `--drop {}` discards its state", title.name);
