@@ -6,6 +6,7 @@
 
 mod bundle;
 
+use crate::connectors::is_write;
 #[doc(inline)]
 pub use crate::guarantees::collects_sequences;
 use crate::guarantees::{self, Guarantees};
@@ -145,7 +146,7 @@ impl<'a> Graph<'a> {
         guarantees::keeps_order(self.op(id), &self.streams[id.index()])
     }
 
-    /// See [`keys_in_order`]. A network operator observes the order, because a crash leaves a prefix. So does a recovered log.
+    /// See [`keys_in_order`]. A network operator observes the order, because a crash leaves a prefix. So do a recovered log and a sink.
     fn keys_in_order(&self) -> Vec<bool> {
         let readers = |id: OperatorId| self.readers[id.index()].iter().copied();
         let carrying = BTreeSet::from_iter(self.program.operator_ids().filter(|id| self.guarantees[*id].by_key));
@@ -154,7 +155,7 @@ impl<'a> Graph<'a> {
             Op::PersistTo { .. } => {
                 self.program.operator_ids().any(|it| writer(self.program, self.streams, it) == Some(id))
             }
-            op => matches!(op, Op::ArrivalOrder | Op::Batch(_) | Op::Snapshot(_)),
+            op => matches!(op, Op::ArrivalOrder | Op::Batch(_) | Op::Snapshot(_)) || is_write(op),
         };
         let last = carrying.iter().filter(|id| self.op(**id).kind() == Kind::Hop || readers(**id).any(observes));
         let needed = reached(last.copied(), |id| self.inputs(id).iter().copied().filter(|it| carrying.contains(it)));
@@ -183,7 +184,7 @@ impl<'a> Graph<'a> {
 }
 
 /// Returns the `persist_to` of the log that `recover` replays.
-pub(crate) fn writer(program: &Program, streams: &[Stream], recover: OperatorId) -> Option<OperatorId> {
+pub fn writer(program: &Program, streams: &[Stream], recover: OperatorId) -> Option<OperatorId> {
     let (name, at) = program.operator(recover).op.recovers()?;
     let writes = |op: &Op| matches!(op, Op::PersistTo { log } if log == name);
     program.operator_ids().find(|id| writes(&program.operator(*id).op) && streams[id.index()].at == at)

@@ -1,5 +1,6 @@
 //! The runtime's type `UniqueIds`, which a program can name without an import.
 
+use crate::reach::reached;
 use crate::state::Items;
 use crate::{Kind, Op, OperatorId, Program};
 use quote::ToTokens;
@@ -33,14 +34,15 @@ pub fn scans(program: &Program) -> BTreeSet<OperatorId> {
     program.operator_ids().filter(has_ids).collect()
 }
 
-/// Lists the operators that the elements of `recovers` reach within their fault domain, including those sources.
+/// Lists the operators whose state the elements of `recovers` may rebuild, including those sources.
+///
+/// These elements also cross channels, unless the receiver is declared durable and so keeps its own state.
 #[doc(hidden)]
 pub fn replaying(program: &Program, recovers: &[OperatorId]) -> BTreeSet<OperatorId> {
-    let (readers, mut reached, mut open) = (program.consumers(), BTreeSet::new(), recovers.to_vec());
-    while let Some(id) = open.pop() {
-        if reached.insert(id) {
-            open.extend(readers[id.index()].iter().filter(|next| program.operator(**next).op.kind() != Kind::Hop));
-        }
-    }
-    reached
+    let readers = program.consumers();
+    let rebuilds = |id: &OperatorId| {
+        let op = &program.operator(*id).op;
+        op.kind() != Kind::Hop || op.target().is_some_and(|to| !program.location(program.family(to)).wishes.durable)
+    };
+    reached(recovers.iter().copied(), |id| readers[id.index()].iter().copied().filter(rebuilds))
 }

@@ -4,7 +4,7 @@ use crate::{PhysicalPlan, Storage};
 use suki_ir::combiner::partial_of;
 use suki_ir::handler_part::{HandlerPart, PartRole};
 use suki_ir::state::{Meanings, copied_state, is_spread, key_text};
-use suki_ir::{Op, OperatorId, unique_ids};
+use suki_ir::{Kind, Op, OperatorId, unique_ids};
 
 /// The key of a [`Route`](suki_ir::state::Route) to the tables of a `scan` that no plan can partition any more.
 pub const REFUSED_KEY: &str = "|_| ()";
@@ -97,6 +97,7 @@ impl PhysicalPlan {
                 let routes = replaying.iter().filter(|id| partitions.count > 1 && self.at(**id) == self.at(scan));
                 let keys = routes.filter_map(|id| match self.op(*id) {
                     Op::RecoverPart { key, .. } | Op::Exchange { key, .. } => Some(format!(" by {key}")),
+                    op if op.kind() == Kind::Hop => op.closures().first().map(|key| format!(" by {key}")),
                     _ => None,
                 });
                 format!("version 1, partitions: {}{}{}", partitions.count, partitions.marker(), String::from_iter(keys))

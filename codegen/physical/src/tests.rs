@@ -212,3 +212,17 @@ fn the_helpers_of_a_durable_process_are_durable() {
     let found = Vec::from_iter(plan.topology.processes.iter().map(|it| (it.name.as_str(), it.is_durable)));
     assert_eq!(found, [("a_b", true), ("c", false), ("h", true)]);
 }
+
+#[test]
+fn a_log_records_the_partitions_that_issue_ids_behind_a_channel() {
+    let issuers = |parts: u32, key: &str| {
+        PhysicalPlan::of(&parse(&format!(
+            r#"process journal; process photos; external clients; helper h of photos[{parts}];
+            let new = clients.input::<u64>("in").send(journal).persist_to("log");
+            let all = journal.recover::<(ClientId, u64)>("log").union(new).send(h, |x| x.{key}.clone());
+            let _ids = all.arrival_order().scan(|| UniqueIds::new(), #[idempotent] |_, x, out| out.push(x));"#
+        )))
+        .log_issuers()
+    };
+    assert!(issuers(2, "1") != issuers(3, "1") && issuers(2, "1") != issuers(2, "0"));
+}

@@ -4,8 +4,9 @@
 use super::graph::Graph;
 use super::place::{Clock, Place};
 use crate::op::State;
+use crate::reach::reached;
 use crate::suggest::closest;
-use crate::{Code, Diagnostic, LocationId, Op, OperatorId, Shape, Span, Ty, unique_ids};
+use crate::{Code, Diagnostic, Kind, LocationId, Op, OperatorId, Shape, Span, Ty, unique_ids};
 use std::collections::HashMap;
 
 /// Reports what cannot be recovered, and warns of state that is not.
@@ -83,7 +84,8 @@ impl<'a> Logs<'a> {
 fn forgotten(graph: &Graph, places: &[Place], recovers: &[OperatorId]) -> Vec<Diagnostic> {
     let restarting: HashMap<LocationId, OperatorId> =
         recovers.iter().rev().filter_map(|id| Some((places[id.index()].at?, *id))).collect();
-    let rebuilt = unique_ids::replaying(graph.program, recovers);
+    let is_local = |id: &OperatorId| graph.op(*id).op.kind() != Kind::Hop;
+    let rebuilt = reached(recovers.iter().copied(), |id| graph.consumers(id).iter().copied().filter(is_local));
     let mut diagnostics = Vec::new();
     for id in graph.program.operator_ids().filter(|id| !rebuilt.contains(id)) {
         let Some(recover) = places[id.index()].at.and_then(|at| restarting.get(&at)) else { continue };

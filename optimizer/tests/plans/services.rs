@@ -136,3 +136,47 @@ fn retried_siblings_are_not_packed() {
     );
     assert!(!outcome.plan.to_string().contains(".fold("), "{}", outcome.plan);
 }
+
+/// A fee saturates at zero, so a restart or a migration would otherwise change the balances.
+#[test]
+fn the_branches_of_a_fork_behind_a_log_keep_their_order() {
+    for events in ["book(old).union(book(new))", "book(old.union(new))"] {
+        for union in ["fee.union(credit)", "credit.union(fee)"] {
+            let text = format!(
+                r#"process bank; external clients;
+                let new = clients.input::<(u64, i64)>("deposits").send(bank).persist_to("log");
+                let old = bank.recover::<(ClientId, (u64, i64))>("log");
+                flow book(all) {{ let credit = all.map(|x| (x.0, x.1.0, x.1.1)); let fee = all.map(|x| (x.0, x.1.0, -1i64)); {union} }}
+                let balances: (ClientId, i64) = {events}.key_by(|x| x.1).arrival_order()
+                    .scan(|| 0i64, #[idempotent] #[cost_ns(50_000)] |sum, x, out| {{ *sum = 0.max(*sum + x.2); out.push((x.0, *sum)); }})
+                    .values();
+                clients.output("balances", balances);"#
+            );
+            let outcome = checked(&Ask::machines(8), &text);
+            let is_fee = |it: &suki_ir::Operator| Some(it.op.closures().first()?.text().contains("1i64"));
+            let is_branches = |readers: &&Vec<_>| readers.len() == 2;
+            for readers in outcome.plan.consumers().iter().filter(is_branches) {
+                let fees = Vec::from_iter(readers.iter().filter_map(|id| is_fee(outcome.plan.operator(*id))));
+                assert_eq!(fees, [false, true], "{}", outcome.plan);
+            }
+            assert!(gain(&outcome) > 4.0, "{}", outcome.plan);
+        }
+    }
+}
+
+#[test]
+fn a_sink_keeps_its_one_program_and_the_order_of_each_key() {
+    let plan = |rows: &str, sink: &str| {
+        let text = format!(
+            r#"process s; external clients;
+            let _done = clients.input::<(u64, u64)>("in").send(s){rows}.map(#[cost_ns(50_000)] |x| x).write_to({sink});"#
+        );
+        let plan = checked(&Ask::machines(8), &text).plan;
+        let sink = plan.operator_ids().find(|id| suki_ir::connectors::is_write(&plan.operator(*id).op));
+        (plan.parts(suki_ir::infer(&plan).0[sink.expect("it has a sink").index()].at), plan.to_string())
+    };
+    assert!(plan("", r#"csv("rows.csv")"#).0 > 1);
+    assert_eq!(plan("", r#"program("gzip")"#).0, 1);
+    let (_, by_key) = plan(".arrival_order().enumerate().ordered_by(|x| x.1.1.0)", r#"csv("rows.csv")"#);
+    assert!(by_key.replace(' ', "").contains(".exchange(s_helper,|x|x.1.1.0.clone())"), "{by_key}");
+}

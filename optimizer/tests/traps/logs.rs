@@ -74,6 +74,7 @@ fn a_recovered_state_gets_new_elements_in_the_order_of_their_log() {
         |out: &str| may_move(&format!(r#"let it = asks.persist_to("log").map(|x| (x.0, x.1 + 1)); let out = {out};"#));
     assert!(!moves("old.union(it).arrival_order()"));
     assert!(!moves("old.batch(t).union(it.batch(t)).unique().all_ticks()"));
+    assert!(!moves(r#"old.union(it).write_to(csv("index.csv"))"#));
     assert!(moves("old.union(it)"));
     assert!(moves("old.union(it).max().snapshot(t).all_ticks()"));
 }
@@ -83,4 +84,16 @@ fn a_recovered_watermark_stays_with_its_operator() {
     assert!(!may_move(
         r#"let _stored = asks.persist_to("log"); let it = old.map(|x| x.1); let out = asks.unique().until(it, |x| x.1);"#
     ));
+}
+
+/// A header would otherwise follow some rows.
+#[test]
+fn items_reach_a_sink_first() {
+    let moves = |reader: &str| {
+        may_move(&format!(
+            r#"let _stored = asks.persist_to("log"); let it = bank.source_iter(|| [(ClientId::new(0), 0u64)]);
+            let out = it.union(asks){reader};"#
+        ))
+    };
+    assert!(moves("") && !moves(r#".write_to(csv("rows.csv"))"#));
 }

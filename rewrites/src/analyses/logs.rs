@@ -7,6 +7,7 @@ use crate::Logical;
 use egg::Id;
 use petgraph::graph::NodeIndex;
 use rustc_hash::{FxHashMap, FxHashSet};
+use suki_ir::connectors::is_write;
 use suki_ir::guarantees::{Disturbance, Guarantees};
 use suki_ir::{Kind, Op, OperatorId, Order, dataflow, key_order};
 
@@ -84,7 +85,7 @@ fn has_observable_order(
         || reached(guarantees[writer].free_order, next).into_iter().any(reads_order)
 }
 
-/// Returns the streams that lead from `recovered` to an `arrival_order` or a tick of its location, or from `written` to the same one.
+/// Returns the streams that lead from `recovered` to an `arrival_order`, a tick or a sink of its location, or from `written` to the same one.
 fn in_log_order(view: View<'_>, recovered: Id, written: Option<Id>) -> FxHashSet<Id> {
     let graph = view.graph;
     let inputs = |class: Id, is: fn(&Logical) -> bool| -> Vec<Id> {
@@ -96,6 +97,7 @@ fn in_log_order(view: View<'_>, recovered: Id, written: Option<Id>) -> FxHashSet
     let carrying = reached([recovered], readers);
     let chooses = |logical: &Logical| {
         matches!(logical, Logical::ArrivalOrder { .. } | Logical::Trigger { .. } | Logical::Region { .. })
+            || matches!(logical, Logical::Effect { op, .. } if is_write(op))
     };
     let ends = || carrying.iter().flat_map(|class| inputs(*class, chooses));
     // A running aggregate depends on an order only through an `arrival_order` before it.

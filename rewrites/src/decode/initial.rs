@@ -1,5 +1,6 @@
 //! Restores the textual order of `recover` and `source_iter` operators, in which a process handles their elements at its start.
 
+use suki_ir::connectors::is_write;
 use suki_ir::scope::upstream;
 use suki_ir::{Kind, Op, Operator, OperatorId, Program};
 
@@ -16,10 +17,9 @@ pub(super) fn in_source_order(mut plan: Program, origin: impl Fn(&Operator) -> O
         })
     };
     let observes_reversal = |id: OperatorId| {
-        matches!(
-            plan.operator(id).op,
-            Op::ArrivalOrder | Op::Join { until: Some(_) } | Op::Quorum { until: Some(_), .. }
-        ) && {
+        let op = &plan.operator(id).op;
+        let has_watermark = matches!(op, Op::Join { until: Some(_) } | Op::Quorum { until: Some(_), .. });
+        (*op == Op::ArrivalOrder || has_watermark || is_write(op)) && {
             let before = upstream(&plan, id, |it| plan.operator(it).op.kind() != Kind::Hop);
             is_reversed(&|it| before.contains(&it))
         }

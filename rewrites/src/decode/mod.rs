@@ -7,6 +7,7 @@ mod barrier;
 mod certify;
 mod combiner;
 mod draft;
+mod forks;
 mod helpers;
 mod initial;
 mod locks;
@@ -464,9 +465,11 @@ impl Decoder<'_> {
                 }
             }
         }
-        let mut program = initial::in_source_order(suki_ir::canonicalize(self.plan), |operator| {
-            self.origins.iter().find(|it| it.plan.0 == operator.span.start).map(|it| it.source)
-        });
+        let origin =
+            |operator: &Operator| self.origins.iter().find(|it| it.plan.0 == operator.span.start).map(|it| it.source);
+        let source = self.rewriting.as_ref().map_or(self.encoded, |it| &it.encoded).program();
+        let program = forks::in_source_order(suki_ir::canonicalize(self.plan), source, origin);
+        let mut program = initial::in_source_order(program, origin);
         let old: Vec<usize> = program.operators.iter().map(|operator| operator.span.start as usize).collect();
         let mut new = vec![OperatorId(0); old.len()];
         for (position, old) in old.iter().enumerate() {

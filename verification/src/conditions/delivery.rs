@@ -7,6 +7,7 @@
 mod bundles;
 pub(super) mod claims;
 mod commits;
+mod forks;
 mod items;
 mod key_order;
 mod released;
@@ -170,6 +171,11 @@ impl<'a> Graph<'a> {
         suki_ir::dataflow::writer(self.view.program, self.view.streams, id)
     }
 
+    /// Returns whether an operator fixes the order in which its elements arrive: an `arrival_order` or a sink.
+    fn fixes_order(&self, id: OperatorId) -> bool {
+        self.flow(id) == Flow::Choice || suki_ir::connectors::is_write(self.op(id))
+    }
+
     /// Lists the inputs that are in the operator's own fault domain.
     fn local_inputs(&self, id: OperatorId) -> impl Iterator<Item = OperatorId> {
         self.inputs(id).iter().copied().filter(move |_| self.flow(id) != Flow::Hop)
@@ -252,6 +258,7 @@ impl Placing<'_> {
         let mut broken = items::overtaken(&plan);
         broken.extend(items::out_of_log_order(&plan));
         broken.extend(items::reversed(&plan));
+        broken.extend(forks::reordered(&source, &plan));
         let mut forks = Vec::new();
         for bundle in bundles::of(&source, &senders) {
             for ends in bundle.ends_in(&plan, classes) {

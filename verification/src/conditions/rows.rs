@@ -45,6 +45,9 @@ impl Placing<'_> {
             Op::Merge if rule == "split-merge" => self.split_merge(id),
             Op::Merge | Op::CrossProduct | Op::Deal { .. } => Err(WHOLE.into()),
             any_aggregate!() => self.running(id),
+            op @ Op::Inspect(_) if suki_ir::connectors::writes_to_program(op) => {
+                Err("an external program must be started by one process".into())
+            }
             Op::Inspect(_) => {
                 self.keeps_order(id, "an ordered computation must run at one instance")?;
                 self.each_once(id)

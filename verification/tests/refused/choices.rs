@@ -206,6 +206,11 @@ fn orders_that_a_replay_depends_on() {
     case("asks.unordered()", logged).accepted();
     all_refused(vec![
         ("new elements", case(stored, "let done = old.union(back).arrival_order();"), "another order than their log"),
+        (
+            "a sink",
+            case(stored, r#"let done = old.union(back).write_to(csv("a.csv"));"#),
+            "another order than their log",
+        ),
         ("a table", case(stored, joined), "another order than their log"),
         ("a watermark", case("old.unordered()", &limited), "may overtake"),
         ("an order by key", case("asks.arrival_order().ordered_by(|x| x.0)", logged), "different routes"),
@@ -229,4 +234,36 @@ fn two_lists_of_items_keep_their_order() {
     };
     swapped("").accepted();
     all_refused(vec![("swapped", swapped(".arrival_order()"), "in the opposite order")]);
+}
+
+#[test]
+fn the_branches_of_a_fork_behind_a_log_keep_their_order() {
+    let text = |branches: [&str; 2], reader: &str| {
+        let [first, second] = branches
+            .map(|it| format!("let {it} = all.map(|x| (x.0, x.1 {}));", if it == "up" { "+ 1" } else { "/ 2" }));
+        format!(
+            r#"process p; external clients;
+            let all = p.recover::<(ClientId, u64)>("log").union(clients.input::<u64>("in").send(p).persist_to("log"));
+            {first} {second} clients.output("out", up.union(half){reader});"#
+        )
+    };
+    let swapped = |reader| Case::new(&text(["up", "half"], reader), &text(["half", "up"], reader), &[]);
+    swapped("").accepted();
+    all_refused(vec![("swapped", swapped(".arrival_order()"), "branches of a fork")]);
+}
+
+#[test]
+fn a_sink_that_is_a_program_is_not_partitioned() {
+    let case = |sink: &str| {
+        let text = |helper: &str, route: &str| {
+            format!(
+                r#"process p; external clients; {helper}
+                let rows = clients.input::<u64>("in").send(p){route}; let _done = rows.write_to({sink});"#
+            )
+        };
+        let plan = text("helper writers of p[3];", ".exchange(writers, |x| x.1.clone())");
+        Case::new(&text("", ""), &plan, &[("rows", by("1")), ("_done", by("1"))])
+    };
+    case(r#"csv("rows.csv")"#).accepted();
+    all_refused(vec![("three copies", case(r#"program("gzip")"#), "started by one process")]);
 }

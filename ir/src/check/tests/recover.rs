@@ -78,6 +78,7 @@ fn ids_that_a_replay_issues_get_a_warning() {
     let warns = |input: &str, state: &str| {
         let (program, _) = crate::parse(&format!(
             r#"#[derive(Default)] struct Store {{ ids: UniqueIds }} process p; external clients;
+            process q; #[durable] process saved;
             let new = clients.input::<u64>("in").send(p).persist_to("log");
             let all = p.recover::<(ClientId, u64)>("log").union(new);
             let _ids = {input}.arrival_order().scan(|| {state}, #[idempotent] |_, x, out| out.push(x));"#
@@ -85,6 +86,7 @@ fn ids_that_a_replay_issues_get_a_warning() {
         crate::check(&program).iter().any(|it| it.message.contains("`UniqueIds`"))
     };
     assert!(warns("all", "UniqueIds::new()") && warns("all", "Store::default()"));
+    assert!(warns("all.send(q)", "UniqueIds::new()") && !warns("all.send(saved)", "UniqueIds::new()"));
     assert!(
         !warns("new", "Store::default()") && !warns("all", "0") && !warns("all.key_by(|x| x.1)", "Store::default()")
     );

@@ -40,15 +40,15 @@ fn carrying(plan: &Graph<'_>, sources: impl IntoIterator<Item = OperatorId>) -> 
 pub(super) fn overtaken(plan: &Graph<'_>) -> Vec<Broken> {
     let readers = |id: OperatorId| plan.readers[id.index()].iter().copied();
     let waits =
-        |id: &OperatorId| matches!(plan.flow(*id), Flow::Choice | Flow::Entry) || plan.flow(*id).has_watermark();
+        |id: &OperatorId| plan.fixes_order(*id) || plan.flow(*id) == Flow::Entry || plan.flow(*id).has_watermark();
     let reason = "recovered elements or the items of a source_iter are moved, so that inputs may overtake them";
     late(plan).into_iter().flat_map(readers).filter(waits).map(|id| (id, reason.into())).collect()
 }
 
-/// Returns each `arrival_order` and `batch` that gets the replay of a log, and gets its new elements through a move.
+/// Returns each `arrival_order`, sink and `batch` that gets the replay of a log, and gets its new elements through a move.
 pub(super) fn out_of_log_order(plan: &Graph<'_>) -> Vec<Broken> {
     let chooses = |id: &OperatorId| {
-        matches!(plan.flow(*id), Flow::Choice | Flow::Entry)
+        (plan.fixes_order(*id) || plan.flow(*id) == Flow::Entry)
             && matches!(plan.view.streams[plan.inputs(*id)[0].index()].shape, Shape::Collection | Shape::Keyed)
     };
     let choices =
@@ -57,23 +57,25 @@ pub(super) fn out_of_log_order(plan: &Graph<'_>) -> Vec<Broken> {
     let choice = |id: OperatorId| plan.view.streams[id.index()].group().ok_or(id);
     let reason = "new elements may reach a recovered state in another order than their log has";
     let mut broken = Vec::new();
+    let first = first(plan);
     for (recover, writer) in plan.ids().filter_map(|id| Some((id, plan.writer(id)?))) {
-        let replayed = Vec::from_iter(choices(behind(plan, recover)).map(choice));
-        let reordered = choices(moved(plan, &behind(plan, writer))).filter(|id| replayed.contains(&choice(*id)));
+        let replayed = Vec::from_iter(choices(behind(plan, &first, recover)).map(choice));
+        let reordered =
+            choices(moved(plan, &behind(plan, &first, writer))).filter(|id| replayed.contains(&choice(*id)));
         broken.extend(reordered.map(|id| (id, reason.into())));
     }
     broken
 }
 
-/// Returns the streams that get the elements of `start` without waiting for other input.
-fn behind(plan: &Graph<'_>, start: OperatorId) -> BTreeSet<OperatorId> {
-    let carrying = carrying(plan, first(plan).into_iter().chain([start]));
+/// Returns the streams that get the elements of `start` without waiting for other input than the [`first`] elements.
+fn behind(plan: &Graph<'_>, first: &BTreeSet<OperatorId>, start: OperatorId) -> BTreeSet<OperatorId> {
+    let carrying = carrying(plan, first.iter().copied().chain([start]));
     reached([start], |id| plan.local_readers(id).filter(|reader| carrying.contains(reader)))
 }
 
 /// Returns the operators that depend on timing, and get two logs or two `source_iter`s in another order than in the source.
 pub(super) fn reversed(plan: &Graph<'_>) -> Vec<Broken> {
-    let waits = |id: &OperatorId| plan.flow(*id) == Flow::Choice || plan.flow(*id).has_watermark();
+    let waits = |id: &OperatorId| plan.fixes_order(*id) || plan.flow(*id).has_watermark();
     let mut broken = Vec::new();
     for flow in [Flow::Recover, Flow::Items] {
         let mut previous = BTreeMap::new();

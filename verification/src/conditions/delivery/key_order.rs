@@ -26,7 +26,7 @@ impl Graph<'_> {
         match self.flow(id) {
             Flow::Output => self.view.program.shows_order(self.op(id)),
             Flow::Log => self.ids().any(|it| self.writer(it) == Some(id)),
-            flow => matches!(flow, Flow::Choice | Flow::Entry | Flow::Hop),
+            flow => self.fixes_order(id) || matches!(flow, Flow::Entry | Flow::Hop),
         }
     }
 
