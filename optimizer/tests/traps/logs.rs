@@ -25,6 +25,9 @@ fn only_logs_that_may_have_gaps_are_split() {
         assert_eq!([world.runs("old", split), world.runs("stored", split)], [expect; 2], "{changes:?}");
     };
     check(&[], true);
+    // All partitions would append to one file.
+    check(&[("let largest", r#"let _rows = all.write_to(csv("rows.csv")); let largest"#)], false);
+    check(&[(".values();", r#".values().write_to(csv("rows.csv"));"#)], true);
     check(&[("old.union(stored)", "old.union(stored).union(queue.filter(|x| x.1.1 == 0))")], true);
     // A crash would leave number 5 without 4.
     check(

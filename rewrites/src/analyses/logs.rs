@@ -36,7 +36,8 @@ impl Logs {
         let writers = recovers.iter().filter_map(|recover| {
             let writer = dataflow::writer(program, streams, *recover)?;
             let splits = !behind.contains(&NodeIndex::new(writer.index()))
-                && !has_observable_order(view, guarantees, &readers, writer);
+                && !has_observable_order(view, guarantees, &readers, writer)
+                && !is_exported(view, &readers, *recover);
             let written = class(writer)?;
             (splits && types.is_routable(written)).then_some((*recover, written))
         });
@@ -62,6 +63,15 @@ impl Logs {
     pub(crate) fn stays_with_log(&self, stream: Id) -> bool {
         self.in_log_order.contains(&stream) || self.is_split_log(stream)
     }
+}
+
+/// Returns whether a sink gets the replay of a log without a keyed state in between. All partitions would write to the same file.
+fn is_exported(view: View<'_>, readers: &[Vec<OperatorId>], recover: OperatorId) -> bool {
+    let op = |id: OperatorId| &view.program().operator(id).op;
+    let passes =
+        |id: &OperatorId| matches!(op(*id).kind(), Kind::Stateless | Kind::Effect) || *op(*id) == Op::ArrivalOrder;
+    let behind = reached([recover], |id| readers[id.index()].iter().copied().filter(passes).collect());
+    behind.into_iter().any(|id| is_write(op(id)))
 }
 
 /// Returns whether the log is a sequence whose order other operators may observe.

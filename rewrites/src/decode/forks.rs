@@ -1,4 +1,4 @@
-//! Restores the textual order of the branches of each fork behind a recovered log, in which a process serves them.
+//! Restores the textual order of the stateless branches of each fork behind a recovered log, in which a process serves them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use suki_ir::connectors::is_write;
@@ -47,8 +47,13 @@ fn ordered_branches(
         let written = routes(source, written_start);
         for (end, mut planned) in routes(plan, start) {
             let Some(written) = origin(plan.operator(end)).and_then(|end| written.get(&end)) else { continue };
-            planned
-                .sort_by_cached_key(|route| written.iter().position(|it| stages(source, it).eq(stages(plan, route))));
+            // A plan may have moved further stages out of a tick, so the longest route that it continues counts.
+            let rank = |route: &Vec<OperatorId>| {
+                let continued =
+                    (0..written.len()).filter(|at| stages(plan, route).starts_with(&stages(source, &written[*at])));
+                continued.max_by_key(|at| stages(source, &written[*at]).len())
+            };
+            planned.sort_by_cached_key(rank);
             let fork =
                 |pair: &[Vec<OperatorId>]| pair[0].iter().zip(&pair[1]).map(|(a, b)| [*a, *b]).find(|[a, b]| a != b);
             branches.extend(planned.windows(2).filter_map(fork));
@@ -57,12 +62,13 @@ fn ordered_branches(
     branches
 }
 
-/// Lists the local routes from `start` to each `arrival_order`, sink and entry of a tick, in the order in which an element takes them.
+/// Lists the stateless routes from `start` to each `arrival_order`, sink and entry of a tick, in the order in which an element takes them.
 fn routes(program: &Program, start: OperatorId) -> BTreeMap<OperatorId, Vec<Vec<OperatorId>>> {
     let (readers, op) = (program.consumers(), |id: OperatorId| &program.operator(id).op);
     let is_entry = |id: OperatorId| matches!(op(id), Op::Batch(_) | Op::Snapshot(_));
     let is_end = |id: &OperatorId| is_entry(*id) || *op(*id) == Op::ArrivalOrder || is_write(op(*id));
-    let inputs = |id| program.operator(id).inputs.iter().copied().filter(|it| op(*it).kind() != Kind::Hop);
+    let passes = |id| op(id).kind() == Kind::Stateless || matches!(op(id), Op::Inspect(_) | Op::ArrivalOrder);
+    let inputs = |id| program.operator(id).inputs.iter().copied().filter(|it| passes(*it));
     let leading = reached(program.operator_ids().filter(is_end), inputs);
     let (mut found, mut open) = (BTreeMap::<_, Vec<_>>::new(), vec![(start, Vec::new())]);
     for _ in 0..STEPS_MAX {
@@ -77,8 +83,9 @@ fn routes(program: &Program, start: OperatorId) -> BTreeMap<OperatorId, Vec<Vec<
 }
 
 /// Returns the operators of a route that change its elements.
-fn stages<'a>(program: &'a Program, route: &'a [OperatorId]) -> impl Iterator<Item = &'a Op> {
-    route.iter().map(|id| &program.operator(*id).op).filter(|op| op.kind() != Kind::Move && !op.closures().is_empty())
+fn stages<'a>(program: &'a Program, route: &[OperatorId]) -> Vec<&'a Op> {
+    let ops = route.iter().map(|id| &program.operator(*id).op);
+    ops.filter(|op| op.kind() == Kind::Stateless && !matches!(op, Op::Union | Op::Unordered)).collect()
 }
 
 /// Returns an order of all operators that satisfies `branches`, and keeps each operator after its inputs.

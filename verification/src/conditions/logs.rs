@@ -1,6 +1,7 @@
 //! Logs that the parts of a helper recover.
 
 use super::Placing;
+use super::delivery::reached;
 use crate::operators::{TermKind, properties};
 use std::collections::BTreeSet;
 use suki_ir::{Op, OperatorId, Order};
@@ -21,8 +22,25 @@ impl Placing<'_> {
             if !self.view.origins[writer.index()].is_some_and(|writer| self.may_have_gaps(writer)) {
                 return Err("a sequence whose order is observable is written to a partitioned log".into());
             }
+            if self.is_exported(id) {
+                return Err("a sink gets the rows of a partitioned log, which has lost their order".into());
+            }
         }
         self.comes_first(id)
+    }
+
+    /// Returns whether a sink gets the elements of `recover` without a state in between.
+    fn is_exported(&self, recover: OperatorId) -> bool {
+        let readers = self.view.program.consumers();
+        let passes = |id: &OperatorId| {
+            let term = properties(self.op(*id)).term;
+            matches!(
+                term,
+                TermKind::Stateless | TermKind::Union | TermKind::Effect | TermKind::ArrivalOrder | TermKind::Move
+            )
+        };
+        let behind = reached([recover], |id| readers[id.index()].iter().copied().filter(passes));
+        behind.into_iter().any(|id| suki_ir::connectors::is_write(self.op(id)))
     }
 
     /// Whether a log of the source could have got any of its elements first: they have no total order, or one of arrival that

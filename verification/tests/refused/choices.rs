@@ -249,7 +249,19 @@ fn the_branches_of_a_fork_behind_a_log_keep_their_order() {
     };
     let swapped = |reader| Case::new(&text(["up", "half"], reader), &text(["half", "up"], reader), &[]);
     swapped("").accepted();
-    all_refused(vec![("swapped", swapped(".arrival_order()"), "branches of a fork")]);
+    let halves = |lets: &str| {
+        format!(
+            r#"process p; external clients;
+            let all = p.recover::<(ClientId, u64)>("log").union(clients.input::<u64>("in").send(p).persist_to("log"));
+            let pairs = all.key_by(|x| (x.0, 0u64)); {lets} clients.output("out", keys.union(values).arrival_order());"#
+        )
+    };
+    let [keys, values] = ["let keys = pairs.keys();", "let values = pairs.values();"];
+    let without_closures = Case::new(&halves(&[keys, values].concat()), &halves(&[values, keys].concat()), &[]);
+    all_refused(vec![
+        ("swapped", swapped(".arrival_order()"), "branches of a fork"),
+        ("without closures", without_closures, "branches of a fork"),
+    ]);
 }
 
 #[test]
@@ -266,4 +278,24 @@ fn a_sink_that_is_a_program_is_not_partitioned() {
     };
     case(r#"csv("rows.csv")"#).accepted();
     all_refused(vec![("three copies", case(r#"program("gzip")"#), "started by one process")]);
+}
+
+#[test]
+fn a_log_that_a_sink_gets_is_not_partitioned() {
+    let case = |reader: &str| {
+        let text = |helper: &str, route: &str, recover: &str| {
+            format!(
+                r#"process p; external clients; {helper}
+                let rows = clients.input::<u64>("in").send(p){route}; let new = rows.persist_to("log"); let old = {recover};
+                let all = old.union(new); let _done = all.{reader};
+                clients.output("echo", clients.input::<u64>("ping").send(p));"#
+            )
+        };
+        let recover = r#"parts.recover_part::<(ClientId, u64)>("log", |x| x.1.clone())"#;
+        let plan = text("helper parts of p[3];", ".exchange(parts, |x| x.1.clone())", recover);
+        let spread = ["rows", "new", "old", "all", "_done"].map(|name| (name, by("1")));
+        Case::new(&text("", "", r#"p.recover::<(ClientId, u64)>("log")"#), &plan, &spread)
+    };
+    case("inspect(|_| String::new())").accepted();
+    all_refused(vec![("exported", case(r#"write_to(csv("rows.csv"))"#), "rows of a partitioned log")]);
 }
