@@ -34,7 +34,7 @@ fi
 keep() {
     [[ ! -d $3 ]] || return 0
     rm -rf "$3.partial"
-    "$1" bench "$2" --keep "$3.partial" --flush turn --build "$build" --pairs 1 --seconds 0.2 --keep-unsound >/dev/null
+    "$1" bench "$2" --keep "$3.partial" --flush turn --build "$build" --clients 10x10 --pairs 1 --seconds 0.2 --keep-unsound >/dev/null
     mv "$3.partial"/plan-* "$3.partial/plan"
     mv "$3.partial" "$3"
 }

@@ -220,7 +220,8 @@ fn a_log_records_the_partitions_that_issue_ids_behind_a_channel() {
             r#"process journal; process photos; external clients; helper h of photos[{parts}];
             let new = clients.input::<u64>("in").send(journal).persist_to("log");
             let all = journal.recover::<(ClientId, u64)>("log").union(new).send(h, |x| x.{key}.clone());
-            let _ids = all.arrival_order().scan(|| UniqueIds::new(), #[idempotent] |_, x, out| out.push(x));"#
+            let ids: (ClientId, u64) = all.arrival_order().scan(|| UniqueIds::new(), #[idempotent] |_, x, out| out.push(x));
+            clients.output("ids", ids.unordered());"#
         )))
         .log_issuers()
     };

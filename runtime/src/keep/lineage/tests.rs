@@ -225,19 +225,20 @@ fn keep_described(operators: &[Value], mut parts: Parts<'_>) {
         all
     };
     parts.lineages(&json!(Vec::from_iter(operators.iter().map(describe))).to_string()).expect("it is a list");
-    for (stream, is_wide) in described_streams(operators) {
+    for stream in described_streams(operators) {
         parts.of(stream);
-        if is_wide { parts.part("", &mut 0_u64) } else { parts.part("", &mut 0_u8) }.expect("the types fit");
+        parts.part("", &mut 0).expect("the types fit");
     }
 }
 
-fn described_streams(operators: &[Value]) -> Vec<(&'static Stream, bool)> {
+fn described_streams(operators: &[Value]) -> Vec<&'static Stream> {
     let stream = |it: &Value| -> &'static Stream {
-        let [name, op] = ["name", "op"].map(|key| &*String::from(it[key].as_str().unwrap_or_default()).leak());
+        let [name, op, entry] =
+            ["name", "op", "entry"].map(|key| &*String::from(it[key].as_str().unwrap_or_default()).leak());
         let meaning = it["meaning"].as_u64().unwrap_or(1);
-        Box::leak(Box::new(Stream { name, op, meaning, location: "server", ..Stream::default() }))
+        Box::leak(Box::new(Stream { name, op, entry, meaning, location: "server", ..Stream::default() }))
     };
-    operators.iter().filter(|it| it["is_omitted"] != true).map(|it| (stream(it), it["is_wide"] == true)).collect()
+    operators.iter().filter(|it| it["is_omitted"] != true).map(stream).collect()
 }
 
 /// Migrates from `old` to `new` with `--drop` or `--rename`, and returns the section and the reason of each refusal.
@@ -249,7 +250,7 @@ fn refusals(old: &[Value], new: &[Value], flag: &str, adapt: fn(&mut Loading, &m
     saved.rename(&Vec::from_iter(renamed.map(|(old, new)| (old.into(), new.into())))).expect("it has that state");
     let mut settings = Loading::take_over(Vec::new(), 0, &[]);
     adapt(&mut settings, &mut saved);
-    let mut loading = Loading::take_over(vec![saved], 0, &Vec::from_iter(described_streams(new).iter().map(|it| it.0)));
+    let mut loading = Loading::take_over(vec![saved], 0, &described_streams(new));
     loading.lacks_first_member = settings.lacks_first_member;
     loading.drop_streams(&Vec::from_iter(flag.strip_prefix("--drop ").map(String::from)));
     keep_described(new, Parts::load(&mut loading));
@@ -265,7 +266,7 @@ fn of_release(_: &mut Loading, saved: &mut Saved) {
 #[test]
 fn a_state_that_a_release_may_have_changed_needs_a_confirmation() {
     let (join, fold) = (json!({ "name": "j", "op": "join" }), json!({ "name": "a", "op": "fold" }));
-    let other_fold = json!({ "name": "b", "op": "fold", "meaning": 2, "is_wide": true });
+    let other_fold = json!({ "name": "b", "op": "fold", "meaning": 2, "entry": "String" });
     let removed = json!({ "name": "u", "op": "unique", "premise": 1, "is_omitted": true });
     let copy = json!({ "name": "sent_unique", "op": "unique" });
     let cases = [
@@ -287,6 +288,14 @@ fn a_state_that_a_release_may_have_changed_needs_a_confirmation() {
         assert_eq!(refusals(old, old, "", of_release), []);
         assert_eq!(refusals(old, &new, "", |_, _| {}), [], "this release records what its plans omit");
     }
+}
+
+#[test]
+fn a_join_that_a_release_has_renamed_is_not_advised_to_start_empty() {
+    let (old, new) =
+        ([json!({ "name": "large", "op": "join" })], [json!({ "name": "pairs", "op": "join", "meaning": 2 })]);
+    assert!(refusals(&old, &new, "", of_release)[0].1.contains("it may continue `large`"));
+    assert_eq!(refusals(&old, &new, "--rename large=pairs", of_release), []);
 }
 
 #[test]

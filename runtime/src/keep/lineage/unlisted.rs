@@ -15,7 +15,7 @@ impl Lineage {
         match self.op.as_str() {
             _ if self.is_renamed => None,
             "join" if is_changed => Some("discarded elements or fields before this join"),
-            "unique" | "merge" if may_be_copy && !new.is_early_copy && !self.shares_statement(new) => {
+            "unique" | "merge" if may_be_copy && !new.is_early_copy && !self.has_stem_of(new) => {
                 Some("added the state that this one would continue")
             }
             _ => None,
@@ -86,7 +86,9 @@ impl<'a> Pairs<'a> {
 
     fn possibly_renamed(&self, new: &Lineage) -> Option<String> {
         let is_alike = |old: &&Lineage| {
-            old.hashes.is_none() && old.entries > 0 && old.has_kind_of(new) && old.meaning == new.meaning
+            // A plan that has moved a filter before a join has changed its semantic hash, and often its name.
+            let may_match = old.meaning == new.meaning || new.op == "join";
+            old.hashes.is_none() && old.entries > 0 && old.has_kind_of(new) && may_match
         };
         let Lineage { name, .. } = self.unpaired()[0].iter().map(|old| &self.old[*old]).find(is_alike)?;
         Some(format!("it may continue `{name}`: assign each state with `--rename OLD=NEW`"))
