@@ -134,10 +134,10 @@ pub fn is_write(op: &Op) -> bool {
     matches!(op, Op::Write(_)) || appended_sink(op).is_some()
 }
 
-/// Returns whether `op` is a `write_to` of an external program, of which only one copy may run.
+/// Returns whether `op` writes to an external program, of which only one copy may run.
 #[doc(hidden)]
 pub fn writes_to_program(op: &Op) -> bool {
-    appended_sink(op).is_some_and(|(_, connector)| leading_function(connector) == Some(PROGRAM))
+    matches!(op, Op::Inspect(f) if f.mentions(PROGRAM) && f.may_call(&["write"]))
 }
 
 /// The connectors that an operator's closures call.

@@ -25,6 +25,16 @@ fn only_logs_that_may_have_gaps_are_split() {
         assert_eq!([world.runs("old", split), world.runs("stored", split)], [expect; 2], "{changes:?}");
     };
     check(&[], true);
+    // Each restart would merge the partitions in another order, and so issue other IDs.
+    let issuer = |state: &str| {
+        format!(
+            r#"process desk; let numbered: (ClientId, (u64, u64)) = all.send(desk).arrival_order()
+                .scan(|| {state}, #[idempotent] |_, x, out| out.push(x));
+            clients.output("numbered", numbered.unordered()); let largest"#
+        )
+    };
+    check(&[("let largest", &issuer("0u64"))], true);
+    check(&[("let largest", &issuer("UniqueIds::new()"))], false);
     // All partitions would append to one file.
     check(&[("let largest", r#"let _rows = all.write_to(csv("rows.csv")); let largest"#)], false);
     check(&[(".values();", r#".values().write_to(csv("rows.csv"));"#)], true);

@@ -7,9 +7,10 @@ use crate::Logical;
 use egg::Id;
 use petgraph::graph::NodeIndex;
 use rustc_hash::{FxHashMap, FxHashSet};
+use std::collections::BTreeSet;
 use suki_ir::connectors::is_write;
 use suki_ir::guarantees::{Disturbance, Guarantees};
-use suki_ir::{Kind, Op, OperatorId, Order, dataflow, key_order};
+use suki_ir::{Kind, Op, OperatorId, Order, dataflow, key_order, unique_ids};
 
 /// The classes that recovered logs restrict.
 #[derive(Default)]
@@ -33,17 +34,20 @@ impl Logs {
         let graph = dependences(program, streams, &variables(program, streams), true);
         let behind = reached(recovers.iter().map(|id| NodeIndex::new(id.index())), |at| graph.neighbors(at).collect());
         let readers = program.consumers();
+        let numbered = before_remote_ids(view, &recovers);
         let writers = recovers.iter().filter_map(|recover| {
             let writer = dataflow::writer(program, streams, *recover)?;
             let splits = !behind.contains(&NodeIndex::new(writer.index()))
                 && !has_observable_order(view, guarantees, &readers, writer)
+                && !numbered.contains(recover)
                 && !is_exported(view, &readers, *recover);
             let written = class(writer)?;
             (splits && types.is_routable(written)).then_some((*recover, written))
         });
         let written = |id: &OperatorId| dataflow::writer(program, streams, *id).and_then(class);
         let ordered = recovers.iter().filter_map(|id| Some(in_log_order(view, class(*id)?, written(id))));
-        Self { writers: writers.collect(), in_log_order: ordered.flatten().collect() }
+        let in_log_order = ordered.flatten().chain(numbered.iter().flat_map(|id| view.classes_of(*id))).collect();
+        Self { writers: writers.collect(), in_log_order }
     }
 
     /// Returns the stream that is written to the log of a `recover`, if that log may be partitioned.
@@ -63,6 +67,26 @@ impl Logs {
     pub(crate) fn stays_with_log(&self, stream: Id) -> bool {
         self.in_log_order.contains(&stream) || self.is_split_log(stream)
     }
+}
+
+/// Returns the streams that carry the elements of a log to a channel behind which a replay issues IDs, which depend on their order.
+fn before_remote_ids(view: View<'_>, recovers: &[OperatorId]) -> BTreeSet<OperatorId> {
+    let program = view.program();
+    let carrying = |start: OperatorId| unique_ids::replaying(program, &[start]);
+    let before = |from: Vec<OperatorId>, within: &BTreeSet<OperatorId>| {
+        reached(from, |id| program.operator(id).inputs.iter().copied().filter(|it| within.contains(it)).collect())
+    };
+    let (scans, mut found) = (unique_ids::scans(program), BTreeSet::new());
+    for recover in recovers.iter().filter(|_| !scans.is_empty()) {
+        let issuers = Vec::from_iter(&carrying(*recover) & &scans);
+        for start in dataflow::writer(program, view.streams(), *recover).into_iter().chain([*recover]) {
+            let within = carrying(start);
+            let hops =
+                before(issuers.clone(), &within).into_iter().filter(|id| program.operator(*id).op.kind() == Kind::Hop);
+            found.extend(before(hops.map(|id| program.operator(id).inputs[0]).collect(), &within));
+        }
+    }
+    found
 }
 
 /// Returns whether a sink gets the replay of a log without a keyed state in between. All partitions would write to the same file.

@@ -258,6 +258,7 @@ impl Placing<'_> {
         let mut broken = items::overtaken(&plan);
         broken.extend(items::out_of_log_order(&plan));
         broken.extend(items::reversed(&plan));
+        broken.extend(items::renumbered(&plan));
         broken.extend(forks::reordered(&source, &plan));
         let mut forks = Vec::new();
         for bundle in bundles::of(&source, &senders) {

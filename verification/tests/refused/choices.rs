@@ -281,21 +281,25 @@ fn a_sink_that_is_a_program_is_not_partitioned() {
 }
 
 #[test]
-fn a_log_that_a_sink_gets_is_not_partitioned() {
-    let case = |reader: &str| {
+fn a_log_is_not_partitioned_for_a_sink_or_for_remote_ids() {
+    let case = |reader: &str, state: &str| {
         let text = |helper: &str, route: &str, recover: &str| {
             format!(
-                r#"process p; external clients; {helper}
+                r#"process p; process q; external clients; {helper}
                 let rows = clients.input::<u64>("in").send(p){route}; let new = rows.persist_to("log"); let old = {recover};
-                let all = old.union(new); let _done = all.{reader};
-                clients.output("echo", clients.input::<u64>("ping").send(p));"#
+                let all = old.union(new); let done = all.{reader};
+                let seen: (ClientId, u64) = done.send(q).arrival_order().scan(|| {state}, #[idempotent] |_, x, out| out.push(x));
+                clients.output("seen", seen);"#
             )
         };
         let recover = r#"parts.recover_part::<(ClientId, u64)>("log", |x| x.1.clone())"#;
         let plan = text("helper parts of p[3];", ".exchange(parts, |x| x.1.clone())", recover);
-        let spread = ["rows", "new", "old", "all", "_done"].map(|name| (name, by("1")));
+        let spread = ["rows", "new", "old", "all", "done"].map(|name| (name, by("1")));
         Case::new(&text("", "", r#"p.recover::<(ClientId, u64)>("log")"#), &plan, &spread)
     };
-    case("inspect(|_| String::new())").accepted();
-    all_refused(vec![("exported", case(r#"write_to(csv("rows.csv"))"#), "rows of a partitioned log")]);
+    case("inspect(|_| String::new())", "0u64").accepted();
+    all_refused(vec![
+        ("exported", case(r#"write_to(csv("rows.csv"))"#, "0u64"), "rows of a partitioned log"),
+        ("numbered", case("inspect(|_| String::new())", "UniqueIds::new()"), "its IDs in another order"),
+    ]);
 }

@@ -90,3 +90,25 @@ pub(super) fn reversed(plan: &Graph<'_>) -> Vec<Broken> {
     }
     broken
 }
+
+/// Returns the partitioned operators that the elements of a log pass before a channel behind which a replay issues IDs.
+pub(super) fn renumbered(plan: &Graph<'_>) -> Vec<Broken> {
+    let (program, mut broken) = (plan.view.program, Vec::new());
+    let scans = suki_ir::unique_ids::scans(program);
+    let family = |id: OperatorId| program.location(program.family(plan.view.streams[id.index()].at));
+    let behind = |start| {
+        let is_rebuilt = |id: &OperatorId| plan.flow(*id) != Flow::Hop || !family(*id).wishes.durable;
+        reached([start], |id| plan.readers[id.index()].iter().copied().filter(is_rebuilt))
+    };
+    for (recover, writer) in plan.ids().filter_map(|id| Some((id, plan.writer(id)?))) {
+        let issuers = &behind(recover) & &scans;
+        for carrying in [recover, writer].map(behind) {
+            let inputs = |id| plan.inputs(id).iter().copied().filter(|input| carrying.contains(input));
+            let hops = reached(issuers.iter().copied(), inputs).into_iter().filter(|id| plan.flow(*id) == Flow::Hop);
+            let sent = reached(hops.flat_map(inputs), inputs);
+            let spread = sent.into_iter().filter(|id| program.parts(plan.view.streams[id.index()].at) > 1);
+            broken.extend(spread.map(|id| (id, "a replay could issue its IDs in another order".into())));
+        }
+    }
+    broken
+}
