@@ -104,7 +104,9 @@ pub fn recheck(name: &str, source: &Program, stored: &Program) -> Result<Option<
 pub fn proof(source: &Program, stored: &Program, known: Option<Certificate>) -> Result<Certificate, Vec<String>> {
     let docs =
         |of: &Program| Vec::from_iter(of.docs.iter().filter(|line| OmittedState::parse(line).is_none()).cloned());
-    if (docs(source), &source.items, &source.workload) != (docs(stored), &stored.items, &stored.workload) {
+    // A plan that splits a handler adds the types of its messages, which the checker validates.
+    if (docs(source), &source.workload) != (docs(stored), &stored.workload) || !stored.items.starts_with(&source.items)
+    {
         return Err(Vec::new());
     }
     let source = if source.is_placed() { &source.without_placement() } else { source };
@@ -272,6 +274,40 @@ mod tests {
         let stored = Program { items: source.items.clone(), ..plan(&valid(text).unwrap()) };
         assert_eq!([split_states(&stored).len(), split_states(&plan(&source)).len()], [1, 0]);
         assert!(recheck("visits.plan", &source, &stored).is_ok_and(|unproved| unproved.is_none()), "{stored}");
+    }
+
+    #[test]
+    fn a_plan_that_adds_types_is_kept() {
+        let source = valid(
+            r#"use std::collections::BTreeMap;
+            process leader; cluster voters[2]; external clients;
+            enum Event { Request(ClientId), Vote(u64) }
+            enum Effect { Accept(u64), Chosen(ClientId, u64) }
+            #[derive(Default)] struct Leader { next: u64, open: BTreeMap<u64, ClientId> }
+            let requests = clients.input::<u64>("requests").send(leader).map(|(client, _)| Event::Request(client));
+            let effects: Effect = requests.union(votes.map(|n| Event::Vote(n))).arrival_order()
+                .scan(|| Leader::default(), #[cost_ns(50000)] |state, event, out| match event {
+                    Event::Request(client) => {
+                        state.next += 1;
+                        let n = state.next;
+                        state.open.insert(n, client);
+                        out.push(Effect::Accept(n));
+                    }
+                    Event::Vote(n) => {
+                        let Some(client) = state.open.remove(&n) else { return };
+                        out.push(Effect::Chosen(client, n));
+                    }
+                })
+                .unordered();
+            let accepts = effects.filter_map(|it| match it { Effect::Accept(n) => Some(n), _ => None });
+            #[rate(2.0)] let votes: u64 = accepts.broadcast(voters).send(leader).map(|(_, n)| n);
+            clients.output("replies", effects.filter_map(|it| match it { Effect::Chosen(client, n) => Some((client, n)), _ => None }));"#,
+        )
+        .unwrap();
+        let plan = suki_driver::plan(&source, &Options::default().within(8)).unwrap();
+        let stored = valid(&plan.program().to_string()).unwrap();
+        assert!(stored.items.len() > source.items.len(), "{stored}");
+        assert_eq!(proof(&source, &stored, Some(plan.certificate().clone())).err(), None);
     }
 
     #[test]

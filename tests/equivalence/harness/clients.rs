@@ -113,7 +113,8 @@ impl Program for Clients {
             self.log.lock().unwrap().torn_messages = sent.messages.len();
         }
         let arriving = crash.map_or(u64::MAX, |crash| crash.arriving);
-        for (_, (to, channel, payload)) in sent.messages.iter().enumerate().filter(|(bit, _)| arriving >> bit & 1 == 1) {
+        for (_, (to, channel, payload)) in sent.messages.iter().enumerate().filter(|(bit, _)| arriving >> bit & 1 == 1)
+        {
             out.send_encoded(*channel, *to, payload);
         }
     }
