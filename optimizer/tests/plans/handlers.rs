@@ -148,7 +148,9 @@ fn a_channel_may_change_the_variant_in_a_skipped_field() {
         ("Timeout(Origin)", "Timeout(#[serde(skip)] Origin)"),
     ];
     assert_eq!(allows(SplitRule::Independent, &leader(SplitRule::Independent, &edits[..4])), [true; 2]);
-    check_prevented(SplitRule::Independent, &[&edits]);
+    // A program in Rust shows only that the type has another encoding.
+    let marked = [&edits[..4], &[("process clock;", "impl Serialize for Origin {} process clock;")]].concat();
+    check_prevented(SplitRule::Independent, &[&edits, &marked]);
 }
 
 #[test]

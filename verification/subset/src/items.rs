@@ -35,7 +35,7 @@ pub(crate) struct Data {
     pub derives_default: bool,
     has_own_equality: bool,
     pub is_generic: bool,
-    /// Whether a `serde` attribute or the derive of another crate may change its encoding.
+    /// Whether a `serde` attribute, an `impl` or the derive of another crate may change its encoding.
     pub has_own_encoding: bool,
     /// Whether it has an `impl From` whose source type is not known.
     has_other_conversions: bool,
@@ -161,6 +161,10 @@ impl Items {
         let methods = functions.iter().map(|function| name(&function.sig.ident));
         self.methods.extend(methods.clone());
         self.trait_methods.extend(methods.clone().filter(|_| implemented.is_some()));
+        // A program in Rust marks a type with a custom encoding by an `impl` without functions.
+        let written_trait = block.trait_.as_ref().and_then(|(_, path, _)| path.segments.last());
+        let is_codec = written_trait.is_some_and(|it| is_listed("Serialize Deserialize", &name(&it.ident)));
+        self.trait_methods.extend(is_codec.then(|| "serialize".into()));
         let Type::Own(of) = written.peeled() else {
             self.extensions.extend(methods);
             // A path such as `crate::Id`, or a generic alias, may name any type of the program.
@@ -180,6 +184,7 @@ impl Items {
             return drop(self.data.remove(of));
         }
         let Some(data) = self.data.get_mut(of) else { return };
+        data.has_own_encoding |= is_codec;
         if let Some(implemented) = &implemented {
             data.has_own_equality |= is_listed(EQUALITY, implemented)
                 || methods.clone().any(|method| is_listed("eq cmp partial_cmp hash", &method));
