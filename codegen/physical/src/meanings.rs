@@ -27,7 +27,9 @@ pub(crate) fn as_written(program: &Program, streams: &[Stream]) -> (Program, Vec
 
 fn without_locks(program: &Program, streams: &[Stream]) -> (Program, Vec<Stream>) {
     let restores = |id: OperatorId| {
-        let original = unpacked_events(program, streams, id).or_else(|| unpacked_results(program, id));
+        let original = unpacked_events(program, streams, id)
+            .or_else(|| unpacked_results(program, id))
+            .or_else(|| unpacked_by_key(program, id));
         Some((id, original.or_else(|| interleaved_channel(program, streams, id))?))
     };
     let restored: Vec<(OperatorId, OperatorId)> = program.operator_ids().filter_map(restores).collect();
@@ -69,6 +71,12 @@ fn unpacked_results(program: &Program, id: OperatorId) -> Option<OperatorId> {
         && matches!(op(1)?, Op::Gather { .. })
         && op(4)?.idiom()? == Idiom::Pack("");
     before(program, id, 7).filter(|_| is_packed)
+}
+
+/// Returns the stream that `id` restores, if it unpacks one list of such results for each key.
+fn unpacked_by_key(program: &Program, id: OperatorId) -> Option<OperatorId> {
+    // The path is `arrival_order`, `batch`, `key_by`, `fold`, `entries`, `all_ticks`, `exchange`.
+    suki_ir::packing::routing_key(program, id).and_then(|_| before(program, id, 8))
 }
 
 /// Returns the stream that `id` restores, if it unpacks one of several streams of rare events that share a channel.
@@ -171,6 +179,9 @@ mod tests {
             .flat_map(|partial| [partial]).all_ticks().gather(p).flat_map(|packed| packed)";
         let plan = text(spread, ".send(k, |x| x.clone()).arrival_order()", &format!("{spread}{packed}"));
         assert_eq!(hashes(&plan), hashes(&text("", ".send(q)", "")));
+        let by_key = ".arrival_order().batch(t).key_by(|x| x.clone()).fold(|| Vec::<u64>::new(), |packed, partial| packed.push(partial))
+            .entries().all_ticks().exchange(h, |(key, _)| key.clone()).flat_map(|(_, packed)| packed)";
+        assert_eq!(hashes(&text("", ".send(q)", by_key)), hashes(&plan));
     }
 
     #[test]

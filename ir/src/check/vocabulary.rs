@@ -84,6 +84,17 @@ pub fn items(program: &Program) -> Vec<Option<syn::File>> {
     parsed_items(program).into_iter().map(|file| file.as_deref().cloned()).collect()
 }
 
+/// Returns whether the runtime implements the `merge` of a type, and those of the lattices within it.
+fn is_built_in_lattice(ty: &Ty) -> bool {
+    let Ty::Path(name, arguments) = ty else { return true };
+    match name.as_str() {
+        "Max" | "Min" | "SetUnion" | "Lww" => true,
+        "MapUnion" => arguments.last().is_none_or(is_built_in_lattice),
+        "Pair" => arguments.iter().all(is_built_in_lattice),
+        _ => false,
+    }
+}
+
 impl Vocabulary {
     /// Reads the items of `program`.
     pub fn of(program: &Program) -> Self {
@@ -146,11 +157,19 @@ impl Vocabulary {
 
     /// Returns whether merging points of a lattice type may call a `merge` or a comparison that the program implements, for the type
     /// itself or for any type within it.
+    ///
+    /// The text of a program in Rust has no `impl` blocks. An unknown lattice, or a field without an `Ord`, shows that there must be one.
     pub fn has_own_merge(&self, point: &Ty) -> bool {
+        if !is_built_in_lattice(point) {
+            return true;
+        }
         let (mut seen, mut open) = (BTreeSet::new(), vec![point]);
         while let Some(ty) = open.pop() {
             match ty {
                 Ty::Path(name, _) if self.lattices.contains(name) || self.own_equality.contains(name) => return true,
+                Ty::Path(name, _) if ["f32", "f64", "HashMap", "HashSet", "BinaryHeap"].contains(&name.as_str()) => {
+                    return true;
+                }
                 Ty::Path(name, arguments) => {
                     open.extend(arguments);
                     if seen.insert(name) {

@@ -73,7 +73,7 @@ pub(super) struct Lineage {
     /// The hash of the operators that make this state unnecessary, if there are such.
     premise: Option<u64>,
     /// Whether this is a state of the source without an operator of its own in the plan. It then has a `premise` or a `holder`.
-    is_omitted: bool,
+    pub is_omitted: bool,
     /// The operator that has the entries of this omitted state, and whether that is at another location.
     holder: Option<String>,
     is_moved: bool,

@@ -134,6 +134,8 @@ impl<'a> Texts<'a> {
             // What they name follows from what they take and give.
             [signature.takes, signature.gives].into_iter().for_each(|ty| drop(self.naming.types.text(ty)));
             text = printed(self.naming.types.instances.closure(text.parse().unwrap_or_default()));
+        } else if let Some(written) = &self.written {
+            text = super::namesakes::qualified(text, written.module, [signature.takes, signature.gives]);
         }
         let closure = Closure::from_canonical(self.unambiguous(text, signature), closure.span());
         // An initializer does not see the arguments of a protocol.

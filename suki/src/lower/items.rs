@@ -4,6 +4,7 @@ use super::build::Part;
 use super::closure::{Naming, printed};
 use super::encoding;
 use super::instances::{LIBRARY, is_generic};
+use super::namesakes;
 use super::places::Places;
 use super::types::{Types, runtime_type};
 use crate::problem::Problem;
@@ -216,11 +217,8 @@ fn definitions(program: &Program, parts: &[Part], types: &Types) -> Vec<&'static
         let mut words = Vec::new();
         words_in(text.parse().unwrap_or_default(), &mut words);
         for word in words {
-            let named: Vec<&str> =
-                all.iter().map(|one| (one.path)()).filter(|path| path.rsplit("::").next() == Some(&word)).collect();
-            let own = format!("{module}::{word}");
-            let elsewhere = named.first().filter(|_| !module.starts_with(LIBRARY));
-            used.extend(named.iter().find(|path| **path == own).or(elsewhere).map(ToString::to_string));
+            let is_visible = |path: &&str| !module.starts_with(LIBRARY) || *path == format!("{module}::{word}");
+            used.extend(namesakes::definition(&word, module).filter(is_visible).map(ToString::to_string));
         }
     }
     let mut found = Vec::new();

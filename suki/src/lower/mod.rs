@@ -9,6 +9,7 @@ mod identity;
 mod instances;
 mod items;
 mod names;
+mod namesakes;
 mod places;
 pub(crate) mod tables;
 mod types;

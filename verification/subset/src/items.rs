@@ -472,7 +472,8 @@ impl Items {
             Type::Own(name) if !seen.insert(name) => true,
             Type::Own(name) => self.data.get(name).is_some_and(|data| {
                 let mut fields = data.constructors.iter().flat_map(|(_, fields)| fields);
-                !data.has_own_equality && fields.all(|(_, ty)| self.is_derived(ty, floats, seen, depth))
+                // A type with a float derives no `Ord`, and the text of a program in Rust does not show one that is written by hand.
+                !data.has_own_equality && fields.all(|(_, ty)| self.is_derived(ty, false, seen, depth))
             }),
             other => other.children().iter().all(|child| self.is_derived(child, floats, seen, depth)),
         }

@@ -318,6 +318,16 @@ fn a_table_is_used_one_entry_at_a_time() {
     assert!(split("BTreeMap::new()", by_id, BY_VARIANT).contains("uses a different key"));
 }
 
+/// The text of a program in Rust does not show the `Ord` that such a type must have.
+#[test]
+fn an_order_that_cannot_be_derived_is_not_total() {
+    let is_total = |field: &str| {
+        let subset = subset(&format!("struct Price({field}); struct Quote {{ prices: Vec<Price> }}"));
+        subset.over(&Ty::path("Quote")).total("|x| x.prices.iter().max().is_some()", Passed::ByReference).is_ok()
+    };
+    assert!(is_total("u64") && !is_total("f64"));
+}
+
 #[test]
 fn total_closures() {
     let subset = subset("");

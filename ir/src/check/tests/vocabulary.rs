@@ -92,3 +92,11 @@ fn a_hand_written_order_is_found_within_other_types() {
     );
     assert_eq!(["Max<Own>", "Max<Outer>", "Max<Plain>"].map(|ty| found.has_own_merge(&read(ty))), [true, true, false]);
 }
+
+/// The text of a program in Rust has none of these `impl` blocks.
+#[test]
+fn an_implementation_that_must_exist_counts_as_written() {
+    let found = vocabulary("use crate::Top; struct Price(f64);");
+    let types = ["Top", "MapUnion<u64, Top>", "SetUnion<Price>", "MapUnion<Top, Pair<Max<u64>, SetUnion<Top>>>"];
+    assert_eq!(types.map(|ty| found.has_own_merge(&read(ty))), [true, true, true, false]);
+}

@@ -294,7 +294,8 @@ fn a_state_that_a_release_may_have_changed_needs_a_confirmation() {
 fn a_join_that_a_release_has_renamed_is_not_advised_to_start_empty() {
     let (old, new) =
         ([json!({ "name": "large", "op": "join" })], [json!({ "name": "pairs", "op": "join", "meaning": 2 })]);
-    assert!(refusals(&old, &new, "", of_release)[0].1.contains("it may continue `large`"));
+    let found = refusals(&old, &new, "", of_release);
+    assert!(matches!(&found[..], [(_, why)] if why.contains("`--rename large=pairs`")), "{found:?}");
     assert_eq!(refusals(&old, &new, "--rename large=pairs", of_release), []);
 }
 

@@ -67,7 +67,7 @@ impl<'a> Pairs<'a> {
             return Some("removed this `unique`, so that it lacks the old elements");
         }
         let could_hold = |old: &Lineage| old.has_kind_of(new) && old.entries > 0;
-        (new.is_omissible && self.old.iter().any(could_hold))
+        (new.is_omissible && self.possibly_renamed(new).is_none() && self.old.iter().any(could_hold))
             .then_some("merged this state with another, so that it starts empty")
     }
 
@@ -85,13 +85,14 @@ impl<'a> Pairs<'a> {
     }
 
     fn possibly_renamed(&self, new: &Lineage) -> Option<String> {
+        // A plan that has moved a filter before a join has changed its semantic hash, and often its name.
+        let may_be_narrowed = self.versions.is_unlisted && new.op == "join";
         let is_alike = |old: &&Lineage| {
-            // A plan that has moved a filter before a join has changed its semantic hash, and often its name.
-            let may_match = old.meaning == new.meaning || new.op == "join";
-            old.hashes.is_none() && old.entries > 0 && old.has_kind_of(new) && may_match
+            let is_equal = old.hashes.is_none() && old.meaning == new.meaning;
+            old.entries > 0 && old.has_kind_of(new) && (is_equal || may_be_narrowed)
         };
         let Lineage { name, .. } = self.unpaired()[0].iter().map(|old| &self.old[*old]).find(is_alike)?;
-        Some(format!("it may continue `{name}`: assign each state with `--rename OLD=NEW`"))
+        Some(format!("it may continue `{name}`: if so, move that state with `--rename {name}={}`", new.name))
     }
 
     /// Refuses to start a `unique` empty that `unique-early` may have moved. This also covers new data of a plan that 0.1.5 has saved.

@@ -36,7 +36,9 @@ impl Loading {
             self.refuse_unless_dropped(title.cloned().unwrap_or_else(|| refusal.state.header()), refusal.why);
         }
         for (state, why) in pairs.unverified() {
-            let title = streams.iter().find(|it| state.describes(it)).cloned().unwrap_or_else(|| state.header());
+            // The process that has the operator knows its place, and may have a more specific refusal.
+            let own = streams.iter().find(|it| state.describes(it)).cloned();
+            let Some(title) = own.or_else(|| state.is_omitted.then(|| state.header())) else { continue };
             self.refuse_unless_dropped(SectionHeader { part: SectionHeader::UNVERIFIED.into(), ..title }, why);
         }
         for title in pairs.hidden_losses().filter_map(|old| titles.iter().find(|it| old.describes(it))) {
