@@ -43,6 +43,8 @@ pub(crate) struct Naming {
     pub(super) imported: BTreeSet<String>,
     /// Types with a `merge` of the author's.
     pub(super) lattices: BTreeSet<&'static str>,
+    /// The types that each closure of the author takes and returns, by the start and the end of its span.
+    pub(super) signatures: BTreeMap<(u32, u32), [&'static str; 2]>,
     /// By name: the module in which it was first used.
     names: BTreeMap<&'static str, &'static str>,
     /// By text and what it takes: what the closure gives.
@@ -134,8 +136,9 @@ impl<'a> Texts<'a> {
             // What they name follows from what they take and give.
             [signature.takes, signature.gives].into_iter().for_each(|ty| drop(self.naming.types.text(ty)));
             text = printed(self.naming.types.instances.closure(text.parse().unwrap_or_default()));
-        } else if let Some(written) = &self.written {
-            text = super::namesakes::qualified(text, written.module, [signature.takes, signature.gives]);
+        } else {
+            let Span { start, end } = closure.span();
+            self.naming.signatures.insert((start, end), [signature.takes, signature.gives]);
         }
         let closure = Closure::from_canonical(self.unambiguous(text, signature), closure.span());
         // An initializer does not see the arguments of a protocol.

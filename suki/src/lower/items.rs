@@ -104,6 +104,14 @@ pub(super) fn add(
                 *closure = suki_ir::Closure::from_canonical(renamed_in(tokens, &renamed), closure.span());
             }
         }
+        for closure in operator.op.closures_mut() {
+            let span = closure.span();
+            if let Some(signature) = naming.signatures.get(&(span.start, span.end))
+                && let Some(text) = namesakes::qualified(closure.text(), part.module, *signature, &naming.types.names)
+            {
+                *closure = suki_ir::Closure::from_canonical(text, span);
+            }
+        }
     }
 }
 
@@ -217,8 +225,11 @@ fn definitions(program: &Program, parts: &[Part], types: &Types) -> Vec<&'static
         let mut words = Vec::new();
         words_in(text.parse().unwrap_or_default(), &mut words);
         for word in words {
-            let is_visible = |path: &&str| !module.starts_with(LIBRARY) || *path == format!("{module}::{word}");
-            used.extend(namesakes::definition(&word, module).filter(is_visible).map(ToString::to_string));
+            let named: Vec<&str> =
+                all.iter().map(|one| (one.path)()).filter(|path| path.rsplit("::").next() == Some(&word)).collect();
+            let own = format!("{module}::{word}");
+            let elsewhere = named.first().filter(|_| !module.starts_with(LIBRARY));
+            used.extend(named.iter().find(|path| **path == own).or(elsewhere).map(ToString::to_string));
         }
     }
     let mut found = Vec::new();

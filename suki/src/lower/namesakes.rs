@@ -1,45 +1,56 @@
-//! Types that share their name with one that has `#[suki::data]`.
+//! Names in closures that may not refer to the type with `#[suki::data]` that the program defines under them.
 //!
-//! The text of a closure has only the name of a type, for which the program gets the definition of a data type. If rustc reports
-//! another type of that name for the closure, the name is qualified, so that the optimizer does not analyze the wrong definition.
+//! The text of a closure has only the name of a type, which may be an alias, or belong to several types. A name is therefore qualified
+//! unless rustc confirms it, so that the optimizer does not analyze the wrong definition.
 
 use super::closure::printed;
 use crate::text::Definition;
 use proc_macro2::{Group, TokenStream, TokenTree};
 use quote::quote;
+use std::collections::{BTreeMap, BTreeSet};
+use suki_ir::reach::reached;
 
-/// Returns the path of the data type that the program defines for `name` in a closure of `module`.
-pub(super) fn definition(name: &str, module: &str) -> Option<&'static str> {
-    let paths = || inventory::iter::<Definition>.into_iter().map(|it| (it.path)()).filter(|path| last(path) == name);
-    paths().find(|path| path.rsplit_once("::").is_some_and(|(of, _)| of == module)).or_else(|| paths().next())
-}
-
-fn last(path: &str) -> &str {
-    path.rsplit("::").next().unwrap_or(path)
-}
-
-/// Qualifies the names in the closure `text` that may refer to other types than their [`definition`]. `types` are those that it takes
-/// and returns, as rustc names them.
-pub(super) fn qualified(text: String, module: &str, types: [&str; 2]) -> String {
-    let is_separator = |letter: char| !letter.is_alphanumeric() && !"_:".contains(letter);
-    let paths = Vec::from_iter(types.iter().flat_map(|ty| ty.split(is_separator)).filter(|it| it.contains("::")));
-    let is_misread = |path: &&&str| {
-        let is_own = |defined: &str| defined == format!("{module}::{}", last(path)) && paths.contains(&defined);
-        !super::items::is_standard(last(path))
-            && definition(last(path), module).is_some_and(|defined| defined != **path && !is_own(defined))
+/// Qualifies the doubtful names in the `text` of a closure in `module`. Returns `None` if there are none.
+///
+/// `signature` has the types that the closure takes and returns, as rustc names them. `names` has the name of each path in the program.
+pub(super) fn qualified(
+    text: &str,
+    module: &str,
+    signature: [&'static str; 2],
+    names: &BTreeMap<String, String>,
+) -> Option<String> {
+    let fields = |path| definition(path).into_iter().flat_map(|it| (it.fields)()).flat_map(paths);
+    let reachable = reached(signature.into_iter().flat_map(paths), fields);
+    let is_doubtful = |(path, name): &(&String, &String)| {
+        let namesakes = Vec::from_iter(reachable.iter().copied().filter(|it| it.rsplit("::").next() == Some(name)));
+        let is_own = path.rsplit_once("::").is_some_and(|(of, _)| of == module);
+        let is_confirmed =
+            namesakes == [path.as_str()] || is_own && (namesakes.is_empty() || namesakes.contains(&path.as_str()));
+        !is_confirmed && definition(path).is_some()
     };
-    let names = Vec::from_iter(paths.iter().filter(is_misread).map(|path| last(path)));
-    if names.is_empty() { text } else { printed(with_prefix(text.parse().unwrap_or_default(), &names)) }
+    let doubtful = BTreeSet::from_iter(names.iter().filter(is_doubtful).map(|(_, name)| name.as_str()));
+    let tokens: TokenStream = text.parse().ok()?;
+    let changed = with_prefix(tokens.clone(), &doubtful);
+    (changed.to_string() != with_prefix(tokens, &BTreeSet::new()).to_string()).then(|| printed(changed))
+}
+
+fn definition(path: &str) -> Option<&'static Definition> {
+    inventory::iter::<Definition>.into_iter().find(|it| (it.path)() == path)
+}
+
+/// Lists the paths in the name of a type.
+fn paths(ty: &str) -> impl Iterator<Item = &str> {
+    ty.split(|letter: char| !letter.is_alphanumeric() && !"_:".contains(letter)).filter(|it| it.contains("::"))
 }
 
 /// Puts `crate::` before each of the `names` that begins a path.
-fn with_prefix(tokens: TokenStream, names: &[&str]) -> TokenStream {
+fn with_prefix(tokens: TokenStream, names: &BTreeSet<&str>) -> TokenStream {
     let mut made: Vec<TokenTree> = Vec::new();
     for tree in tokens {
         let is_colon = |tree: &TokenTree| matches!(tree, TokenTree::Punct(it) if it.as_char() == ':');
         let continues = made.last_chunk::<2>().is_some_and(|pair| pair.iter().all(is_colon));
         match tree {
-            TokenTree::Ident(name) if !continues && names.iter().any(|it| name == it) => {
+            TokenTree::Ident(name) if !continues && names.contains(&*name.to_string()) => {
                 made.extend(quote!(crate::#name))
             }
             TokenTree::Group(group) => {
@@ -58,15 +69,24 @@ mod tests {
 
     mod other {
         #[crate::data]
-        pub struct SeenWindow(pub u64);
+        pub struct Window(pub u64);
+
+        #[crate::data]
+        pub struct Outer(pub Vec<Window>);
     }
 
-    struct SeenWindow;
+    #[crate::data]
+    struct Window;
 
     #[test]
-    fn a_namesake_of_a_data_type_is_qualified() {
-        let text = |state| qualified("|| (SeenWindow::new(), a::SeenWindow)".into(), module_path!(), ["()", state]);
-        assert_eq!(text(type_name::<other::SeenWindow>()), "|| (SeenWindow::new(), a::SeenWindow)");
-        assert_eq!(text(type_name::<Vec<SeenWindow>>()), "|| (crate::SeenWindow::new(), a::SeenWindow)");
+    fn a_name_is_qualified_unless_rustc_confirms_its_definition() {
+        let names = [(type_name::<other::Window>().into(), "Window".into())].into();
+        let text = |module, state| qualified("|| (Window::new(), a::Window)", module, ["()", state], &names);
+        let (owner, unknown) = (concat!(module_path!(), "::other"), "|| (crate::Window::new(), a::Window)");
+        assert_eq!([text("app", type_name::<other::Outer>()), text(owner, "u64")], [None, None]);
+        // An alias, a namesake, and a type that hides the module's own.
+        for (module, state) in [("app", "app::Sliding"), ("app", type_name::<Window>()), (owner, "flow::Window")] {
+            assert_eq!(text(module, state).as_deref(), Some(unknown), "{state}");
+        }
     }
 }

@@ -91,8 +91,12 @@ impl<'a> Pairs<'a> {
             let is_equal = old.hashes.is_none() && old.meaning == new.meaning;
             old.entries > 0 && old.has_kind_of(new) && (is_equal || may_be_narrowed)
         };
-        let Lineage { name, .. } = self.unpaired()[0].iter().map(|old| &self.old[*old]).find(is_alike)?;
-        Some(format!("it may continue `{name}`: if so, move that state with `--rename {name}={}`", new.name))
+        let candidates = Vec::from_iter(self.unpaired()[0].iter().map(|old| &self.old[*old]).filter(is_alike));
+        let Lineage { name, .. } = candidates.first()?;
+        Some(match candidates.len() {
+            1 => format!("it may continue `{name}`: if so, move that state with `--rename {name}={}`", new.name),
+            _ => format!("it may continue `{name}`: assign each state with `--rename OLD=NEW`"),
+        })
     }
 
     /// Refuses to start a `unique` empty that `unique-early` may have moved. This also covers new data of a plan that 0.1.5 has saved.
