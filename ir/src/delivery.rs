@@ -16,6 +16,12 @@ use crate::{Kind, Op, OperatorId, Order, Program, Stream, key_order};
 pub use bundle::Bundle;
 use std::collections::BTreeSet;
 
+/// Returns whether `op` fixes the order in which its elements arrive: an `arrival_order` or a `write_to`.
+#[doc(hidden)]
+pub fn fixes_order(op: &Op) -> bool {
+    *op == Op::ArrivalOrder || is_write(op)
+}
+
 /// The delivery guarantees that the operators of a program depend on.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Delivery {
@@ -155,7 +161,7 @@ impl<'a> Graph<'a> {
             Op::PersistTo { .. } => {
                 self.program.operator_ids().any(|it| writer(self.program, self.streams, it) == Some(id))
             }
-            op => matches!(op, Op::ArrivalOrder | Op::Batch(_) | Op::Snapshot(_)) || is_write(op),
+            op => fixes_order(op) || matches!(op, Op::Batch(_) | Op::Snapshot(_)),
         };
         let last = carrying.iter().filter(|id| self.op(**id).kind() == Kind::Hop || readers(**id).any(observes));
         let needed = reached(last.copied(), |id| self.inputs(id).iter().copied().filter(|it| carrying.contains(it)));

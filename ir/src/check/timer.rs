@@ -110,17 +110,8 @@ fn redirects<'a>(graph: &Graph<'a>) -> HashSet<&'a str> {
 }
 
 /// What reaches one of `outputs` without passing another fault domain.
-fn leading_to(graph: &Graph, outputs: &[OperatorId]) -> HashSet<OperatorId> {
-    let mut seen: HashSet<OperatorId> = outputs.iter().copied().collect();
-    let mut stack = outputs.to_vec();
-    while let Some(id) = stack.pop() {
-        for input in graph.inputs(id) {
-            if graph.op(input).op.kind() != Kind::Hop && seen.insert(input) {
-                stack.push(input);
-            }
-        }
-    }
-    seen
+fn leading_to(graph: &Graph, outputs: &[OperatorId]) -> BTreeSet<OperatorId> {
+    reached(outputs.iter().copied(), |id| graph.inputs(id).filter(|input| graph.op(*input).op.kind() != Kind::Hop))
 }
 
 fn guarding(graph: &Graph, id: OperatorId) -> Diagnostic {

@@ -12,7 +12,6 @@ use crate::language::{Demand, Node};
 use crate::{Distribution, Logical};
 use egg::Id;
 use rustc_hash::{FxHashMap, FxHashSet};
-use suki_ir::connectors::is_write;
 use suki_ir::delivery::Delivery;
 use suki_ir::{Kind, Op, OperatorId, scope};
 
@@ -151,8 +150,8 @@ fn first_items(view: View<'_>) -> FxHashSet<Id> {
                 let (waits, propagates) = match logical {
                     Logical::Trigger { .. } => (true, false),
                     Logical::Hop { .. } | Logical::Argument { .. } | Logical::Sink { .. } => (false, false),
-                    Logical::ArrivalOrder { .. } | Logical::Keyed(Op::Quorum { until: Some(_), .. }) => (true, true),
-                    Logical::Effect { op, .. } => (is_write(op), true),
+                    Logical::Keyed(Op::Quorum { until: Some(_), .. }) => (true, true),
+                    Logical::ArrivalOrder { .. } | Logical::Effect { .. } => (logical.fixes_order(), true),
                     // A pair exists at the start only if both of its halves do.
                     Logical::Keyed(Op::Join { .. }) | Logical::Whole(Op::CrossProduct) => {
                         let both = node.children[..2].iter().all(|side| carrying.contains(&graph.find(*side)));

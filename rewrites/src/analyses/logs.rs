@@ -130,8 +130,7 @@ fn in_log_order(view: View<'_>, recovered: Id, written: Option<Id>) -> FxHashSet
     let readers = |class| view.readers(class).filter(|reader| local(*reader).contains(&class)).collect();
     let carrying = reached([recovered], readers);
     let chooses = |logical: &Logical| {
-        matches!(logical, Logical::ArrivalOrder { .. } | Logical::Trigger { .. } | Logical::Region { .. })
-            || matches!(logical, Logical::Effect { op, .. } if is_write(op))
+        logical.fixes_order() || matches!(logical, Logical::Trigger { .. } | Logical::Region { .. })
     };
     let ends = || carrying.iter().flat_map(|class| inputs(*class, chooses));
     // A running aggregate depends on an order only through an `arrival_order` before it.

@@ -1,7 +1,8 @@
 //! Restores the textual order of the stateless branches of each fork behind a recovered log, in which a process serves them.
 
+use super::reordered;
 use std::collections::{BTreeMap, BTreeSet};
-use suki_ir::connectors::is_write;
+use suki_ir::delivery::fixes_order;
 use suki_ir::reach::reached;
 use suki_ir::{Kind, Op, Operator, OperatorId, Program};
 
@@ -27,10 +28,7 @@ pub(super) fn in_source_order(
             plan.operators[id.index()].name = name;
         }
     }
-    let position = BTreeMap::from_iter(order.iter().copied().zip(plan.operator_ids()));
-    plan.operators = order.iter().map(|id| plan.operator(*id).clone()).collect();
-    plan.operators.iter_mut().flat_map(|it| &mut it.inputs).for_each(|input| *input = position[input]);
-    suki_ir::canonicalize(plan)
+    reordered(plan, &order)
 }
 
 /// Lists pairs of readers of one stream of `plan`, of which `source` serves the first one earlier.
@@ -66,7 +64,7 @@ fn ordered_branches(
 fn routes(program: &Program, start: OperatorId) -> BTreeMap<OperatorId, Vec<Vec<OperatorId>>> {
     let (readers, op) = (program.consumers(), |id: OperatorId| &program.operator(id).op);
     let is_entry = |id: OperatorId| matches!(op(id), Op::Batch(_) | Op::Snapshot(_));
-    let is_end = |id: &OperatorId| is_entry(*id) || *op(*id) == Op::ArrivalOrder || is_write(op(*id));
+    let is_end = |id: &OperatorId| is_entry(*id) || fixes_order(op(*id));
     let passes = |id| op(id).kind() == Kind::Stateless || matches!(op(id), Op::Inspect(_) | Op::ArrivalOrder);
     let inputs = |id| program.operator(id).inputs.iter().copied().filter(|it| passes(*it));
     let leading = reached(program.operator_ids().filter(is_end), inputs);

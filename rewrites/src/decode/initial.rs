@@ -1,6 +1,7 @@
 //! Restores the textual order of `recover` and `source_iter` operators, in which a process handles their elements at its start.
 
-use suki_ir::connectors::is_write;
+use super::reordered;
+use suki_ir::delivery::fixes_order;
 use suki_ir::scope::upstream;
 use suki_ir::{Kind, Op, Operator, OperatorId, Program};
 
@@ -19,7 +20,7 @@ pub(super) fn in_source_order(mut plan: Program, origin: impl Fn(&Operator) -> O
     let observes_reversal = |id: OperatorId| {
         let op = &plan.operator(id).op;
         let has_watermark = matches!(op, Op::Join { until: Some(_) } | Op::Quorum { until: Some(_), .. });
-        (*op == Op::ArrivalOrder || has_watermark || is_write(op)) && {
+        (fixes_order(op) || has_watermark) && {
             let before = upstream(&plan, id, |it| plan.operator(it).op.kind() != Kind::Hop);
             is_reversed(&|it| before.contains(&it))
         }
@@ -29,13 +30,11 @@ pub(super) fn in_source_order(mut plan: Program, origin: impl Fn(&Operator) -> O
     }
     let mut sorted = ranked.clone();
     sorted.sort_by_key(|(_, rank)| *rank);
-    let (old, mut moved) = (plan.operators.clone(), Vec::from_iter(plan.operator_ids()));
+    let mut order = Vec::from_iter(plan.operator_ids());
     for ((from, _), (to, _)) in sorted.into_iter().zip(ranked) {
         // A named operator has its own statement, and statements keep their order.
-        let mut operator = old[from.index()].clone();
-        operator.name.get_or_insert_with(|| "initial".into());
-        (plan.operators[to.index()], moved[from.index()]) = (operator, to);
+        plan.operators[from.index()].name.get_or_insert_with(|| "initial".into());
+        order[to.index()] = from;
     }
-    plan.operators.iter_mut().flat_map(|it| &mut it.inputs).for_each(|input| *input = moved[input.index()]);
-    suki_ir::canonicalize(plan)
+    reordered(plan, &order)
 }

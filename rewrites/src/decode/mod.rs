@@ -489,3 +489,11 @@ impl Decoder<'_> {
         omitted::recorded(decoded, self.encoded, &self.names)
     }
 }
+
+/// Returns the canonical form of `plan` with its operators in this `order`.
+fn reordered(mut plan: Program, order: &[OperatorId]) -> Program {
+    let position = BTreeMap::from_iter(order.iter().copied().zip(plan.operator_ids()));
+    plan.operators = order.iter().map(|id| plan.operator(*id).clone()).collect();
+    plan.operators.iter_mut().flat_map(|it| &mut it.inputs).for_each(|input| *input = position[input]);
+    suki_ir::canonicalize(plan)
+}

@@ -166,6 +166,14 @@ impl FromIterator<Sort> for Sorts {
 }
 
 impl Logical {
+    /// Returns whether the operator [fixes the order](suki_ir::delivery::fixes_order) in which its elements arrive.
+    pub(crate) fn fixes_order(&self) -> bool {
+        match self {
+            Logical::Effect { op, .. } => suki_ir::delivery::fixes_order(op),
+            other => matches!(other, Logical::ArrivalOrder { .. }),
+        }
+    }
+
     /// Returns the sort of the operator.
     pub fn sort(&self) -> Sort {
         match self {

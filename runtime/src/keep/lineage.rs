@@ -287,9 +287,13 @@ pub(super) struct Versions {
 
 impl Versions {
     /// Reads the old states from `files`, and the new ones from `list`.
-    ///
-    /// The caller then applies [`Self::spread_divergence`].
-    pub fn read(files: &mut [Saved], list: &str, is_same_plan: bool, is_restart: bool) -> Result<Self, KeepError> {
+    pub fn read(
+        files: &mut [Saved],
+        list: &str,
+        is_same_plan: bool,
+        is_restart: bool,
+        lacks_first_member: bool,
+    ) -> Result<Self, KeepError> {
         let (old, new) = (Lineage::saved(files)?, Lineage::parse(list)?);
         let new = if is_restart { new } else { Lineage::assembled(new) };
         let has_list = |file: &Saved| file.find(|title| title.name == SECTION).is_some();
@@ -303,7 +307,9 @@ impl Versions {
             let mut seen = BTreeSet::new();
             states.retain(|it| it.is_omitted && seen.insert(it.name.clone()));
         }
-        Ok(Self { old, new, omitted, is_unlisted, is_same_plan, is_restart })
+        let mut versions = Self { old, new, omitted, is_unlisted, is_same_plan, is_restart };
+        versions.spread_divergence(lacks_first_member);
+        Ok(versions)
     }
 }
 

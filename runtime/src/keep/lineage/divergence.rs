@@ -11,7 +11,7 @@ impl Versions {
     /// The record of an earlier state may be in a snapshot that this process does not read. That state then counts as diverged, unless
     /// the decision is made elsewhere: by a later migration if the inputs stay separate, or by the first member if this migration
     /// merges the states. That member reads the snapshots of all locations, at least in the dry run. It decides nothing if it is lost.
-    pub fn spread_divergence(&mut self, lacks_first_member: bool) {
+    pub(super) fn spread_divergence(&mut self, lacks_first_member: bool) {
         let inherits = |old: &Lineage| {
             let is_successor = |new: &&Lineage| new.has_kind_of(old) && (new.name == old.name || old.is_unnamed);
             let stays_separate = || self.new.iter().filter(is_successor).any(|new| new.unshared == old.unshared);

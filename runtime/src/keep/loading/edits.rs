@@ -10,8 +10,8 @@ impl Loading {
     /// Finds the saved states of the operators in `list` by their lineage, and no longer by their headers alone.
     pub(in crate::keep) fn follow_lineages(&mut self, list: &str) -> Result<(), KeepError> {
         let (is_restart, titles, dropped) = (self.part.is_none(), old_titles(&self.files), self.dropped.clone());
-        let mut versions = Versions::read(&mut self.files, list, self.is_same_plan, is_restart)?;
-        versions.spread_divergence(self.lacks_first_member);
+        let mut versions =
+            Versions::read(&mut self.files, list, self.is_same_plan, is_restart, self.lacks_first_member)?;
         let streams = Vec::from_iter(self.taken.iter().map(|taken| taken.stream.clone()));
         let is_loaded = |new: &Lineage| streams.iter().any(|it| new.describes(it));
         // A restart reads only the snapshot of this process, so the operators of other processes are no candidates.
