@@ -78,7 +78,9 @@ pub use suki_runtime_base::faults;
 pub use suki_runtime_base::inlined_codec;
 #[doc(hidden)]
 pub use suki_runtime_base::stored::{
-    closure_text::is_same_closure, log_file::PROGRAMS, writer::executable_fingerprint,
+    closure_text::{is_same_closure, without_crate_prefixes},
+    log_file::PROGRAMS,
+    writer::executable_fingerprint,
 };
 pub use suki_runtime_base::{
     Address, AddressError, Change, Channel, ClientId, CpuAccount, ExitReason, Flush, Hop, Incarnation, Instance,

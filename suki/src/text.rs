@@ -53,6 +53,13 @@ pub struct Definition {
 }
 inventory::collect!(Definition);
 
+impl Definition {
+    /// Returns the definition of the type that rustc names `path`.
+    pub(crate) fn at(path: &str) -> Option<&'static Self> {
+        inventory::iter::<Self>.into_iter().find(|it| (it.path)() == path)
+    }
+}
+
 /// The source of a [`Definition`] with its attributes and documentation, for the OpenAPI document.
 #[derive(Debug)]
 pub struct Source {

@@ -7,7 +7,7 @@ use std::path::Path;
 use suki_ir::compare::compare;
 use suki_ir::state::{Annex, CHECKER_VERSION, plan_file, split_plan_file};
 use suki_ir::{Op, Operator, Program};
-use suki_runtime::{is_same_closure, log};
+use suki_runtime::{is_same_closure, log, without_crate_prefixes};
 
 /// How many differences are told.
 const DIFFERENCES_MAX: usize = 8;
@@ -53,8 +53,8 @@ impl Kept {
         let needs_check =
             is_respelled || if planned == flow.program { is_stale } else { may_differ_in_library(&planned, flow) };
         let stored = || {
-            let items = if is_respelled { &flow.program.items } else { &kept.plan.items };
-            Self::text(flow, &Program { items: items.clone(), ..kept.plan.clone() }.to_string())
+            let plan = if is_respelled { &respelled(&kept.plan, &planned, &flow.program) } else { &kept.plan };
+            Self::text(flow, &plan.to_string())
         };
         if needs_check && let Some(checked) = plan::recheck(&path, &stored())? {
             let text = format!("{}{}", if kept.is_default { DEFAULT } else { "" }, Self::text(flow, &checked));
@@ -142,8 +142,8 @@ fn may_differ_in_library(planned: &Program, flow: &Flow) -> bool {
     !of_library.is_empty() && own.iter().all(|operator| planned.contains(&unmarked(&operator.op)))
 }
 
-/// Returns whether `planned` is the program `now`, except for its imports, missing constants, placeholders for captured values and
-/// `#[distinct]` attributes. Earlier releases lowered the same source in that way.
+/// Returns whether `planned` is the program `now`, except for its imports, missing constants, placeholders for captured values,
+/// `#[distinct]` attributes and qualified names of types. Earlier releases lowered the same source in that way.
 pub(super) fn differs_only_in_lowering(planned: &Program, now: &Program) -> bool {
     let bare = |program: &Program| {
         let mut bare = Program { items: Vec::new(), ..program.clone() };
@@ -162,6 +162,25 @@ pub(super) fn differs_only_in_lowering(planned: &Program, now: &Program) -> bool
         pairs.filter(|(old, new)| is_same_closure(old.text(), new.text())).for_each(|(old, new)| *old = new.clone());
     }
     old == new && is_among(planned, now, &["use "]) && is_among(now, planned, &["use ", "const "])
+}
+
+/// Returns the `plan` of `planned` with the items and the qualified names of `now`, which [`differs_only_in_lowering`].
+///
+/// A closure that now has several forms stays unchanged, so that the checker refuses the plan.
+fn respelled(plan: &Program, planned: &Program, now: &Program) -> Program {
+    let closures = |of: &Program| Vec::from_iter(of.operators.iter().flat_map(|it| it.op.closures()).cloned());
+    let pairs = Vec::from_iter(closures(planned).into_iter().zip(closures(now)));
+    let mut plan = Program { items: now.items.clone(), ..plan.clone() };
+    for closure in plan.operators.iter_mut().flat_map(|it| it.op.closures_mut()) {
+        let forms = Vec::from_iter(pairs.iter().filter(|(old, _)| old == closure).map(|(_, new)| new));
+        if let [new, others @ ..] = &forms[..]
+            && others.iter().all(|other| other == new)
+            && without_crate_prefixes(new.text()) == without_crate_prefixes(closure.text())
+        {
+            *closure = (*new).clone();
+        }
+    }
+    plan
 }
 
 fn unmarked(op: &Op) -> Op {
@@ -212,5 +231,21 @@ mod tests {
         assert!(!check("use crate::g; const A: u8 = 2;", "|_| f(A)"));
         assert!(!check("use crate::g; const A: u8 = 1;", "|_| g(A)"));
         assert!(differs_only_in_lowering(&program("", "|_| vec![0..k]"), &program("", "|_| vec![0..3]")));
+    }
+
+    #[test]
+    fn a_stored_plan_gets_the_qualified_names_of_its_program() {
+        let program = |closures: &[&str]| {
+            let stages = String::from_iter(closures.iter().map(|closure| format!(".map({closure})")));
+            suki_ir::parse(&format!("process p; let x = p.interval(1s){stages};")).0
+        };
+        for old in ["|x| Key::of(x)", "|x| (Key { x }, x < Key::MAX)", "|x: Vec<Key>| <Key as T>::f::<&Key>(x)"] {
+            let new = &old.replace("Key", "crate::Key");
+            let (planned, now) = (program(&[old]), program(&[new]));
+            assert!(differs_only_in_lowering(&planned, &now), "{now}");
+            assert_eq!(respelled(&program(&["|x| x", old]), &planned, &now), program(&["|x| x", new]));
+            let twice = program(&[old, old]);
+            assert_eq!(respelled(&twice, &twice, &program(&[old, new])), twice);
+        }
     }
 }

@@ -109,7 +109,7 @@ impl Types {
     pub fn instance(&mut self, path: &Path) -> Option<String> {
         let base = whole(path);
         let PathArguments::AngleBracketed(arguments) = &path.segments.last()?.arguments else { return None };
-        let definition = inventory::iter::<Definition>.into_iter().find(|one| (one.path)() == base)?;
+        let definition = Definition::at(&base)?;
         if !is_generic(definition) {
             return None;
         }

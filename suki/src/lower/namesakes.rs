@@ -19,23 +19,22 @@ pub(super) fn qualified(
     signature: [&'static str; 2],
     names: &BTreeMap<String, String>,
 ) -> Option<String> {
-    let fields = |path| definition(path).into_iter().flat_map(|it| (it.fields)()).flat_map(paths);
+    let fields = |path| Definition::at(path).into_iter().flat_map(|it| (it.fields)()).flat_map(paths);
     let reachable = reached(signature.into_iter().flat_map(paths), fields);
     let is_doubtful = |(path, name): &(&String, &String)| {
         let namesakes = Vec::from_iter(reachable.iter().copied().filter(|it| it.rsplit("::").next() == Some(name)));
         let is_own = path.rsplit_once("::").is_some_and(|(of, _)| of == module);
         let is_confirmed =
             namesakes == [path.as_str()] || is_own && (namesakes.is_empty() || namesakes.contains(&path.as_str()));
-        !is_confirmed && definition(path).is_some()
+        !is_confirmed && Definition::at(path).is_some()
     };
     let doubtful = BTreeSet::from_iter(names.iter().filter(is_doubtful).map(|(_, name)| name.as_str()));
+    if !doubtful.iter().any(|name| text.contains(name)) {
+        return None;
+    }
     let tokens: TokenStream = text.parse().ok()?;
     let changed = with_prefix(tokens.clone(), &doubtful);
     (changed.to_string() != with_prefix(tokens, &BTreeSet::new()).to_string()).then(|| printed(changed))
-}
-
-fn definition(path: &str) -> Option<&'static Definition> {
-    inventory::iter::<Definition>.into_iter().find(|it| (it.path)() == path)
 }
 
 /// Lists the paths in the name of a type.
