@@ -291,6 +291,12 @@ fn deploy(args: &Args, asked: &StopSignal, ui: &Ui) -> Result<(), Problem> {
         if let Some(kubectl) = args.cluster.context.as_ref().and_then(|_| args.cluster.connect(&[]).ok()) {
             addons::retain_scopes(&kubectl, &deployment, &mut objects)?.iter().for_each(|note| ui.say(note));
         }
+        if args.cert_manager.is_some() && deployment.namespace.is_none() {
+            ui.warning(
+                "the scope of the certificates names the namespace `default`",
+                "pass --namespace to get the certificates for another one",
+            );
+        }
         let list = serde_json::json!({ "apiVersion": "v1", "kind": "List", "items": objects });
         let omitted = [
             (deployment.certificates == Certificates::Secrets, "the secrets with certificates"),

@@ -144,7 +144,9 @@ fn a_denial_is_reported_with_its_reason() {
 #[test]
 fn manifests_are_shown_without_a_cluster() {
     let args = ["--plan", "source", "--dry-run", "--http", "--cert-manager", "ClusterIssuer/ours", "--name", "votes"];
-    let run = deploy_with(&path_with("dry", None), &args);
+    let unscoped = deploy_with(&path_with("dry", None), &args);
+    assert!(unscoped.code == 0 && unscoped.stderr.contains("names the namespace `default`"), "{unscoped:?}");
+    let run = deploy_with(&path_with("dry", None), &[&args[..], &["--namespace", "staging"]].concat());
     assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
     let list: Value = serde_json::from_str(&run.stdout).expect("it is JSON");
     let items = list["items"].as_array().expect("it has items");
