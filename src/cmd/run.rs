@@ -19,7 +19,7 @@ use crate::args::{Search, When};
 use crate::problem::Problem;
 use crate::ui::Ui;
 use build::Profile;
-use choice::{Choice, Chosen, Mode};
+use choice::{Choice, Chosen, Mode, Record};
 use report::Report;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
@@ -77,6 +77,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
             Some((compiled, stored)) => provided(args, compiled, stored)?,
             None => generated(args, &choice, &asked, ui)?,
         };
+    let stored = stored.publish(&folder)?;
     let (build, context) = (began.elapsed(), &supervisor::context(folder, &asked, ui));
     if let Some(data) = data.filter(|data| data.is_dir()) {
         previous::rebuild_if_needed(
@@ -143,8 +144,8 @@ pub(super) fn driver_flags(flush: When, dir: &RunDirectory) -> Vec<String> {
 struct Built {
     manifest: Manifest,
     which: Which,
-    /// Their plan, as a data directory keeps it.
-    stored: String,
+    /// Their relation to the data directory.
+    stored: Record,
     gateway_threads: Option<u32>,
     ending: Option<Ending>,
     /// The directory that contains them.
@@ -176,7 +177,7 @@ fn generated(args: &Args, choice: &Choice<'_>, asked: &StopSignal, ui: &Ui) -> R
 }
 
 /// Installs a Rust program.
-fn provided(args: &Args, compiled: Compiled, stored: String) -> Result<Built, Problem> {
+fn provided(args: &Args, compiled: Compiled, stored: Record) -> Result<Built, Problem> {
     let (ending, folder) = (args.run.check_ending(Ending::of(&compiled.program))?, args.run.directory()?);
     if args.run.runs_workload() && ending.is_none() {
         return Err(Problem::could_not_run(format!(

@@ -200,6 +200,7 @@ impl NewProgram {
         if let Some((compiled, stored)) = asked.interruptible(|| choice.of_executable(file, ui))? {
             let (folder, gateway_threads) = (RunDirectory::new()?, compiled.gateway_threads(true));
             compiled.provide(&folder)?;
+            let stored = stored.publish(&folder)?;
             return Ok(Built { manifest: compiled.manifest, stored, gateway_threads, folder });
         }
         let Chosen { program, text: source, workspace: folder, stored, .. } =
@@ -215,6 +216,7 @@ impl NewProgram {
         let mut programs = serve::programs(&manifest, has_gateway);
         programs.retain(|name| name != suki_supervisor::CLIENT || suki_supervisor::Ending::of(&program).is_none());
         run_folder.install(&built, &programs)?;
+        let stored = stored.publish(&run_folder)?;
         let gateway_threads = has_gateway.then(|| local::gateway_threads(&program, true)).flatten();
         Ok(Built { manifest, stored, gateway_threads, folder: run_folder })
     }

@@ -51,8 +51,6 @@ impl Rollout<'_> {
         let _step = context.working("unpacking the backup");
         let restoration = Restoration::prepare(backup, &scratch.join("restored"), &context.stop)?;
         let (unpacked, migrated) = (restoration.path(), scratch.join("migrated"));
-        // A migration trusts that the program has been compared with a stored plan, which no rollout does.
-        suki_supervisor::forget_plan(unpacked)?;
         let report = Migration { manifest: self.new, context }.migrate(unpacked, &migrated, self.options.changes)?;
         context.report(Progress::Migration(&report));
         report.check()?;

@@ -20,6 +20,8 @@ use suki_runtime_base::{Address, ProcessArgs, data_directory};
 const PREFIX: &str = "suki-run-";
 /// The directory in a run directory with a newer build of the stored plan.
 const PREVIOUS: &str = "previous";
+/// The file beside the executables that [`RunDirectory::mark_compared`] creates.
+const COMPARED: &str = ".compared";
 /// The name of the load driver's executable.
 pub const CLIENT: &str = "client";
 /// The file in a data directory with the text of its plan.
@@ -149,10 +151,27 @@ impl RunDirectory {
         Some(self.path.join(PREVIOUS)).filter(|path| self.generation.get() == 0 && path.exists())
     }
 
+    /// Records that the program of the executables has been compared with the plan that the data directory keeps.
+    ///
+    /// A migration then accepts the states of 0.1.5 and earlier for which snapshots cannot distinguish an edit from another plan.
+    #[doc(hidden)]
+    pub fn mark_compared(&self) -> Result<()> {
+        let path = self.bin().join(COMPARED);
+        std::fs::write(&path, "").context("write", &path)
+    }
+
+    /// Returns whether [`RunDirectory::mark_compared`] applies to the current executables.
+    pub(crate) fn is_compared(&self) -> bool {
+        self.bin().join(COMPARED).exists()
+    }
+
     /// Installs executables in a new [`RunDirectory::bin`]. The previous ones remain, for processes that still run them.
     pub(crate) fn install_next(&self, from: &Path, names: &[String]) -> Result<()> {
         self.generation.set(self.generation.get() + 1);
         std::fs::create_dir_all(self.bin()).context("create", self.bin())?;
+        if from.join(COMPARED).exists() {
+            self.mark_compared()?;
+        }
         self.install(from, names)
     }
 
@@ -241,13 +260,6 @@ pub fn stored_manifest(data: &Path) -> Result<Option<Manifest>> {
 pub fn store_plan(data: &Path, text: &str) -> Result<()> {
     let path = data.join(PLAN);
     data_directory::create(data).and_then(|()| write_atomically(&path, text)).context("write", &path)
-}
-
-/// Removes the plan that `data` keeps, if any.
-#[doc(hidden)]
-pub fn forget_plan(data: &Path) -> Result<()> {
-    let path = data.join(PLAN);
-    if disk::exists(&path) { disk::remove_file(&path).context("remove", &path) } else { Ok(()) }
 }
 
 /// Returns the text that [`store_plan`] has stored in `data`, if any.

@@ -29,7 +29,7 @@ mod warnings;
 
 pub use child::{ChildProcess, describe_exit};
 pub use directory::{CLIENT, RunDirectory, check_unused, executables, install, socket_directory};
-pub use directory::{forget_plan, store_manifest, store_plan, stored_manifest, stored_plan};
+pub use directory::{store_manifest, store_plan, stored_manifest, stored_plan};
 pub use error::{Error, IoContext, Result, reason};
 pub use gateway::http_address;
 pub use group::job::JobProcess;

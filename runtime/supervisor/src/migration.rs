@@ -16,7 +16,7 @@ mod report;
 mod tests;
 pub mod upgrade;
 
-use crate::directory::{entry, lock_file, process_directories, stored_plan};
+use crate::directory::{entry, lock_file, process_directories};
 use crate::members::{Cluster, folders};
 use crate::{Context, Error, IoContext, Manifest, Progress, Result, admin, child, in_parallel};
 pub use foreign_log::snapshot_foreign_log;
@@ -237,7 +237,7 @@ impl Migration<'_> {
                 query::<ProcessMigration>(&bin.join(&it.kind.name), &it.kind.name, &args)
             })
         };
-        let (mut dropped, is_verified) = (Vec::new(), stored_plan(data)?.is_some());
+        let (mut dropped, is_verified) = (Vec::new(), self.context.dir.is_compared());
         // Dropping applies to a stream that the new program still has only if its state has conflicts, and to what a service cannot keep.
         // It can cause a conflict for another stream.
         loop {

@@ -18,7 +18,7 @@ use crate::ui::Ui;
 use std::path::{Path, PathBuf};
 use suki_driver::CheckedPlan;
 use suki_ir::Program;
-use suki_supervisor::{Ending, StreamChanges};
+use suki_supervisor::{Ending, RunDirectory, StreamChanges};
 
 /// The way in which the processes will run.
 #[derive(Clone, Copy, Debug, Default)]
@@ -55,8 +55,39 @@ pub struct Chosen {
     pub which: Which,
     /// Its workspace in the cache.
     pub workspace: PathBuf,
-    /// The text that a data directory keeps.
-    pub stored: String,
+    /// Its relation to the data directory.
+    pub stored: Record,
+}
+
+/// The relation of a chosen plan to the data directory.
+pub struct Record {
+    /// The text that the directory keeps.
+    pub text: String,
+    /// Whether the program has been compared with the plan that the directory has kept so far.
+    is_compared: bool,
+}
+
+impl Record {
+    /// Passes the result of the comparison to the migrations that use the executables in `folder`, and returns the text.
+    pub fn publish(self, folder: &RunDirectory) -> Result<String, Problem> {
+        if self.is_compared {
+            folder.mark_compared()?;
+        }
+        Ok(self.text)
+    }
+}
+
+/// The result of [`Choice::check_edit`].
+#[derive(Default)]
+struct Edit {
+    narrowed: Vec<Narrowed>,
+    is_compared: bool,
+}
+
+impl Edit {
+    fn record(&self, stored: &Stored, written: &Program) -> Record {
+        Record { text: stored.text(written, &self.narrowed), is_compared: self.is_compared }
+    }
 }
 
 impl Choice<'_> {
@@ -65,7 +96,7 @@ impl Choice<'_> {
         let source = read::source(path)?;
         let written = read::usable(&source, if self.which == Some(Which::Source) { "run" } else { "plan" }, ui)?;
         let written = self.as_begun(&source, &written, ui)?.unwrap_or(written);
-        let narrowed = self.check_edit(&written, Some(&source))?;
+        let edit = self.check_edit(&written, Some(&source))?;
         let (stored, planned) = match self.kept(&written, ui)? {
             Some(kept) if kept.certificate.is_some() => {
                 let planned = plan_text(&kept.plan, source.clone(), "run", ui)?;
@@ -80,40 +111,36 @@ impl Choice<'_> {
             }
         };
         let (stored, which) =
-            (stored.text(&written, &narrowed), if planned.is_some() { Which::Optimised } else { Which::Source });
+            (edit.record(&stored, &written), if planned.is_some() { Which::Optimised } else { Which::Source });
         let workspace = cache::folder(path, which.as_str(), planned.is_some().then_some(self.search));
         let (program, text) = planned.unwrap_or((written, source));
         Ok(Chosen { program, text, which, workspace, stored })
     }
 
-    /// Chooses the plan for the Rust program at `path`, and also returns the text that a data directory keeps. Returns `None` if
-    /// `path` is not an executable.
-    pub fn of_executable(&self, path: &Path, ui: &Ui) -> Result<Option<(Compiled, String)>, Problem> {
+    /// Chooses the plan for the Rust program at `path`. Returns `None` if `path` is not an executable.
+    pub fn of_executable(&self, path: &Path, ui: &Ui) -> Result<Option<(Compiled, Record)>, Problem> {
         let Some(own) = Compiled::ask(path, self.which == Some(Which::Source))? else { return Ok(None) };
         let (written, _) = recheck::programs(&own.described.name, &own.described.plan)?;
-        let narrowed = self.check_edit(&written, None)?;
+        let edit = self.check_edit(&written, None)?;
         let is_default = own.described.default_plan;
         let kept = if is_default || !own.described.planned { self.kept(&written, ui)? } else { None };
         // The same program in an `.ir` file may have left a plan with closures that the executable lacks.
         if let Some((kept, Ok(compiled))) =
-            kept.map(|kept| (kept.text(&written, &narrowed), own.with_plan(&written, &kept.plan)))
+            kept.map(|kept| (edit.record(&kept, &written), own.with_plan(&written, &kept.plan)))
         {
             return Ok(Some((compiled, kept)));
         }
         if is_default && self.runs_as_written(&written) {
-            return Ok(Some((
-                own.with_plan(&written, &written)?,
-                self.stored(&written, None).text(&written, &narrowed),
-            )));
+            return Ok(Some((own.with_plan(&written, &written)?, edit.record(&self.stored(&written, None), &written))));
         }
         if !(is_default && (self.mode.is_service || Ending::of(&written).is_some())) {
-            let stored = self.stored(&own.program, None).text(&written, &narrowed);
+            let stored = edit.record(&self.stored(&own.program, None), &written);
             return Ok(Some((own, stored)));
         }
         let source = Text::new(format!("{}.ir", own.described.name), written.to_string());
         let (_, plan) = self.plan(source, &written, &Search { for_rust: true, ..self.search.clone() }, ui)?;
         let stored = self.stored(&written, plan.as_ref());
-        Ok(Some((own.with_plan(&written, &stored.plan)?, stored.text(&written, &narrowed))))
+        Ok(Some((own.with_plan(&written, &stored.plan)?, edit.record(&stored, &written))))
     }
 
     /// Returns the program with the library functions that its run has begun with, if an update has changed them.
@@ -133,13 +160,15 @@ impl Choice<'_> {
     }
 
     /// Applies [`unlisted::check`] to the continued directory. An update of the library functions in `source` is no edit.
-    fn check_edit(&self, written: &Program, source: Option<&Text>) -> Result<Vec<Narrowed>, Problem> {
-        let Some((data, changes)) = &self.continued else { return Ok(Vec::new()) };
-        let Some(text) = suki_supervisor::stored_plan(data)? else { return Ok(Vec::new()) };
-        unlisted::check(&text, written, changes).or_else(|refusal| {
+    fn check_edit(&self, written: &Program, source: Option<&Text>) -> Result<Edit, Problem> {
+        let Some((data, changes)) = &self.continued else { return Ok(Edit::default()) };
+        let Some(text) = suki_supervisor::stored_plan(data)? else { return Ok(Edit::default()) };
+        let text = stored::with_origin(text, written);
+        let narrowed = unlisted::check(&text, written, changes).or_else(|refusal| {
             let earlier = source.and_then(|source| stored::with_stored_library(&text, source, written));
             unlisted::check(&text, &earlier.ok_or(refusal)?, changes)
-        })
+        })?;
+        Ok(Edit { narrowed, is_compared: unlisted::is_comparable(&text) })
     }
 
     /// Returns whether no new plan is wanted. A program without clients gets one only if a flag asks for it.

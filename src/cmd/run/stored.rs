@@ -46,6 +46,12 @@ impl Origin {
     }
 }
 
+/// Adds an origin to the stored plan `text` of a release before 0.1.2, if it is a proven plan of `program`.
+pub fn with_origin(text: String, program: &Program) -> String {
+    let proven = Origin::of(&text).is_none().then(|| Stored::parse(&text, program, &Flags::new()).ok()?).flatten();
+    proven.map_or(text, |stored| stored.text(program, &[]))
+}
+
 /// Returns whether the stored plan `text` states its layouts.
 pub fn has_layouts(text: &str) -> bool {
     Origin::of(text).is_some_and(|origin| origin.layouts.is_some())
@@ -228,6 +234,16 @@ mod tests {
         assert_eq!(is_kept(&text, &KVS.replace("+= 1", "+= 2"), &[]), Some(false));
         assert_eq!(is_kept(&text, &KVS.replace("note: u64", "note: u32"), &[]), Some(false));
         assert_eq!([is_kept("not a plan", KVS, &[]), is_kept("", KVS, &[])], [None, None]);
+    }
+
+    #[test]
+    fn a_plan_without_an_origin_is_compared_only_with_its_own_program() {
+        let is_compared =
+            |text: &str, source: &str| unlisted::is_comparable(&with_origin(text.into(), &program(source)));
+        let (bare, whole) = (stored().plan.to_string(), stored().text(&program(KVS), &[]));
+        let edited = KVS.replace("+= 1", "+= 2");
+        assert!(is_compared(&bare, KVS) && is_compared(&whole, &edited));
+        assert!(!is_compared(&bare, &edited) && !is_compared(&whole.replace("process server", "process"), KVS));
     }
 
     #[test]

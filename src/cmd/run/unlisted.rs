@@ -48,6 +48,11 @@ pub fn check(text: &str, program: &Program, changes: &StreamChanges) -> Result<V
     old.check_narrowed(program, changes)
 }
 
+/// Returns whether [`check`] can compare a program with the stored plan `text`.
+pub fn is_comparable(text: &str) -> bool {
+    Origin::of(text).is_some() && recheck::valid(text).is_some()
+}
+
 /// Refuses a migration to a plan whose senders withhold old elements, because an added or edited receiver may lack them.
 ///
 /// Such a plan is accepted if the stored plan `text` shows that `program` is unedited.

@@ -1,7 +1,7 @@
 //! Consistent reads of a data directory whose processes may be running.
 
 use super::commit::{BEFORE, MARKER, NEXT, PROGRAMS};
-use crate::directory::{MANIFEST, PLAN, store_plan, stored_plan};
+use crate::directory::{MANIFEST, PLAN};
 use crate::members::folders::RETIRED;
 use crate::members::request;
 use crate::{IoContext, Result};
@@ -96,10 +96,4 @@ pub fn copy(data: &Path, to: &Path, with_executables: bool) -> Result<()> {
         sync_disk(to)
     };
     copy().context("copy the state in", data)
-}
-
-/// Copies the state like [`copy`], together with the stored plan, on which the refusals of a migration depend.
-pub(super) fn copy_with_plan(data: &Path, to: &Path, with_executables: bool) -> Result<()> {
-    copy(data, to, with_executables)?;
-    stored_plan(data)?.map_or(Ok(()), |plan| store_plan(to, &plan))
 }

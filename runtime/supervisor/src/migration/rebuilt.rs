@@ -31,7 +31,7 @@ impl Migration<'_> {
         changes: &StreamChanges,
     ) -> Result<MigrationReport> {
         let (_locks, copy) = (lock(data, old)?, self.context.dir.path().join("replayed"));
-        files::copy_with_plan(data, &copy, false)?;
+        files::copy(data, &copy, false)?;
         let mut processes = old.to_vec();
         processes.iter_mut().for_each(|process| process.program = Some(rebuilt.join(kind(process))));
         let step = self.context.working("replaying the logs");

@@ -42,8 +42,7 @@ pub fn switch_live(
 ) -> Result<MigrationReport> {
     let (step, migration) = (context.working("checking the state"), Migration { manifest: &request.manifest, context });
     let [from, to] = ["from", "to"].map(|name| scratch.as_ref().join(name));
-    let predicted =
-        files::copy_with_plan(data, &from, true).and_then(|_| migration.dry_run(&from, &to, &request.changes));
+    let predicted = files::copy(data, &from, true).and_then(|_| migration.dry_run(&from, &to, &request.changes));
     drop((step, scratch));
     // A signal also ends the child processes, whose errors would hide the cause.
     let interrupted = |signal| Error::SwitchInterrupted { data: data.into(), signal, has_begun: false };
