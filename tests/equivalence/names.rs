@@ -134,7 +134,8 @@ fn ir_flows_and_constants_mean_what_rustc_says() {
     check(400, "", |random| if random.below(4) == 0 { ir_constant(random) } else { ir_flow(random) });
 }
 
-/// Generates a flow function that two modules declare with the same text. Each is called with two arguments.
+/// Generates a flow function that two modules declare with the same text. Each is called with two arguments. Where the first one names
+/// its imported data type `Rate`, the second one names the crate's type `Rate`.
 ///
 /// The optimizer identifies closures by their text, so operators with different results must have different texts.
 fn rust_flow(random: &mut Random) -> Case {
@@ -143,14 +144,17 @@ fn rust_flow(random: &mut Random) -> Case {
     let leaves = ["CONFIG.w", "LEASE.as_secs()", "7u64.scaled()", "offset!()", "hidden!()", "self::LIMIT"];
     let depth = random.below(3) as u32;
     let body = expression(random, &scope, &leaves, depth);
+    let body = if random.below(4) == 0 { format!("Rate::of({body})") } else { body };
     let hidden = if body.contains("hidden") { "macro_rules! hidden { () => { k } }" } else { "" };
     let prelude = format!("{prelude} {hidden}");
     let text = format!(
         "#[suki::flow] pub fn flow(x: Numbers, k: u64) -> Numbers {{ {prelude} x.map(move |(client, n)| (client, {body})) }}"
     );
     let module = |name: &str, offset: u64| {
+        let [text, body] =
+            [&text, &body].map(|it| it.replace("Rate", if offset == 0 { "Rate" } else { "crate::Rate" }));
         format!(
-            "mod {name} {{ use super::{{Duration, Numbers}};\n{}\
+            "mod {name} {{ use super::{{Duration, Numbers}}; use crate::rates::Rate;\n{}\
              const CONFIG: Both = Both {{ k: 0, w: {offset} }}; const LEASE: Duration = Duration::from_secs({offset});\n\
              trait Scaled {{ fn scaled(self) -> u64; }} impl Scaled for u64 {{ fn scaled(self) -> u64 {{ self * {offset} }} }}\n\
              macro_rules! offset {{ () => {{ {offset}u64 }} }}\n\
@@ -171,6 +175,8 @@ fn rust_flow(random: &mut Random) -> Case {
 #[ignore = "slow: compiles the cases"]
 fn rust_flows_mean_what_rustc_says() {
     let head = "#[suki::process] pub struct Server; #[suki::external] pub struct Clients;
-        type Numbers = suki::Stream<(suki::ClientId, u64), Server>;";
+        type Numbers = suki::Stream<(suki::ClientId, u64), Server>;
+        pub struct Rate; impl Rate { pub fn of(n: u64) -> u64 { n / 2 } }
+        mod rates { #[suki::data] pub struct Rate; impl Rate { pub fn of(n: u64) -> u64 { n / 3 } } }";
     check(60, head, rust_flow);
 }

@@ -51,7 +51,7 @@ pub(crate) struct Naming {
     meanings: BTreeMap<(String, &'static str), &'static str>,
     /// The names of constants whose values are not known.
     opaque: BTreeSet<&'static str>,
-    identities: Identities,
+    pub(super) identities: Identities,
 }
 
 impl Naming {

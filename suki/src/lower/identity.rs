@@ -38,6 +38,37 @@ impl Identities {
     }
 }
 
+/// The closures whose text is changed after [`Identities`] has distinguished them.
+pub(super) struct Respellings {
+    /// The earlier texts, by the text that they have become.
+    origins: BTreeMap<String, Vec<String>>,
+    /// The highest number that [`Identities`] has assigned.
+    highest: usize,
+}
+
+impl Respellings {
+    pub(super) fn new(identities: &Identities) -> Self {
+        Self { origins: BTreeMap::new(), highest: identities.0.values().map(Vec::len).max().unwrap_or(1) }
+    }
+
+    /// Returns the `new` form of the closure `old`, with a text that no closure of another earlier text has.
+    pub(super) fn keep_distinct(&mut self, old: &Closure, new: Closure) -> Closure {
+        let plain = |closure: &Closure| closure.with_cost_ns(None).text().to_string();
+        let known = self.origins.entry(plain(&new.with_distinction(None))).or_default();
+        let origin = plain(&old.with_distinction(None));
+        let position = known.iter().position(|it| *it == origin).unwrap_or_else(|| {
+            known.push(origin);
+            known.len() - 1
+        });
+        if position == 0 {
+            return new;
+        }
+        // Each earlier text has its own range of numbers.
+        let own = (2..=self.highest).find(|number| old.with_distinction(Some(*number)) == *old).unwrap_or(1);
+        new.with_distinction(Some(position * self.highest + own))
+    }
+}
+
 /// Returns the source `text` of a closure with its captured values and types, and its identity.
 ///
 /// `qualified` has the paths of the names that mean something else in another module.

@@ -3,6 +3,7 @@
 use super::build::Part;
 use super::closure::{Naming, printed};
 use super::encoding;
+use super::identity::Respellings;
 use super::instances::{LIBRARY, is_generic};
 use super::namesakes;
 use super::places::Places;
@@ -14,7 +15,7 @@ use quote::ToTokens;
 use std::collections::BTreeSet;
 use std::fmt::Write;
 use suki_ir::membership::{CHANGE, INCARNATION, SELF_INCARNATION};
-use suki_ir::{OperatorId, Program};
+use suki_ir::{Closure, OperatorId, Program};
 
 /// Adds constants, types and facts.
 pub(super) fn add(
@@ -96,21 +97,22 @@ pub(super) fn add(
             stated.facts = operator.facts;
         }
     }
+    respell_types(program, parts, naming);
+}
+
+/// Gives the types in closures their final names, which depend on all types of the program.
+fn respell_types(program: &mut Program, parts: &[Part], naming: &Naming) {
+    let mut respellings = Respellings::new(&naming.identities);
     for (operator, part) in program.operators.iter_mut().zip(parts) {
         let renamed = naming.types.renamed(part.module);
-        if !renamed.is_empty() {
-            for closure in operator.op.closures_mut() {
-                let tokens = closure.text().parse().unwrap_or_default();
-                *closure = suki_ir::Closure::from_canonical(renamed_in(tokens, &renamed), closure.span());
-            }
-        }
         for closure in operator.op.closures_mut() {
-            let span = closure.span();
-            if let Some(signature) = naming.signatures.get(&(span.start, span.end))
-                && let Some(text) = namesakes::qualified(closure.text(), part.module, *signature, &naming.types.names)
-            {
-                *closure = suki_ir::Closure::from_canonical(text, span);
+            let (span, mut text) = (closure.span(), closure.text().to_string());
+            if !renamed.is_empty() {
+                text = renamed_in(text.parse().unwrap_or_default(), &renamed);
             }
+            let signature = naming.signatures.get(&(span.start, span.end));
+            let qualified = signature.and_then(|it| namesakes::qualified(&text, part.module, *it, &naming.types.names));
+            *closure = respellings.keep_distinct(closure, Closure::from_canonical(qualified.unwrap_or(text), span));
         }
     }
 }
