@@ -9,6 +9,7 @@ use crate::problem::Problem;
 use serde::Deserialize;
 use std::fs::File;
 use std::io::Read;
+use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use suki_codegen::{Manifest, Source, compiled_annex, compiled_manifest};
@@ -150,6 +151,8 @@ fn describe(command: &mut Command) -> Result<Described, Problem> {
         let words = String::from_utf8_lossy(&said.stderr).lines().map(str::to_string).collect();
         return Err(failed("does not say which program it is".into()).notes(words));
     }
+    // The program warns if it has replaced its plan file.
+    let _ = std::io::stderr().write_all(&said.stderr);
     serde_json::from_slice(&said.stdout).map_err(|_| unknown(&path))
 }
 

@@ -56,7 +56,9 @@ pub(super) fn call(flow: &Flow, verb: &str, flags: &[String]) -> Failure {
 
 /// Tells `suki-opt` which program this is.
 pub(super) fn describe(flow: &Flow, mut arguments: Vec<String>) -> Result<(), Failure> {
-    let (one, is_planned) = chosen_by(Kept::read, flow, &mut arguments)?;
+    // `suki-opt` checks a stale stamp itself, but a plan whose text a release has changed cannot even be described.
+    let read = |flow: &Flow| Kept::read(flow).or_else(|_| Kept::read_checked(flow));
+    let (one, is_planned) = chosen_by(read, flow, &mut arguments)?;
     let (program, default_plan) = (one.program().to_string(), is_planned && Kept::is_default(flow)?);
     let forms = one.forms().iter().fold(HASH_START, |hash, form| hash_text(hash, &form.to_string()));
     // The replicas of a service must run one executable, so another one counts as another runtime.

@@ -6,7 +6,7 @@ use crate::native::{Executable, Unbound};
 use std::path::Path;
 use suki_ir::compare::compare;
 use suki_ir::state::{Annex, CHECKER_VERSION, plan_file, split_plan_file};
-use suki_ir::{Op, Operator, Program};
+use suki_ir::{Closure, Op, Operator, Program};
 use suki_runtime::{is_same_closure, log, without_crate_prefixes};
 
 /// How many differences are told.
@@ -67,6 +67,21 @@ impl Kept {
             return Self::parse(&path, &text).map(|(_, kept)| Some(kept));
         }
         kept.fitting(flow, &path, &planned).map(Some)
+    }
+
+    /// Returns whether the plan file fits a job in the form in which it has `begun`, and relies on no name that `flow` has qualified.
+    pub fn can_resume(begun: &Flow, flow: &Flow) -> Result<bool, Failure> {
+        let read = Self::read(begun);
+        let Ok(Some(kept)) = read else { return Ok(read.is_ok()) };
+        let plan = respelled(&kept.plan, &begun.program, &flow.program);
+        let is_qualified = |(old, new): &(Closure, Closure)| {
+            old != new && without_crate_prefixes(old.text()) == without_crate_prefixes(new.text())
+        };
+        if !closure_pairs(&begun.program, &flow.program).iter().any(is_qualified) {
+            return Ok(true);
+        }
+        let checked = plan::recheck(&source::plan(flow), &Self::text(flow, &plan.to_string()))?;
+        Ok(checked.is_none_or(|checked| suki_ir::parse(Annex::split(&checked).0).0 == plan))
     }
 
     /// The plan of a program; none if it has none.
@@ -168,8 +183,7 @@ pub(super) fn differs_only_in_lowering(planned: &Program, now: &Program) -> bool
 ///
 /// A closure that now has several forms stays unchanged, so that the checker refuses the plan.
 fn respelled(plan: &Program, planned: &Program, now: &Program) -> Program {
-    let closures = |of: &Program| Vec::from_iter(of.operators.iter().flat_map(|it| it.op.closures()).cloned());
-    let pairs = Vec::from_iter(closures(planned).into_iter().zip(closures(now)));
+    let pairs = closure_pairs(planned, now);
     let mut plan = Program { items: now.items.clone(), ..plan.clone() };
     for closure in plan.operators.iter_mut().flat_map(|it| it.op.closures_mut()) {
         let forms = Vec::from_iter(pairs.iter().filter(|(old, _)| old == closure).map(|(_, new)| new));
@@ -181,6 +195,12 @@ fn respelled(plan: &Program, planned: &Program, now: &Program) -> Program {
         }
     }
     plan
+}
+
+/// Pairs the closures of two programs with the same operators.
+fn closure_pairs(old: &Program, new: &Program) -> Vec<(Closure, Closure)> {
+    let closures = |of: &Program| Vec::from_iter(of.operators.iter().flat_map(|it| it.op.closures()).cloned());
+    closures(old).into_iter().zip(closures(new)).collect()
 }
 
 fn unmarked(op: &Op) -> Op {

@@ -134,7 +134,7 @@ fn resume(
     let Some(data) = args.data.as_deref().filter(|_| ending.is_some()) else { return Ok(None) };
     let Some(begun) = begun::flow(flow, build, begun::plan_files(data)) else { return Ok(None) };
     let ignores_plan = args.which() == Some(Which::Source) || Kept::is_default(flow)?;
-    Ok((ignores_plan || Kept::read(&begun).is_ok()).then_some((begun, ignores_plan)))
+    Ok((ignores_plan || Kept::can_resume(&begun, flow)?).then_some((begun, ignores_plan)))
 }
 
 /// Returns the program to run, and whether it is planned. This process becomes `suki-opt` instead if a service can use that.
