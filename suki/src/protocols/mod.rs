@@ -2,6 +2,9 @@
 //!
 //! Each function builds the same operators as its `std::..` counterpart in the `.ir` language, so both have the same
 //! guarantees and plans.
+//!
+//! The optimizer takes the methods `seq`, `id` and `key` of a request for its fields with these names. An implementation by hand must
+//! return those fields. Otherwise planning fails, or a process of the plan stops with "wrong plan" when it gets the key of another one.
 
 // The types, constants and functions of each protocol are generated from `ir/std`; see "Library protocols" in CONTRIBUTING.md.
 // They are included rather than declared as modules, because stored plans depend on the module paths of types.
