@@ -91,18 +91,25 @@ pub fn own_meaning(program: &Program, streams: &[Stream], items: &Items, id: Ope
     closures.fold(start, |hash, closure| items.hash(closure.into_token_stream(), hash))
 }
 
-/// What the keys of a state are computed by, as far as the operator itself says so.
+/// Returns the closure that computes the keys of a state, or an empty text if no operator directly before the state has one.
+///
+/// The text begins with `exchanged ` if the elements change their process in between. Releases up to 0.1.5 stored no text then.
 pub fn key_text(program: &Program, streams: &[Stream], id: OperatorId) -> String {
     let operator = program.operator(id);
     let is_keyed = matches!(streams[id.index()].shape, Shape::Keyed | Shape::RunningKeyed);
     match &operator.op {
         Op::Quorum { key, members, .. } => format!("{}, {members} votes", key.with_distinction(None)),
         op if is_keyed || matches!(op, Op::Join { .. }) => {
-            let mut before = program.operator(operator.inputs[0]);
-            while matches!(before.op, Op::ArrivalOrder | Op::Unordered) {
+            let (mut before, mut prefix) = (program.operator(operator.inputs[0]), "");
+            while matches!(before.op, Op::ArrivalOrder | Op::Unordered) || before.op.kind() == Kind::Move {
+                prefix = if before.op.kind() == Kind::Move { "exchanged " } else { prefix };
                 before = program.operator(before.inputs[0]);
             }
-            if let Op::KeyBy(key) = &before.op { key.with_distinction(None).to_string() } else { String::new() }
+            if let Op::KeyBy(key) = &before.op {
+                format!("{prefix}{}", key.with_distinction(None))
+            } else {
+                String::new()
+            }
         }
         _ => String::new(),
     }
@@ -127,6 +134,13 @@ mod tests {
             let is_hidden = describe(".filter(|_| true)").0 == hash;
             assert_eq!([is_suspected, is_hidden], [maps >= STEPS; 2], "{maps} maps");
         }
+    }
+
+    #[test]
+    fn a_key_is_found_before_an_exchange() {
+        let text = "process p; helper h of p[2]; let x = p.interval(1s).key_by(|_| 0).exchange(h, |x| x.0).count();";
+        let program = crate::parse(text).0;
+        assert_eq!(key_text(&program, &crate::infer(&program).0, OperatorId(3)), "exchanged |_| 0");
     }
 
     /// The same source may get the attribute in a later version, whose state must still be recognized.

@@ -378,7 +378,7 @@ impl Loading {
         } else if has_parts && old.key != taken.stream.key && !(self.part.is_some() && old.key.is_empty()) {
             "its fields are now divided in another way: run `suki-opt upgrade`".into()
         } else if entries > 0 && !has_parts && !has_same_key(&old, &taken.stream) {
-            format!("its key was `{}` and is now `{}`", old.key, taken.stream.key)
+            format!("its key was `{}` and is now `{}`", key_closure(&old.key), key_closure(&taken.stream.key))
         } else if !is_known {
             "it cannot be partitioned: its location's partitions receive elements by a different key than its own"
                 .into()
@@ -412,9 +412,19 @@ pub fn is_same(one: &SectionHeader, other: &SectionHeader) -> bool {
         && one.is_stream() == other.is_stream()
 }
 
-/// Returns whether a state keeps its key. An exchange after the `key_by` hides its text, but the semantic hash still covers it.
+/// Returns the closure in the `key` of a header, without the mark for an exchange behind it.
+fn key_closure(key: &str) -> &str {
+    key.strip_prefix("exchanged ").unwrap_or(key)
+}
+
+/// Returns whether a state keeps its key.
+///
+/// Releases up to 0.1.5 stored no text for a key before an exchange, but the semantic hash still covers it.
 fn has_same_key(old: &SectionHeader, new: &SectionHeader) -> bool {
-    is_same_closure(&old.key, &new.key) || old.meaning == new.meaning && (old.key.is_empty() || new.key.is_empty())
+    let is_hidden = |key: &str| key.is_empty() || key_closure(key) != key;
+    is_same_closure(key_closure(&old.key), key_closure(&new.key))
+        || old.key.is_empty() && is_hidden(&new.key)
+        || old.meaning == new.meaning && (is_hidden(&old.key) || is_hidden(&new.key))
 }
 
 fn is_of(title: &SectionHeader, stream: &SectionHeader) -> bool {

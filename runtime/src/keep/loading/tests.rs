@@ -336,6 +336,9 @@ fn a_key_that_the_plan_hides_has_not_changed() {
     static CHANGED: Stream = Stream { key: "|x| x.1", meaning: 2, ..HIDDEN };
     assert_eq!(merged_counts(&HIDDEN, &KEYED).err(), None);
     assert!(merged_counts(&HIDDEN, &CHANGED).is_err_and(|why| why.contains("its key was")));
+    static EXCHANGED: Stream = Stream { key: "exchanged |x| x.1", meaning: 3, ..HIDDEN };
+    assert_eq!([merged_counts(&HIDDEN, &EXCHANGED).err(), merged_counts(&EXCHANGED, &CHANGED).err()], [None, None]);
+    assert!(merged_counts(&EXCHANGED, &KEYED).is_err_and(|why| why.contains("its key was `|x| x.1`")));
 }
 
 #[test]
