@@ -87,7 +87,7 @@ impl<'a> Bench<'a> {
     pub fn new(args: &Args, purpose: Purpose, ui: &'a Ui) -> Result<Self, Problem> {
         suki_benches::require_linux().map_err(Problem::could_not_run)?;
         let asked = StopSignal::listen()?;
-        let rust = Compiled::ask(&args.file, true)?;
+        let rust = Compiled::ask(&args.file, true, ui)?;
         kept::check(args)?;
         let mut args = args.clone();
         if args.profile.is_none() && args.rates.is_none() {

@@ -47,7 +47,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
 /// Returns the identities of a program or a generated workspace.
 fn read_identities(path: &Path, ui: &Ui) -> Result<Vec<Identity>, Problem> {
     let of = |manifest: &Manifest| [manifest.identities(), vec![metrics_identity(&manifest.program)]].concat();
-    if let Some(compiled) = Compiled::ask(path, false)? {
+    if let Some(compiled) = Compiled::ask(path, false, ui)? {
         return Ok(of(&compiled.manifest));
     }
     if !path.is_dir() {

@@ -6,16 +6,16 @@ use super::recheck::{self, Unproved};
 use super::run::{local, serve};
 use super::scratch::Scratch;
 use crate::problem::Problem;
+use crate::ui::Ui;
 use serde::Deserialize;
 use std::fs::File;
 use std::io::Read;
-use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use suki_codegen::{Manifest, Source, compiled_annex, compiled_manifest};
 use suki_ir::state::{CHECKER_VERSION, plan_file};
 use suki_ir::{Diagnostic, Program};
-use suki_supervisor::RunDirectory;
+use suki_supervisor::{RESUMED_VARIABLE, RunDirectory};
 
 /// How files begin that Linux can run.
 const EXECUTABLE: &[u8] = b"\x7fELF";
@@ -50,6 +50,9 @@ pub struct Described {
     /// The version of the checker that accepted its plan; 0 if the plan has no valid stamp.
     #[serde(default)]
     checker: u32,
+    /// Its standard error, on which it warns if it has replaced its plan file.
+    #[serde(skip)]
+    warnings: String,
 }
 
 /// A program in Rust.
@@ -65,6 +68,8 @@ pub struct Compiled {
     pub manifest: Manifest,
     /// Its plan file, with the annex.
     pub plan: String,
+    /// The data directory on which it will run.
+    data: Option<PathBuf>,
 }
 
 impl Compiled {
@@ -78,13 +83,19 @@ impl Compiled {
     }
 
     /// Asks the program at `path` what it is, as planned or `as_written`; none if that is a text.
-    pub fn ask(path: &Path, as_written: bool) -> Result<Option<Self>, Problem> {
+    pub fn ask(path: &Path, as_written: bool, ui: &Ui) -> Result<Option<Self>, Problem> {
+        Self::ask_for(path, as_written, None, ui)
+    }
+
+    /// Asks like [`Compiled::ask`]. A job that an earlier release has begun in `data` has the form that it had then.
+    pub fn ask_for(path: &Path, as_written: bool, data: Option<&Path>, ui: &Ui) -> Result<Option<Self>, Problem> {
         if !Self::is_at(path) {
             return Ok(None);
         }
         let path = std::path::absolute(path).unwrap_or_else(|_| path.into());
-        let described = describe(Command::new(&path).arg("describe").args(as_written.then_some("--as-written")))?;
-        Self::of(path, described).map(Some)
+        let described = describe(Command::new(&path).arg("describe").args(as_written.then_some("--as-written")), data)?;
+        described.warnings.lines().for_each(|line| ui.say(line));
+        Self::of(path, described, data).map(Some)
     }
 
     /// Returns the same executable with another `plan`, which the checker has accepted for its program `written`.
@@ -95,7 +106,7 @@ impl Compiled {
         std::fs::write(&file, text).map_err(|error| Problem::cannot_write(&file, &error))?;
         let mut command = Command::new(&self.path);
         command.arg("describe").args((plan == written).then_some("--as-written")).env("SUKI_PLAN", file);
-        Self::of(self.path.clone(), describe(&mut command)?)
+        Self::of(self.path.clone(), describe(&mut command, self.data.as_deref())?, self.data.as_deref())
     }
 
     /// Returns the number of threads that its gateway needs on this machine, if that is more than one.
@@ -103,7 +114,7 @@ impl Compiled {
         local::gateway_threads(&self.program, is_durable).filter(|_| self.described.scales_gateway)
     }
 
-    fn of(path: PathBuf, described: Described) -> Result<Self, Problem> {
+    fn of(path: PathBuf, described: Described, data: Option<&Path>) -> Result<Self, Problem> {
         let name = format!("{}.ir", described.name);
         // It has checked itself, and tells its warnings with their lines in Rust.
         let (program, found) = suki_ir::parse(&described.program);
@@ -119,7 +130,7 @@ impl Compiled {
         // No file has the lines of this text.
         manifest.channels.iter_mut().for_each(|channel| channel.place = "in the plan".into());
         let plan = compiled_annex(&program, source).appended_to(&described.plan);
-        Ok(Compiled { path, described, program, manifest, plan })
+        Ok(Compiled { path, described, program, manifest, plan, data: data.map(Into::into) })
     }
 
     /// Installs it under the name of each executable that generated code would have.
@@ -143,7 +154,8 @@ fn check_again(described: &Described) -> Result<(), Problem> {
     })
 }
 
-fn describe(command: &mut Command) -> Result<Described, Problem> {
+fn describe(command: &mut Command, data: Option<&Path>) -> Result<Described, Problem> {
+    command.envs(data.map(|data| (RESUMED_VARIABLE, data)));
     let path = PathBuf::from(command.stdin(Stdio::null()).get_program());
     let failed = |why| Problem::could_not_run(format!("{} {why}", path.display()));
     let said = command.output().map_err(|error| failed(format!("does not start: {}", reason(&error))))?;
@@ -151,9 +163,8 @@ fn describe(command: &mut Command) -> Result<Described, Problem> {
         let words = String::from_utf8_lossy(&said.stderr).lines().map(str::to_string).collect();
         return Err(failed("does not say which program it is".into()).notes(words));
     }
-    // The program warns if it has replaced its plan file.
-    let _ = std::io::stderr().write_all(&said.stderr);
-    serde_json::from_slice(&said.stdout).map_err(|_| unknown(&path))
+    let described = serde_json::from_slice(&said.stdout).map_err(|_| unknown(&path))?;
+    Ok(Described { warnings: String::from_utf8_lossy(&said.stderr).into(), ..described })
 }
 
 fn unknown(path: &Path) -> Problem {

@@ -235,7 +235,7 @@ enum Domain {
 
 /// Deploys once, or repeatedly with --autoscale.
 pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
-    let (asked, compiled) = (StopSignal::listen()?, Compiled::ask(&args.file, true)?);
+    let (asked, compiled) = (StopSignal::listen()?, Compiled::ask(&args.file, true, ui)?);
     let stem = read::stem(&args.file);
     let program = compiled.as_ref().map_or(stem.split('.').next().unwrap_or_default(), |it| &it.manifest.program);
     let (args, unrecalled) = match args.recall(program, ui) {
@@ -272,7 +272,8 @@ fn deploy(args: &Args, asked: &StopSignal, ui: &Ui) -> Result<(), Problem> {
     let base = args.kustomize.as_deref().map(|dir| args.base_loader(dir).map(|loader| (dir, loader))).transpose()?;
     let target = if args.dry_run || base.is_some() { None } else { Some(args.target()?) };
     let kubectl = target.as_ref().map(|(kubectl, _)| kubectl);
-    let compiled = if args.pinned.is_some() { None } else { Compiled::ask(&args.file, args.plan == Which::Source)? };
+    let compiled =
+        if args.pinned.is_some() { None } else { Compiled::ask(&args.file, args.plan == Which::Source, ui)? };
     let prepared = match compiled {
         Some(compiled) => args.compiled(compiled, kubectl, ui)?,
         None => args.generated(kubectl, asked, ui)?,

@@ -181,7 +181,7 @@ fn init(
     wanted: Option<u32>,
     ui: &Ui,
 ) -> Result<(), Problem> {
-    let manifest = match Compiled::ask(program, false)? {
+    let manifest = match Compiled::ask(program, false, ui)? {
         Some(compiled) => compiled.manifest,
         None => workspace::manifest(program)
             .map_err(|problem| problem.help("pass a workspace written by `suki-opt FILE --emit rust=FOLDER`"))?,

@@ -119,7 +119,9 @@ impl Choice<'_> {
 
     /// Chooses the plan for the Rust program at `path`. Returns `None` if `path` is not an executable.
     pub fn of_executable(&self, path: &Path, ui: &Ui) -> Result<Option<(Compiled, Record)>, Problem> {
-        let Some(own) = Compiled::ask(path, self.which == Some(Which::Source))? else { return Ok(None) };
+        let Some(own) = Compiled::ask_for(path, self.which == Some(Which::Source), self.data, ui)? else {
+            return Ok(None);
+        };
         let (written, _) = recheck::programs(&own.described.name, &own.described.plan)?;
         let edit = self.check_edit(&written, None)?;
         let is_default = own.described.default_plan;

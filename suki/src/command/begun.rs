@@ -3,6 +3,7 @@
 //! A release may change the text of an unchanged program: it adds imports, or corrects a flow of the library. Any other text is another
 //! version, to which a partly computed epoch or the result of a `whole` cannot be migrated.
 
+use super::Failure;
 use super::kept::{Kept, differs_only_in_lowering};
 use crate::{Flow, Problems};
 use std::path::{Path, PathBuf};
@@ -13,7 +14,7 @@ use suki_supervisor::Ending;
 pub(super) type Build<'a> = &'a dyn Fn() -> Result<Flow, Problems>;
 
 /// Lists the plan files of the executables that have written the data directory.
-pub(super) fn plan_files(data: &Path) -> impl Iterator<Item = PathBuf> {
+fn plan_files(data: &Path) -> impl Iterator<Item = PathBuf> {
     let entries = std::fs::read_dir(data.join(suki_runtime::PROGRAMS)).into_iter().flatten().flatten();
     entries.map(|entry| entry.path()).filter(|path| path.extension().is_some_and(|extension| extension == "plan"))
 }
@@ -23,6 +24,20 @@ pub(super) fn has_other_executable(data: &Path) -> bool {
     let stored = Vec::from_iter(plan_files(data));
     let is_among = |own: u64| stored.iter().any(|path| path.to_string_lossy().ends_with(&format!("-{own:016x}.plan")));
     !stored.is_empty() && !suki_runtime::executable_fingerprint().is_none_or(is_among)
+}
+
+/// Returns the form in which an earlier release has begun the job in `data`, and whether it ignores its plan file.
+///
+/// A plan file for the current form asks for a migration instead.
+pub(super) fn resume(
+    current: &Flow,
+    build: Build<'_>,
+    data: &Path,
+    as_written: bool,
+) -> Result<Option<(Flow, bool)>, Failure> {
+    let Some(begun) = flow(current, build, plan_files(data)) else { return Ok(None) };
+    let ignores_plan = as_written || Kept::is_default(current)?;
+    Ok((ignores_plan || Kept::can_resume(&begun, current)?).then_some((begun, ignores_plan)))
 }
 
 /// Returns `flow` with the text of the program in `plan_files`, if an update of this crate is its only change.

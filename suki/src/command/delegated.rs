@@ -1,6 +1,7 @@
 //! Commands that `suki-opt` carries out with this very program, which is all of its processes: `deploy`, `status` and `undeploy` on a
 //! cluster, `upgrade`, `backup` and the other commands for stored state, `run` as a service, and `bench` in the mode of a service.
 
+use super::begun::{self, Build};
 use super::kept::Kept;
 use super::{Failure, chosen_by, help, plan, refuse_build_flag};
 use crate::Flow;
@@ -54,8 +55,15 @@ pub(super) fn call(flow: &Flow, verb: &str, flags: &[String]) -> Failure {
     plan::missing(&optimizer, &error)
 }
 
-/// Tells `suki-opt` which program this is.
-pub(super) fn describe(flow: &Flow, mut arguments: Vec<String>) -> Result<(), Failure> {
+/// Tells `suki-opt` which program this is. A job that `suki-opt` resumes has the form in which it has begun.
+pub(super) fn describe(flow: &Flow, build: Build<'_>, mut arguments: Vec<String>) -> Result<(), Failure> {
+    let resume =
+        |data: OsString| begun::resume(flow, build, data.as_ref(), arguments.iter().any(|it| it == "--as-written"));
+    let resumed = std::env::var_os(suki_supervisor::RESUMED_VARIABLE).map_or(Ok(None), resume)?;
+    let flow = resumed.as_ref().map_or(flow, |(begun, _)| begun);
+    if matches!(resumed, Some((_, true))) {
+        arguments.push("--as-written".into());
+    }
     // `suki-opt` checks a stale stamp itself, but a plan whose text a release has changed cannot even be described.
     let read = |flow: &Flow| Kept::read(flow).or_else(|_| Kept::read_checked(flow));
     let (one, is_planned) = chosen_by(read, flow, &mut arguments)?;

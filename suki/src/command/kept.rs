@@ -74,10 +74,7 @@ impl Kept {
         let read = Self::read(begun);
         let Ok(Some(kept)) = read else { return Ok(read.is_ok()) };
         let plan = respelled(&kept.plan, &begun.program, &flow.program);
-        let is_qualified = |(old, new): &(Closure, Closure)| {
-            old != new && without_crate_prefixes(old.text()) == without_crate_prefixes(new.text())
-        };
-        if !closure_pairs(&begun.program, &flow.program).iter().any(is_qualified) {
+        if !closure_pairs(&begun.program, &flow.program).iter().any(|(old, new)| is_qualified(old, new)) {
             return Ok(true);
         }
         let checked = plan::recheck(&source::plan(flow), &Self::text(flow, &plan.to_string()))?;
@@ -189,12 +186,18 @@ fn respelled(plan: &Program, planned: &Program, now: &Program) -> Program {
         let forms = Vec::from_iter(pairs.iter().filter(|(old, _)| old == closure).map(|(_, new)| new));
         if let [new, others @ ..] = &forms[..]
             && others.iter().all(|other| other == new)
-            && without_crate_prefixes(new.text()) == without_crate_prefixes(closure.text())
+            && is_qualified(closure, new)
         {
             *closure = (*new).clone();
         }
     }
     plan
+}
+
+/// Returns whether `new` is `old` with qualified names, or with the attribute that distinguishes it from such a closure.
+fn is_qualified(old: &Closure, new: &Closure) -> bool {
+    let plain = |closure: &Closure| without_crate_prefixes(closure.with_distinction(None).text());
+    old != new && plain(old) == plain(new)
 }
 
 /// Pairs the closures of two programs with the same operators.
@@ -264,6 +267,8 @@ mod tests {
             let (planned, now) = (program(&[old]), program(&[new]));
             assert!(differs_only_in_lowering(&planned, &now), "{now}");
             assert_eq!(respelled(&program(&["|x| x", old]), &planned, &now), program(&["|x| x", new]));
+            let marked = program(&[&format!("#[distinct(2)] {new}")]);
+            assert_eq!(respelled(&planned, &planned, &marked), marked);
             let twice = program(&[old, old]);
             assert_eq!(respelled(&twice, &twice, &program(&[old, new])), twice);
         }

@@ -128,7 +128,7 @@ fn start(build: begun::Build<'_>) -> ExitCode {
             Err(delegated::call(&flow, &verb, &arguments))
         }
         "backup" | "restore" | "state" | "certificates" => Err(delegated::call(&flow, &verb, &arguments)),
-        "describe" => delegated::describe(&flow, arguments),
+        "describe" => delegated::describe(&flow, build, arguments),
         "" | "help" | "--help" | "-h" => {
             log::product(help::COMMANDS);
             Ok(())

@@ -81,7 +81,8 @@ pub(super) fn run(flow: &Flow, build: Build<'_>, arguments: Vec<String>) -> Resu
     if ending.is_some() && args.data.as_deref().is_some_and(begun::has_other_executable) {
         log::plain(OTHER_EXECUTABLE);
     }
-    let resumed = resume(flow, build, &args, ending)?;
+    let resume = |data| begun::resume(flow, build, data, args.which() == Some(Which::Source));
+    let resumed = args.data.as_deref().map_or(Ok(None), resume)?;
     let (flow, (one, is_planned)) = match &resumed {
         Some((begun, true)) => (begun, (as_written(begun)?, false)),
         Some((begun, false)) => (begun, choose(begun, &args, ending)?),
@@ -120,21 +121,6 @@ pub(super) fn run(flow: &Flow, build: Build<'_>, arguments: Vec<String>) -> Resu
         }
         Outcome::Driven { driven, .. } => measure::conclude(flow, is_planned, &driven),
     })
-}
-
-/// Returns the form in which an earlier release has begun the job, and whether it ignores its plan file.
-///
-/// A plan file for the current form asks for a migration instead.
-fn resume(
-    flow: &Flow,
-    build: Build<'_>,
-    args: &RunArgs,
-    ending: Option<Ending>,
-) -> Result<Option<(Flow, bool)>, Failure> {
-    let Some(data) = args.data.as_deref().filter(|_| ending.is_some()) else { return Ok(None) };
-    let Some(begun) = begun::flow(flow, build, begun::plan_files(data)) else { return Ok(None) };
-    let ignores_plan = args.which() == Some(Which::Source) || Kept::is_default(flow)?;
-    Ok((ignores_plan || Kept::can_resume(&begun, flow)?).then_some((begun, ignores_plan)))
 }
 
 /// Returns the program to run, and whether it is planned. This process becomes `suki-opt` instead if a service can use that.
