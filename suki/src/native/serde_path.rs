@@ -128,7 +128,7 @@ impl Struct {
         let mut generic = Vec::from_iter(self.item.fields.iter().take(at + 1).map(instantiate));
         // A definition has rustc's names for the types of the other fields.
         generic.pop()?.or_else(|| {
-            let definition = Definition::at(&self.path)?;
+            let definition = Definition::at(self.path)?;
             syn::parse_str((definition.fields)().get(generic.iter().filter(|it| it.is_none()).count())?).ok()
         })
     }
