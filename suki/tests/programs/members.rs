@@ -13,6 +13,7 @@ struct Fixed;
 #[suki::external]
 struct Clients;
 
+/// `Change` is qualified, because the example `shop` in this executable has a data type of that name.
 const STORE: &str = r#"
     process front;
     #[rejoin] #[slots(7)] #[durable(lazy)] cluster nodes[3];
@@ -27,7 +28,7 @@ const STORE: &str = r#"
     #[synced] let votes = sums.send(front);
     clients.output("out", votes.map(|(_, sum)| sum));
     let _ready = nodes.members(nodes).filter_map(|change| match change {
-        Change::Wanted { version, .. } => Some(version),
+        crate::Change::Wanted { version, .. } => Some(version),
         _ => None,
     }).ready();"#;
 
