@@ -50,8 +50,13 @@ fn split_scan(source: &Program, plan: &Program, seed: u64) -> Option<String> {
     ))
 }
 
+/// Returns a closure without the attributes that only the optimizer reads.
 fn code(closure: &Closure) -> String {
-    closure.with_cost_ns(None).text().trim_start_matches("#[commutative] ").to_string()
+    let mut text = closure.text();
+    while let Some((_, rest)) = text.strip_prefix("#[").and_then(|rest| rest.split_once("] ")) {
+        text = rest;
+    }
+    text.to_string()
 }
 
 /// Returns a block that builds the graph of a program.
