@@ -8,7 +8,7 @@ use super::{Entries, EntryKey, Known, Memo, tables};
 use crate::Key;
 use std::rc::Rc;
 use suki_ir::{Closure, Ty};
-use suki_subset::{Passed, Reader, Sharing, Type, Unknown, Value};
+use suki_subset::{Accesses, Passed, Reader, Sharing, Type, Unknown, Value};
 
 /// The initializer, the step and the element type of a `scan`.
 type Scan = (Closure, Closure, Ty);
@@ -56,6 +56,17 @@ pub(super) fn compiles(reader: &Reader<'_>, value: &Value) -> bool {
     fits && value.parts().into_iter().all(|part| compiles(reader, part))
 }
 
+/// Returns whether the untyped reader has overlooked an access, so that `entry` lacks a table or has a wrong position in one.
+///
+/// That reader must not change, and it loses track of an alias with a raw or capitalized name.
+fn misses_access(reader: &Reader<'_>, accesses: &Accesses<'_>, entry: &EntryKey) -> bool {
+    let plain = |path: &[String]| Vec::from_iter(path.iter().map(|field| field.trim_start_matches("r#").to_string()));
+    let tables = Vec::from_iter(entry.tables.iter().map(|(table, position)| (plain(table), plain(position))));
+    let key = apply(reader, &entry.key, &Value::Element);
+    accesses.iter().any(|(accessed, ..)| tables.iter().all(|(table, _)| table.join(".") != accessed))
+        || accesses.are_partitioned_at(&key, &tables).is_err() && accesses.partitioning(&key).is_some()
+}
+
 impl Memo {
     /// Returns whether equal values of a type have equal encodings.
     pub(crate) fn is_key(&self, ty: &Ty) -> bool {
@@ -89,19 +100,23 @@ impl Memo {
 
     /// Returns the candidate keys of a scan whose state consists of tables, for elements of type `element`.
     ///
-    /// These are the keys of [`Memo::entries`] and, if none of them is confirmed, those that types reveal.
+    /// These are the keys of [`Memo::entries`] that cover all accesses and, if none of them is confirmed, those that types reveal.
     pub fn table_keys(&self, init: &Closure, step: &Closure, element: &Ty) -> Rc<Entries> {
         self.confirmed.tables.get(&(init.clone(), step.clone(), element.clone()), || {
             let is_confirmed = |key: &Key| self.can_route(key, element) && self.separates(key, init, step, element);
-            let read = self.entries(init, step);
-            if read.keys.iter().any(|entry| is_confirmed(&entry.key))
-                || !self.subset().scan_has_table(init.text(), step.text())
+            let (mut keys, reader) = (self.entries(init, step).keys.clone(), self.subset().over(element));
+            if !keys.is_empty()
+                && let Ok(accesses) = reader.accesses(init.text(), step.text())
             {
-                return read;
+                keys.retain(|entry| !misses_access(&reader, &accesses, entry));
             }
-            let found = tables::keys((self.subset(), &self.functions), (init, step), element).unwrap_or_default();
-            let found = found.into_iter().filter(|entry| is_confirmed(&entry.key));
-            Rc::new(Entries { keys: read.keys.iter().cloned().chain(found).collect() })
+            if !keys.iter().any(|entry| is_confirmed(&entry.key))
+                && self.subset().scan_has_table(init.text(), step.text())
+            {
+                let found = tables::keys((self.subset(), &self.functions), (init, step), element).unwrap_or_default();
+                keys.extend(found.into_iter().filter(|entry| is_confirmed(&entry.key)));
+            }
+            Rc::new(Entries { keys })
         })
     }
 
