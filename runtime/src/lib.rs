@@ -78,7 +78,7 @@ pub use suki_runtime_base::faults;
 pub use suki_runtime_base::inlined_codec;
 #[doc(hidden)]
 pub use suki_runtime_base::stored::{
-    closure_text::{is_same_closure, without_crate_prefixes},
+    closure_text::{UNCONFIRMED, is_same_closure, without_unconfirmed},
     log_file::PROGRAMS,
     writer::executable_fingerprint,
 };

@@ -7,7 +7,7 @@ use std::path::Path;
 use suki_ir::compare::compare;
 use suki_ir::state::{Annex, CHECKER_VERSION, plan_file, split_plan_file};
 use suki_ir::{Closure, Op, Operator, Program};
-use suki_runtime::{is_same_closure, log, without_crate_prefixes};
+use suki_runtime::{is_same_closure, log, without_unconfirmed};
 
 /// How many differences are told.
 const DIFFERENCES_MAX: usize = 8;
@@ -73,10 +73,10 @@ impl Kept {
     pub fn can_resume(begun: &Flow, flow: &Flow) -> Result<bool, Failure> {
         let read = Self::read(begun);
         let Ok(Some(kept)) = read else { return Ok(read.is_ok()) };
-        let plan = respelled(&kept.plan, &begun.program, &flow.program);
         if !closure_pairs(&begun.program, &flow.program).iter().any(|(old, new)| is_qualified(old, new)) {
             return Ok(true);
         }
+        let plan = respelled(&kept.plan, &begun.program, &flow.program);
         let checked = plan::recheck(&source::plan(flow), &Self::text(flow, &plan.to_string()))?;
         Ok(checked.is_none_or(|checked| suki_ir::parse(Annex::split(&checked).0).0 == plan))
     }
@@ -196,7 +196,7 @@ fn respelled(plan: &Program, planned: &Program, now: &Program) -> Program {
 
 /// Returns whether `new` is `old` with qualified names, or with the attribute that distinguishes it from such a closure.
 fn is_qualified(old: &Closure, new: &Closure) -> bool {
-    let plain = |closure: &Closure| without_crate_prefixes(closure.with_distinction(None).text());
+    let plain = |closure: &Closure| without_unconfirmed(closure.with_distinction(None).text());
     old != new && plain(old) == plain(new)
 }
 
@@ -253,6 +253,7 @@ mod tests {
         assert!(check("use crate::f; const A: u8 = 1; const B: u8 = 2;", "#[distinct(2)] |_| f(A)"));
         assert!(!check("use crate::g; const A: u8 = 2;", "|_| f(A)"));
         assert!(!check("use crate::g; const A: u8 = 1;", "|_| g(A)"));
+        assert!(!check("use crate::g; const A: u8 = 1;", "|_| f(crate::A)"));
         assert!(differs_only_in_lowering(&program("", "|_| vec![0..k]"), &program("", "|_| vec![0..3]")));
     }
 
@@ -263,7 +264,7 @@ mod tests {
             suki_ir::parse(&format!("process p; let x = p.interval(1s){stages};")).0
         };
         for old in ["|x| Key::of(x)", "|x| (Key { x }, x < Key::MAX)", "|x: Vec<Key>| <Key as T>::f::<&Key>(x)"] {
-            let new = &old.replace("Key", "crate::Key");
+            let new = &old.replace("Key", "__unconfirmed::Key");
             let (planned, now) = (program(&[old]), program(&[new]));
             assert!(differs_only_in_lowering(&planned, &now), "{now}");
             assert_eq!(respelled(&program(&["|x| x", old]), &planned, &now), program(&["|x| x", new]));

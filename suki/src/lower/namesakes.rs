@@ -6,9 +6,9 @@
 use super::closure::printed;
 use crate::text::Definition;
 use proc_macro2::{Group, TokenStream, TokenTree};
-use quote::quote;
 use std::collections::{BTreeMap, BTreeSet};
 use suki_ir::reach::reached;
+use suki_runtime::UNCONFIRMED;
 
 /// Qualifies the doubtful names in the `text` of a closure in `module`. Returns `None` if there are none.
 ///
@@ -42,7 +42,7 @@ fn paths(ty: &str) -> impl Iterator<Item = &str> {
     ty.split(|letter: char| !letter.is_alphanumeric() && !"_:".contains(letter)).filter(|it| it.contains("::"))
 }
 
-/// Puts `crate::` before each of the `names` that begins a path.
+/// Puts [`UNCONFIRMED`] before each of the `names` that begins a path.
 fn with_prefix(tokens: TokenStream, names: &BTreeSet<&str>) -> TokenStream {
     let mut made: Vec<TokenTree> = Vec::new();
     for tree in tokens {
@@ -50,7 +50,7 @@ fn with_prefix(tokens: TokenStream, names: &BTreeSet<&str>) -> TokenStream {
         let continues = made.last_chunk::<2>().is_some_and(|pair| pair.iter().all(is_colon));
         match tree {
             TokenTree::Ident(name) if !continues && names.contains(&*name.to_string()) => {
-                made.extend(quote!(crate::#name))
+                made.extend(UNCONFIRMED.parse::<TokenStream>().into_iter().flatten().chain([name.into()]));
             }
             TokenTree::Group(group) => {
                 made.push(Group::new(group.delimiter(), with_prefix(group.stream(), names)).into())
@@ -81,7 +81,7 @@ mod tests {
     fn a_name_is_qualified_unless_rustc_confirms_its_definition() {
         let names = [(type_name::<other::Window>().into(), "Window".into())].into();
         let text = |module, state| qualified("|| (Window::new(), a::Window)", module, ["()", state], &names);
-        let (owner, unknown) = (concat!(module_path!(), "::other"), "|| (crate::Window::new(), a::Window)");
+        let (owner, unknown) = (concat!(module_path!(), "::other"), "|| (__unconfirmed::Window::new(), a::Window)");
         assert_eq!([text("app", type_name::<other::Outer>()), text(owner, "u64")], [None, None]);
         // An alias, a namesake, and a type that hides the module's own.
         for (module, state) in [("app", "app::Sliding"), ("app", type_name::<Window>()), (owner, "flow::Window")] {

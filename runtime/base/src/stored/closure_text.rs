@@ -1,10 +1,13 @@
 //! The comparison of a stored closure with the current one.
 
+/// The prefix that marks the name of a type in a Rust program if it may refer to another definition than the program's.
+pub const UNCONFIRMED: &str = "__unconfirmed::";
+
 /// Returns whether `saved` and `current` are the text of the same closure.
 ///
 /// Rust programs of releases up to 0.1.4 saved a placeholder for some captured values, and it matches any value.
 pub fn is_same_closure(saved: &str, current: &str) -> bool {
-    let (saved, current) = (&*without_crate_prefixes(saved), &*without_crate_prefixes(current));
+    let (saved, current) = (&*without_unconfirmed(saved), &*without_unconfirmed(current));
     let mut pieces = between_placeholders(saved).into_iter();
     let (first, last) = (pieces.next().unwrap_or_default(), pieces.next_back());
     let Some(last) = last else { return saved == current };
@@ -14,17 +17,9 @@ pub fn is_same_closure(saved: &str, current: &str) -> bool {
     saved == current || inner.and_then(|inner| pieces.try_fold(inner, after)).is_some_and(is_value)
 }
 
-/// Removes `crate::` before the names of types. Releases up to 0.1.5 did not add it to the names that may refer to another definition.
-pub fn without_crate_prefixes(text: &str) -> String {
-    let mut pieces = text.split("crate::");
-    let mut plain = pieces.next().unwrap_or_default().to_string();
-    for piece in pieces {
-        if !piece.starts_with(char::is_uppercase) || plain.ends_with(|it: char| it.is_alphanumeric() || it == '_') {
-            plain.push_str("crate::");
-        }
-        plain.push_str(piece);
-    }
-    plain
+/// Removes the prefix [`UNCONFIRMED`], which releases up to 0.1.5 did not add. A path that the author has written stays.
+pub fn without_unconfirmed(text: &str) -> String {
+    text.replace(UNCONFIRMED, "")
 }
 
 /// Splits a closure at its placeholders: the names of floats that are not finite, and variables that occur only as the end of a range.
@@ -72,9 +67,8 @@ mod tests {
             ("|x| x.min(inf) as u8", "|x| x.min(f64::INFINITY) as u8", true),
             ("|_| vec![0.. n]", "|_| vec![0.. 12]", true),
             ("|_| vec![0..n]", "|_| vec![0.. 12]", true),
-            ("|x| Key::of(x, crate::f)", "|x| crate::Key::of(x, crate::f)", true),
-            ("|x| key(x)", "|x| crate::key(x)", false),
-            ("|x| my_Key::of(x)", "|x| my_crate::Key::of(x)", false),
+            ("|x| Key::of(x, crate::f)", "|x| __unconfirmed::Key::of(x, crate::f)", true),
+            ("|x| Key::of(x)", "|x| crate::Key::of(x)", false),
             ("|x| x.inf", "|x| x.sup", false),
             ("|(n, x)| x[..n].to_vec()", "|(n, x)| x[..3].to_vec()", false),
             ("|x| x[..N].to_vec()", "|x| x[..3].to_vec()", false),
