@@ -115,24 +115,26 @@ impl Counted {
 
 /// Returns the times of the frequent and expensive operators that declare no cost.
 ///
-/// Each is rounded to one of three steps per doubling, so that noise seldom changes a plan.
+/// Beside an expensive operator, a cheap one that runs several times for each request would look free, and get too few machines. It
+/// therefore counts too, if one process spends a significant time in it for each request.
+///
+/// Each time is rounded to one of three steps per doubling, so that noise seldom changes a plan.
 pub fn significant_costs(program: &Program, counters: &[(&str, Value)], requests: u64) -> Profile {
-    let (times, mut costs) = (each_ns(program, counters).1, Profile::default());
-    for (id, place) in program.operator_ids().zip(operators_of_lets(program)) {
+    let times = each_ns(program, counters).1;
+    let frequent = program.operator_ids().zip(operators_of_lets(program)).filter_map(|(id, place)| {
+        let (stream, name) = place.filter(|_| !program.operator(id).op.states_cost())?;
+        let ns = *times.get(&stream)?.get(&name)?;
         let calls = counters.iter().filter_map(|(_, it)| it["operators_turns"][id.index().to_string()].as_u64());
-        if let Some((stream, name)) = place
-            && let Some(&ns) = times.get(&stream).and_then(|operators| operators.get(&name))
-            && ns >= SIGNIFICANT_NS_MIN
-            && calls.sum::<u64>() >= requests / REQUESTS_PER_CALL_MAX
-            && !program.operator(id).op.states_cost()
-        {
+        let repeats = (calls.clone().max()? as f64 / requests.max(1) as f64).max(1.0);
+        (calls.sum::<u64>() >= requests / REQUESTS_PER_CALL_MAX).then_some((stream, name, ns, repeats))
+    });
+    let (frequent, mut costs) = (Vec::from_iter(frequent), Profile::default());
+    let has_expensive = frequent.iter().any(|(_, _, ns, _)| *ns >= SIGNIFICANT_NS_MIN);
+    for (stream, name, ns, repeats) in frequent {
+        if has_expensive && ns * repeats >= SIGNIFICANT_NS_MIN {
             let doublings = ((ns / SIGNIFICANT_NS_MIN).log2() * 3.0).round() / 3.0;
-            costs
-                .streams
-                .entry(stream)
-                .or_default()
-                .cpu_ns
-                .insert(name, (SIGNIFICANT_NS_MIN * doublings.exp2()).round());
+            let rounded = (SIGNIFICANT_NS_MIN * doublings.exp2()).round();
+            costs.streams.entry(stream).or_default().cpu_ns.insert(name, rounded);
         }
     }
     costs
@@ -201,6 +203,20 @@ mod tests {
     #[test]
     fn rare_and_declared_costs_are_not_significant() {
         assert_eq!([cost("", 64, 400), cost("#[cost_ns(9)]", 10_000, 400)], [None, None]);
+    }
+
+    #[test]
+    fn a_repeated_cheap_operator_counts_beside_an_expensive_one() {
+        let text = r#"process p; external c;
+            let out = c.input::<u64>("in").send(p).flat_map(|x| f(x)).map(|x| g(x)); c.output("out", out);"#;
+        let cost_of_map = |flat_map_ns: u64, calls: u64, processes: usize| {
+            let counters = json!({"operators_ns": {"1": 0, "2": 1_000 * flat_map_ns, "3": calls * 100},
+                "operators_turns": {"1": 1_000, "2": 1_000, "3": calls}});
+            let costs = significant_costs(&suki_ir::parse(text).0, &vec![("p", counters); processes], 1_000);
+            costs.streams.get("out")?.cpu_ns.get("map").copied()
+        };
+        assert_eq!(cost_of_map(600, 5_000, 1), Some(99.0));
+        assert_eq!([cost_of_map(200, 5_000, 1), cost_of_map(600, 1_000, 5)], [None, None]);
     }
 
     #[test]
