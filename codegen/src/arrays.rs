@@ -86,7 +86,7 @@ impl Forms {
             Some(form) => quote! {
                 <suki_runtime::wire::Wire as suki_runtime::wire::Codec>::encode(&suki_runtime::wire::form::Written::<#form, #ty>::new(x), out)
             },
-            None => quote!(suki_runtime::wire::inlined::CodecOf::<#ty>::encode(x, out)),
+            None => quote!(CodecOf::<#ty>::encode(x, out)),
         }
     }
 
@@ -94,7 +94,7 @@ impl Forms {
     pub(crate) fn decoded(&self, ty: &Type) -> TokenStream {
         match self.reader(ty) {
             (read, Some(value)) => quote!(decode::<#read>(payload).map(|read| read #value)),
-            (_, None) => quote!(suki_runtime::wire::inlined::CodecOf::<#ty>::decode(payload)),
+            (_, None) => quote!(CodecOf::<#ty>::decode(payload)),
         }
     }
 

@@ -18,12 +18,11 @@ pub(crate) fn file(plan: &Plan) -> String {
     // A function hides an item of the program that has its name.
     let is_hidden = |name: &str| plan.functions.contains(name) || connectors::is_function(plan.program, name);
     let hides = functions.iter().any(|function| is_hidden(&function.name));
-    let scope = if hides {
-        quote!(
-            use messages::*;
-        )
+    // This crate declares no types, so only its imports can hide one of the program.
+    let scope = if hides || plan.declares_standard_name() {
+        quote! { use messages::*; }
     } else {
-        plan.scope()
+        TokenStream::new()
     };
     let (functions, imports) = (functions.iter().map(|function| function.tokens(plan, &scope)), plan.imports());
     let docs = format!(

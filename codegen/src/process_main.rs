@@ -350,7 +350,7 @@ fn imports(names: &BTreeSet<String>, has_lists: bool) -> [TokenStream; 2] {
     [
         quote! {
             #[allow(unused_imports, reason = "only types without an inlined codec need serde")]
-            use suki_runtime::wire::{WireError, decode, inlined::WithSerde as _};
+            use suki_runtime::wire::{WireError, decode, inlined::{CodecOf, WithSerde as _}};
         },
         quote!(use suki_runtime::{#instance Net, Node, #place Recovered, Sender};),
     ]

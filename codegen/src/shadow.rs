@@ -30,6 +30,7 @@ const GENERATED: &[&str] = &[
     "Recovered",
     "Sender",
     "WireError",
+    "CodecOf",
     "Clients",
     "ClientInput",
     "ClientOutput",
@@ -62,6 +63,11 @@ impl Plan<'_> {
     /// Whether the program declares a name that means something else at the root of generated crates.
     fn is_shadowed(&self) -> bool {
         self.declared.iter().any(|name| is_shadowed(name))
+    }
+
+    /// Returns whether [`Self::imports`] hides an item of the program.
+    pub fn declares_standard_name(&self) -> bool {
+        STANDARD.iter().any(|(name, _)| self.declared.contains(*name))
     }
 
     /// The imports of a generated file: the program's items, and what they would hide of the standard library.

@@ -51,7 +51,7 @@ fn wrapper(function: &Function, forms: &Forms) -> TokenStream {
         } else {
             (quote!(argument), quote!(to_value))
         };
-        reads.push(quote!(let mut #variable: #held = #from_value::<#read>(arguments, #number)? #value;));
+        reads.push(quote!(let mut #variable = #from_value::<#read>(arguments, #number)? #value;));
         if is_state && function.confines_ids {
             let partition = quote!(suki_runtime::unique_ids::Partition::current());
             reads.push(quote!(let _partition = #partition.map(|it| it.enter_for(&#variable));));
@@ -64,26 +64,20 @@ fn wrapper(function: &Function, forms: &Forms) -> TokenStream {
     }
     let call = quote!(super::#name(#(#passed),*));
     let result = match &function.result {
-        Returned::Type(ty) if is_unit(ty) => quote!({ #call; Value::Unit }),
+        Returned::Type(ty) if is_unit(ty) => quote!({ #call; Ok(Value::Unit) }),
         Returned::Items(ty) => {
             let written = forms.written(&syn::parse_quote!(Vec<#ty>), &quote!(#call.into_iter().collect::<Vec<_>>()));
-            quote!(to_value(#written)?)
+            quote!(to_value(#written))
         }
         Returned::Type(ty) => {
             let written = forms.written(ty, &call);
-            quote!(to_value(#written)?)
+            quote!(to_value(#written))
         }
         // The interpreter routes by the encoding of a key, as the processes do.
-        Returned::Key => quote!(to_value(&suki_runtime::route::any_key(#call))?),
+        Returned::Key => quote!(to_value(&suki_runtime::route::any_key(#call))),
     };
-    quote! {
-        fn #name(arguments: &mut [Value]) -> Result<Value, ValueError> {
-            #(#reads)*
-            let result = #result;
-            #(#kept)*
-            Ok(result)
-        }
-    }
+    let body = if kept.is_empty() { result } else { quote!(let result = #result; #(#kept)* result) };
+    quote!(fn #name(arguments: &mut [Value]) -> Result<Value, ValueError> { #(#reads)* #body })
 }
 
 /// The type without references.
