@@ -15,6 +15,7 @@ mod setup;
 mod side;
 
 use super::compiled::Compiled;
+use super::generate;
 use super::plan::supplied_plan;
 use super::read::{self, Text};
 use super::recheck;
@@ -97,6 +98,7 @@ impl<'a> Bench<'a> {
             Some(rust) => rust_request(&args, rust, ui)?,
             None => FileRequest::read(&args.file, &search(&args), ui)?,
         };
+        kept::warn_of_other_programs(&args, generate::program_name(&file.source()), ui)?;
         let supplied = supplied(&args, purpose, &file, ui)?;
         file.request.change(|options| {
             options.target.link.turn.clients = args.planned_clients(options.target.link.turn.clients);
@@ -192,8 +194,11 @@ impl<'a> Bench<'a> {
 
 /// Returns the plan that `--plan` names, or else the file itself if it is placed and no search is asked for.
 fn supplied(args: &Args, purpose: Purpose, file: &FileRequest, ui: &Ui) -> Result<Option<Program>, Problem> {
-    if let Some(path) = args.kept_plan().map(|folder| folder.join(kept::PLAN)).or_else(|| args.plan.clone()) {
-        return Ok(Some(supplied_plan(read::source(&path)?, file.request.program(), "measure", ui)?.0));
+    if let Some(folder) = args.kept_plan() {
+        return kept::plan(folder, ui).map(Some);
+    }
+    if let Some(path) = &args.plan {
+        return Ok(Some(supplied_plan(read::source(path)?, file.request.program(), "measure", ui)?.0));
     }
     let placed = file.placed();
     if placed.is_some() && (purpose == Purpose::Tuning || !args.budget.is_empty()) {

@@ -176,6 +176,7 @@ pub fn plan_text(plan: &Program, source: Text, verb: &str, ui: &Ui) -> Result<(P
 
 /// Reads a plan from `--plan`. It gets the workload of its `source`, so that it cannot weaken its own checks.
 pub fn supplied_plan(text: Text, source: &Program, verb: &str, ui: &Ui) -> Result<(Program, Text), Problem> {
+    const SAME_PORTS: &str = "a plan needs the inputs and outputs of its source, with the same types";
     let plan = read::usable(&text, verb, ui)?;
     let input = |operator: &suki_ir::Operator| {
         if let suki_ir::Op::Input { port, .. } = &operator.op { Some(port.clone()) } else { None }
@@ -183,10 +184,12 @@ pub fn supplied_plan(text: Text, source: &Program, verb: &str, ui: &Ui) -> Resul
     let inputs: Vec<String> = plan.operators.iter().filter_map(input).collect();
     if let Some(port) = source.operators.iter().filter_map(input).find(|port| !inputs.contains(port)) {
         let problem = Problem::failed(format!("cannot {verb} {}: it has no input {port:?}", text.name));
-        return Err(problem.help("a plan needs the inputs and outputs of its source, with the same types"));
+        return Err(problem.help(SAME_PORTS));
     }
     if plan.workload == source.workload {
         return Ok((plan, text));
     }
+    let why = format!("cannot {verb} {}: the workload of its source does not fit it", text.name);
     plan_text(&Program { workload: source.workload.clone(), ..plan }, text, verb, ui)
+        .map_err(|_| Problem::failed(why).help(SAME_PORTS))
 }

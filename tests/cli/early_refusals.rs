@@ -19,6 +19,7 @@ fn flags_and_paths_are_checked_first() {
         ("run examples/voting.ir --data README.md/data", "--data: README.md is not a directory"),
         ("bench examples/voting.ir --keep README.md", "--keep: README.md is not a directory"),
         ("bench examples/voting.ir --plot examples", "--plot: examples is a directory"),
+        ("bench examples/voting.ir --plot examples/echo.ir", "--plot: examples/echo.ir is not an SVG file"),
         ("bench examples/voting.ir --baseline examples", "--baseline: examples has no file `manifest.json`"),
         ("bench examples/voting.ir --plan examples/echo.ir", "it has no input"),
         ("bench examples/voting.ir --plan examples/voting.ir --budget 2", "--plan needs 4 machines"),
@@ -26,6 +27,23 @@ fn flags_and_paths_are_checked_first() {
     ] {
         check(&Vec::from_iter(line.split(' ')), message);
     }
+}
+
+#[test]
+fn kept_executables_replace_no_other_files() {
+    let keep = tempfile::tempdir().expect("a directory can be created");
+    std::fs::create_dir(keep.path().join("source")).expect("it is new");
+    std::fs::write(keep.path().join("source/plan.ir"), "process mine;").expect("it can be written");
+    let flags = ["bench", "examples/voting.ir", "--keep", &keep.path().display().to_string()];
+    check(&flags, "source has files that `bench` has not written");
+}
+
+#[test]
+fn a_plan_with_other_types_is_refused() {
+    let text = r#"process server; external clients; struct Mine { n: u64 }
+        clients.output("other", clients.input::<Mine>("requests").send(server));"#;
+    let plan = scratch("other-types.ir", text).display().to_string();
+    check(&["bench", "examples/voting.ir", "--plan", &plan], "the workload of its source does not fit it");
 }
 
 #[test]

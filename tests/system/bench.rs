@@ -124,6 +124,14 @@ fn kept_executables_are_measured_again() {
 
     let refused = run(bench(&common, &folder).args(["--baseline", &plan, "--keep", &kept]));
     assert!(refused.code == 2 && refused.stderr.contains("--keep could overwrite"), "{refused:?}");
+
+    let file = format!("{plan}/plan.ir");
+    let edited = std::fs::read_to_string(&file).expect("it was kept").replace("[2];", "[3];");
+    std::fs::write(file, edited).expect("it is ours");
+    let refused = run(&mut bench(&["examples/kvs.ir", "--plan", &plan], &folder));
+    for message in ["are those of `echo`, not of `kvs`", "were not built from its `plan.ir`"] {
+        assert!(refused.code == 2 && refused.stderr.contains(message), "{refused:?}");
+    }
     std::fs::remove_dir_all(kept).expect("it is ours");
 }
 

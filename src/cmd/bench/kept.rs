@@ -1,14 +1,15 @@
 //! The files that outlive a measurement: its plans, and the directories that `--keep` writes and `--baseline` and `--plan` read.
 
-use super::{Args, Cell};
-use crate::cmd::{cache, workspace};
+use super::{Args, Cell, side};
+use crate::cmd::{cache, read, workspace};
 use crate::problem::Problem;
 use crate::ui::Ui;
 use std::path::{Path, PathBuf};
 use suki_benches::generated::Generated;
-use suki_codegen::{HTTP_LOAD, client_crates};
+use suki_codegen::{HTTP_LOAD, Source, client_crates, compiled_manifest};
 use suki_cost_model::TunedProfile;
 use suki_driver::Options;
+use suki_ir::Program;
 
 /// The program from which the executables of a directory were built. Release 0.1.5 did not write it.
 pub const PLAN: &str = "plan.ir";
@@ -37,8 +38,13 @@ pub fn machines(folder: &Path) -> Result<u64, Problem> {
         as u64)
 }
 
-/// Checks that the directories that `--baseline` and `--plan` name are complete, and that `--keep` will not overwrite them.
+/// Checks that the directories that `--baseline` and `--plan` name are complete, and that `--keep` overwrites neither these nor
+/// other files of the user.
 pub fn check(args: &Args) -> Result<(), Problem> {
+    if let Some(folder) = args.keep.as_deref().and_then(foreign_directory) {
+        let why = format!("--keep: {} has files that `bench` has not written", folder.display());
+        return Err(Problem::could_not_run(why).help("name another directory with --keep"));
+    }
     for (flag, folder) in [("--baseline", args.baseline.as_deref()), ("--plan", args.kept_plan())] {
         let Some(folder) = folder else { continue };
         let require = |name: &str, help: &str| match folder.join(name).is_file() {
@@ -60,6 +66,41 @@ pub fn check(args: &Args) -> Result<(), Problem> {
             let mut names = suki_supervisor::executables(&workspace::manifest(folder)?, None);
             names.extend(args.http.then(|| HTTP_LOAD.into()));
             names.iter().try_for_each(|name| require(name, "build it again with --keep, in the same mode"))?;
+        }
+    }
+    Ok(())
+}
+
+/// Returns a subdirectory of `keep` that has the name of a side, but other contents.
+fn foreign_directory(keep: &Path) -> Option<PathBuf> {
+    let is_side = |name: &str| {
+        name == side::SOURCE || name.starts_with("plan-") && ["-each", "-turn"].iter().any(|it| name.ends_with(it))
+    };
+    let sides = keep.read_dir().ok()?.flatten().filter(|entry| is_side(&entry.file_name().to_string_lossy()));
+    let has_files = |folder: &Path| folder.read_dir().is_ok_and(|mut entries| entries.next().is_some());
+    sides.map(|entry| entry.path()).find(|folder| has_files(folder) && workspace::manifest(folder).is_err())
+}
+
+/// Reads the plan of the executables in `folder`, with the workload that they were built with.
+pub fn plan(folder: &Path, ui: &Ui) -> Result<Program, Problem> {
+    let text = read::source(&folder.join(PLAN))?;
+    let plan = read::usable(&text, "measure", ui)?;
+    if compiled_manifest(&plan, Source { name: PLAN, text: &text.text }).hash == workspace::manifest(folder)?.hash {
+        return Ok(plan);
+    }
+    let why = format!("--plan: the executables in {} were not built from its `{PLAN}`", folder.display());
+    Err(Problem::could_not_run(why).help(format!("to build and measure an edited plan, use `--plan {}`", text.name)))
+}
+
+/// Warns if `--baseline` or `--plan` names the executables of another program than `name`.
+pub fn warn_of_other_programs(args: &Args, name: &str, ui: &Ui) -> Result<(), Problem> {
+    for folder in [args.baseline.as_deref(), args.kept_plan()].into_iter().flatten() {
+        let kept = workspace::manifest(folder)?.program;
+        if kept != name {
+            ui.warning(
+                &format!("the executables in {} are those of `{kept}`, not of `{name}`", folder.display()),
+                "each side runs its own workload, so check that the two are comparable",
+            );
         }
     }
     Ok(())

@@ -19,7 +19,13 @@ pub fn prepare_directories(args: &Args, ui: &Ui) -> Result<(), Problem> {
         check_directory(flag, folder)?;
         std::fs::create_dir_all(folder).map_err(|error| Problem::cannot_write(folder, &error))?;
     }
-    args.plot.iter().try_for_each(|plot| check_file("--plot", plot))?;
+    if let Some(plot) = &args.plot {
+        check_file("--plot", plot)?;
+        if plot != Path::new("-") && plot.extension().is_none_or(|it| !it.eq_ignore_ascii_case("svg")) {
+            let problem = Problem::could_not_run(format!("--plot: {} is not an SVG file", plot.display()));
+            return Err(problem.help("give it a name that ends in `.svg`"));
+        }
+    }
     args.data.iter().for_each(|data| warn_if_in_memory(data, ui));
     Ok(())
 }
