@@ -114,8 +114,8 @@ fn the_accesses_that_rule_out_every_key_are_named() {
 fn the_name_of_an_alias_hides_no_table_and_no_position() {
     for (bound, used) in [("alias", "alias"), ("r#alias", "alias"), ("Alias", "Alias")] {
         let two = format!("m.0.insert(x.a, 1); let {bound} = &mut m.1; {used}.insert((x.b, x.a), 1);");
-        assert_eq!(keys("(BTreeMap::new(), BTreeMap::new())", &two), "|x| x.a.clone() at [, 1]", "{bound}");
+        assert_eq!(keys("(BTreeMap::new(), BTreeMap::new())", &two), "a at [, 1]", "{bound}");
         let one = format!("m.insert((x.a, x.a), 1); let {bound} = &mut *m; {used}.remove(&(x.b, x.a));");
-        assert_eq!(keys("BTreeMap::new()", &one), "|x| x.a.clone() at [1]", "{bound}");
+        assert_eq!(keys("BTreeMap::new()", &one), "a at [1]", "{bound}");
     }
 }
