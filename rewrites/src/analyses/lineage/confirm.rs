@@ -56,15 +56,24 @@ pub(super) fn compiles(reader: &Reader<'_>, value: &Value) -> bool {
     fits && value.parts().into_iter().all(|part| compiles(reader, part))
 }
 
-/// Returns whether the untyped reader has overlooked an access, so that `entry` lacks a table or has a wrong position in one.
+/// Corrects the tables of a key of the untyped reader, and returns whether they then cover all `accesses`.
 ///
-/// That reader must not change, and it loses track of an alias with a raw or capitalized name.
-fn misses_access(reader: &Reader<'_>, accesses: &Accesses<'_>, entry: &EntryKey) -> bool {
+/// That reader must not change, and it overlooks accesses through an alias with a raw or capitalized name.
+fn cover_accesses(reader: &Reader<'_>, accesses: &Accesses<'_>, entry: &mut EntryKey) -> bool {
     let plain = |path: &[String]| Vec::from_iter(path.iter().map(|field| field.trim_start_matches("r#").to_string()));
-    let tables = Vec::from_iter(entry.tables.iter().map(|(table, position)| (plain(table), plain(position))));
+    let stated = Vec::from_iter(entry.tables.iter().map(|(table, position)| (plain(table), plain(position))));
     let key = apply(reader, &entry.key, &Value::Element);
-    accesses.iter().any(|(accessed, ..)| tables.iter().all(|(table, _)| table.join(".") != accessed))
-        || accesses.are_partitioned_at(&key, &tables).is_err() && accesses.partitioning(&key).is_some()
+    if accesses.are_partitioned_at(&key, &stated).is_err()
+        && let Some(found) = accesses.partitioning(&key)
+    {
+        entry.tables = found;
+        return entry
+            .tables
+            .iter()
+            .flat_map(|(table, position)| table.iter().chain(position))
+            .all(|it| tables::is_member(it));
+    }
+    accesses.iter().all(|(accessed, ..)| stated.iter().any(|(table, _)| table.join(".") == accessed))
 }
 
 impl Memo {
@@ -108,7 +117,7 @@ impl Memo {
             if !keys.is_empty()
                 && let Ok(accesses) = reader.accesses(init.text(), step.text())
             {
-                keys.retain(|entry| !misses_access(&reader, &accesses, entry));
+                keys.retain_mut(|entry| cover_accesses(&reader, &accesses, entry));
             }
             if !keys.iter().any(|entry| is_confirmed(&entry.key))
                 && self.subset().scan_has_table(init.text(), step.text())

@@ -14,7 +14,7 @@ mod variants;
 
 pub(crate) use common::common_fields;
 pub(crate) use locks::first_lock;
-pub(super) use print::fields;
+pub(super) use print::{fields, is_member};
 pub(super) use variants::key_for;
 
 use super::{EntryKey, Functions};

@@ -26,7 +26,7 @@ pub(super) fn key(search: &Search<'_>, functions: &Functions, cases: &Cases, ty:
 }
 
 /// Returns whether a field can be named without `r#`.
-pub(super) fn is_member(name: &str) -> bool {
+pub(in crate::analyses::lineage) fn is_member(name: &str) -> bool {
     syn::parse_str::<syn::Member>(name).is_ok()
 }
 

@@ -117,5 +117,7 @@ fn the_name_of_an_alias_hides_no_table_and_no_position() {
         assert_eq!(keys("(BTreeMap::new(), BTreeMap::new())", &two), "a at [, 1]", "{bound}");
         let one = format!("m.insert((x.a, x.a), 1); let {bound} = &mut *m; {used}.remove(&(x.b, x.a));");
         assert_eq!(keys("BTreeMap::new()", &one), "a at [1]", "{bound}");
+        let both = format!("m.insert((x.a, x.a, x.b), 1); let {bound} = &mut *m; {used}.remove(&(0, x.a, x.b));");
+        assert_eq!(keys("BTreeMap::new()", &both), "a at [1]; b at [2]", "{bound}");
     }
 }
