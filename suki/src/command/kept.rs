@@ -264,7 +264,7 @@ mod tests {
             suki_ir::parse(&format!("process p; let x = p.interval(1s){stages};")).0
         };
         for old in ["|x| Key::of(x)", "|x| (Key { x }, x < Key::MAX)", "|x: Vec<Key>| <Key as T>::f::<&Key>(x)"] {
-            let new = &old.replace("Key", "__unconfirmed::Key");
+            let new = &old.replace("Key", "crate::__unconfirmed::Key");
             let (planned, now) = (program(&[old]), program(&[new]));
             assert!(differs_only_in_lowering(&planned, &now), "{now}");
             assert_eq!(respelled(&program(&["|x| x", old]), &planned, &now), program(&["|x| x", new]));

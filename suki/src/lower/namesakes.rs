@@ -81,7 +81,8 @@ mod tests {
     fn a_name_is_qualified_unless_rustc_confirms_its_definition() {
         let names = [(type_name::<other::Window>().into(), "Window".into())].into();
         let text = |module, state| qualified("|| (Window::new(), a::Window)", module, ["()", state], &names);
-        let (owner, unknown) = (concat!(module_path!(), "::other"), "|| (__unconfirmed::Window::new(), a::Window)");
+        let (owner, unknown) =
+            (concat!(module_path!(), "::other"), "|| (crate::__unconfirmed::Window::new(), a::Window)");
         assert_eq!([text("app", type_name::<other::Outer>()), text(owner, "u64")], [None, None]);
         // An alias, a namesake, and a type that hides the module's own.
         for (module, state) in [("app", "app::Sliding"), ("app", type_name::<Window>()), (owner, "flow::Window")] {

@@ -28,7 +28,7 @@ const STORE: &str = r#"
     #[synced] let votes = sums.send(front);
     clients.output("out", votes.map(|(_, sum)| sum));
     let _ready = nodes.members(nodes).filter_map(|change| match change {
-        __unconfirmed::Change::Wanted { version, .. } => Some(version),
+        crate::__unconfirmed::Change::Wanted { version, .. } => Some(version),
         _ => None,
     }).ready();"#;
 

@@ -1,7 +1,9 @@
 //! The comparison of a stored closure with the current one.
 
 /// The prefix that marks the name of a type in a Rust program if it may refer to another definition than the program's.
-pub const UNCONFIRMED: &str = "__unconfirmed::";
+///
+/// It begins with `crate`, because any other root would make the type of that name foreign to the whole program.
+pub const UNCONFIRMED: &str = "crate::__unconfirmed::";
 
 /// Returns whether `saved` and `current` are the text of the same closure.
 ///
@@ -67,7 +69,7 @@ mod tests {
             ("|x| x.min(inf) as u8", "|x| x.min(f64::INFINITY) as u8", true),
             ("|_| vec![0.. n]", "|_| vec![0.. 12]", true),
             ("|_| vec![0..n]", "|_| vec![0.. 12]", true),
-            ("|x| Key::of(x, crate::f)", "|x| __unconfirmed::Key::of(x, crate::f)", true),
+            ("|x| Key::of(x, crate::f)", "|x| crate::__unconfirmed::Key::of(x, crate::f)", true),
             ("|x| Key::of(x)", "|x| crate::Key::of(x)", false),
             ("|x| x.inf", "|x| x.sup", false),
             ("|(n, x)| x[..n].to_vec()", "|(n, x)| x[..3].to_vec()", false),
