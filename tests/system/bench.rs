@@ -253,8 +253,12 @@ fn a_rust_program_is_measured_as_a_service() {
     };
     let durable = ["--data", data.to_str().expect("it is UTF-8")];
     assert_eq!(check_gateways(&bench(&[&durable[..], &BRIEFLY].concat()))["program"], "shop");
-    let direct = bench(&[&durable[..], &BRIEFLY[..10]].concat());
+    let kept = crate::support::fresh("bench-rust-kept").display().to_string();
+    let direct = bench(&[&durable[..], &BRIEFLY[..10], &["--keep", &kept]].concat());
     assert!(direct.code == 0 && direct.stdout.contains(", durable: one pair"), "{direct:?}");
+    let again = bench(&[&durable[..], &BRIEFLY[..10], &["--plan", &format!("{kept}/plan-5-turn")]].concat());
+    assert!(again.code == 0 && !again.stderr.contains("are those of"), "{again:?}");
+    std::fs::remove_dir_all(kept).expect("it is ours");
     assert_eq!((left(&folder), left(&data)), (Vec::new(), Vec::new()));
 }
 

@@ -1,7 +1,7 @@
 //! The files that outlive a measurement: its plans, and the directories that `--keep` writes and `--baseline` and `--plan` read.
 
 use super::{Args, Cell, side};
-use crate::cmd::{cache, read, workspace};
+use crate::cmd::{cache, read, recheck, workspace};
 use crate::problem::Problem;
 use crate::ui::Ui;
 use std::path::{Path, PathBuf};
@@ -85,7 +85,14 @@ fn foreign_directory(keep: &Path) -> Option<PathBuf> {
 pub fn plan(folder: &Path, ui: &Ui) -> Result<Program, Problem> {
     let text = read::source(&folder.join(PLAN))?;
     let plan = read::usable(&text, "measure", ui)?;
-    if compiled_manifest(&plan, Source { name: PLAN, text: &text.text }).hash == workspace::manifest(folder)?.hash {
+    // The hash of a Rust program also depends on its types.
+    let is_built = match std::fs::read_to_string(folder.join(RUST_PROGRAM).with_extension("plan")) {
+        Ok(file) => recheck::programs(RUST_PROGRAM, &file)?.1 == plan,
+        Err(_) => {
+            compiled_manifest(&plan, Source { name: PLAN, text: &text.text }).hash == workspace::manifest(folder)?.hash
+        }
+    };
+    if is_built {
         return Ok(plan);
     }
     let why = format!("--plan: the executables in {} were not built from its `{PLAN}`", folder.display());
