@@ -11,7 +11,7 @@ pub use traced::spelled;
 pub use tracer::{Route, Tracer};
 
 use super::barrier::planned_division;
-use super::lineage::{EntryKey, Memo};
+use super::lineage::{EntryKey, Memo, unescaped};
 use crate::{FieldLayout, Key, Layout, Layouts};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -72,13 +72,7 @@ fn layout(tracers: &[Tracer<'_>; 2], scan: OperatorId, has_locks: bool) -> Optio
     for (name, kind) in memo.subset().state_fields(init.text(), step.text()).into_iter().flatten() {
         fields.insert(name, if kind == FieldKind::Ids { FieldLayout::Ids } else { FieldLayout::Copied });
     }
-    let unescaped =
-        |path: Vec<String>| Vec::from_iter(path.iter().map(|field| field.trim_start_matches("r#").to_string()));
-    fields.extend(
-        tables
-            .into_iter()
-            .map(|(table, position)| (unescaped(table).join("."), FieldLayout::Partitioned(unescaped(position)))),
-    );
+    fields.extend(unescaped(&tables).into_iter().map(|(table, at)| (table.join("."), FieldLayout::Partitioned(at))));
     for number in accumulators {
         fields.insert(
             number.field,

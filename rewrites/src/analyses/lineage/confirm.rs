@@ -4,6 +4,7 @@
 //! refuse the plan.
 
 use super::keys::apply;
+use super::state::{PartitionedTable, unescaped};
 use super::{Entries, EntryKey, Known, Memo, tables};
 use crate::Key;
 use std::rc::Rc;
@@ -56,24 +57,21 @@ pub(super) fn compiles(reader: &Reader<'_>, value: &Value) -> bool {
     fits && value.parts().into_iter().all(|part| compiles(reader, part))
 }
 
+/// Returns the positions at which `key` partitions the accessed tables, if there are any and `stated` is wrong.
+fn corrected(accesses: &Accesses<'_>, key: &Value, stated: &[PartitionedTable]) -> Option<Vec<PartitionedTable>> {
+    accesses.are_partitioned_at(key, stated).err().and_then(|_| accesses.partitioning(key))
+}
+
 /// Corrects the tables of a key of the untyped reader, and returns whether they then cover all `accesses`.
 ///
 /// That reader must not change, and it overlooks accesses through an alias with a raw or capitalized name.
 fn cover_accesses(reader: &Reader<'_>, accesses: &Accesses<'_>, entry: &mut EntryKey) -> bool {
-    let plain = |path: &[String]| Vec::from_iter(path.iter().map(|field| field.trim_start_matches("r#").to_string()));
-    let stated = Vec::from_iter(entry.tables.iter().map(|(table, position)| (plain(table), plain(position))));
-    let key = apply(reader, &entry.key, &Value::Element);
-    if accesses.are_partitioned_at(&key, &stated).is_err()
-        && let Some(found) = accesses.partitioning(&key)
-    {
-        entry.tables = found;
-        return entry
-            .tables
-            .iter()
-            .flat_map(|(table, position)| table.iter().chain(position))
-            .all(|it| tables::is_member(it));
-    }
-    accesses.iter().all(|(accessed, ..)| stated.iter().any(|(table, _)| table.join(".") == accessed))
+    let stated = unescaped(&entry.tables);
+    let Some(found) = corrected(accesses, &apply(reader, &entry.key, &Value::Element), &stated) else {
+        return accesses.iter().all(|(accessed, ..)| stated.iter().any(|(table, _)| table.join(".") == accessed));
+    };
+    entry.tables = found;
+    entry.tables.iter().flat_map(|(table, position)| table.iter().chain(position)).all(|it| tables::is_member(it))
 }
 
 impl Memo {
@@ -165,9 +163,7 @@ impl Memo {
                 keys.retain_mut(|entry| {
                     let value = apply(&reader, &entry.key, &Value::Element);
                     // The search for keys ignores sweeps, which may rely on another position.
-                    if sharing.accesses.are_partitioned_at(&value, &entry.tables).is_err()
-                        && let Some(tables) = sharing.accesses.partitioning(&value)
-                    {
+                    if let Some(tables) = corrected(&sharing.accesses, &value, &entry.tables) {
                         entry.tables = tables;
                     }
                     self.can_route(&entry.key, element)

@@ -23,6 +23,7 @@ pub(crate) use keys::apply;
 pub use keys::without_computations;
 pub(crate) use memo::Known;
 pub use memo::Memo;
+pub(crate) use state::unescaped;
 pub use state::{Entries, EntryKey, Functions, TABLES};
 pub use suki_subset::Unknown;
 pub(crate) use tables::{common_fields, components, first_lock};

@@ -71,6 +71,8 @@ mod tests {
             ("|_| vec![0..n]", "|_| vec![0.. 12]", true),
             ("|x| Key::of(x, crate::f)", "|x| crate::__unconfirmed::Key::of(x, crate::f)", true),
             ("|x| Key::of(x)", "|x| crate::Key::of(x)", false),
+            ("|x| key(x)", "|x| crate::key(x)", false),
+            ("|x| my_Key::of(x)", "|x| my_crate::Key::of(x)", false),
             ("|x| x.inf", "|x| x.sup", false),
             ("|(n, x)| x[..n].to_vec()", "|(n, x)| x[..3].to_vec()", false),
             ("|x| x[..N].to_vec()", "|x| x[..3].to_vec()", false),

@@ -34,7 +34,16 @@ pub struct EntryKey {
     /// The function.
     pub key: Key,
     /// For each table, its path in the state, and the path in its keys that has this value.
-    pub tables: Vec<(Vec<String>, Vec<String>)>,
+    pub tables: Vec<PartitionedTable>,
+}
+
+/// The path of a table in the state, and the path in its keys by which it is partitioned.
+pub(super) type PartitionedTable = (Vec<String>, Vec<String>);
+
+/// Removes the prefix `r#` from all fields, as `suki-subset` does.
+pub(crate) fn unescaped(tables: &[PartitionedTable]) -> Vec<PartitionedTable> {
+    let plain = |path: &[String]| path.iter().map(|field| field.trim_start_matches("r#").to_string()).collect();
+    tables.iter().map(|(table, position)| (plain(table), plain(position))).collect()
 }
 
 /// Returns the keys of the entries that `step` accesses in the tables that `init` creates. There are none if it may access others.
