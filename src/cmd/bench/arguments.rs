@@ -231,7 +231,7 @@ impl FromStr for Offered {
     type Err = String;
 
     fn from_str(word: &str) -> Result<Self, String> {
-        let expected = "expected CLIENTS or CLIENTSxREQUESTS, such as 600 or 50x20, each from 1 to 4294967295";
+        let expected = "expected CLIENTS or CLIENTSxREQUESTS, such as 600 or 50x20, with positive 32-bit numbers";
         let number = |text: &str| text.parse::<u32>().ok().filter(|number| *number > 0).ok_or(expected);
         let (connections, outstanding) = word.split_once('x').map_or((word, None), |(one, other)| (one, Some(other)));
         let connections = number(connections)?;

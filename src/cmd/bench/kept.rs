@@ -17,13 +17,15 @@ pub const PLAN: &str = "plan.ir";
 pub const PROFILE: &str = "profile.toml";
 /// The only executable of a Rust program.
 pub const RUST_PROGRAM: &str = "program";
+/// The plan file that this executable reads.
+pub const RUST_PLAN: &str = "program.plan";
 
 /// Opens a directory of executables.
 pub fn open(folder: &Path) -> Result<Generated, Problem> {
     let mut side = Generated::read(folder, folder).map_err(|error| Problem::could_not_run(error.to_string()))?;
     let mode = side.mode_mut();
     [_, mode.gateway] = client_crates(&workspace::manifest(folder)?.program);
-    mode.rust = Some(folder.join(RUST_PROGRAM)).filter(|path| path.with_extension("plan").exists());
+    mode.rust = folder.join(RUST_PLAN).exists().then(|| folder.join(RUST_PROGRAM));
     Ok(side)
 }
 
@@ -73,10 +75,7 @@ pub fn check(args: &Args) -> Result<(), Problem> {
 
 /// Returns a subdirectory of `keep` that has the name of a side, but other contents.
 fn foreign_directory(keep: &Path) -> Option<PathBuf> {
-    let is_side = |name: &str| {
-        name == side::SOURCE || name.starts_with("plan-") && ["-each", "-turn"].iter().any(|it| name.ends_with(it))
-    };
-    let sides = keep.read_dir().ok()?.flatten().filter(|entry| is_side(&entry.file_name().to_string_lossy()));
+    let sides = keep.read_dir().ok()?.flatten().filter(|entry| side::is_name(&entry.file_name().to_string_lossy()));
     let has_files = |folder: &Path| folder.read_dir().is_ok_and(|mut entries| entries.next().is_some());
     sides.map(|entry| entry.path()).find(|folder| has_files(folder) && workspace::manifest(folder).is_err())
 }
@@ -86,11 +85,10 @@ pub fn plan(folder: &Path, ui: &Ui) -> Result<Program, Problem> {
     let text = read::source(&folder.join(PLAN))?;
     let plan = read::usable(&text, "measure", ui)?;
     // The hash of a Rust program also depends on its types.
-    let is_built = match std::fs::read_to_string(folder.join(RUST_PROGRAM).with_extension("plan")) {
-        Ok(file) => recheck::programs(RUST_PROGRAM, &file)?.1 == plan,
-        Err(_) => {
-            compiled_manifest(&plan, Source { name: PLAN, text: &text.text }).hash == workspace::manifest(folder)?.hash
-        }
+    let is_built = if open(folder)?.mode_mut().rust.is_some() {
+        recheck::programs(RUST_PROGRAM, &read::text(&folder.join(RUST_PLAN))?.text)?.1 == plan
+    } else {
+        compiled_manifest(&plan, Source { name: PLAN, text: &text.text }).hash == workspace::manifest(folder)?.hash
     };
     if is_built {
         return Ok(plan);

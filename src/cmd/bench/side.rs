@@ -20,6 +20,16 @@ const CERTIFICATE_DAYS: u32 = 30;
 /// The name of the workspace and of the kept directory of the program as written.
 pub const SOURCE: &str = "source";
 
+/// Returns the name of the workspace and of the kept directory of a plan.
+fn name_of(cell: &Cell) -> String {
+    format!("plan-{}-{}", cell.budget, cell.flush.as_str())
+}
+
+/// Returns whether `name` is [`SOURCE`], or has the form of [`name_of`].
+pub fn is_name(name: &str) -> bool {
+    name == SOURCE || name.starts_with("plan-") && ["-each", "-turn"].iter().any(|it| name.ends_with(it))
+}
+
 /// The source, and each plan once.
 pub struct Sides {
     /// The program as it is written, or the baseline that replaces it.
@@ -72,7 +82,7 @@ pub fn build(
             Some(rust) => install(&rust.with_plan(&written, program)?, &own)?,
             None => {
                 // An earlier run may have kept a Rust program here.
-                let _ = std::fs::remove_file(own.join(kept::RUST_PROGRAM).with_extension("plan"));
+                let _ = std::fs::remove_file(own.join(kept::RUST_PLAN));
                 compile.build_with(program, text, which, &own, |it| select_features(args, it), &http)?;
             }
         }
@@ -89,7 +99,7 @@ pub fn build(
     let mut plans = Vec::with_capacity(texts.len());
     for (number, text) in texts.iter().enumerate() {
         let of_plan = cells.iter().zip(&of_cell).filter(|(_, plan)| **plan == number);
-        let mut names = of_plan.map(|(cell, _)| format!("plan-{}-{}", cell.budget, cell.flush.as_str()));
+        let mut names = of_plan.map(|(cell, _)| name_of(cell));
         let first = names.next().unwrap_or_default();
         let plan = read::plan_of(source.clone(), *text);
         plans.push(side(&usable(&plan, "measure", ui)?, &plan, &first)?);
@@ -107,10 +117,9 @@ pub fn select_features(args: &Args, building: &mut Building) {
 
 /// Writes a Rust program with its plan and its manifest to `own`.
 fn install(rust: &Compiled, own: &Path) -> Result<(), Problem> {
-    let executable = own.join(kept::RUST_PROGRAM);
     std::fs::create_dir_all(own)
-        .and_then(|()| std::fs::copy(&rust.path, &executable))
-        .and_then(|_| std::fs::write(executable.with_extension("plan"), &rust.plan))
+        .and_then(|()| std::fs::copy(&rust.path, own.join(kept::RUST_PROGRAM)))
+        .and_then(|_| std::fs::write(own.join(kept::RUST_PLAN), &rust.plan))
         .and_then(|()| std::fs::write(own.join("manifest.json"), rust.manifest.json()))
         .map_err(|error| Problem::cannot_write(own, &error))
 }
