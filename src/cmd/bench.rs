@@ -144,8 +144,9 @@ impl<'a> Bench<'a> {
             let cells = self.plan()?;
             setup::check_share(&self.args, &cells)?;
         }
-        let costs = costs::measure(&self.args, &self.file.source(), &self.asked, self.ui)?;
-        self.measured_costs = costs.streams.values().map(|stream| stream.cpu_ns.len()).sum();
+        let assumed = &self.file.request.options().profile;
+        let costs = costs::measure(&self.args, &self.file.source(), assumed, &self.asked, self.ui)?;
+        self.measured_costs = costs.streams.values().map(|it| it.cpu_ns.len() + usize::from(it.bytes.is_some())).sum();
         self.file.add_costs(costs)
     }
 

@@ -12,7 +12,7 @@ use crate::args::When;
 use crate::problem::Problem;
 use crate::ui::Ui;
 use counted::Counted;
-pub use counted::significant_costs;
+pub use counted::{add_large_sizes, significant_costs};
 use serde_json::Value;
 use std::path::{Path, PathBuf};
 use std::time::Duration;

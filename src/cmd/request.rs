@@ -93,11 +93,12 @@ impl FileRequest {
         Ok(())
     }
 
-    /// Adds the CPU times in `costs` to the profile, and prices the program's closures with them.
+    /// Adds the CPU times and sizes in `costs` to the profile, and prices the program's closures with them.
     pub fn add_costs(&mut self, costs: suki_cost_model::Profile) -> Result<(), Problem> {
         let mut options = self.request.options().clone();
         for (stream, measured) in costs.streams {
-            options.profile.streams.entry(stream).or_default().cpu_ns = measured.cpu_ns;
+            let entry = options.profile.streams.entry(stream).or_default();
+            (entry.cpu_ns, entry.bytes) = (measured.cpu_ns, measured.bytes.or(entry.bytes));
         }
         // The new request does not know that the file had a placement.
         self.source = self.source();

@@ -1,8 +1,8 @@
-//! Measures the CPU time of closures before planning.
+//! Measures the CPU time of closures and the size of large messages before planning.
 //!
-//! The simulation that counts rates cannot do that, because it is not optimized. The source is therefore built with timers, in the
-//! workspace of its plain build, so that both share all crates except those of the locations. The result is cached, so that
-//! repeated measurements have the same plan and compile nothing.
+//! The simulation that counts rates cannot do that, because it is short and not optimized. The source is therefore built with
+//! timers, in the workspace of its plain build, so that both share all crates except those of the locations. The result is cached,
+//! so that repeated measurements have the same plan and compile nothing.
 
 use super::{Args, kept, side};
 use crate::args::When;
@@ -18,8 +18,9 @@ use suki_supervisor::{RunDirectory, StopSignal};
 /// The flags of the load driver. They give batches as at saturation.
 const LOAD: [&str; 8] = ["--seconds", "1", "--connections", "10", "--outstanding", "100", "--check-share", "0"];
 
-/// Returns the significant costs of the closures in `source`. If the run fails, it prints a note and returns none.
-pub fn measure(args: &Args, source: &Text, asked: &StopSignal, ui: &Ui) -> Result<Profile, Problem> {
+/// Returns the significant costs of the closures in `source`, and the sizes that are far above the `assumed` ones. If the run fails,
+/// it prints a note and returns none.
+pub fn measure(args: &Args, source: &Text, assumed: &Profile, asked: &StopSignal, ui: &Ui) -> Result<Profile, Problem> {
     let program = read::program(source).program;
     if program.operators.iter().all(|it| it.op.closures().is_empty() || it.op.states_cost()) {
         return Ok(Profile::default());
@@ -36,7 +37,11 @@ pub fn measure(args: &Args, source: &Text, asked: &StopSignal, ui: &Ui) -> Resul
     let folder = RunDirectory::new()?;
     let compile = Compile { file: &args.file, profile: args.build, emit: suki_codegen::counting, asked, ui };
     compile.build_with(&program, source, side::SOURCE, &folder.bin(), |it| side::select_features(args, it), &[])?;
-    let evaluate = |counters: &[(&str, Value)], requests| profile::significant_costs(&program, counters, requests);
+    let evaluate = |counters: &[(&str, Value)], requests| {
+        let mut costs = profile::significant_costs(&program, counters, requests);
+        profile::add_large_sizes(&mut costs, &program, counters, assumed);
+        costs
+    };
     let measured =
         profile::observe(folder, &source.name, (LOAD.map(String::from).into(), When::Turn), evaluate, asked, ui);
     asked.check()?;

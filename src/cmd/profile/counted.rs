@@ -5,14 +5,17 @@ use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 use suki_cost_model::limits::CLOSURE_NS_MIN;
-use suki_cost_model::{Measured, Profile, operators_of_lets};
-use suki_ir::{Clause, Kind, OperatorId, Program};
+use suki_cost_model::{Measured, Profile, operators_of_lets, rates};
+use suki_ir::{Clause, Fact, Kind, Op, OperatorId, Program};
 
 /// Bytes of a frame's header, which are no part of an element.
 const HEADER_BYTES: u64 = 6;
 
 /// The smallest significant time of an operator. Smaller ones differ by up to 100 ns between runs, which can change a plan.
 const SIGNIFICANT_NS_MIN: f64 = 250.0;
+
+/// The smallest size of a message that replaces an assumed size.
+const SIGNIFICANT_BYTES_MIN: f64 = 128.0;
 
 /// The most requests for each call of a significant operator. A rarer one has few samples, and those with cold caches.
 const REQUESTS_PER_CALL_MAX: u64 = 100;
@@ -22,8 +25,8 @@ const REQUESTS_PER_CALL_MAX: u64 = 100;
 pub struct Counted {
     /// Elements of each stream, by name; streams that carried none are among them.
     elements: BTreeMap<String, u64>,
-    /// Messages of channels with their bytes, by name.
-    channels: BTreeMap<String, (u64, u64)>,
+    /// The average size of the messages of each stream, by name.
+    sizes: BTreeMap<String, f64>,
     /// CPU time by kind of process: of all that it does, and of operators, by number.
     cpu_ns: BTreeMap<String, (u64, BTreeMap<OperatorId, u64>)>,
     /// CPU time of operators for each element that comes in, by `let` and name: of those that a plan should know of.
@@ -38,6 +41,7 @@ impl Counted {
     /// From what each process says, with the name of its kind.
     pub fn new(program: &Program, counters: &[(&str, Value)]) -> Self {
         let mut counted = Counted { inputs: inputs(program), ..Counted::default() };
+        counted.sizes = sizes(program, counters).map(|(_, name, bytes)| (name.clone(), rounded(bytes))).collect();
         for id in program.operator_ids() {
             if let Some(name) = &program.operator(id).name {
                 let of = |(_, value): &(&str, Value)| value["streams"][id.index().to_string()].as_u64().unwrap_or(0);
@@ -51,11 +55,6 @@ impl Counted {
                 if let Some(ns) = value["operators_ns"][id.index().to_string()].as_u64() {
                     *operators.entry(id).or_default() += ns;
                 }
-            }
-            for channel in value["channels"].as_array().into_iter().flatten() {
-                let number = |name: &str| channel[name].as_u64().unwrap_or(0);
-                let sums = counted.channels.entry(channel["name"].as_str().unwrap_or_default().into()).or_default();
-                (sums.0, sums.1) = (sums.0 + number("messages_out"), sums.1 + number("bytes_out"));
             }
         }
         (counted.hash_ns, counted.each_ns) = each_ns(program, counters);
@@ -88,9 +87,7 @@ impl Counted {
         }
         let units = requests as f64 / self.inputs as f64;
         let measured = |(name, elements): (&String, &u64)| {
-            let bytes = self.channels.get(name).filter(|(messages, _)| *messages > 0);
-            let bytes =
-                bytes.map(|(messages, bytes)| rounded((bytes - messages * HEADER_BYTES) as f64 / *messages as f64));
+            let bytes = self.sizes.get(name).copied();
             let cpu_ns = self.each_ns.get(name).cloned().unwrap_or_default();
             (name.clone(), Measured { rate: Some(rounded(*elements as f64 / units)), bytes, cpu_ns })
         };
@@ -117,8 +114,6 @@ impl Counted {
 ///
 /// Beside an expensive operator, a cheap one that runs several times for each request would look free, and get too few machines. It
 /// therefore counts too, if one process spends a significant time in it for each request.
-///
-/// Each time is rounded to one of three steps per doubling, so that noise seldom changes a plan.
 pub fn significant_costs(program: &Program, counters: &[(&str, Value)], requests: u64) -> Profile {
     let times = each_ns(program, counters).1;
     let frequent = program.operator_ids().zip(operators_of_lets(program)).filter_map(|(id, place)| {
@@ -132,12 +127,53 @@ pub fn significant_costs(program: &Program, counters: &[(&str, Value)], requests
     let has_expensive = frequent.iter().any(|(_, _, ns, _)| *ns >= SIGNIFICANT_NS_MIN);
     for (stream, name, ns, repeats) in frequent {
         if has_expensive && ns * repeats >= SIGNIFICANT_NS_MIN {
-            let doublings = ((ns / SIGNIFICANT_NS_MIN).log2() * 3.0).round() / 3.0;
-            let rounded = (SIGNIFICANT_NS_MIN * doublings.exp2()).round();
-            costs.streams.entry(stream).or_default().cpu_ns.insert(name, rounded);
+            costs.streams.entry(stream).or_default().cpu_ns.insert(name, nearest_step(ns, SIGNIFICANT_NS_MIN));
         }
     }
     costs
+}
+
+/// Adds to `costs` the undeclared sizes that are far above those of the profile `assumed`.
+///
+/// A count is too short to fill the state of a program, so it underestimates messages that grow with that state.
+pub fn add_large_sizes(costs: &mut Profile, program: &Program, counters: &[(&str, Value)], assumed: &Profile) {
+    let assumed = rates(program, &suki_ir::infer(program).0, assumed).bytes;
+    for (id, name, bytes) in sizes(program, counters) {
+        let is_declared = program.operator(id).facts.iter().any(|fact| matches!(fact, Fact::Bytes(_)));
+        if !is_declared && bytes >= SIGNIFICANT_BYTES_MIN.max(2.0 * assumed[id.index()]) {
+            costs.streams.entry(name.clone()).or_default().bytes = Some(nearest_step(bytes, SIGNIFICANT_BYTES_MIN));
+        }
+    }
+}
+
+/// Rounds `value` to one of three steps per doubling of `base`, so that noise seldom changes a plan.
+fn nearest_step(value: f64, base: f64) -> f64 {
+    let doublings = ((value / base).log2() * 3.0).round() / 3.0;
+    (base * doublings.exp2()).round()
+}
+
+/// Lists the named streams that a network operator yields or an output sends, each with the average size of its messages.
+fn sizes<'a>(
+    program: &'a Program,
+    counters: &'a [(&str, Value)],
+) -> impl Iterator<Item = (OperatorId, &'a String, f64)> {
+    let ports = || program.operators.iter().filter_map(|it| Some((port_of_output(&it.op)?, *it.inputs.first()?)));
+    program.operator_ids().filter_map(move |id| {
+        let name = program.operator(id).name.as_ref()?;
+        // The channel of an output has the name of its port, which hides a stream of that name.
+        let own = Some(name).filter(|name| ports().all(|(port, _)| port != *name));
+        let channel = ports().find(|(_, stream)| *stream == id).map(|(port, _)| port).or(own)?;
+        let channels = counters.iter().flat_map(|(_, it)| it["channels"].as_array().into_iter().flatten());
+        let sum = |field: &str| -> u64 {
+            channels.clone().filter(|it| it["name"] == **channel).filter_map(|it| it[field].as_u64()).sum()
+        };
+        let messages = sum("messages_out");
+        (messages > 0).then(|| (id, name, (sum("bytes_out") - messages * HEADER_BYTES) as f64 / messages as f64))
+    })
+}
+
+fn port_of_output(op: &Op) -> Option<&String> {
+    if let Op::Output { port, .. } = op { Some(port) } else { None }
 }
 
 /// What operators take for an element: on average those that keep it by a key and call nothing, and by `let` and name those
@@ -217,6 +253,29 @@ mod tests {
         };
         assert_eq!(cost_of_map(600, 5_000, 1), Some(99.0));
         assert_eq!([cost_of_map(200, 5_000, 1), cost_of_map(600, 1_000, 5)], [None, None]);
+    }
+
+    /// Returns the sizes that are added if a stream with `attribute` leaves through the port `out` in messages of `bytes`.
+    fn large_sizes(attribute: &str, bytes: u64, assumed: &str) -> Vec<(String, f64)> {
+        let (program, errors) = suki_ir::parse(&format!(
+            r#"process p; external c; let out = c.input::<u64>("in").send(p);
+            {attribute} let pages: (ClientId, Vec<u64>) = out.map(|x| f(x)); c.output("out", pages);"#
+        ));
+        assert_eq!(errors, []);
+        let counters =
+            json!({"channels": [{"name": "out", "messages_out": 10, "bytes_out": 10 * (bytes + HEADER_BYTES)}]});
+        let mut costs = Profile::default();
+        add_large_sizes(&mut costs, &program, &[("p", counters)], &Profile::parse(assumed).expect("a profile"));
+        costs.streams.into_iter().filter_map(|(name, it)| Some((name, it.bytes?))).collect()
+    }
+
+    #[test]
+    fn only_large_and_undeclared_sizes_replace_counted_ones() {
+        let counted = |bytes: u32| format!("streams.pages.bytes = {bytes}");
+        assert_eq!(large_sizes("", 500, &counted(40)), [("pages".into(), 512.0)]);
+        assert_eq!(large_sizes("", 500, &counted(300)), []);
+        assert_eq!(large_sizes("", 100, &counted(40)), []);
+        assert_eq!(large_sizes("#[bytes(40)]", 500, ""), []);
     }
 
     #[test]
