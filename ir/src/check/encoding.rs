@@ -1,7 +1,7 @@
 //! Serde attributes and types that cannot work in messages and logs, whose encoding has neither field names nor type information.
 
 use super::graph::Graph;
-use super::vocabulary::{Vocabulary, parsed};
+use super::vocabulary::{Vocabulary, parsed, ty};
 use crate::serde_attribute::{arguments, holds_in_generated_code};
 use crate::text::{Lexical, lexemes};
 use crate::{Code, Diagnostic, Op, OperatorId, Span, Ty};
@@ -17,7 +17,7 @@ const FORMATS: [&str; 4] = ["serde_json", "serde_yaml", "serde_cbor", "serde_val
 /// Their types that ask the encoding for the type of each value.
 const DYNAMIC: [&str; 2] = ["Value", "Number"];
 
-/// A struct or enum of the program, as its derived codec sees it.
+/// A struct, enum or type alias of the program, as its derived codec sees it.
 struct Definition {
     span: Span,
     /// The first argument of `#[serde(..)]` that cannot work, with its fix.
@@ -104,6 +104,9 @@ fn crates_of<'t>(text: &'t str, name: &str) -> Vec<&'t str> {
             _ if root.is_empty() || !(is_import || continues_path) => root = token,
             // A path that begins with a type names a variant.
             _ if token == name && !root.starts_with(char::is_uppercase) => named.push(root),
+            _ if is_import && matches!(tokens.get(at + 1), Some((_, ";" | "," | "}"))) => {
+                renamed.insert(token, root);
+            }
             _ => {}
         }
     }
@@ -112,9 +115,14 @@ fn crates_of<'t>(text: &'t str, name: &str) -> Vec<&'t str> {
 }
 
 fn define(item: &Item, span: Span, vocabulary: &Vocabulary) -> Option<(String, Definition)> {
+    // The vocabulary resolves renamed imports, but neither chains of aliases nor generic ones.
+    let readings = |written: &syn::Type| [vocabulary.ty(written), ty(written)];
     let (name, own) = match item {
         Item::Struct(item) => (&item.ident, Arguments::of(&item.attrs)),
         Item::Enum(item) => (&item.ident, Arguments::of(&item.attrs)),
+        Item::Type(item) => {
+            return Some((item.ident.to_string(), Definition { span, flaw: None, parts: readings(&item.ty).into() }));
+        }
         _ => return None,
     };
     let mut definition = Definition { span, flaw: None, parts: Vec::new() };
@@ -122,7 +130,7 @@ fn define(item: &Item, span: Span, vocabulary: &Vocabulary) -> Option<(String, D
     let (has_encoder, has_decoder) = (own.has("into"), own.has("from") || own.has("try_from"));
     let is_converted = has_encoder || has_decoder;
     if has_encoder && has_decoder {
-        definition.parts.extend(own.ty("into").map(|ty| vocabulary.ty(&ty)));
+        definition.parts.extend(own.ty("into").iter().flat_map(readings));
         return Some((name.to_string(), definition));
     }
     let mut flaws = Vec::new();
@@ -164,7 +172,7 @@ fn define(item: &Item, span: Span, vocabulary: &Vocabulary) -> Option<(String, D
         );
         let partial = ["skip_serializing_if", "skip_serializing", "skip_deserializing"];
         flaws.extend(partial.into_iter().find(|name| arguments.has(name)).map(|name| (name, ALWAYS)));
-        definition.parts.extend((!arguments.has_codec()).then(|| vocabulary.ty(&field.ty)));
+        definition.parts.extend((!arguments.has_codec()).then(|| readings(&field.ty)).into_iter().flatten());
     }
     definition.flaw = flaws.first().copied();
     Some((name.to_string(), definition))

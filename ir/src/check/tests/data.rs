@@ -181,6 +181,10 @@ fn values_of_self_describing_formats_are_refused() {
     assert!(is_refused("use serde_json::value::Value as Json; struct Sent { body: Vec<Json> }", "Sent"));
     assert!(is_refused("use serde_json as json;", "json::Number"));
     assert!(is_refused("use serde_json::*;", "Value"));
+    assert!(is_refused("use serde_json::value;", "value::Value"));
+    assert!(is_refused("type Json = serde_json::Value; type Documents = Vec<Json>;", "Documents"));
+    assert!(is_refused("type List<T> = Vec<(T, serde_json::Value)>; struct Sent(List<u8>);", "Sent"));
+    assert!(!is_refused("type Value = u8; type Json = serde_json::Value; struct Sent(Value);", "Sent"));
     let local = "fn parse() -> serde_json::Value { Default::default() }";
     assert!(!is_refused(local, "other::Value") && !is_refused(&format!("{local} struct Value(u8);"), "Value"));
     assert!(!is_refused(r#"struct Sent(#[serde(with = "text")] serde_json::Value);"#, "Sent"));
