@@ -76,6 +76,17 @@ fn a_script_warns_of_answers_that_never_come() {
     assert_eq!(run.stderr.matches("warning: the script").count(), 2, "{run:?}");
 }
 
+#[test]
+fn a_script_fails_if_a_process_cannot_decode_its_request() {
+    let text = r#"struct Odd(#[serde(skip_serializing, deserialize_with = "serde::Deserialize::deserialize")] u64, u8);
+        process server; external clients;
+        clients.output("replies", clients.input::<Odd>("asks").send(server).map(|(client, odd)| (client, odd.1)));"#;
+    let (file, script) = (scratch("odd.ir", text), scratch("odd.jsonl", r#"{"port":"asks","value":[1,2]}"#));
+    let [file, script] = [&file, &script].map(|path| path.to_str().expect("it is UTF-8"));
+    let run = run(&mut runner(&[file, "--plan", "source", "--script", script], &runs("odd")));
+    assert!(run.code == 1 && run.stderr.contains("requests may be lost"), "{run:?}");
+}
+
 /// Serde knows arrays of up to 32 elements: longer ones are sent, logged and answered as well, also by themselves.
 #[test]
 fn long_arrays_travel() {

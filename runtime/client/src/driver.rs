@@ -88,6 +88,8 @@ pub(super) struct Driver<P: Program, S: Spec> {
     pub outputs: Option<Vec<Output>>,
     /// Whether a request or a reply was too long or could not be decoded.
     pub has_dropped: bool,
+    /// Whether a connection has ended that has no session to resume.
+    pub has_lost_link: bool,
     /// The requests for a proxy, if the clients have no connections of their own.
     pub proxied: Option<Proxied<P::Request>>,
 }
@@ -149,6 +151,7 @@ where
             turn: 0,
             outputs: None,
             has_dropped: false,
+            has_lost_link: false,
             proxied: None,
             load,
         })

@@ -18,6 +18,10 @@ use tokio::time::sleep;
 /// The time to settle, divided by the pause that lets a request without an answer take effect before the next line.
 const PAUSES_PER_SETTLE: u32 = 10;
 
+/// The error for a connection that has ended with requests in an unknown state.
+const CUT: &str = "a process has closed its connection, so requests may be lost; it does so if it cannot decode a request, \
+    as when a type needs a self-describing format";
+
 /// Sends the requests of a script instead of the workload, and returns all outputs as lines of JSON. It ends when every
 /// request has an answer, or when no answer has arrived for the time to settle.
 ///
@@ -86,6 +90,10 @@ where
             crate::log::plain(&format!(
                 "warning: the script ends, although {count} expected outputs have not arrived within {settle:?}"
             ));
+        }
+        // A process closes the connection on a request that it cannot decode, and no missing answer may show that.
+        if shared.driver.borrow().has_lost_link && (has_one_way || count > 0) {
+            shared.driver.borrow_mut().failed_with(&CUT);
         }
         shared.driver.borrow_mut().close();
         let outputs = shared.driver.borrow_mut().outputs.take().unwrap_or_default();

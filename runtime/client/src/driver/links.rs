@@ -159,6 +159,7 @@ where
     pub fn lost(&mut self, client: u32, place: usize) {
         let batched = &mut self.clients[client as usize].links[place];
         if batched.link.is_connected() {
+            self.has_lost_link |= !batched.link.has_session();
             batched.link.disconnect();
             batched.is_blocked = false;
             self.figures.counts.reconnects += 1;

@@ -87,7 +87,7 @@ where
     }
 
     /// Records a message that could not be transferred.
-    pub(super) fn failed_with(&mut self, error: &dyn std::fmt::Display) {
+    pub(crate) fn failed_with(&mut self, error: &dyn std::fmt::Display) {
         self.has_dropped = true;
         // A script has no report.
         if self.outputs.is_some() {
