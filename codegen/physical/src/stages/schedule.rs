@@ -184,7 +184,7 @@ impl Builder<'_> {
     fn file(&self, id: OperatorId) -> Value {
         let plan = self.plan;
         let timer = plan.topology.timers.iter().position(|timer| plan.inputs(id).contains(&timer.id));
-        let connector = suki_ir::connectors::expression(plan.op(id));
+        let connector = connectors::expression(plan.op(id)).or_else(|| scope::polled_source(plan.op(id)));
         json!({
             "operator": id.0, "role": role(plan.at(id)), "timer": timer,
             "name": plan.program.operator(plan.saved_as(id)).name, "connector": connector.unwrap_or_default(),

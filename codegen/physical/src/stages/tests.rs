@@ -127,6 +127,22 @@ fn elements_that_a_local_tick_holds_back_are_reported() {
     assert_eq!(holders("let out = x.union(x.defer_tick());"), Value::Null);
 }
 
+/// A migration finds out by the connector whether a source has ended.
+#[test]
+fn every_source_is_listed_with_its_connector() {
+    let plan = PhysicalPlan::of(&parse(
+        r#"process a; epoch e at a: whole;
+        let read = a.read_from::<u64>(csv("read")).batch(e);
+        let polled = a.read_from::<u64>(csv("polled")).unique().batch(e);
+        let printed = a.read_from::<u64>(program("seq 3")).batch(e);
+        let _saved = read.union(polled).union(printed).write_to(stdout());"#,
+    ));
+    let files = schedule(&plan)["files"].take();
+    let sources = files.as_array().into_iter().flatten().map(|it| (it["connector"].as_str(), it["timer"].is_u64()));
+    let expected = [(r#"csv("read")"#, false), (r#"csv("polled")"#, true), (r#"program("seq 3")"#, true)];
+    assert_eq!(Vec::from_iter(sources), expected.map(|(connector, is_polled)| (Some(connector), is_polled)));
+}
+
 /// The open sessions of release 0.1.3 have another semantic hash, so a migration finds them by this name.
 #[test]
 fn open_sessions_keep_their_stored_name() {
