@@ -2,7 +2,7 @@
 
 use crate::reach::reached;
 use crate::state::Items;
-use crate::{Kind, Op, OperatorId, Program};
+use crate::{Kind, LocationId, Op, OperatorId, Program};
 use quote::ToTokens;
 use std::collections::BTreeSet;
 
@@ -40,9 +40,12 @@ pub fn scans(program: &Program) -> BTreeSet<OperatorId> {
 #[doc(hidden)]
 pub fn replaying(program: &Program, recovers: &[OperatorId]) -> BTreeSet<OperatorId> {
     let readers = program.consumers();
+    // The checks also read programs whose locations have not all been resolved.
+    let known = |at: LocationId| (at.index() < program.locations.len()).then_some(at);
     let rebuilds = |id: &OperatorId| {
         let op = &program.operator(*id).op;
-        op.kind() != Kind::Hop || op.target().is_some_and(|to| !program.location(program.family(to)).wishes.durable)
+        let receiver = op.target().and_then(known).and_then(|to| known(program.family(to)));
+        op.kind() != Kind::Hop || receiver.is_some_and(|at| !program.location(at).wishes.durable)
     };
     reached(recovers.iter().copied(), |id| readers[id.index()].iter().copied().filter(rebuilds))
 }
