@@ -46,8 +46,10 @@ fn a_panic_aborts_the_load_driver() {
     let program = format!("{PROGRAM}{workload}");
     std::fs::write(folder.join("settings.ir"), program).expect("a file");
     let mut runner = command(&["run", "settings.ir", "--plan", "source", "--build", "dev", "--requests", "1"]);
-    let ran = run(runner.current_dir(&folder).env("SUKI_CACHE", cache()));
-    assert!(ran.code != 0 && ran.stderr.contains("no request") && !ran.stderr.contains("unwound"), "{ran:?}");
+    for backtrace in ["0", "1"] {
+        let ran = run(runner.current_dir(&folder).env("SUKI_CACHE", cache()).env("RUST_BACKTRACE", backtrace));
+        assert!(ran.code != 0 && ran.stderr.contains("no request") && !ran.stderr.contains("unwound"), "{ran:?}");
+    }
 }
 
 #[test]

@@ -188,9 +188,14 @@ impl ChildProcess {
         event["why"].as_str().unwrap_or("its log gives no reason").into()
     }
 
+    /// Returns the end of its log. The frames of a backtrace do not count, because they would displace the message of the panic.
     fn last_lines(&self) -> Vec<String> {
-        let mut lines = self.lines();
-        lines.split_off(lines.len().saturating_sub(TAIL_LINES))
+        let (mut lines, mut is_frame) = (self.lines(), false);
+        let counted = Vec::from_iter((0..lines.len()).filter(|at| {
+            is_frame = lines[*at] == "stack backtrace:" || is_frame && lines[*at].starts_with(' ');
+            !is_frame
+        }));
+        lines.split_off(counted.len().checked_sub(TAIL_LINES).map_or(0, |first| counted[first]))
     }
 
     fn lines(&self) -> Vec<String> {
