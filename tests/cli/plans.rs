@@ -5,6 +5,7 @@ use crate::support::{Run, check_golden, root, scratch, suki_opt};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
+use suki_ir::text::wrap_long_lines;
 use suki_ir::{Diagnostic, infer, parse};
 
 /// The examples, with machines and the gains that they are known to reach: with one write per message, and per turn.
@@ -307,7 +308,7 @@ fn emitted_plans_can_be_fed_back() {
         let (program, mut diagnostics) = parse(&text);
         diagnostics.extend(infer(&program).1);
         assert!(!diagnostics.iter().any(Diagnostic::is_error), "{name}: {diagnostics:?}");
-        assert_eq!(program.to_string(), text, "{name}");
+        assert_eq!(wrap_long_lines(&program.to_string()), text, "{name}");
         let fed = scratch(&format!("{name}.fed.ir"), &text);
         let [first, again] = [&file, fed.to_str().expect("it is UTF-8")].map(|file| report_by(file, machines, "each"));
         // A union costs something for each input before it, and a plan has them in another order.
