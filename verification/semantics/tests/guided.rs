@@ -17,11 +17,14 @@ fn text(answer: &str) -> String {
 }
 
 fn verdict(answer: &str, source_states_max: usize) -> Verdict {
+    verdict_within(answer, &Budget { source_states_max, schedules: 5, ..Budget::default() })
+}
+
+fn verdict_within(answer: &str, budget: &Budget) -> Verdict {
     let (source, plan) = (program(&text("heard")), program(&text(answer)));
     let mut native_closures = native_closures();
     let mut context = EvalContext::new(&mut native_closures);
-    let budget = Budget { source_states_max, schedules: 5, ..Budget::default() };
-    refines(&source, &plan, &numbers("in", &[1, 2]), &budget, &mut context).expect("no closure fails")
+    refines(&source, &plan, &numbers("in", &[1, 2]), budget, &mut context).expect("no closure fails")
 }
 
 #[test]
@@ -37,6 +40,14 @@ fn a_wrong_plan_is_refuted_with_few_states_of_the_source() {
         let few = verdict(wrong, 3);
         assert!(few.is_violated(), "{wrong}: {few:?}");
     }
+}
+
+/// Without schedules, the replay cannot make up for a fault of the search.
+#[test]
+fn the_search_refutes_a_plan_that_withholds_output() {
+    let budget = Budget { source_states_max: 100_000, schedules: 0, ..Budget::default() };
+    let verdict = verdict_within("heard.filter(|_| false)", &budget);
+    assert!(verdict.is_violated(), "{verdict:?}");
 }
 
 /// Replays six requests, while `a` or two members may crash. The statements compute `out` from the numbers `x`.
