@@ -142,7 +142,7 @@ impl Planner<'_> {
         Ok(self.without_relays(&best, found, fusions, source).unwrap_or(best))
     }
 
-    /// Returns a plan without the [relays](super::relays) of `best`, unless they gain clearly.
+    /// Returns a plan without the [relays](super::relays) of `best`, unless they gain clearly or save machines.
     fn without_relays(
         &self,
         best: &Candidate,
@@ -161,12 +161,19 @@ impl Planner<'_> {
         if !relays.occur_in(self.saturated.space_or(numbered), selection) {
             return None;
         }
-        let steps = self.steps_without(&relays, base, fusions);
-        let direct = self.best_within(&Found { steps, ..found }, self.machines_max, source).ok()?;
+        let restricted = Found { steps: self.steps_without(&relays, base, fusions), ..found };
+        let direct = self.best_within(&restricted, self.machines_max, source).ok()?;
         let (with, without) = (&best.outcome.after, &direct.outcome.after);
         let is_as_good =
             without.throughput_per_s * GAIN_MIN > with.throughput_per_s && without.machines <= with.machines;
-        (is_as_good && direct.errors.is_empty()).then_some(direct)
+        if !is_as_good || !direct.errors.is_empty() {
+            return None;
+        }
+        // A smaller budget would choose a faster plan with fewer machines, and a larger budget must not lower the throughput.
+        let fewer = u32::try_from(without.machines).ok()?.saturating_sub(1);
+        let smaller = self.best_within(&Found { steps: found.steps, ..restricted }, fewer, source);
+        let saves_machines = smaller.is_ok_and(|it| it.outcome.after.throughput_per_s > without.throughput_per_s);
+        (!saves_machines).then_some(direct)
     }
 
     /// Returns the best plan with at most `machines_max` machines. The search may have had a larger budget.
