@@ -153,27 +153,47 @@ impl Planner<'_> {
         // The stored plans of earlier releases must still be found at their prices.
         let applies =
             self.goal.flush == Flush::Turn && self.goal.objective == Objective::Throughput && !self.target.is_legacy();
-        let Provenance { selection, numbered, .. } =
-            best.made_of.as_ref().filter(|_| applies && best.errors.is_empty())?;
-        let (_, base) =
-            found.steps.iter().min_by_key(|(step, _)| step.found.score.rank(&Constraints::from(self.goal)))?;
+        let rank = |(step, _): &&(Step, _)| step.found.score.rank(&Constraints::from(self.goal));
+        let (_, base) = found.steps.iter().min_by_key(rank).filter(|_| applies)?;
         let relays = Relays::of(&self.saturated, &base.traffic.volumes);
-        if !relays.occur_in(self.saturated.space_or(numbered), selection) {
+        if !self.has_relay(best, &relays) {
             return None;
         }
-        let restricted = Found { steps: self.steps_without(&relays, base, fusions), ..found };
-        let direct = self.best_within(&restricted, self.machines_max, source).ok()?;
+        let steps = self.steps_without(&relays, base, fusions);
+        let restricted = Found { steps, bounds: found.bounds.clone(), ..found };
+        self.replacement(best, self.machines_max, (&found, &restricted, &relays), source)
+    }
+
+    fn has_relay(&self, plan: &Candidate, relays: &Relays) -> bool {
+        let made_of = plan.made_of.as_ref().filter(|_| plan.errors.is_empty());
+        made_of.is_some_and(|it| relays.occur_in(self.saturated.space_or(&it.numbered), &it.selection))
+    }
+
+    /// Returns the plan of `restricted` that replaces `best`, which is the plan of `found` for `budget`.
+    fn replacement(
+        &self,
+        best: &Candidate,
+        budget: u32,
+        searches @ (found, restricted, relays): (&Found, &Found, &Relays),
+        source: &AsWritten<'_>,
+    ) -> Option<Candidate> {
+        let direct = self.best_within(restricted, budget, source).ok().filter(|it| it.errors.is_empty())?;
         let (with, without) = (&best.outcome.after, &direct.outcome.after);
-        let is_as_good =
-            without.throughput_per_s * GAIN_MIN > with.throughput_per_s && without.machines <= with.machines;
-        if !is_as_good || !direct.errors.is_empty() {
-            return None;
-        }
-        // A smaller budget would choose a faster plan with fewer machines, and a larger budget must not lower the throughput.
-        let fewer = u32::try_from(without.machines).ok()?.saturating_sub(1);
-        let smaller = self.best_within(&Found { steps: found.steps, ..restricted }, fewer, source);
-        let saves_machines = smaller.is_ok_and(|it| it.outcome.after.throughput_per_s > without.throughput_per_s);
-        (!saves_machines).then_some(direct)
+        let faster_below = |machines: u64| {
+            let budget = u32::try_from(machines.checked_sub(1)?).ok()?;
+            let plan = self.best_within(found, budget, source).ok()?;
+            (plan.outcome.after.throughput_per_s > without.throughput_per_s).then_some((plan, budget))
+        };
+        let is_as_good = without.throughput_per_s * GAIN_MIN > with.throughput_per_s
+            && without.machines <= with.machines
+            && faster_below(without.machines).is_none();
+        // A larger budget must not lower the throughput, so a faster plan of the next smaller one must be replaced too.
+        let levels = found.steps.iter().chain(&restricted.steps).map(|(step, _)| step.level);
+        let last_level = levels.filter(|level| *level <= budget.into()).max()?;
+        let is_replaced = |(plan, budget)| {
+            self.has_relay(&plan, relays) && self.replacement(&plan, budget, searches, source).is_some()
+        };
+        (is_as_good && faster_below(last_level).is_none_or(is_replaced)).then_some(direct)
     }
 
     /// Returns the best plan with at most `machines_max` machines. The search may have had a larger budget.

@@ -82,7 +82,7 @@ fn colocated_paxos_is_faster_than_separate() {
     assert!(fused.throughput_per_s >= 1.15 * separate.throughput_per_s, "{fused:?}\n{separate:?}");
 }
 
-/// The 57th machine brings a plan without relays within 5 % of the best one, but not up to the plan for 56.
+/// With 57 machines, a plan without relays comes within 5 % of the best one, but is slower than the plan for 56.
 #[test]
 fn avoiding_a_relay_does_not_lower_the_throughput_of_a_larger_budget() {
     let [fewer, more] = [56, 57].map(|budget| plan("reliable_broadcast", within(budget)).after.throughput_per_s);
