@@ -46,7 +46,7 @@ fn a_wrong_plan_is_refuted_with_few_states_of_the_source() {
 #[test]
 fn the_search_refutes_a_plan_that_withholds_output() {
     let budget = Budget { source_states_max: 100_000, schedules: 0, ..Budget::default() };
-    let verdict = verdict_within("heard.filter(|_| false)", &budget);
+    let verdict = verdict_within("heard.filter(|x| *x > 1)", &budget);
     assert!(verdict.is_violated(), "{verdict:?}");
 }
 
