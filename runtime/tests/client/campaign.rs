@@ -9,7 +9,7 @@ use crate::application::block_on;
 use crate::durable::Pair;
 use crate::notebook::{Notebook, Op, clients, eventually, memory_mib, start, text};
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use suki_runtime::client::application::Options;
 use suki_runtime::client::rng::Rng;
 
@@ -17,6 +17,8 @@ use suki_runtime::client::rng::Rng;
 const SLACK_MIB: u64 = 48;
 /// Short-lived clients at a time.
 const VISITORS: u64 = 50;
+/// The time after which the pauses between kills grow faster.
+const ROUND_TIME: Duration = Duration::from_secs(30);
 
 #[derive(Clone, Copy)]
 struct Size {
@@ -82,10 +84,11 @@ fn round(membership: &Path, first: u64, size: Size) {
 
 /// Kills the server, the store or both until `is_over`. Returns the number of kills.
 fn kill_until(pair: &mut Pair, is_over: impl Fn() -> bool) -> u64 {
-    let mut rng = Rng::new(1, 0, 0);
+    let (mut rng, started) = (Rng::new(1, 0, 0), Instant::now());
     for kills in 0.. {
-        // The pauses grow, so that a slow machine finishes too.
-        std::thread::sleep(Duration::from_millis(50 + rng.below(200) + 40 * kills));
+        // The pauses grow, so that a slow machine can replay the longest values and answer before the requests time out.
+        let overtime = started.elapsed().saturating_sub(ROUND_TIME);
+        std::thread::sleep(Duration::from_millis(50 + rng.below(200) + 40 * kills) + overtime / 4);
         if is_over() {
             return kills;
         }
