@@ -9,6 +9,7 @@
 //! ```
 
 use crate::check::redundant_uniques;
+use crate::scope::upstream;
 use crate::state::{Items, own_meaning};
 use crate::{HASH_START, Kind, Op, OperatorId, Program, Stream, hash_text};
 use quote::ToTokens;
@@ -121,4 +122,16 @@ impl<'a> Premises<'a> {
 /// Returns whether an operator only changes the place or the order of elements, so that a plan may move a `unique` across it.
 pub fn is_transport(op: &Op) -> bool {
     matches!(op, Op::Send { .. } | Op::Broadcast { .. } | Op::Unordered) || op.kind() == Kind::Move
+}
+
+/// Returns whether an operator is a sequencer of `std::replicated`. Releases before 0.1.4 lack one or both of these states.
+///
+/// A sequencer may start empty even if an old plan has merged it: it concerns only one ballot, and a new one begins after a migration.
+pub fn is_sequencer(program: &Program, id: OperatorId) -> bool {
+    let is_scan = |id: OperatorId, state: &str, call: &str| match &program.operator(id).op {
+        Op::Scan { init, step } => init.text().contains(state) && step.text().contains(call),
+        _ => false,
+    };
+    is_scan(id, "Sequencer", ".step(shard, task, out)")
+        && upstream(program, id, |_| true).into_iter().any(|it| is_scan(it, "Reign", "reign.step(event, out)"))
 }

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use suki_ir::check::redundant_uniques;
 use suki_ir::durability::has_state;
 use suki_ir::handler_part::HandlerPart;
-use suki_ir::omitted::{OmittedState, Premises, Substitute, is_transport};
+use suki_ir::omitted::{OmittedState, Premises, Substitute, is_sequencer, is_transport};
 use suki_ir::scope::upstream;
 use suki_ir::state::{Items, Meanings, NARROWED_JOIN, identifier, names, stem};
 use suki_ir::{Fact, HASH_START, Idiom, Kind, LocationId, LocationKind, Op, OperatorId, Program, Stream, hash_text};
@@ -260,7 +260,8 @@ impl StateLayout {
                 && plan.scope(id).is_none()
                 && HandlerPart::of(plan.op(id)).is_none()
                 && !plan.is_transient(id)
-                && !is_early_copy(plan, id);
+                && !is_early_copy(plan, id)
+                && !is_sequencer(plan.written(), origin);
             (described["is_omissible"], described["frees"]) = (json!(is_omissible), json!(plan.frees(id)));
             if is_omissible && *plan.op(id) == Op::Unique {
                 if premises.is_removable(origin) {

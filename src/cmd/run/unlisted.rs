@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
 use suki_ir::durability::has_state;
-use suki_ir::omitted::{OmittedState, Premises, is_transport};
+use suki_ir::omitted::{OmittedState, Premises, is_sequencer, is_transport};
 use suki_ir::reach::reached;
 use suki_ir::state::{Items, Meanings, NARROWED_JOIN, stem};
 use suki_ir::{HASH_START, Kind, Op, OperatorId, Program, hash_text};
@@ -96,6 +96,9 @@ impl OldPlan {
         let premises = LazyCell::new(|| Premises::of(program, &streams));
         let objection = |state: &State| {
             let name = &state.name;
+            if is_sequencer(program, state.id) {
+                return None;
+            }
             if program.operator(state.id).op == Op::Unique && premises.is_removable(state.id) {
                 match self.has_removed(program, state.id, premises.hash(state.id)) {
                     Some(true) => return None,

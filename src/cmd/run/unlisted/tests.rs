@@ -137,3 +137,20 @@ fn no_edit_leads_to_a_plan_that_combines_early() {
     });
     assert_eq!(accepted, [[true; 3], [true, false, false]]);
 }
+
+#[test]
+fn a_sequencer_that_the_library_has_added_needs_no_confirmation() {
+    let paxos = include_str!("../../../../examples/paxos.ir");
+    let new = recheck::valid(paxos).expect("it is an example");
+    // An earlier library has another sequencer, and none for proxies.
+    let text = new.to_string().replace("Sequencer::new(self_id())", "Sequencer::start(self_id())");
+    let line = text.lines().find(|it| it.contains("Sequencer::proxy(self_id())")).expect("it has proxies");
+    let origin = json!({ "program": "another", "flags": {}, "certificate": null });
+    let plan = text.replace(line, ".values().flat_map(|_| Vec::new()).key_by(|_| 0)");
+    let old = format!("{plan}\n// ---- Origin, format 1: {origin}\n");
+    assert!(is_comparable(&old));
+    let refusal = |new: &Program| check(&old, new, &StreamChanges::default()).err().map(|it| it.message);
+    assert_eq!(refusal(&new), None);
+    let own = recheck::valid(&new.to_string().replace("Sequencer::proxy(self_id())", "Own::new()"));
+    assert!(refusal(&own.expect("it is valid")).is_some_and(|it| it.contains("merged `proxy_steps_scan`")));
+}
