@@ -126,12 +126,14 @@ pub fn is_transport(op: &Op) -> bool {
 
 /// Returns whether an operator is a sequencer of `std::replicated`. Releases before 0.1.4 lack one or both of these states.
 ///
-/// A sequencer may start empty even if an old plan has merged it: it concerns only one ballot, and a new one begins after a migration.
+/// No plan has merged a sequencer, because each reads its own `arrival_order`. An added one may start empty: a continued sequencer
+/// passes its term to new proxies, and a leader of 0.1.1 campaigns again.
 pub fn is_sequencer(program: &Program, id: OperatorId) -> bool {
-    let is_scan = |id: OperatorId, state: &str, call: &str| match &program.operator(id).op {
-        Op::Scan { init, step } => init.text().contains(state) && step.text().contains(call),
+    let has_state = |id: OperatorId, name: &str| match &program.operator(id).op {
+        Op::Scan { init, .. } => init.mentions("self_id") && init.uses_flow_item(name),
         _ => false,
     };
-    is_scan(id, "Sequencer", ".step(shard, task, out)")
-        && upstream(program, id, |_| true).into_iter().any(|it| is_scan(it, "Reign", "reign.step(event, out)"))
+    let before = |id| upstream(program, id, |_| true);
+    // A user's state may have the same name, but does not both read from the election and report to it.
+    has_state(id, "Sequencer") && before(id).into_iter().any(|it| has_state(it, "Reign") && before(it).contains(&id))
 }
