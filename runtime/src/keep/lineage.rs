@@ -95,6 +95,9 @@ pub(super) struct Lineage {
     /// Whether the user has chosen the name with `--rename`.
     #[serde(skip)]
     is_renamed: bool,
+    /// Whether a Rust program has saved it. Its plan then had no closures other than those of its source.
+    #[serde(skip)]
+    is_from_rust: bool,
     /// The type of the saved entries, and their number.
     #[serde(skip)]
     entry: String,
@@ -163,6 +166,8 @@ impl Lineage {
                 let mut found =
                     found.cloned().unwrap_or_else(|| Self { is_unnamed: is_generated(&name, &op), ..Self::default() });
                 found.is_diverged = incomplete.contains(&format!("{}{DIVERGED}", found.name));
+                found.is_from_rust =
+                    section.title.place.rsplit_once(':').is_some_and(|(file, _)| file.ends_with(".rs"));
                 let (is_renamed, is_incomplete, entries) =
                     (original.is_some(), incomplete.contains(&found.name), section.entries);
                 all.push(Self { name, location, op, meaning, entry, entries, is_renamed, is_incomplete, ..found });

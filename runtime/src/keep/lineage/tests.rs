@@ -291,6 +291,21 @@ fn a_state_that_a_release_may_have_changed_needs_a_confirmation() {
 }
 
 #[test]
+fn a_state_of_a_rust_program_has_not_been_narrowed_or_copied() {
+    let of_rust = |loading: &mut Loading, saved: &mut Saved| {
+        of_release(loading, saved);
+        saved.sections.iter_mut().for_each(|it| it.title.place = "events.rs:52".into());
+    };
+    let (join, copy) = (json!({ "name": "j", "op": "join" }), json!({ "name": "sent_unique", "op": "unique" }));
+    let (changed, own) = (json!({ "name": "j", "op": "join", "meaning": 2 }), json!({ "name": "u", "op": "unique" }));
+    let old = [join, copy];
+    assert_eq!(refusals(&old, &[changed.clone(), own.clone()], "", of_release).len(), 2);
+    assert_eq!(refusals(&old, &[changed.clone(), own.clone()], "", of_rust), []);
+    let removed = json!({ "name": "once", "op": "unique", "meaning": 3, "premise": 1 });
+    assert_eq!(refusals(&old, &[changed, own, removed], "", of_rust).len(), 1, "its plan may have removed a state");
+}
+
+#[test]
 fn a_join_that_a_release_has_renamed_is_not_advised_to_start_empty() {
     let (old, new) =
         ([json!({ "name": "large", "op": "join" })], [json!({ "name": "pairs", "op": "join", "meaning": 2 })]);
