@@ -290,19 +290,22 @@ fn a_state_that_a_release_may_have_changed_needs_a_confirmation() {
     }
 }
 
+/// Its plan may have moved or removed a `unique`, because that needs no new closure.
 #[test]
-fn a_state_of_a_rust_program_has_not_been_narrowed_or_copied() {
+fn only_the_joins_of_a_rust_program_need_no_confirmation() {
     let of_rust = |loading: &mut Loading, saved: &mut Saved| {
         of_release(loading, saved);
         saved.sections.iter_mut().for_each(|it| it.title.place = "events.rs:52".into());
     };
-    let (join, copy) = (json!({ "name": "j", "op": "join" }), json!({ "name": "sent_unique", "op": "unique" }));
+    let (join, moved) = (json!({ "name": "j", "op": "join" }), json!({ "name": "sent_unique", "op": "unique" }));
     let (changed, own) = (json!({ "name": "j", "op": "join", "meaning": 2 }), json!({ "name": "u", "op": "unique" }));
-    let old = [join, copy];
-    assert_eq!(refusals(&old, &[changed.clone(), own.clone()], "", of_release).len(), 2);
-    assert_eq!(refusals(&old, &[changed.clone(), own.clone()], "", of_rust), []);
+    let (old, new) = ([join, moved], [changed, own]);
+    assert_eq!(refusals(&old, &new, "", of_release).len(), 2);
+    let found = refusals(&old, &new, "", of_rust);
+    assert!(matches!(&found[..], [(_, why)] if why.contains("--rename sent_unique=u")), "{found:?}");
     let removed = json!({ "name": "once", "op": "unique", "meaning": 3, "premise": 1 });
-    assert_eq!(refusals(&old, &[changed, own, removed], "", of_rust).len(), 1, "its plan may have removed a state");
+    let found = refusals(&old, &[&new[..], &[removed]].concat(), "--rename sent_unique=u", of_rust);
+    assert!(matches!(&found[..], [(_, why)] if why.contains("--drop once")), "{found:?}");
 }
 
 #[test]

@@ -13,9 +13,9 @@ impl Lineage {
             self.agrees(new, |it| it.inputs).map_or(self.meaning != new.meaning || new.may_hide_stage, |it| !it);
         let may_be_copy = self.hashes.is_none() && self.is_unnamed && self.entries > 0;
         match self.op.as_str() {
-            // The rules that make these changes need new closures, so no release has used them for a Rust program.
-            _ if self.is_renamed || self.is_from_rust => None,
-            "join" if is_changed => Some("discarded elements or fields before this join"),
+            _ if self.is_renamed => None,
+            // The rules that narrow a join need new closures, so no release has used them for a Rust program.
+            "join" if is_changed && !self.is_from_rust => Some("discarded elements or fields before this join"),
             "unique" | "merge" if may_be_copy && !new.is_early_copy && !self.has_stem_of(new) => {
                 Some("added the state that this one would continue")
             }
