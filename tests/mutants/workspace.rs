@@ -22,8 +22,8 @@ const FOLDERS: [&str; 9] = [
 ];
 /// The package that builds the integration tests of these crates.
 const TESTS: &str = "tests/planner";
-/// A file and a folder outside these crates that they include.
-const INCLUDED: (&str, &str) = ("book/src/library.md", "tests/errors");
+/// The files and the folder outside these crates that they include.
+const INCLUDED: ([&str; 2], &str) = (["book/src/library.md", "examples/paxos.ir"], "tests/errors");
 /// Optimizing would take longer than the few tests that are run.
 const PROFILE: &str = "\n[profile.dev]\nincremental = false\ndebug = false\n";
 
@@ -80,7 +80,7 @@ fn files(folder: &str) -> Vec<String> {
 fn copy(mutants: &[Mutant]) {
     write("Cargo.toml", manifest());
     let folders = FOLDERS.into_iter().chain([INCLUDED.1]);
-    for file in folders.flat_map(files).chain([INCLUDED.0, "Cargo.lock"].map(String::from)) {
+    for file in folders.flat_map(files).chain(INCLUDED.0.into_iter().chain(["Cargo.lock"]).map(String::from)) {
         let path = root().join(&file);
         if file.ends_with("/Cargo.toml") {
             write(&file, without_test_crates(&read(&path)));
