@@ -13,7 +13,7 @@ use suki_ir::OperatorId;
 /// The name of the crate and its program.
 pub const NAME: &str = "closure_server";
 const DEPENDENCIES: &str = "messages = { path = \"../messages\" }\n\
-     closures = { path = \"../closures\", features = [\"dynamic\"] }\n";
+     closures = { path = \"../closures\" }\n";
 /// The addition to the build profile. Most of the server's time goes into the conversions of arguments, which are compiled with the
 /// closures.
 pub(crate) const PROFILE: &str = "\n[profile.dev.package.closures]\nopt-level = 2\n";

@@ -30,9 +30,7 @@ impl Namespace {
 
     /// Returns `wanted`, with a number if that name is taken.
     pub fn unused(&self, wanted: &str) -> String {
-        let mut candidates =
-            std::iter::once(wanted.to_string()).chain((2..).map(|number| format!("{wanted}_{number}")));
-        candidates.find(|name| !self.has(name)).expect("the numbers do not end")
+        suki_ir::state::unused_name(wanted, "_", |name| self.has(name))
     }
 
     /// Returns an [unused](Self::unused) name, which is taken from then on.
@@ -109,12 +107,12 @@ impl Crates {
     /// Names each crate after its location, if Cargo accepts that name and no other crate has it.
     pub fn of(program: &Program) -> Self {
         let connectors = crate::connectors::are_used(program).then_some("connectors");
-        let others = Namespace::from_iter(OTHER_CRATES.split(' ').chain(connectors));
+        let others = Vec::from_iter(OTHER_CRATES.split(' ').chain(connectors));
         let names = || program.locations.iter().map(|location| location.name.as_str());
-        let taken = Namespace::from_iter(names());
+        let taken = Namespace::from_iter(names().chain(others.iter().copied()));
         let is_allowed = |letter: char| letter.is_ascii_alphanumeric() || letter == '_';
         let locations = names().map(|name| match name {
-            _ if others.has(name) => taken.claim(&format!("{name}_location")),
+            _ if others.contains(&name) => taken.claim(&format!("{name}_location")),
             _ if name.chars().all(is_allowed) => name.to_string(),
             // The hash keeps two such names apart, whatever other locations the program has.
             _ => taken.claim(&format!(
@@ -123,9 +121,7 @@ impl Crates {
                 hash_text(HASH_START, name) as u32
             )),
         });
-        let locations = locations.collect();
-        others.0.take().iter().for_each(|name| drop(taken.claim(name)));
-        Self { locations, taken }
+        Self { locations: locations.collect(), taken }
     }
 
     pub fn get(&self, at: LocationId) -> &str {

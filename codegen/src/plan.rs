@@ -238,8 +238,8 @@ impl<'a> Plan<'a> {
 
     /// Returns the field of a location's `Outputs` for its log lines.
     pub fn log_field(&self, at: LocationId) -> proc_macro2::Ident {
-        let others = self.outgoing.iter().filter(|(id, _)| self.from(**id) == at).map(|(_, name)| name);
-        crate::print::ident(&Namespace::from_iter(others).unused("log"))
+        let is_taken = |wanted: &str| self.outgoing.iter().any(|(id, name)| name == wanted && self.from(*id) == at);
+        crate::print::ident(&suki_ir::state::unused_name("log", "_", is_taken))
     }
 
     /// Returns all identifiers in the text of the program.

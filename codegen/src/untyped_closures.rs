@@ -1,4 +1,4 @@
-//! Closures as functions of [`Value`](../suki_runtime/value/enum.Value.html)s: feature `dynamic` of the `closures`
+//! Closures as functions of [`Value`](../suki_runtime/value/enum.Value.html)s: the module `dynamic` of the `closures`
 //! crate.
 //!
 //! An interpreter calls them by name, without having been compiled with the program.
@@ -22,7 +22,6 @@ pub(crate) fn module(plan: &Plan, functions: &[Function]) -> TokenStream {
     });
     quote! {
         #[doc = " The closures as functions on dynamic values, by name, for interpreters."]
-        #[cfg(feature = "dynamic")]
         pub mod dynamic {
             #imports
             use suki_runtime::value::{Dynamic, Value, argument, to_value};

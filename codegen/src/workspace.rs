@@ -17,7 +17,6 @@ pub(crate) const CLOSURES: &str = "closures = { path = \"../closures\" }\n";
 pub(crate) const CLIENT: &str = "client = { path = \"../client\" }\n";
 /// The feature of crates that connect: certificates.
 const TLS: &str = "# TCP connections with certificates, for `--tls`.\ntls = [\"suki-runtime/tls\"]\n";
-const DYNAMIC: &str = "\n[features]\n# The closures as functions of values, for interpreters.\ndynamic = []\n";
 
 /// Settings of every workspace: no lints for the embedded runtime, and short build times without losing much speed.
 ///
@@ -69,7 +68,7 @@ pub(crate) fn files(plan: &Plan, form: Form) -> Files {
     let connectors = connectors::dependency(plan.program);
     add("messages/Cargo.toml".into(), package("messages", &format!("{crates}{connectors}")));
     add("messages/src/lib.rs".into(), messages::file(plan, form == Form::Simulation));
-    add("closures/Cargo.toml".into(), format!("{}{DYNAMIC}", package("closures", &format!("{MESSAGES}{crates}"))));
+    add("closures/Cargo.toml".into(), package("closures", &format!("{MESSAGES}{crates}")));
     add("closures/src/lib.rs".into(), closures::file(plan, matches!(form, Form::Closures { .. })));
     let code = format!("{CLOSURES}{MESSAGES}");
     for (index, process) in plan.topology.processes.iter().enumerate() {

@@ -6,7 +6,7 @@ use suki_ir::handler_part::{HandlerPart, HandlerSplit, SplitRule};
 use suki_ir::state::Meanings;
 use suki_ir::{Diagnostic, Fact, Kind, Op, Operator, OperatorId, Program, Shape, Stream};
 use suki_rewrites::analyses::handlers::{
-    Handler, SplitRates, check_streams_with, keeps_watermarks, splits, state_names,
+    Handler, SplitRates, StreamObstacle, keeps_watermarks, splits, state_names, stream_checker,
 };
 use suki_rewrites::analyses::lineage::Memo;
 use suki_rewrites::language::condition::Conditions;
@@ -64,7 +64,8 @@ pub(crate) fn split_programs(
     (rules, conditions): (&[Rule], Conditions),
     keeps_closures: bool,
 ) -> Vec<Program> {
-    let of_scan = |scan| offers((program, streams, profile), scan, conditions, keeps_closures).unwrap_or_default();
+    let check_streams = stream_checker(program, streams, conditions);
+    let of_scan = |scan| offers((program, streams, profile), scan, &check_streams, keeps_closures).unwrap_or_default();
     let mut all = Vec::from_iter(program.operator_ids().flat_map(of_scan));
     all.retain(|offer| rules.iter().any(|rule| rule.name == offer.split.rule.name()));
     all.sort_by(|one, other| other.moved_rate.total_cmp(&one.moved_rate));
@@ -77,13 +78,13 @@ pub(crate) fn split_programs(
 fn offers(
     (program, streams, profile): (&Program, &[Stream], &Profile),
     scan: OperatorId,
-    conditions: Conditions,
+    check_streams: impl Fn(OperatorId) -> Result<(), StreamObstacle>,
     keeps_closures: bool,
 ) -> Option<Vec<Offer>> {
     let (Op::Scan { init, step }, Shape::Collection) = (&program.operator(scan).op, streams[scan.index()].shape) else {
         return None;
     };
-    check_streams_with(program, streams, scan, conditions).ok()?;
+    check_streams(scan).ok()?;
     let (memo, element) = (Memo::of(program), &streams[program.operator(scan).inputs[0].index()].element);
     let handler = memo.subset().handler(program, streams, scan)?;
     // A handler that can be partitioned as a whole needs no split.

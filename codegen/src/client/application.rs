@@ -5,6 +5,7 @@ use super::ports::{Port, Ports};
 use crate::names::Namespace;
 use crate::plan::Plan;
 use crate::print;
+use crate::program_scope::cloned;
 use proc_macro2::{Ident, TokenStream};
 use quote::{format_ident, quote};
 use suki_ir::Clause;
@@ -34,10 +35,11 @@ pub(crate) fn file(plan: &Plan) -> String {
         quote!(ClientInput::#variant(element) => { #number })
     });
     let numbers: Vec<TokenStream> = numbers.collect();
+    let input = cloned(&quote!(input));
     let number = if numbers.is_empty() {
-        quote!(input.clone())
+        input
     } else {
-        quote!(let mut input = input.clone(); match &mut input { #(#numbers)* _ => {} } input)
+        quote!(let mut input = #input; match &mut input { #(#numbers)* _ => {} } input)
     };
     let methods =
         Namespace::from_iter(METHODS.into_iter().chain(ports.inputs.iter().map(|port| port.function.as_str())));
@@ -157,10 +159,11 @@ fn request(plan: &Plan, ports: &Ports, port: &Port, name: &Ident, call: &Call) -
 fn watch(port: &Port) -> TokenStream {
     let (name, variant, ty) = (format_ident!("watch_{}", port.function), &port.variant, &port.element);
     let docs = format!(" Returns the elements of `{}` that are not replies to this client's requests.", port.name);
+    let copy = cloned(&quote!(element));
     quote! {
         #[doc = #docs]
         pub fn #name(&self) -> Watch<#ty> {
-            self.0.watch(|output| match output { ClientOutput::#variant(element) => Some(Clone::clone(element)), _ => None })
+            self.0.watch(|output| match output { ClientOutput::#variant(element) => Some(#copy), _ => None })
         }
     }
 }

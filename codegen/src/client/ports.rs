@@ -107,8 +107,5 @@ fn variant(port: &str, taken: &[Port]) -> Ident {
     let words = identifier(port);
     let words = words.trim_start_matches("r#").split('_').filter(|word| !word.is_empty());
     let name: String = words.map(|word| word[..1].to_uppercase() + &word[1..]).collect();
-    let free = |name: &String| taken.iter().all(|port| port.variant != name.as_str());
-    let numbered = (2..).map(|number| format!("{name}{number}"));
-    let name = std::iter::once(name.clone()).chain(numbered).find(free).unwrap_or_default();
-    print::ident(&name)
+    print::ident(&suki_ir::state::unused_name(&name, "", |name| taken.iter().any(|port| port.variant == name)))
 }

@@ -3,6 +3,7 @@
 use super::ports::{Port, Ports};
 use crate::closures;
 use crate::plan::Plan;
+use crate::program_scope::cloned;
 use proc_macro2::{Literal, TokenStream};
 use quote::quote;
 use suki_ir::{Clause, Op, OperatorId};
@@ -14,7 +15,8 @@ pub(super) fn tokens(plan: &Plan, ports: &Ports) -> TokenStream {
     let (role, constant) = (Literal::u16_unsuffixed(role), plan.constant());
     let sends = ports.inputs.iter().map(|port| {
         let (variant, leaves) = (&port.variant, leaves(plan, port.id));
-        quote!(ClientInput::#variant(element) => { let element = Clone::clone(element); #leaves })
+        let copy = cloned(&quote!(element));
+        quote!(ClientInput::#variant(element) => { let element = #copy; #leaves })
     });
     let arrives = ports.outputs.iter().map(|port| {
         let (variant, channel, element) = (&port.variant, channel(plan, port.id), plan.forms.read(&port.element));
@@ -94,7 +96,7 @@ fn channel(plan: &Plan, id: OperatorId) -> Literal {
 fn leaves(plan: &Plan, id: OperatorId) -> TokenStream {
     let readers = plan.edges(id);
     let all = readers.iter().enumerate().map(|(position, edge)| {
-        let passed = if position + 1 < readers.len() { quote!(Clone::clone(&element)) } else { quote!(element) };
+        let passed = if position + 1 < readers.len() { cloned(&quote!(&element)) } else { quote!(element) };
         let then = reads(plan, edge.reader);
         quote!({ let element = #passed; #then })
     });
@@ -114,8 +116,8 @@ fn reads(plan: &Plan, id: OperatorId) -> TokenStream {
                     [quote!(let (member, element) = element;), to(quote!(member.index()))].into_iter().collect()
                 }
                 Members::All => {
-                    let sent = to(quote!(member));
-                    quote!(for member in 0..#members { let element = Clone::clone(&element); #sent })
+                    let (sent, copy) = (to(quote!(member)), cloned(&quote!(&element)));
+                    quote!(for member in 0..#members { let element = #copy; #sent })
                 }
                 Members::First | Members::Same => to(quote!(0)),
             }

@@ -145,13 +145,9 @@ pub(super) fn quorum_help(graph: &Graph, places: &[Place], [id, votes]: [Operato
 fn unused_name(program: &Program, name: &str) -> String {
     let streams = program.operators.iter().filter_map(|operator| operator.name.as_ref());
     let locations = program.location_ids().map(|id| &program.location(id).name);
-    let used: HashSet<&String> = streams.chain(locations).chain(program.ticks.iter().map(|tick| &tick.name)).collect();
-    let (mut candidate, mut number) = (name.to_string(), 1);
-    while used.contains(&candidate) {
-        number += 1;
-        candidate = format!("{name}_{number}");
-    }
-    candidate
+    let used = streams.chain(locations).chain(program.ticks.iter().map(|tick| &tick.name));
+    let used: HashSet<&str> = used.map(String::as_str).collect();
+    crate::state::unused_name(name, "_", |name| used.contains(name))
 }
 
 fn is_slot(key: &Ty) -> bool {

@@ -31,10 +31,15 @@ pub fn names(program: &Program, reserved: &[&str], of_port: fn(&str) -> String) 
     names
 }
 
-/// The name, with a number if it is in use.
+/// Returns `wanted` if it is not taken, and otherwise appends `separator` and the smallest number from 2 that gives a new name.
+pub fn unused_name(wanted: &str, separator: &str, is_taken: impl Fn(&str) -> bool) -> String {
+    let numbered = (2..).map(|number| format!("{wanted}{separator}{number}"));
+    std::iter::once(wanted.to_string()).chain(numbered).find(|name| !is_taken(name)).expect("the numbers do not end")
+}
+
+/// Returns an unused name, and adds it to `taken`.
 fn free(name: String, taken: &mut BTreeSet<String>) -> String {
-    let candidates = std::iter::once(name.clone()).chain((2..).map(|number| format!("{name}_{number}")));
-    let free = candidates.into_iter().find(|candidate| !taken.contains(candidate)).unwrap_or(name);
+    let free = unused_name(&name, "_", |name| taken.contains(name));
     taken.insert(free.clone());
     free
 }

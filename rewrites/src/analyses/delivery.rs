@@ -7,7 +7,6 @@ use super::reached;
 use super::senders::bundles;
 use super::siblings::Siblings;
 use super::view::View;
-
 use crate::language::condition::Condition;
 use crate::language::{Demand, Node};
 use crate::{Distribution, Logical, Role};
@@ -96,9 +95,12 @@ impl Restricted {
     pub(super) fn add_unordered_watermarks(&mut self, view: View<'_>, operators: &[OperatorId]) {
         let inputs = |class: Id| {
             let nodes = view.graph[class].nodes.iter().filter(|node| view.logical(node).is_some());
-            nodes.flat_map(|node| &node.children).flat_map(|child| view.with_forgotten(view.graph.find(*child)))
+            nodes
+                .flat_map(|node| &node.children)
+                .flat_map(|child| view.with_forgotten(view.graph.find(*child)))
+                .collect()
         };
-        self.unpartitioned.extend(suki_ir::reach::reached(view.bags_of(operators), inputs));
+        self.unpartitioned.extend(reached(view.bags_of(operators), inputs));
     }
 
     /// Restricts the partial results of a combiner like their `classes` in `written`, the program with only that combiner.

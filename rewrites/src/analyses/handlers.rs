@@ -6,6 +6,7 @@
 use super::siblings::Siblings;
 use super::source::Source;
 use crate::language::condition::Conditions;
+use std::cell::LazyCell;
 use std::collections::BTreeSet;
 use suki_ir::delivery::{Bundle, Delivery};
 use suki_ir::guarantees::{Disturbance, Guarantees, restarting};
@@ -33,21 +34,46 @@ pub enum StreamObstacle {
 /// # Errors
 /// Returns the first condition that fails.
 pub fn check_streams(program: &Program, streams: &[Stream], scan: OperatorId) -> Result<(), StreamObstacle> {
-    check_streams_with(program, streams, scan, Conditions::all())
+    stream_checker(program, streams, Conditions::all())(scan)
 }
 
-/// Runs [`check_streams`], but leaves a handler before an unordered watermark whole only if `conditions` require it.
-///
-/// # Errors
-/// Returns the first condition that fails.
+/// Returns a function that runs [`check_streams`] for any `scan` of the program, and computes each analysis at most once. It leaves
+/// a handler before an unordered watermark whole only if `conditions` require that.
 #[doc(hidden)]
-pub fn check_streams_with(
+pub fn stream_checker(
     program: &Program,
     streams: &[Stream],
-    scan: OperatorId,
     conditions: Conditions,
-) -> Result<(), StreamObstacle> {
-    let stream = &streams[scan.index()];
+) -> impl Fn(OperatorId) -> Result<(), StreamObstacle> {
+    let guarantees = LazyCell::new(|| Guarantees::of(program, streams, &|_| false));
+    let delivery = LazyCell::new(|| Delivery::of(program, streams));
+    let confined = LazyCell::new(move || conditions.unordered_watermarks(program));
+    let siblings = LazyCell::new(|| {
+        // Every operator counts as needed.
+        let (subset, classes) = (&Subset::of(program), &vec![Some(egg::Id::from(0)); streams.len()]);
+        Siblings::of(Source { program, streams, subset, conditions: Conditions::all(), classes })
+    });
+    move |scan| {
+        check_location(program, &streams[scan.index()])?;
+        let events = pattern::events(program, streams, scan).ok_or(StreamObstacle::Events)?;
+        if !guarantees.tolerates(events, Disturbance::Reordering) {
+            return Err(StreamObstacle::Events);
+        }
+        let results = pattern::results(program, streams, scan).ok_or(StreamObstacle::Results)?;
+        // A handler between the fork and the watermark of a bundle runs in step with the data that it emits, even through `unordered()`.
+        let is_in_step = |bundle: &Bundle| {
+            let mut inputs = bundle.data().iter().flat_map(|id| &program.operator(*id).inputs);
+            bundle.local.contains(&scan) && inputs.any(|input| results.contains(input))
+        };
+        let is_ordered = results.iter().any(|id| delivery.by_sender[id.index()]);
+        if confined.contains(&scan) || is_ordered || delivery.bundles.iter().any(is_in_step) {
+            return Err(StreamObstacle::Results);
+        }
+        if siblings.is_observer(program.operator(scan).inputs[0]) { Err(StreamObstacle::Events) } else { Ok(()) }
+    }
+}
+
+fn check_location(program: &Program, stream: &Stream) -> Result<(), StreamObstacle> {
     let is_preloaded = program.operators.iter().any(|it| matches!(it.op, Op::SourceIter { at, .. } if at == stream.at));
     if !matches!(program.location(stream.at).kind, LocationKind::Process | LocationKind::Cluster { .. })
         || stream.clock.is_some()
@@ -57,25 +83,7 @@ pub fn check_streams_with(
     {
         return Err(StreamObstacle::Location);
     }
-    let events = pattern::events(program, streams, scan).ok_or(StreamObstacle::Events)?;
-    if !Guarantees::of(program, streams, &|_| false).tolerates(events, Disturbance::Reordering) {
-        return Err(StreamObstacle::Events);
-    }
-    let results = pattern::results(program, streams, scan).ok_or(StreamObstacle::Results)?;
-    let Delivery { by_sender, bundles, .. } = Delivery::of(program, streams);
-    // A handler between the fork and the watermark of a bundle runs in step with the data that it emits, even through `unordered()`.
-    let is_in_step = |bundle: &Bundle| {
-        let mut inputs = bundle.data().iter().flat_map(|id| &program.operator(*id).inputs);
-        bundle.local.contains(&scan) && inputs.any(|input| results.contains(input))
-    };
-    let is_confined = conditions.unordered_watermarks(program).contains(&scan);
-    if is_confined || results.iter().any(|id| by_sender[id.index()]) || bundles.iter().any(is_in_step) {
-        return Err(StreamObstacle::Results);
-    }
-    // Every operator counts as needed.
-    let (subset, classes) = (&Subset::of(program), &vec![Some(egg::Id::from(0)); streams.len()]);
-    let siblings = Siblings::of(Source { program, streams, subset, conditions: Conditions::all(), classes });
-    if siblings.is_observer(program.operator(scan).inputs[0]) { Err(StreamObstacle::Events) } else { Ok(()) }
+    Ok(())
 }
 
 /// Returns whether each watermark that stays behind its data in the `source` still does so in the `split` program, which has other
