@@ -28,7 +28,7 @@ const ARROWS: [(&str, &[&str]); 26] = [
     ("ir/names", &[]),
     ("ir", &["suki-names"]),
     ("datalog", &["suki-ir"]),
-    ("verification/subset", &["suki-ir"]),
+    ("ir/subset", &["suki-ir"]),
     ("rewrites", &["suki-ir", "suki-subset"]),
     ("cost-model", &["suki-ir", "suki-subset"]),
     ("optimizer", &["suki-ir", "suki-rewrites", "suki-cost-model"]),
@@ -254,11 +254,11 @@ fn the_checker_shares_no_rules() {
 /// A `..` would hide the fields of a `syn` node that the subset does not interpret, and a visitor would accept any node.
 #[test]
 fn the_subset_names_every_field_that_it_lowers() {
-    let lowering = sources(&root().join("verification/subset/src/lower"));
+    let lowering = sources(&root().join("ir/subset/src/lower"));
     assert!(lowering.len() > 3);
     forbid(&lowering, &[", .. }", ", ..)"], "the lowering names every field");
     assert!(lowering.iter().all(|(_, text)| text.lines().all(|line| line.trim() != "..")));
-    forbid(&sources(&root().join("verification/subset/src")), &["syn::visit"], "the subset has no default traversal");
+    forbid(&sources(&root().join("ir/subset/src")), &["syn::visit"], "the subset has no default traversal");
 }
 
 /// Lines that are neither blank nor comments.
