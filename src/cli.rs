@@ -1,13 +1,16 @@
 //! The top-level command line. Without a command, the arguments are those of `plan`.
 
 mod help;
+mod verbs;
 
 use crate::args::Voice;
-use crate::cmd::{Verb, plan};
+use crate::cmd::plan;
+use crate::input::read;
 use clap::error::ErrorKind;
 use clap::parser::ValueSource;
 use clap::{ColorChoice, Command, CommandFactory, FromArgMatches, Id, Parser};
 use std::ffi::OsString;
+use verbs::Verb;
 
 /// An optimizing compiler for distributed programs
 ///
@@ -42,6 +45,7 @@ pub fn command() -> Command {
 
 /// Parses the arguments of this process. Exits if they are invalid or ask for help.
 pub fn parse() -> Args {
+    read::COMMAND_NAMES.get_or_init(|| Verb::NAMES);
     let color = color_asked(std::env::args_os());
     // The layout of the help is computed only if something will be printed.
     let with_help = |_| help::with_overview(command()).color(color).get_matches();

@@ -1,14 +1,20 @@
 //! `suki-opt`: reads a program, finds a better plan for it, checks the plan's certificate, and says what was found.
 //!
-//! **Scope**: the command line ([`cli`], [`args`]), what each verb does in which order and prints ([`cmd`]), what is
-//! told of plans ([`report`]), and the terminal ([`ui`]).
+//! **Scope**: the command line ([`cli`]), its commands ([`cmd`]), and the layers that they share, from [`service`] down to [`ui`].
+//! `ARCHITECTURE.md` describes the layers.
 //! **Out of scope**: how a plan is found, priced or checked: `suki-driver`.
 
 mod args;
+mod build;
 mod cli;
 mod cmd;
+mod input;
+mod output;
+mod planning;
 mod problem;
 mod report;
+mod service;
+mod simulation;
 mod text;
 mod ui;
 

@@ -1,6 +1,6 @@
-//! Texts with their names, and numbers in words.
+//! Named source texts, and phrases for messages.
 
-use suki_ir::Sources;
+use suki_ir::{Sources, closest};
 
 /// A text with the name that messages call it by.
 #[derive(Clone, Debug)]
@@ -28,4 +28,17 @@ impl Text {
 /// `1 error`, `2 errors`.
 pub fn counted(count: usize, what: &str) -> String {
     format!("{count} {what}{}", if count == 1 { "" } else { "s" })
+}
+
+/// Returns a help line that suggests the closest of the `known` names, if one is close, and lists them all after `what`.
+pub fn did_you_mean(name: &str, what: &str, known: &[&str]) -> String {
+    match closest(name, known.iter().copied()) {
+        Some(near) => format!("did you mean `{near}`? {what}: {}", known.join(", ")),
+        None => format!("{what}: {}", known.join(", ")),
+    }
+}
+
+/// Joins `lines`, each indented by two spaces.
+pub fn indented(lines: &[String]) -> String {
+    lines.iter().flat_map(|line| ["  ", line, "\n"]).collect()
 }

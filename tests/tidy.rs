@@ -6,6 +6,8 @@ mod closure_text;
 mod defaults;
 #[path = "tidy/documentation.rs"]
 mod documentation;
+#[path = "tidy/layers.rs"]
+mod layers;
 #[path = "tidy/modules.rs"]
 mod modules;
 #[path = "tidy/operators.rs"]

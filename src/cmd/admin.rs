@@ -1,8 +1,8 @@
 //! `suki-opt admin`: runs the `admin` command of a deployed Rust service.
 
-use super::deploy::cluster;
-use super::target::Target;
 use crate::problem::Problem;
+use crate::service::cluster;
+use crate::service::target::Target;
 use crate::ui::Ui;
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -1,15 +1,16 @@
 //! `suki-opt backup`: copies the state of a running or stopped service from a consistent cut.
 
-use super::deploy::cluster;
-use super::scratch::Scratch;
-use super::target::{Hosts, Target};
+use crate::build::scratch::Scratch;
 use crate::problem::Problem;
+use crate::service::backup::warn_of_omissions;
+use crate::service::cluster;
+use crate::service::target::{Hosts, Target};
 use crate::ui::number::{bytes, count};
 use crate::ui::{Paint, Render, Ui};
 use serde_json::json;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
-use suki_supervisor::backup::{Absent, Backup, BackupManifest, Coverage, DataDirectory};
+use suki_supervisor::backup::{Backup, BackupManifest, Coverage, DataDirectory};
 use suki_supervisor::members::Cluster;
 use suki_supervisor::{StopSignal, stored_manifest};
 
@@ -69,20 +70,6 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     drop(live);
     warn_of_omissions(&manifest.absent, ui);
     ui.show(&Taken { out: &args.out, manifest, paused })
-}
-
-/// Warns that a service restored from the backup lacks members.
-pub fn warn_of_omissions(absent: &Absent, ui: &Ui) {
-    for member in &absent.omitted {
-        let help = format!(
-            "once the restored service runs, `suki-opt member replace DIR {member}` (or `--deployed NAME`) gives it a new member"
-        );
-        ui.warning(&format!("the backup does not have {member}"), &help);
-    }
-    for cluster in &absent.without_majority {
-        let help = "a replicated service cannot resume from it; `suki-opt state` still prints the remaining state";
-        ui.warning(&format!("the backup does not have a majority of `{cluster}`"), help);
-    }
 }
 
 impl Taken<'_> {

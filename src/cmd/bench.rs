@@ -6,6 +6,7 @@ mod costs;
 mod kept;
 mod machine;
 mod measure;
+mod measured;
 mod mix;
 mod page;
 mod progress;
@@ -14,16 +15,18 @@ mod saturation;
 mod setup;
 mod side;
 
-use super::compiled::Compiled;
-use super::generate;
-use super::plan::supplied_plan;
-use super::read::{self, Text};
-use super::recheck;
-use super::request::FileRequest;
-use super::run::build::Profile;
-use super::scratch::Scratch;
 use crate::args::{Rates, Search};
+use crate::build::cargo::Profile;
+use crate::build::generate;
+use crate::build::scratch::Scratch;
+use crate::input::read;
+use crate::output::{Output, destination};
+use crate::planning::printed::supplied_plan;
+use crate::planning::recheck;
+use crate::planning::request::FileRequest;
 use crate::problem::Problem;
+use crate::service::compiled::Compiled;
+use crate::text::Text;
 use crate::ui::Ui;
 pub use arguments::Args;
 pub use cell::Cell;
@@ -42,7 +45,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     let cells = bench.plan()?;
     let lacks_gain = |cell: &&Cell| cell.optimised.throughput_per_s < GAIN_MIN * cell.source.throughput_per_s;
     for cell in cells.iter().filter(lacks_gain).filter(|_| args.baseline.is_none()) {
-        let which = page::label(cell.budget, cell.flush.as_str());
+        let which = cell::label(cell.budget, cell.flush.as_str());
         ui.warning(
             &format!("{which}: the plan is predicted to be no faster than the program"),
             "`suki-opt explain` shows what limits the plan; both are measured anyway",
@@ -178,17 +181,17 @@ impl<'a> Bench<'a> {
     /// Saves the plans that were found, records their files in the report, and writes the files that the flags ask for.
     fn write(&self, cells: &[Cell], report: &mut Report) -> Result<(), Problem> {
         for cell in cells.iter().filter(|_| self.supplied.is_none() && self.rust.is_none()) {
-            let path = kept::save_plan(&self.args, &report.program, cell, self.ui)?;
+            let path = kept::save_plan(&self.args, &report.program, &cell.plan, &cell.plan_hash, self.ui)?;
             for measured in report.cells.iter_mut().filter(|it| it.plan_hash == cell.plan_hash) {
                 measured.plan_file = Some(path.display().to_string());
             }
         }
         if let Some(out) = &self.args.out {
             let files = page::files(report).map(|(ending, text)| (format!("{}{ending}", report.program), text));
-            super::output::Output::RESULTS.write(out, &files.into_iter().collect(), self.ui)?;
+            Output::RESULTS.write(out, &files.into_iter().collect(), self.ui)?;
         }
         let Some(path) = &self.args.plot else { return Ok(()) };
-        super::deliver::put(path, &page::plot(report), self.ui).map_err(|error| Problem::cannot_write(path, &error))
+        destination::put(path, &page::plot(report), self.ui).map_err(|error| Problem::cannot_write(path, &error))
     }
 }
 

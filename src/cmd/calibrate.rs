@@ -1,6 +1,7 @@
 //! `suki-opt calibrate`: what messages and operators cost on this machine, as a target.
 
-use super::{cache, deliver};
+use crate::build::cache;
+use crate::output::destination;
 use crate::problem::Problem;
 use crate::ui::Ui;
 use std::path::{Path, PathBuf};
@@ -35,7 +36,7 @@ const HEADER: &str = "\
 pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     suki_benches::require_linux().map_err(Problem::could_not_run)?;
     let out = args.out.as_deref().unwrap_or(Path::new("-"));
-    deliver::check_file("--out", out)?;
+    destination::check_file("--out", out)?;
     let disk = disk_directory(args)?;
     if cfg!(debug_assertions) {
         ui.warning(
@@ -51,14 +52,14 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     let target = target(&args.name, cores, &measured);
     let toml = toml::to_string(&target).map_err(|error| Problem::could_not_run(error.to_string()))?;
     let text = format!("{HEADER}{toml}");
-    deliver::put(out, &text, ui).map_err(|error| Problem::cannot_write(out, &error))
+    destination::put(out, &text, ui).map_err(|error| Problem::cannot_write(out, &error))
 }
 
 /// Returns the directory in which syncs are measured, after checking that it is on a disk.
 fn disk_directory(args: &Args) -> Result<PathBuf, Problem> {
     const HELP: &str = "pass --data DIR with a directory on the disk that will hold the logs";
     let folder = args.data.clone().unwrap_or_else(cache::root);
-    deliver::check_directory("--data", &folder).map_err(|problem| problem.help(HELP))?;
+    destination::check_directory("--data", &folder).map_err(|problem| problem.help(HELP))?;
     if is_in_memory(folder.ancestors().find(|ancestor| ancestor.exists()).unwrap_or(Path::new("."))) {
         let message = format!("cannot measure the disk: {} is on a file system in memory", folder.display());
         return Err(Problem::could_not_run(message).help(HELP));

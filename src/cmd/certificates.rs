@@ -1,10 +1,11 @@
 //! `suki-opt certificates`: issues the TLS certificates of a program.
 
-use super::compiled::Compiled;
-use super::generate::program_name;
-use super::output::Output;
-use super::read::{self, reason};
-use crate::problem::Problem;
+use crate::build::generate::program_name;
+use crate::input::read;
+use crate::output::Output;
+use crate::problem::{Problem, reason};
+use crate::service::compiled::Compiled;
+use crate::text::counted;
 use crate::ui::{Paint, Render, Ui, json};
 use serde::Serialize;
 use std::path::{Path, PathBuf};
@@ -97,7 +98,7 @@ impl Render for Made {
         format!(
             "{what} {} for {} days:\n{}\nGive each process its own directory (`--tls {}/{}`), and `{}/client` to clients.\n\
              Keep {}/ca private: its key allows connecting under any name.\n",
-            read::counted(self.certificates.len(), "certificate"),
+            counted(self.certificates.len(), "certificate"),
             self.days,
             lines.collect::<String>(),
             self.folder,

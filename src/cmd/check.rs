@@ -1,8 +1,10 @@
 //! `suki-opt check`: what is wrong with programs, and nothing else.
 
-use super::laws;
-use super::read::{self, counted};
+mod laws;
+
+use crate::input::read;
 use crate::problem::Problem;
+use crate::text::counted;
 use crate::ui::Ui;
 use std::path::PathBuf;
 

@@ -1,6 +1,5 @@
 //! `suki-opt completions`: what a shell needs to complete commands.
 
-use crate::cli;
 use crate::problem::Problem;
 use crate::ui::Ui;
 use clap_complete::Shell;
@@ -13,10 +12,10 @@ pub struct Args {
     shell: Shell,
 }
 
-/// Puts the completions on standard output.
-pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
+/// Prints the completions for the command line `command`.
+pub fn run(args: &Args, mut command: clap::Command, ui: &Ui) -> Result<(), Problem> {
     let mut script = Vec::new();
-    clap_complete::generate(args.shell, &mut cli::command(), "suki-opt", &mut script);
+    clap_complete::generate(args.shell, &mut command, "suki-opt", &mut script);
     ui.write(&String::from_utf8_lossy(&script))?;
     Ok(())
 }

@@ -4,11 +4,10 @@ mod autoscale;
 pub mod base;
 mod capacity;
 mod channels;
-pub mod cluster;
 mod flags;
 mod needs;
 mod outage;
-pub mod page;
+mod page;
 mod planning;
 mod programs;
 mod remembered;
@@ -16,22 +15,24 @@ mod remembered;
 mod tests;
 mod volumes;
 
-use super::compile::{Building, Place};
-use super::compiled::Compiled;
-use super::generate::{self, Emit};
-use super::plan::plan_text;
-use super::read::{self, Text};
-use super::run::build::Profile;
-use super::run::{Which, serve};
-use super::upgrade::MissingStreams;
-use super::{cache, connectors, supervisor, workspace};
 use crate::args::{Search, time};
-use crate::cmd::scratch::Scratch;
+use crate::build::cargo::Profile;
+use crate::build::compile::{Building, Place};
+use crate::build::generate::{self, Emit};
+use crate::build::scratch::Scratch;
+use crate::build::{cache, workspace};
+use crate::input::{connectors, read};
+use crate::planning::printed::plan_text;
+use crate::planning::{caveats, recheck};
 use crate::problem::Problem;
+use crate::service::cluster::{self, ClusterArgs};
+use crate::service::compiled::Compiled;
+use crate::service::migration::MissingStreams;
+use crate::service::{backup, supervisor};
+use crate::text::Text;
 use crate::ui::Ui;
 use autoscale::Limits;
 use capacity::Prediction;
-use cluster::ClusterArgs;
 use page::{Finished, Served};
 use planning::Planned;
 use programs::Programs;
@@ -43,6 +44,7 @@ use suki_deploy::{ImageLoader, Kubectl, LABEL_MAX, Rollout, RolloutOptions};
 use suki_deploy::{addons, image};
 use suki_ir::Program;
 use suki_supervisor::backup::Backup;
+use suki_supervisor::run::Which;
 use suki_supervisor::{Ending, RunDirectory, StopSignal};
 
 /// The minimum number of gateway pods. One can be replaced while the other serves.
@@ -242,7 +244,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
         Ok(recalled) => (recalled, None),
         Err(problem) => (args.clone(), Some(problem)),
     };
-    super::caveats::warn_of_deploy_flags(&args.search, !args.without_tls, args.http, ui);
+    caveats::warn_of_deploy_flags(&args.search, !args.without_tls, args.http, ui);
     args.check()?;
     if args.file.is_file() {
         // This needs no cluster. A program from a pipe can be read only once, so it is checked after planning.
@@ -362,7 +364,7 @@ fn deploy(args: &Args, asked: &StopSignal, ui: &Ui) -> Result<(), Problem> {
     deployment.image = image.name;
     capacity.review(&kubectl, &deployment, &manifest, ui);
     if let Some(backup) = &backup {
-        super::restore::warn(backup, ui);
+        backup::warn_of_restore(backup, ui);
     }
     ui.show(&Served::new(rollout.deployment(), &manifest, &kubectl, changed))
 }
@@ -405,7 +407,7 @@ impl Args {
         programs::check(&compiled, !self.without_tls, self.plan == Which::Source, ui)?;
         let compiled = match self.with_running_names(&compiled.program, ui) {
             Some(renamed) => {
-                compiled.with_plan(&super::recheck::programs(&compiled.described.name, &compiled.plan)?.0, &renamed)?
+                compiled.with_plan(&recheck::programs(&compiled.described.name, &compiled.plan)?.0, &renamed)?
             }
             None => compiled,
         };
@@ -473,7 +475,7 @@ impl Args {
                 None => Certificates::Secrets,
             },
             plan: Some(text.to_string()).filter(|text| text.len() <= PLAN_BYTES_MAX),
-            gateway: self.http.then(|| (serve::gateway(manifest), GATEWAYS)),
+            gateway: self.http.then(|| (workspace::gateway_name(manifest), GATEWAYS)),
             ..Deployment::new(name, &image)
         }
     }

@@ -1,11 +1,12 @@
 //! `suki-opt diff`: what differs between two programs or plans.
 
+use crate::input::read;
 use crate::problem::Problem;
-mod page;
-
-use super::read::{self, counted};
+use crate::text::counted;
 use crate::ui::{Ui, placed};
 use page::Differences;
+mod page;
+
 use std::path::PathBuf;
 use suki_driver::{Options, PlacedProgram};
 use suki_ir::compare::{Difference, compare};

@@ -1,7 +1,8 @@
 //! `suki-opt fmt`: programs in their canonical layout.
 
-use super::read::{self, Text, counted};
-use crate::problem::Problem;
+use crate::input::read;
+use crate::problem::{Problem, reason};
+use crate::text::{Text, counted};
 use crate::ui::Ui;
 use clap::ValueEnum;
 use std::path::{Path, PathBuf};
@@ -96,5 +97,5 @@ fn deliver(source: &Text, ui: &Ui, text: &str) -> Result<(), Problem> {
 }
 
 fn could_not_write(source: &Text, error: &std::io::Error) -> Problem {
-    Problem::could_not_run(format!("could not write {}: {}", source.name, read::reason(error)))
+    Problem::could_not_run(format!("could not write {}: {}", source.name, reason(error)))
 }

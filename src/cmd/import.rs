@@ -1,7 +1,8 @@
 //! `suki-opt import`: translates Datalog with `suki-datalog`.
 
-use super::read::{self, Text};
+use crate::input::read;
 use crate::problem::{Line, Problem};
+use crate::text::Text;
 use crate::ui::Ui;
 use std::path::PathBuf;
 use suki_datalog::{Fault, normalized, to_job, to_service};

@@ -1,7 +1,7 @@
 //! `suki-opt library`: the protocols that programs use by `use std::NAME;`.
 
-use super::suggest::did_you_mean;
 use crate::problem::Problem;
+use crate::text::did_you_mean;
 use crate::ui::Ui;
 use suki_ir::{LIBRARY, LibraryModule};
 

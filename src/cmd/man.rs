@@ -1,9 +1,7 @@
 //! `suki-opt man`: the manual page, or one for each verb.
 
-use super::output::{Contents, Output};
-use super::read;
-use crate::cli;
-use crate::problem::Problem;
+use crate::output::{Contents, Output};
+use crate::problem::{Problem, reason};
 use crate::ui::Ui;
 use std::path::PathBuf;
 
@@ -15,14 +13,11 @@ pub struct Args {
     dir: Option<PathBuf>,
 }
 
-/// Puts the page on standard output, or all pages into a folder.
-pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
+/// Prints the page of the command line `command`, or writes all pages to a directory.
+pub fn run(args: &Args, command: clap::Command, ui: &Ui) -> Result<(), Problem> {
     let unwritten = |place: String| {
-        move |error: std::io::Error| {
-            Problem::could_not_run(format!("could not write {place}: {}", read::reason(&error)))
-        }
+        move |error: std::io::Error| Problem::could_not_run(format!("could not write {place}: {}", reason(&error)))
     };
-    let command = cli::command();
     match &args.dir {
         Some(dir) => {
             std::fs::read_dir(dir).map_err(unwritten(format!("to {}", dir.display())))?;

@@ -2,13 +2,13 @@
 
 mod page;
 
-use super::compiled::Compiled;
-use super::deploy::cluster;
-use super::suggest::did_you_mean;
-use super::supervisor::{ADOPT_REJOIN, member_advice};
-use super::target::{Hosts, Target};
-use super::workspace;
+use crate::build::workspace;
 use crate::problem::Problem;
+use crate::service::cluster;
+use crate::service::compiled::Compiled;
+use crate::service::supervisor::{ADOPT_REJOIN, member_advice};
+use crate::service::target::{Hosts, Target};
+use crate::text::did_you_mean;
 use crate::ui::Ui;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};

@@ -1,8 +1,7 @@
 //! `suki-opt migrate`: migrates the state of durable processes into another directory, or in a running service.
 
-use super::read::reason;
-use super::upgrade::NewProgram;
-use crate::problem::Problem;
+use crate::problem::{Problem, reason};
+use crate::service::migration::NewProgram;
 use crate::ui::Ui;
 use std::path::PathBuf;
 

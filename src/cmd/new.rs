@@ -2,8 +2,7 @@
 
 mod dependency;
 
-use super::read::reason;
-use crate::problem::Problem;
+use crate::problem::{Problem, reason};
 use crate::ui::Ui;
 use std::fs::{DirBuilder, OpenOptions};
 use std::io::Write;

@@ -2,13 +2,15 @@
 
 mod choice;
 
-use super::output::Output;
-use super::read;
-use super::request::{FileRequest, goal};
 use crate::args::{Goal, Search};
+use crate::input::read;
+use crate::output::Output;
+use crate::planning::request::{FileRequest, goal};
 use crate::problem::Problem;
 use crate::report::Front;
-use crate::ui::{Ui, front::chart};
+use crate::text::counted;
+use crate::ui::Ui;
+use crate::ui::front::chart;
 use std::path::{Path, PathBuf};
 use suki_driver::front::{self, Point};
 use suki_driver::{CheckedPlan, PlanError, known_price};
@@ -75,7 +77,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
 fn points(most: &CheckedPlan, search: &Search, ui: &Ui) -> Result<Vec<Point>, PlanError> {
     let live = ui.live();
     let budgets = front::budgets(most);
-    live.say(&format!("planning for {}", read::counted(budgets.len(), "budget")));
+    live.say(&format!("planning for {}", counted(budgets.len(), "budget")));
     let mut points = front::plans(most, &budgets)?;
     let request = most.request();
     for (position, machines) in (1..).zip(budgets.into_iter().chain([most.outcome().machines_max])) {

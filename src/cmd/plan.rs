@@ -1,17 +1,25 @@
 //! `suki-opt plan`, the default command: from a file to a checked plan.
 
-use super::read::{self, Text};
-use super::request::FileRequest;
-use super::{as_placed, cache, deliver, generate, recheck, terraform, watch};
+mod as_placed;
+mod deliver;
+mod terraform;
+mod watch;
+
 use crate::args::{Emit, Form, Product, Search};
+use crate::build::{cache, generate};
+use crate::input::read;
+use crate::planning::printed::as_text;
+use crate::planning::recheck;
+use crate::planning::request::FileRequest;
 use crate::problem::Problem;
 use crate::report::{Limit, Report, Suggestion};
+use crate::text::counted;
 use crate::ui::{PlanPage, Ui, html, machines};
+use deliver::Made;
 use std::path::{Path, PathBuf};
-use suki_codegen::Files;
 use suki_driver::costed::Cost;
 use suki_driver::{CheckedPlan, CostedProgram, explain, front};
-use suki_ir::{Program, view};
+use suki_ir::view;
 
 /// Find a plan that spreads a program over more machines, and print its summary or generate its code
 ///
@@ -93,14 +101,6 @@ fn once(args: &Args, emits: &[Emit], ui: &Ui) -> Result<(), Problem> {
     emits.iter().zip(&products).try_for_each(|(emit, product)| deliver::deliver(emit, product, args.file(), ui))
 }
 
-/// A product, ready to be delivered.
-pub enum Made {
-    /// One text.
-    Text(String),
-    /// The files of a workspace.
-    Workspace(Files),
-}
-
 fn product(kind: Product, plan: &CheckedPlan, file: &FileRequest, args: &Args, ui: &Ui) -> Result<Made, Problem> {
     let costed = || CostedProgram::plan(plan);
     Ok(Made::Text(match kind {
@@ -125,7 +125,7 @@ fn product(kind: Product, plan: &CheckedPlan, file: &FileRequest, args: &Args, u
         Product::Html => {
             let live = ui.live();
             let budgets = front::few_budgets(plan);
-            live.say(&format!("planning for {}", read::counted(budgets.len(), "budget")));
+            live.say(&format!("planning for {}", counted(budgets.len(), "budget")));
             let points = front::plans(plan, &budgets).map_err(|error| file.problem(error))?;
             html::page(plan, &Report::of(plan, file.name(), file.warnings, None), &front::front(points))
         }
@@ -156,40 +156,4 @@ fn next(plan: &CheckedPlan, file: &FileRequest, ui: &Ui) -> Option<Suggestion> {
     let live = ui.live();
     live.say("evaluating alternatives");
     Suggestion::best(plan, &|| file.sources(), explain::next_step(plan))
-}
-
-/// The plan of the program in `source` as if it had been read from a file: generated code names the lines of this text.
-///
-/// # Errors
-/// Fails if rustc infers other types for the plan than for the program.
-pub fn as_text(plan: &CheckedPlan, source: Text, verb: &str, ui: &Ui) -> Result<(Program, Text), Problem> {
-    let (program, text) = plan_text(plan.program(), source, verb, ui)?;
-    generate::confirm_types((plan.source(), &program), &plan.equated(), &text, &cache::root(), ui)?;
-    Ok((program, text))
-}
-
-/// Prints and parses a plan like [`as_text`], without comparing its types.
-pub fn plan_text(plan: &Program, source: Text, verb: &str, ui: &Ui) -> Result<(Program, Text), Problem> {
-    let text = read::plan_of(source, plan.to_string());
-    Ok((read::usable(&text, verb, ui)?, text))
-}
-
-/// Reads a plan from `--plan`. It gets the workload of its `source`, so that it cannot weaken its own checks.
-pub fn supplied_plan(text: Text, source: &Program, verb: &str, ui: &Ui) -> Result<(Program, Text), Problem> {
-    const SAME_PORTS: &str = "a plan needs the inputs and outputs of its source, with the same types";
-    let plan = read::usable(&text, verb, ui)?;
-    let input = |operator: &suki_ir::Operator| {
-        if let suki_ir::Op::Input { port, .. } = &operator.op { Some(port.clone()) } else { None }
-    };
-    let inputs: Vec<String> = plan.operators.iter().filter_map(input).collect();
-    if let Some(port) = source.operators.iter().filter_map(input).find(|port| !inputs.contains(port)) {
-        let problem = Problem::failed(format!("cannot {verb} {}: it has no input {port:?}", text.name));
-        return Err(problem.help(SAME_PORTS));
-    }
-    if plan.workload == source.workload {
-        return Ok((plan, text));
-    }
-    let why = format!("cannot {verb} {}: the workload of its source does not fit it", text.name);
-    plan_text(&Program { workload: source.workload.clone(), ..plan }, text, verb, ui)
-        .map_err(|_| Problem::failed(why).help(SAME_PORTS))
 }

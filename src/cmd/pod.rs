@@ -3,8 +3,8 @@
 mod job;
 mod member;
 
-use super::compiled::Compiled;
 use crate::problem::Problem;
+use crate::service::compiled::Compiled;
 use crate::ui::Ui;
 use rustix::process::{Pid, Signal, kill_process};
 use std::io;

@@ -1,24 +1,22 @@
 //! `suki-opt profile`: writes what the streams of a program carry, for planning: under its workload, or in a service that runs.
 
-mod counted;
 mod logged;
 
-use super::compile::Compile;
-use super::deploy::cluster::ClusterArgs;
-use super::read::{self, Text};
-use super::run::report::Report;
-use super::{deliver, run, supervisor, workspace};
 use crate::args::When;
+use crate::build::cargo;
+use crate::build::compile::Compile;
+use crate::input::read;
+use crate::output::{Output, destination};
 use crate::problem::Problem;
+use crate::service::cluster::ClusterArgs;
+use crate::service::counters::{Counted, observe};
+use crate::text::Text;
 use crate::ui::Ui;
-use counted::Counted;
-pub use counted::{add_large_sizes, significant_costs};
 use serde_json::Value;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 use suki_ir::{OperatorId, Program};
-use suki_supervisor::run::{LoadArgs, drive};
-use suki_supervisor::{GroupOptions, ProcessGroup, RunDirectory, StopSignal};
+use suki_supervisor::run::LoadArgs;
+use suki_supervisor::{RunDirectory, StopSignal};
 
 /// Measure stream rates and operator costs for `--profile`, under the program's workload or from a service
 #[derive(Debug, clap::Args)]
@@ -50,7 +48,7 @@ pub struct Args {
 
     /// Build profile
     #[arg(long, value_name = "PROFILE", default_value = "measure")]
-    build: run::build::Profile,
+    build: cargo::Profile,
 
     /// Output file; `-` is standard output [default: PROGRAM.profile.toml beside the program]
     #[arg(long, value_name = "FILE.toml")]
@@ -59,7 +57,7 @@ pub struct Args {
 
 /// Builds with counters, runs, drives, asks, writes.
 pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
-    deliver::check_file("--out", &destination(args))?;
+    destination::check_file("--out", &destination(args))?;
     if args.data.is_some() || args.deployed.is_some() {
         return logged::run(args, ui);
     }
@@ -82,29 +80,6 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     write(args, &counted.profile(&name, requests, how, place(&program, &source))?, ui)
 }
 
-/// Runs the instrumented executables in `folder` under the load driver's `flags`, and passes the counters of each process and the
-/// number of requests to `evaluate`.
-pub fn observe<T>(
-    folder: RunDirectory,
-    name: &str,
-    (flags, flush): (Vec<String>, When),
-    evaluate: impl FnOnce(&[(&str, Value)], u64) -> T,
-    asked: &StopSignal,
-    ui: &Ui,
-) -> Result<T, Problem> {
-    let manifest = workspace::manifest(&folder.bin())?;
-    let context = &supervisor::context(folder, asked, ui);
-    let options = GroupOptions { flush: run::flush_policy(flush), ..GroupOptions::default() };
-    let mut group = ProcessGroup::start(&manifest, options, context)?;
-    let flags = [flags, run::driver_flags(flush, &context.dir)].concat();
-    let driven = drive(&mut group, &flags, None, ui.live().is_seen())?;
-    let report = Report::new(name, "source", flush, driven, [Duration::ZERO; 2]);
-    let result = group.counters().map(|counters| evaluate(&counters, report.client["requests"].as_u64().unwrap_or(0)));
-    group.stop()?;
-    report.check()?;
-    result.ok_or_else(|| Problem::could_not_run("a process did not report its counters"))
-}
-
 /// Says where an operator stands.
 fn place<'a>(program: &'a Program, text: &'a Text) -> impl Fn(OperatorId) -> String + 'a {
     let source = suki_codegen::Source { name: &text.name, text: &text.text };
@@ -123,9 +98,9 @@ fn destination(args: &Args) -> PathBuf {
 fn write(args: &Args, text: &str, ui: &Ui) -> Result<(), Problem> {
     let path = destination(args);
     if args.out.is_none() && path != Path::new("-") {
-        super::output::Output::RESULTS.write_file(&path, text, ui)?;
+        Output::RESULTS.write_file(&path, text, ui)?;
     } else {
-        deliver::put(&path, text, ui).map_err(|error| Problem::cannot_write(&path, &error))?;
+        destination::put(&path, text, ui).map_err(|error| Problem::cannot_write(&path, &error))?;
     }
     if path != Path::new("-") {
         let (program, path) = (args.file.display(), path.display());

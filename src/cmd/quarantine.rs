@@ -1,9 +1,9 @@
 //! `suki-opt quarantine`: lists and skips the messages that crash durable processes.
 
-use super::deploy::cluster;
-use super::suggest::did_you_mean;
-use super::target::Target;
 use crate::problem::Problem;
+use crate::service::cluster;
+use crate::service::target::Target;
+use crate::text::did_you_mean;
 use crate::ui::{Paint, Render, Ui};
 use serde_json::{Value, json};
 use suki_supervisor::quarantine::{self, Message, Record};

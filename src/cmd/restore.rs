@@ -1,7 +1,8 @@
 //! `suki-opt restore`: turns a backup into the data directory of a new service.
 
-use super::upgrade::NewProgram;
 use crate::problem::Problem;
+use crate::service::backup::warn_of_restore;
+use crate::service::migration::NewProgram;
 use crate::ui::number::count;
 use crate::ui::{Paint, Render, Ui};
 use serde_json::json;
@@ -58,17 +59,8 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     }
     stop.check()?;
     restoration.finish()?;
-    warn(&backup, ui);
+    warn_of_restore(&backup, ui);
     ui.show(&Restored { data: &args.data, backup })
-}
-
-/// Warns of everything that a service lacks after the restore of `backup`.
-pub fn warn(backup: &Backup, ui: &Ui) {
-    super::backup::warn_of_omissions(&backup.manifest.absent, ui);
-    ui.warning(
-        "the restored service has forgotten everything after the backup",
-        "stop the original first; external effects since the backup may repeat, and counters and fencing tokens go backwards",
-    );
 }
 
 /// Returns false if the state belongs to the program already, which then has not loaded it.

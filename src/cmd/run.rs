@@ -1,33 +1,25 @@
 //! `suki-opt run`: a program as processes on this machine, driven, measured and checked.
 
-pub(super) mod build;
-mod cargo_config;
-pub(super) mod choice;
-pub(super) mod local;
-mod page;
-pub(super) mod previous;
-pub mod report;
-pub(super) mod serve;
-mod stored;
-mod unlisted;
-
-use super::compile::{Building, Place};
-use super::compiled::Compiled;
-use super::read::{self, Text};
-use super::{caveats, connectors, deliver, generate, supervisor, workspace};
-use crate::args::{Search, When};
-use crate::problem::Problem;
+use crate::args::Search;
+use crate::build::cargo::Profile;
+use crate::build::compile::{Building, Place};
+use crate::build::{generate, workspace};
+use crate::input::{connectors, read};
+use crate::output::destination;
+use crate::planning::{caveats, local};
+use crate::problem::{Problem, reason};
+use crate::service::choice::{Choice, Chosen, Mode, Record};
+use crate::service::compiled::Compiled;
+use crate::service::report::{self, Report};
+use crate::service::{previous, supervisor};
+use crate::text::Text;
 use crate::ui::Ui;
-use build::Profile;
-use choice::{Choice, Chosen, Mode, Record};
-use report::Report;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 use suki_codegen::{Manifest, rust, served};
 use suki_ir::Program;
-pub use suki_supervisor::run::Which;
-use suki_supervisor::run::{Outcome, Run, RunArgs, fixed_identity};
-use suki_supervisor::{Ending, Flush, Migration, RunDirectory, StopSignal};
+use suki_supervisor::run::{Outcome, Run, RunArgs, Which};
+use suki_supervisor::{Ending, Migration, RunDirectory, StopSignal};
 
 /// Build a program and run all of its processes on this machine, under its workload, as a service, or until its files end
 #[derive(Debug, clap::Args)]
@@ -95,10 +87,10 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
         context,
         ending,
         stored_plan: Some(&stored),
-        flush: flush_policy(flush),
-        driver_flags: driver_flags(flush, &context.dir),
+        flush: supervisor::flush_policy(flush),
+        driver_flags: supervisor::driver_flags(flush, &context.dir),
         shows_progress: ui.live().is_seen(),
-        gateway: serve::gateway,
+        gateway: workspace::gateway_name,
         gateway_threads,
         switch_advice: Some(|error| supervisor::advice(error).1),
     };
@@ -118,26 +110,13 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
 /// Checks the files and directories that the flags name, before anything is compiled.
 fn check_paths(args: &RunArgs) -> Result<(), Problem> {
     for (flag, directory) in [("--data", &args.data), ("--serve", &args.serve)] {
-        directory.as_deref().map_or(Ok(()), |directory| deliver::check_directory(flag, directory))?;
+        directory.as_deref().map_or(Ok(()), |directory| destination::check_directory(flag, directory))?;
     }
     // The script may be a pipe, so it is not opened here.
     match args.script.as_deref().filter(|script| *script != Path::new("-") && !script.exists()) {
         Some(missing) => Err(Problem::could_not_run(format!("--script: {} does not exist", missing.display()))),
         None => Ok(()),
     }
-}
-
-/// Converts the value of `--flush`.
-pub(super) fn flush_policy(flush: When) -> Flush {
-    match flush {
-        When::Each => Flush::Each,
-        When::Turn => Flush::Turn,
-    }
-}
-
-/// Returns the flags of the load driver that do not describe the workload.
-pub(super) fn driver_flags(flush: When, dir: &RunDirectory) -> Vec<String> {
-    [vec![format!("--flush={}", flush.as_str())], fixed_identity(dir)].concat()
 }
 
 /// The executables of a plan, ready to start.
@@ -166,7 +145,7 @@ fn generated(args: &Args, choice: &Choice<'_>, asked: &StopSignal, ui: &Ui) -> R
         read::warn_undriven(&program, &read::stem(&args.file), ui);
     }
     let folder = match &args.out {
-        Some(out) => std::path::absolute(out).map_err(|error| Problem::could_not_run(read::reason(&error)))?,
+        Some(out) => std::path::absolute(out).map_err(|error| Problem::could_not_run(reason(&error)))?,
         None => workspace,
     };
     let (run_folder, began) = (args.run.directory()?, Instant::now());
@@ -212,8 +191,6 @@ fn compile(
     args.run.check_fault(&manifest)?;
     run_folder.check_addresses(&manifest)?;
     let built = building.build(&[source], args.build, "", asked, ui)?;
-    let mut programs = serve::programs(&manifest, args.run.has_gateway());
-    programs.retain(|name| name != suki_supervisor::CLIENT || Ending::of(program).is_none());
-    run_folder.install(&built, &programs)?;
+    run_folder.install(&built, &workspace::executables_to_run(program, &manifest, args.run.has_gateway()))?;
     Ok(manifest)
 }

@@ -1,8 +1,7 @@
 //! `suki-opt state`: prints the stored state of a backup or a data directory as JSON lines.
 
-use super::read::reason;
-use super::scratch::Scratch;
-use crate::problem::Problem;
+use crate::build::scratch::Scratch;
+use crate::problem::{Problem, reason};
 use crate::ui::Ui;
 use serde_json::json;
 use std::collections::BTreeMap;

@@ -1,8 +1,8 @@
 //! `suki-opt status`: the health and the load of a deployed program.
 
-use super::deploy::cluster::{self, ClusterArgs};
-use super::deploy::page::indented;
 use crate::problem::Problem;
+use crate::service::cluster::{self, ClusterArgs};
+use crate::text::indented;
 use crate::ui::number::{bytes, percent};
 use crate::ui::table::{flush_left, right, section, table};
 use crate::ui::{Paint, Render, Ui};

@@ -3,10 +3,10 @@
 mod trials;
 
 use super::bench::{self, Bench, Purpose};
-use super::compiled::Compiled;
-use super::output::Output;
-use super::read;
+use crate::input::read;
+use crate::output::{Output, destination};
 use crate::problem::Problem;
+use crate::service::compiled::Compiled;
 use crate::ui::Ui;
 use std::path::{Path, PathBuf};
 use suki_cost_model::TunedProfile;
@@ -40,7 +40,7 @@ pub fn run(Args { bench: args }: &Args, ui: &Ui) -> Result<(), Problem> {
     let mut bench = Bench::new(args, Purpose::Tuning, ui)?;
     if args.out.is_none() {
         let beside = args.file.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
-        super::deliver::check_directory("--out", beside)?;
+        destination::check_directory("--out", beside)?;
         Output::RESULTS.check(beside)?;
     }
     let mut trials = Trials::new(output(args, "ir"), output(args, "toml"));

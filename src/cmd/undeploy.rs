@@ -1,7 +1,8 @@
 //! `suki-opt undeploy`: removes a deployment from Kubernetes.
 
-use super::deploy::cluster::{self, ClusterArgs};
 use crate::problem::Problem;
+use crate::service::cluster::{self, ClusterArgs};
+use crate::text::counted;
 use crate::ui::Ui;
 use suki_codegen::deploy::Deployment;
 use suki_deploy::{Deployed, Error};
@@ -45,7 +46,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
         Err(_) => Deployed::remove_remains(&kubectl, &deployment, args.delete_data)?,
     };
     drop(live);
-    let (name, volumes) = (&deployment.name, super::read::counted(volumes, "volume"));
+    let (name, volumes) = (&deployment.name, counted(volumes, "volume"));
     ui.say(&match args.delete_data {
         _ if found.as_ref().is_ok_and(Deployed::is_job) => {
             format!("removed the job {name}; its files remain in the shared volume")

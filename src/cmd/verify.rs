@@ -14,14 +14,16 @@ mod schedules;
 mod server;
 mod verdict;
 
-use super::plan::{as_text, supplied_plan};
-use super::read::{self, Text};
-use super::request::FileRequest;
-use super::run::build::Profile;
-use super::simulate::{self, diagram};
 use crate::args::{Rates, Search};
+use crate::build::cargo::Profile;
+use crate::input::{connectors, read};
+use crate::output::destination;
+use crate::planning::printed::{as_text, supplied_plan};
+use crate::planning::request::FileRequest;
 use crate::problem::Problem;
 use crate::report::plan_hash;
+use crate::simulation::{self, diagram};
+use crate::text::Text;
 use crate::ui::Ui;
 use clauses::Clauses;
 use closures::Compiled;
@@ -121,12 +123,12 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
         let help = format!("use `--states {states}`, or `--max-machines` to limit the machines of the plan");
         ui.warning("--budget is the former name of --states: it counts states, not machines", &help);
     }
-    args.diagram.as_deref().map_or(Ok(()), |path| super::deliver::check_file("--diagram", path))?;
+    args.diagram.as_deref().map_or(Ok(()), |path| destination::check_file("--diagram", path))?;
     let name = read::stem(&args.file);
     let text = Text::new(&source.name, &source.text);
     let written = read::usable(&text, "verify", ui)?;
     let help = "its replies are not known here; `verify CERTIFICATE --source FILE --plan PLAN` checks a plan";
-    super::connectors::refuse_ask(&written, "verify", help)?;
+    connectors::refuse_ask(&written, "verify", help)?;
     // A job that ends by itself needs no workload, because its simulation reads its files.
     let has_input = written.operators.iter().any(|it| matches!(it.op, Op::Input { .. } | Op::Read { .. }));
     if has_input && !read::is_driven(&written) && Ending::of(&written) != Some(Ending::ByItself) {
@@ -139,7 +141,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     let (plan, certificate) = match &args.plan {
         Some(path) => {
             let plan = supplied_plan(read::source(path)?, &program, "verify", ui)?;
-            super::connectors::refuse_ask(&plan.0, "verify", "its replies are not known here")?;
+            connectors::refuse_ask(&plan.0, "verify", "its replies are not known here")?;
             (plan, Certificate::Absent)
         }
         None => {
@@ -152,7 +154,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
         }
     };
     if args.seeds > 0 {
-        simulate::check_program(&written, &text, &name, ui)?;
+        simulation::check_program(&written, &text, &name, ui)?;
     }
     let mut report = Report {
         program: name.clone(),
@@ -168,7 +170,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
             ..Refinement::default()
         },
         has_timers: written.operators.iter().any(|it| matches!(it.op, Op::Interval { .. } | Op::Random { .. })),
-        expects_answers: simulate::Checks::of(&written).has("answers"),
+        expects_answers: simulation::Checks::of(&written).has("answers"),
         ..Report::default()
     };
     interpret(args, (program, &text), (plan.0.clone(), &plan.1), &mut report, ui)?;
@@ -178,8 +180,13 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
         report.simulation_skipped = Some("--seeds is 0");
     } else {
         let both = [(written, text), plan];
-        report.simulation =
-            Some(simulate::of_both(&args.file, both, &args.search, (args.seed, args.seeds), args.build, ui)?);
+        let settings = simulation::Settings {
+            first_seed: args.seed,
+            seeds: args.seeds,
+            durable: args.search.durable,
+            ..Default::default()
+        };
+        report.simulation = Some(simulation::of_both(&args.file, both, &settings, args.build, ui)?);
     }
     ui.show(&report)?;
     if let Some(failed) = report.failed_seed() {

@@ -1,6 +1,6 @@
 //! Suggested changes as edits of a program's text, which are checked and planned before they are shown.
 
-use super::suggestion::{parts, statement};
+use super::words::{parts, statement};
 use serde::Serialize;
 use similar::TextDiff;
 use std::ops::Range;

@@ -1,5 +1,6 @@
 //! The types and annotations behind two conditions of the rules, as advice for the author.
 
+use super::words;
 use std::collections::BTreeSet;
 use suki_ir::check::transparency::{Cause, Opaque};
 use suki_ir::check::{Closedness, Memo, Transparency, Vocabulary, closedness};
@@ -20,7 +21,7 @@ pub fn annotations(program: &Program) -> Option<String> {
         match &operator.name {
             Some(name) => format!("`let {name}: {ty} = ..`"),
             None => {
-                let statement = super::suggestion::statement(program, id);
+                let statement = words::statement(program, id);
                 format!("`let name: {ty} = ..` for the result of `{}` in `{statement}`", operator.op.name())
             }
         }

@@ -1,12 +1,13 @@
 //! Changes that would allow more, with what to write or to say for each.
 
 use super::edits::{Edit, Edited, EditedLine, edited_lines, try_edits, unified_diff};
-use super::{obstacles, restatement, words};
+use super::words::{self, parts, statement, unordered_promise};
+use super::{obstacles, restatement};
 use serde::Serialize;
 use std::collections::BTreeSet;
 use suki_driver::CheckedPlan;
+use suki_ir::Sources;
 use suki_ir::connectors::written_name;
-use suki_ir::{Op, OperatorId, Program, Sources};
 use suki_optimizer::alternatives::{Alternative, Change};
 use suki_rewrites::language::condition::Condition;
 
@@ -191,41 +192,11 @@ fn statements(plan: &CheckedPlan, changes: &[Change]) -> (String, String) {
     (promises.join("; "), lines.join("; "))
 }
 
-/// Describes what the author gives up with an `unordered()` after `operator`.
-pub(super) fn unordered_promise(program: &Program, operator: OperatorId) -> String {
-    let mut promise = format!("the output order of `{}` does not matter", written_name(&program.operator(operator).op));
-    if suki_rewrites::encode(program, &suki_ir::infer(program).0).carries_siblings(operator) {
-        promise += ", and a tick or scan may see only some results of one element";
-    }
-    promise
-}
-
 /// Returns the command that tests the program of `sources`.
 fn test_command(sources: &Sources) -> String {
     // Standard input has no name to give to another command.
     let file = sources.files().first().filter(|file| !file.name.starts_with('<'));
     format!("suki-opt simulate {}", file.map_or("FILE".into(), |file| words::quoted(&file.name)))
-}
-
-/// Lists the single changes of which `change` consists.
-pub(super) fn parts(change: &Change) -> &[Change] {
-    if let Change::Together { changes } = change { changes } else { std::slice::from_ref(change) }
-}
-
-/// How the statement begins that an operator stands in.
-pub fn statement(program: &Program, operator: OperatorId) -> String {
-    let consumers = program.consumers();
-    let mut at = operator;
-    for _ in 0..program.operators.len() {
-        let operator = program.operator(at);
-        match (&operator.name, &operator.op, consumers[at.index()].first()) {
-            (Some(name), ..) => return format!("let {name}"),
-            (None, Op::Output { port, .. }, _) => return format!("output({port:?}, ..)"),
-            (None, _, Some(next)) => at = *next,
-            (None, _, None) => break,
-        }
-    }
-    program.operator(operator).op.name().to_string()
 }
 
 /// Words with commas, and `and` before the last.

@@ -1,7 +1,9 @@
-//! Rules in plain words.
+//! Rules, statements and changes in plain words.
 
-use suki_ir::{Op, Program};
+use suki_ir::connectors::written_name;
+use suki_ir::{Op, OperatorId, Program};
 use suki_optimizer::RuleUse;
+use suki_optimizer::alternatives::Change;
 use suki_rewrites::language::condition::Condition;
 
 /// Rules whose uses say the same to a reader: what an operator needs to be where it is.
@@ -171,6 +173,36 @@ pub fn quoted(argument: impl AsRef<std::path::Path>) -> String {
     let text = argument.as_ref().display().to_string();
     let is_plain = text.chars().all(|it| it.is_ascii_alphanumeric() || "/._-".contains(it));
     if is_plain { text } else { format!("'{}'", text.replace('\'', "'\\''")) }
+}
+
+/// Describes what the author gives up with an `unordered()` after `operator`.
+pub fn unordered_promise(program: &Program, operator: OperatorId) -> String {
+    let mut promise = format!("the output order of `{}` does not matter", written_name(&program.operator(operator).op));
+    if suki_rewrites::encode(program, &suki_ir::infer(program).0).carries_siblings(operator) {
+        promise += ", and a tick or scan may see only some results of one element";
+    }
+    promise
+}
+
+/// Lists the single changes of which `change` consists.
+pub fn parts(change: &Change) -> &[Change] {
+    if let Change::Together { changes } = change { changes } else { std::slice::from_ref(change) }
+}
+
+/// How the statement begins that an operator stands in.
+pub fn statement(program: &Program, operator: OperatorId) -> String {
+    let consumers = program.consumers();
+    let mut at = operator;
+    for _ in 0..program.operators.len() {
+        let operator = program.operator(at);
+        match (&operator.name, &operator.op, consumers[at.index()].first()) {
+            (Some(name), ..) => return format!("let {name}"),
+            (None, Op::Output { port, .. }, _) => return format!("output({port:?}, ..)"),
+            (None, _, Some(next)) => at = *next,
+            (None, _, None) => break,
+        }
+    }
+    program.operator(operator).op.name().to_string()
 }
 
 #[cfg(test)]

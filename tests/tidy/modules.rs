@@ -1,4 +1,4 @@
-//! The modules of `ir`, of the analyses, of the runtime and of the binary use one another in one direction.
+//! The modules of `ir`, of the analyses and of the runtime use one another in one direction.
 
 use super::{root, sources};
 use std::collections::{BTreeMap, BTreeSet};
@@ -30,18 +30,6 @@ const EXPORTED_BY_IR: [(&str, &str); 7] = [
     ("check", "check"),
     ("read", "reading"),
     ("Reading", "reading"),
-];
-
-/// The modules of the binary, and which of the others each may use.
-const MODULES_OF_THE_BINARY: [(&str, &[&str]); 7] = [
-    ("text", &[]),
-    ("problem", &[]),
-    ("args", &[]),
-    ("report", &[]),
-    ("ui", &["args", "problem", "report", "text"]),
-    // Completions and manuals are made from the command line itself.
-    ("cmd", &["args", "problem", "report", "text", "ui", "cli"]),
-    ("cli", &["args", "cmd"]),
 ];
 
 /// The names that `text` takes from its own crate: those behind `crate::`, also of lists, each with what it begins with.
@@ -79,7 +67,7 @@ fn upward(folder: &str, modules: &[(&str, &[&str])], exported: &[(&str, &str)]) 
         let module = first.expect("it has a name");
         let is_test =
             inside.components().any(|part| ["tests", "tests.rs"].iter().any(|name| part.as_os_str() == *name));
-        if ["lib", "main"].contains(&module.as_str()) || is_test {
+        if module == "lib" || is_test {
             continue;
         }
         let allowed = modules.iter().find(|(name, _)| *name == module).map_or(&[][..], |(_, allowed)| allowed);
@@ -99,9 +87,7 @@ fn upward(folder: &str, modules: &[(&str, &[&str])], exported: &[(&str, &str)]) 
 
 #[test]
 fn modules_use_one_another_in_one_direction() {
-    let in_ir = upward("ir/src", &MODULES_OF_IR, &EXPORTED_BY_IR);
-    let in_the_binary = upward("src", &MODULES_OF_THE_BINARY, &[]);
-    let found = [in_ir, in_the_binary].concat();
+    let found = upward("ir/src", &MODULES_OF_IR, &EXPORTED_BY_IR);
     assert!(found.is_empty(), "these lead back to a module that is above:\n{}", found.join("\n"));
 }
 
@@ -192,7 +178,8 @@ fn the_analyses_have_no_cycle() {
     assert_acyclic(imports);
 }
 
-fn assert_acyclic(mut imports: BTreeMap<String, BTreeSet<String>>) {
+/// Fails if the modules, each given with those that it uses, form a cycle.
+pub fn assert_acyclic(mut imports: BTreeMap<String, BTreeSet<String>>) {
     // A module is on no cycle if it uses none of the remaining ones, or if none of them uses it.
     loop {
         let before = imports.clone();

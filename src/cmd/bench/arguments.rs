@@ -1,7 +1,7 @@
 //! What is measured, and how.
 
 use crate::args::{Group, Rates, When, positive};
-use crate::cmd::run::build::Profile;
+use crate::build::cargo::Profile;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 use suki_benches::quota::Quota;

@@ -2,9 +2,10 @@
 
 use super::{Args, kept};
 use crate::args::When;
-use crate::cmd::request::FileRequest;
+use crate::planning::request::FileRequest;
 use crate::problem::Problem;
 use crate::report::plan_hash;
+use crate::text::counted;
 use crate::ui::Ui;
 use suki_benches::quota::Quota;
 use suki_cost_model::{Estimate, Isolation, RoleUsage, partitions_by_client, usage};
@@ -165,4 +166,9 @@ pub fn cells(
         cells.iter_mut().for_each(|cell| cell.set_baseline(machines));
     }
     Ok(cells)
+}
+
+/// Names a comparison by its budget, which the plan need not use up.
+pub fn label(budget: u32, flush: &str) -> String {
+    format!("at most {}, flush {flush}", counted(budget as usize, "machine"))
 }

@@ -6,10 +6,12 @@
 
 use super::{Args, kept, side};
 use crate::args::When;
-use crate::cmd::compile::Compile;
-use crate::cmd::read::{self, Text};
-use crate::cmd::{cache, profile};
+use crate::build::cache;
+use crate::build::compile::Compile;
+use crate::input::read;
 use crate::problem::Problem;
+use crate::service::counters;
+use crate::text::Text;
 use crate::ui::Ui;
 use serde_json::Value;
 use suki_cost_model::Profile;
@@ -36,14 +38,14 @@ pub fn measure(args: &Args, source: &Text, assumed: &Profile, asked: &StopSignal
     }
     let folder = RunDirectory::new()?;
     let compile = Compile { file: &args.file, profile: args.build, emit: suki_codegen::counting, asked, ui };
-    compile.build_with(&program, source, side::SOURCE, &folder.bin(), |it| side::select_features(args, it), &[])?;
+    compile.build_with(&program, source, kept::SOURCE, &folder.bin(), |it| side::select_features(args, it), &[])?;
     let evaluate = |counters: &[(&str, Value)], requests| {
-        let mut costs = profile::significant_costs(&program, counters, requests);
-        profile::add_large_sizes(&mut costs, &program, counters, assumed);
+        let mut costs = counters::significant_costs(&program, counters, requests);
+        counters::add_large_sizes(&mut costs, &program, counters, assumed);
         costs
     };
     let measured =
-        profile::observe(folder, &source.name, (LOAD.map(String::from).into(), When::Turn), evaluate, asked, ui);
+        counters::observe(folder, &source.name, (LOAD.map(String::from).into(), When::Turn), evaluate, asked, ui);
     asked.check()?;
     match measured {
         // The build may have evicted the directory.

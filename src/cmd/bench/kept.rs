@@ -1,8 +1,11 @@
 //! The files that outlive a measurement: its plans, and the directories that `--keep` writes and `--baseline` and `--plan` read.
 
-use super::{Args, Cell, side};
-use crate::cmd::output::{self, Contents, Output};
-use crate::cmd::{cache, read, recheck, workspace};
+use super::Args;
+use crate::args::When;
+use crate::build::{cache, workspace};
+use crate::input::read;
+use crate::output::{self, Contents, Output};
+use crate::planning::recheck;
 use crate::problem::Problem;
 use crate::ui::Ui;
 use std::path::{Path, PathBuf};
@@ -20,6 +23,19 @@ pub const PROFILE: &str = "profile.toml";
 pub const RUST_PROGRAM: &str = "program";
 /// The plan file that this executable reads.
 pub const RUST_PLAN: &str = "program.plan";
+/// The name of the workspace and of the kept directory of the program as written.
+pub const SOURCE: &str = "source";
+
+/// Returns the name of the workspace and of the kept directory of a plan.
+pub fn name_of(budget: u32, flush: When) -> String {
+    format!("plan-{budget}-{}", flush.as_str())
+}
+
+/// Returns whether `name` is [`SOURCE`], or has the form of [`name_of`].
+pub fn is_name(name: &str) -> bool {
+    name == SOURCE
+        || name.starts_with("plan-") && !name.contains('/') && ["-each", "-turn"].iter().any(|it| name.ends_with(it))
+}
 
 /// Opens a directory of executables.
 pub fn open(folder: &Path) -> Result<Generated, Problem> {
@@ -79,7 +95,7 @@ pub fn check(args: &Args) -> Result<(), Problem> {
 fn foreign_directory(keep: &Path) -> Result<Option<PathBuf>, Problem> {
     for entry in keep.read_dir().into_iter().flatten().flatten() {
         let folder = entry.path();
-        if side::is_name(&entry.file_name().to_string_lossy())
+        if is_name(&entry.file_name().to_string_lossy())
             && !Output::EXECUTABLES.is_available(&folder)?
             && workspace::manifest(&folder).is_err()
         {
@@ -92,7 +108,7 @@ fn foreign_directory(keep: &Path) -> Result<Option<PathBuf>, Problem> {
 /// Copies the side that was built in `from` to the subdirectory `to` of `--keep`.
 pub fn save(from: &Path, to: &Path, ui: &Ui) -> Result<(), Problem> {
     // Release 0.1.6 links the sides that have equal plans. Writing through such a link would change the other side.
-    if to.read_link().is_ok_and(|target| side::is_name(&target.to_string_lossy())) {
+    if to.read_link().is_ok_and(|target| is_name(&target.to_string_lossy())) {
         std::fs::remove_file(to).map_err(|error| Problem::cannot_write(to, &error))?;
     }
     Output::EXECUTABLES.write(to, &Contents::read(from)?, ui)?;
@@ -147,10 +163,10 @@ pub fn describe(folder: &Path, plan: &str, options: &Options) -> Result<(), Prob
 }
 
 /// Saves a plan of `program` in the directory of `--out`, or else in the cache, and returns its path.
-pub fn save_plan(args: &Args, program: &str, cell: &Cell, ui: &Ui) -> Result<PathBuf, Problem> {
+pub fn save_plan(args: &Args, program: &str, plan: &str, hash: &str, ui: &Ui) -> Result<PathBuf, Problem> {
     let folder = args.out.clone().map_or_else(|| cache_directory(args, ui), Ok)?;
-    let path = folder.join(format!("{program}-{}.ir", cell.plan_hash));
-    Output::RESULTS.write_file(&path, &cell.plan, ui).map(|()| path)
+    let path = folder.join(format!("{program}-{hash}.ir"));
+    Output::RESULTS.write_file(&path, plan, ui).map(|()| path)
 }
 
 /// Creates the cache entry for the plans and costs of the program, and marks it as recently used.

@@ -1,17 +1,18 @@
 //! The pairs of runs.
 
 use super::arguments::{Clients, Offered};
+use super::measured::{Details, Measured};
 use super::progress::{Progress, Runs};
 use super::saturation::{self, Trial};
 use super::side::Sides;
-use super::{Args, Cell, Purpose, page, report};
+use super::{Args, Cell, Purpose, cell, page, report};
 use crate::problem::Problem;
 use crate::ui::Ui;
 use std::cell::RefCell;
 use suki_benches::cluster::{RunOptions, measure_with_memory};
 use suki_benches::generated::Generated;
 use suki_benches::load::{Load, Outcome};
-use suki_benches::pairs::{Comparison, Pair, Spread, compare};
+use suki_benches::pairs::{Pair, Spread, compare};
 use suki_benches::quota::Quota;
 use suki_benches::run::Run;
 use suki_benches::{Error, pin, validity};
@@ -22,42 +23,6 @@ const SINGLE_REQUEST_S: f64 = 0.5;
 
 /// The share of `--rate` below which a side is overloaded.
 const ANSWERED_MIN: f64 = 0.9;
-
-/// The observations of one side beyond its paired runs.
-#[derive(Clone, Debug, Default, serde::Serialize)]
-pub struct Details {
-    /// The sum of the peak resident sets of its processes, as the median of the paired runs.
-    pub peak_memory_bytes: Option<u64>,
-    /// The median latency with one request in flight and no quotas; null if such a request got no reply.
-    pub single_request_ns: Option<u64>,
-    /// The evidence that its load was too high.
-    pub overloaded: Option<String>,
-    /// The runs of `--plot`, by ascending load.
-    pub lighter_loads: Vec<Outcome>,
-}
-
-/// What one cell has shown under one load.
-#[derive(Clone)]
-pub struct Measured<'a> {
-    /// The plan.
-    pub cell: &'a Cell,
-    /// The clients of the source.
-    pub clients: Clients,
-    /// Those of the plan.
-    pub plan_clients: Clients,
-    /// Requests per second that were asked for; none: as many as were answered.
-    pub rate_per_s: Option<f64>,
-    /// What each process may use.
-    pub quota: Option<Quota>,
-    /// The pairs.
-    pub comparison: Comparison,
-    /// Further observations of the source and of the plan.
-    pub details: [Details; 2],
-    /// Why runs that count should not, where that was allowed.
-    pub unsound: Vec<String>,
-    /// The first cell that has the same plan: its pairs are these.
-    pub same_as: Option<&'a Cell>,
-}
 
 /// Measures each cell under each load.
 pub fn all<'a>(
@@ -85,7 +50,7 @@ pub fn all<'a>(
                     source.mode_mut().gateways = cell.source.gateways();
                     plan.mode_mut().gateways = cell.optimised.gateways();
                     remaining -= 1;
-                    let mut name = page::label(cell.budget, cell.flush.as_str());
+                    let mut name = cell::label(cell.budget, cell.flush.as_str());
                     name.extend((loads.len() > 1).then(|| format!(", load {} of {}", nth + 1, loads.len())));
                     One { args, purpose, name, cell, clients, rate_per_s, asked, progress, remaining }
                         .measure([&source, &plan])?

@@ -1,5 +1,6 @@
 //! What measurements have shown: a page, one line for each plan, Markdown, charts.
 
+use super::cell::label;
 use super::report::{Cell, Report, SPEED_UNKNOWN, Side};
 use crate::report::words::quoted;
 use crate::text::counted;
@@ -37,11 +38,6 @@ impl Render for Report {
     fn json(&self) -> String {
         json::object(self)
     }
-}
-
-/// Names a comparison by its budget, which the plan need not use up.
-pub fn label(budget: u32, flush: &str) -> String {
-    format!("at most {}, flush {flush}", counted(budget as usize, "machine"))
 }
 
 /// Names a pair of runs, counted from 1. Pairs beyond the `wanted` number replace rejected ones.

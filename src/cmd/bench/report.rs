@@ -2,11 +2,11 @@
 
 use super::arguments::Clients;
 use super::machine::Machine;
-use super::measure::{Details, Measured};
-use super::{Args, Bench};
-use crate::cmd::compiled::Compiled;
-use crate::cmd::read;
+use super::measured::{Details, Measured};
+use super::{Args, Bench, cell};
+use crate::input::read;
 use crate::problem::Problem;
+use crate::service::compiled::Compiled;
 use serde::Serialize;
 use std::path::Path;
 use suki_benches::cpus::Cpus;
@@ -177,7 +177,7 @@ impl Report {
         let mut notes: Vec<String> = Vec::new();
         for cell in &lacking {
             let (budget, flush, pairs) = (cell.budget, cell.flush, cell.pairs);
-            notes.push(format!("{}: {pairs} of {wanted} pairs were valid", super::page::label(budget, flush)));
+            notes.push(format!("{}: {pairs} of {wanted} pairs were valid", cell::label(budget, flush)));
             notes.extend(cell.rejected.first().cloned());
         }
         let has_fault = |end: &str| lacking.iter().flat_map(|cell| &cell.rejected).any(|why| why.ends_with(end));

@@ -1,8 +1,8 @@
 //! Checks the flags against this host and the plans, and describes how machines will be emulated. All checks precede the build.
 
 use super::{Args, Cell};
-use crate::cmd::deliver::{check_directory, check_file};
-use crate::cmd::scratch::Scratch;
+use crate::build::scratch::Scratch;
+use crate::output::destination::{check_directory, check_file};
 use crate::problem::Problem;
 use crate::ui::Ui;
 use crate::ui::number::percent;

@@ -1,12 +1,13 @@
 //! The programs that are measured, built.
 
 use super::{Args, Cell, kept};
-use crate::cmd::compile::{Building, Compile};
-use crate::cmd::compiled::Compiled;
-use crate::cmd::read::{self, Text, usable};
-use crate::cmd::request::FileRequest;
-use crate::cmd::{generate, workspace};
+use crate::build::compile::{Building, Compile};
+use crate::build::{generate, workspace};
+use crate::input::read::{self, usable};
+use crate::planning::request::FileRequest;
 use crate::problem::Problem;
+use crate::service::compiled::Compiled;
+use crate::text::Text;
 use crate::ui::Ui;
 use std::path::Path;
 use suki_benches::generated::Generated;
@@ -16,20 +17,6 @@ use suki_supervisor::{RunDirectory, StopSignal};
 
 /// The validity of the certificates, which outlasts any measurement.
 const CERTIFICATE_DAYS: u32 = 30;
-
-/// The name of the workspace and of the kept directory of the program as written.
-pub const SOURCE: &str = "source";
-
-/// Returns the name of the workspace and of the kept directory of a plan.
-fn name_of(cell: &Cell) -> String {
-    format!("plan-{}-{}", cell.budget, cell.flush.as_str())
-}
-
-/// Returns whether `name` is [`SOURCE`], or has the form of [`name_of`].
-pub fn is_name(name: &str) -> bool {
-    name == SOURCE
-        || name.starts_with("plan-") && !name.contains('/') && ["-each", "-turn"].iter().any(|it| name.ends_with(it))
-}
 
 /// The source, and each plan once.
 pub struct Sides {
@@ -90,8 +77,8 @@ pub fn build(
         open(&own, which)
     };
     let source_side = match &args.baseline {
-        Some(baseline) => open(baseline, SOURCE)?,
-        None => side(&written, source, SOURCE)?,
+        Some(baseline) => open(baseline, kept::SOURCE)?,
+        None => side(&written, source, kept::SOURCE)?,
     };
     if let Some(plan) = args.kept_plan() {
         return Ok(Sides { source: source_side, plans: vec![open(plan, "plan")?], of_cell: vec![0; cells.len()] });
@@ -99,7 +86,7 @@ pub fn build(
     let mut plans = Vec::with_capacity(texts.len());
     for (number, text) in texts.iter().enumerate() {
         let of_plan = cells.iter().zip(&of_cell).filter(|(_, plan)| **plan == number);
-        let mut names = of_plan.map(|(cell, _)| name_of(cell));
+        let mut names = of_plan.map(|(cell, _)| kept::name_of(cell.budget, cell.flush));
         let first = names.next().unwrap_or_default();
         let plan = read::plan_of(source.clone(), *text);
         plans.push(side(&usable(&plan, "measure", ui)?, &plan, &first)?);

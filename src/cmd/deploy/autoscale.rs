@@ -4,8 +4,8 @@
 
 use super::capacity::spare_gateways;
 use super::{Args, deploy};
-use crate::cmd::read;
-use crate::cmd::request::FileRequest;
+use crate::input::read;
+use crate::planning::request::FileRequest;
 use crate::problem::Problem;
 use crate::ui::Ui;
 use std::collections::BTreeSet;

@@ -1,13 +1,15 @@
 //! `deploy --kustomize`, which writes a base, and the command that the Job of that base runs.
 
 use super::programs::Programs;
-use super::{Args, cluster, outage};
-use crate::cmd::connectors;
-use crate::cmd::output::Output;
-use crate::cmd::run::serve;
-use crate::cmd::scratch::Scratch;
-use crate::cmd::supervisor::{self, quoted};
+use super::{Args, outage};
+use crate::build::scratch::Scratch;
+use crate::build::workspace;
+use crate::input::connectors;
+use crate::output::Output;
 use crate::problem::Problem;
+use crate::service::cluster;
+use crate::service::compiled::Compiled;
+use crate::service::supervisor::{self, quoted};
 use crate::ui::Ui;
 use serde_json::{Value, json};
 use std::os::unix::process::CommandExt;
@@ -92,7 +94,7 @@ fn find_kubectl() -> Result<PathBuf, Problem> {
     let path = std::env::var_os("PATH").unwrap_or_default();
     let found = std::env::split_paths(&path).map(|dir| dir.join("kubectl")).find(|file| file.is_file());
     let file = found.ok_or_else(|| Error::NoKubectl(std::io::ErrorKind::NotFound.into()))?;
-    match crate::cmd::compiled::Compiled::is_at(&file) {
+    match Compiled::is_at(&file) {
         true => check_standalone(&file).map(|()| file),
         false => Err(foreign_kubectl(&format!("{} is a script", file.display()))),
     }
@@ -160,7 +162,7 @@ fn follow(base: &mut Base, kubectl: &Kubectl, ui: &Ui) -> Result<(), Problem> {
         ui.say(&format!("{name} already runs version {}", base.version()));
         return Ok(());
     }
-    let mut names = serve::programs(&manifest, false);
+    let mut names = workspace::executable_names(&manifest, false);
     match &base.deployment.one {
         Some(one) => {
             let text = std::fs::read_to_string(&one.plan).context("read", &one.plan)?;

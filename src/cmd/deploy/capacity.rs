@@ -1,9 +1,10 @@
 //! Gives a deployment the nodes and the CPU that its prediction assumes, and reports what the cluster cannot provide.
 
 use super::{Args, GATEWAYS};
-use crate::cmd::read::{self, counted};
-use crate::cmd::request::FileRequest;
+use crate::input::read;
+use crate::planning::request::FileRequest;
 use crate::problem::Problem;
+use crate::text::counted;
 use crate::ui::Ui;
 use suki_codegen::Manifest;
 use suki_codegen::deploy::{Deployment, FaultDomain};

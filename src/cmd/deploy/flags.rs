@@ -2,9 +2,9 @@
 
 use super::Args;
 use crate::args::Search;
-use crate::cmd::compiled::Compiled;
-use crate::cmd::read;
+use crate::input::read;
 use crate::problem::Problem;
+use crate::service::compiled::Compiled;
 use suki_codegen::deploy::Environment;
 use suki_deploy::{MIB, bytes};
 

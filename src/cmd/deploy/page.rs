@@ -1,5 +1,6 @@
 //! The result of `deploy`: the addresses of a service, or the summary of a job.
 
+use crate::text::indented;
 use crate::ui::number::count;
 use crate::ui::{Paint, Render};
 use serde_json::json;
@@ -104,9 +105,4 @@ impl Render for Finished<'_> {
         });
         format!("{object}\n")
     }
-}
-
-/// Formats the summary of a job.
-pub fn indented(lines: &[String]) -> String {
-    lines.iter().flat_map(|line| ["  ", line, "\n"]).collect()
 }

@@ -2,15 +2,16 @@
 
 use super::Args;
 use super::capacity::Prediction;
-use crate::cmd::plan::{as_text, plan_text};
-use crate::cmd::read::{self, Text};
-use crate::cmd::recheck;
-use crate::cmd::request::FileRequest;
-use crate::cmd::run::Which;
+use crate::input::read;
+use crate::planning::printed::{as_text, plan_text};
+use crate::planning::recheck;
+use crate::planning::request::FileRequest;
 use crate::problem::Problem;
+use crate::text::Text;
 use crate::ui::Ui;
 use suki_deploy::Kubectl;
 use suki_ir::Program;
+use suki_supervisor::run::Which;
 
 /// A plan with its prediction.
 pub(super) struct Planned {

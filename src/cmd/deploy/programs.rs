@@ -1,12 +1,12 @@
 //! The executables of an image: those of a generated workspace, or one Rust program.
 
 use super::Args;
-use crate::cmd::compile::Building;
-use crate::cmd::compiled::{Compiled, Described};
-use crate::cmd::read::Text;
-use crate::cmd::run::build::Profile;
-use crate::cmd::run::serve;
+use crate::build::cargo::Profile;
+use crate::build::compile::Building;
+use crate::build::workspace;
 use crate::problem::Problem;
+use crate::service::compiled::{Compiled, Described};
+use crate::text::Text;
 use crate::ui::Ui;
 use std::path::PathBuf;
 use suki_codegen::Manifest;
@@ -94,7 +94,7 @@ impl Args {
     ) -> Result<Image, Problem> {
         // Generated code has no HTTPS client.
         let roots = matches!(programs, Programs::Compiled(_)).then(image::host_roots).flatten();
-        let mut names = serve::programs(manifest, self.http);
+        let mut names = workspace::executable_names(manifest, self.http);
         names.retain(|name| name != CLIENT || !manifest.ports.is_empty());
         let names = programs.provide(names, &context.dir, self.build, &context.stop, ui)?;
         let own = context.dir.executable("suki-opt");

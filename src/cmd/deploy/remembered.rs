@@ -3,9 +3,9 @@
 //! The cluster stores them as words. They are merged with the command line and parsed again, so they pass the same validation.
 
 use super::Args;
-use crate::cmd::suggest::did_you_mean;
-use crate::cmd::supervisor::quoted;
 use crate::problem::Problem;
+use crate::service::supervisor::quoted;
+use crate::text::did_you_mean;
 use crate::ui::Ui;
 use clap::parser::ValueSource;
 use clap::{Arg, ArgAction, ArgMatches, Command, FromArgMatches};

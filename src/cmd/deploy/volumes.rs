@@ -1,6 +1,6 @@
 //! Warns that `--disk` and `--storage-class` do not change existing volumes.
 
-use crate::cmd::read::counted;
+use crate::text::counted;
 use crate::ui::Ui;
 use suki_codegen::Manifest;
 use suki_codegen::deploy::Deployment;

@@ -2,11 +2,11 @@
 
 mod code;
 
-use super::request::FileRequest;
-use super::suggest::did_you_mean;
 use crate::args::Search;
+use crate::planning::request::FileRequest;
 use crate::problem::Problem;
 use crate::report::Explanation;
+use crate::text::did_you_mean;
 use crate::ui::Ui;
 use std::path::Path;
 use suki_ir::Code;

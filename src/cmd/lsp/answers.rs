@@ -1,57 +1,19 @@
 //! What is answered to an editor's requests.
 
-use super::documents::{Documents, uri};
+use super::documents::Documents;
+use super::found::{Found, elsewhere, find};
 use super::hover;
 use super::names::{Declared, Name, declaration, names};
 use super::plans::Plans;
-use super::position::{byte, range};
+use super::position::range;
+use super::uri::uri;
 use lsp_types::{
     DocumentFormattingParams, GotoDefinitionParams, GotoDefinitionResponse, Hover, HoverContents, HoverParams,
-    Location, MarkupContent, MarkupKind, Position, PrepareRenameResponse, RenameParams, TextDocumentPositionParams,
-    TextEdit, Uri, WorkspaceEdit,
+    Location, MarkupContent, MarkupKind, PrepareRenameResponse, RenameParams, TextDocumentPositionParams, TextEdit,
+    Uri, WorkspaceEdit,
 };
 use std::collections::HashMap;
 use suki_ir::text::{Reading, format as laid_out};
-
-/// A name with the text that it stands in, and where it is declared.
-pub struct Found {
-    /// The program that the editor's text is, with its files.
-    pub reading: Reading,
-    /// The byte that was pointed at.
-    pub byte: usize,
-    /// The name there, if there is one.
-    pub name: Option<Name>,
-    /// The file that declares it, by its place among the files, and the declaration.
-    pub declared: Option<(usize, Name)>,
-}
-
-/// What stands at a position of an open text.
-pub fn find(documents: &Documents, uri: &Uri, position: Position) -> Option<Found> {
-    let reading = documents.read(uri)?;
-    let text = reading.sources.files().first()?.text.clone();
-    let byte = byte(&text, position);
-    let all = names(&text);
-    let at = all.iter().position(|name| name.bytes.start <= byte && byte <= name.bytes.end);
-    let declared = at.and_then(|at| {
-        if let Some(own) = declaration(&all, at) {
-            return Some((0, all[own].clone()));
-        }
-        elsewhere(&reading, &all[at])
-    });
-    Some(Found { byte, name: at.map(|at| all[at].clone()), declared, reading })
-}
-
-/// The declaration of a name in the files that a text uses.
-fn elsewhere(reading: &Reading, name: &Name) -> Option<(usize, Name)> {
-    for (file, source) in reading.sources.files().iter().enumerate().skip(1) {
-        let mut all = names(&source.text);
-        all.push(Name { flow: None, declares: None, ..name.clone() });
-        if let Some(at) = declaration(&all, all.len() - 1) {
-            return Some((file, all[at].clone()));
-        }
-    }
-    None
-}
 
 /// What is known of what stands there.
 pub fn hover(documents: &Documents, plans: &Plans, asked: &HoverParams) -> Option<Hover> {

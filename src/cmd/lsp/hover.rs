@@ -1,6 +1,6 @@
 //! What is said of an operator, a stream, a location, a flow.
 
-use super::answers::Found;
+use super::found::Found;
 use super::names::Declared;
 use suki_cost_model::{Profile, Rates, rate_source, rates};
 use suki_driver::CheckedPlan;

@@ -7,15 +7,17 @@
 mod answers;
 mod documents;
 mod fixes;
+mod found;
 mod hover;
 mod names;
 mod plans;
 mod position;
+mod uri;
 mod workspace;
 
 use crate::problem::Problem;
 use crate::ui::Ui;
-use documents::{Documents, escape_uris};
+use documents::Documents;
 use lsp_server::{Connection, ErrorCode, Message, Notification, Request, Response};
 use lsp_types::notification::{
     Cancel, DidChangeTextDocument, DidCloseTextDocument, DidOpenTextDocument, Exit, Notification as _,
@@ -31,6 +33,7 @@ use lsp_types::{
 use plans::Plans;
 use serde::de::DeserializeOwned;
 use std::collections::VecDeque;
+use uri::escape_uris;
 
 /// Run the language server on standard input and output: diagnostics, hover, go to definition, rename and formatting
 #[derive(Debug, clap::Args)]

@@ -1,6 +1,6 @@
 //! The `.ir` files in the folders that the editor has open.
 
-use super::documents::path;
+use super::uri::path;
 use serde_json::Value;
 use std::collections::VecDeque;
 use std::path::PathBuf;

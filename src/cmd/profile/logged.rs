@@ -1,14 +1,15 @@
 //! What a service carries, from the logs of its processes. They are copied while it runs; programs with counters do again there what
 //! was done since the last snapshots. The service itself counts nothing more.
 
-use super::counted::Counted;
 use super::{Args, place, write};
-use crate::cmd::compile::{Building, Place};
-use crate::cmd::deploy::cluster;
-use crate::cmd::read::{self, Text, reason};
-use crate::cmd::scratch::Scratch;
-use crate::cmd::{cache, generate, supervisor, workspace};
-use crate::problem::Problem;
+use crate::build::compile::{Building, Place};
+use crate::build::scratch::Scratch;
+use crate::build::{cache, generate, workspace};
+use crate::input::read;
+use crate::problem::{Problem, reason};
+use crate::service::counters::Counted;
+use crate::service::{cluster, supervisor};
+use crate::text::Text;
 use crate::ui::Ui;
 use serde_json::Value;
 use std::path::Path;

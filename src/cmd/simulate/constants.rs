@@ -1,8 +1,8 @@
 //! Constants of a program with other values: what happens every 1,000 slots should happen every 4 in a simulation.
 
-use crate::cmd::read::{self, Text};
-use crate::cmd::suggest::did_you_mean;
+use crate::input::read;
 use crate::problem::Problem;
+use crate::text::{Text, did_you_mean};
 use suki_ir::{Diagnostic, Reading};
 
 /// The texts with each `NAME=VALUE` of `values` set, wherever there is such a constant.

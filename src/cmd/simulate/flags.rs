@@ -1,9 +1,9 @@
 //! Checks the flags that are passed on to a simulation, so that a mistake is reported before anything is compiled.
 
 use super::Args;
-use crate::cmd::read;
-use crate::cmd::suggest::did_you_mean;
+use crate::input::read;
 use crate::problem::Problem;
+use crate::text::did_you_mean;
 use suki_ir::{Fact, LocationKind, Op, Program};
 use suki_runtime_base::faults::{FaultKind, FaultKinds, Features, Level};
 use suki_supervisor::Ending;
@@ -31,7 +31,7 @@ pub fn check(args: &Args, programs: &[Program]) -> Result<(), Problem> {
         }
     }
     for (file, program) in args.files.iter().zip(programs) {
-        let requested = level(args, program).map(|name| match name {
+        let requested = args.settings().level(program).map(|name| match name {
             "elements" => Level::Elements,
             "processes" => Level::Processes,
             _ => Level::Both,
@@ -64,11 +64,6 @@ fn lack(kind: FaultKind, program: &Program, has_disks: bool) -> Option<&'static 
         }
         _ => None,
     }
-}
-
-/// Returns the value of `--level` that the simulation of `program` gets.
-pub fn level<'a>(args: &'a Args, program: &Program) -> Option<&'a str> {
-    args.level.as_deref().or(program.declares_all_durable().then_some("both"))
 }
 
 fn parse_faults(list: &str) -> Result<FaultKinds, Problem> {

@@ -2,7 +2,7 @@
 
 use super::Args;
 use super::server::Server;
-use crate::cmd::read;
+use crate::input::read;
 use crate::problem::Problem;
 use suki_ir::{LocationKind, Program};
 use suki_meaning::{Bounds, InterpretError, Seeded};

@@ -2,10 +2,11 @@
 
 use super::verdict::Accepted;
 use crate::args::Group;
-use crate::cmd::read::{self, Text, counted};
-use crate::cmd::recheck;
-use crate::cmd::request::problem;
+use crate::input::read;
+use crate::planning::recheck;
+use crate::planning::request::problem;
 use crate::problem::{Line, Problem};
+use crate::text::{Text, counted};
 use crate::ui::Ui;
 use std::path::Path;
 use suki_driver::{Options, permissions};

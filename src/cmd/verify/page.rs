@@ -4,7 +4,7 @@ use super::clauses::Clauses;
 use super::outcome::Outcome;
 use super::schedules::Coverage;
 use super::{Certificate, Generated, Refinement, Report};
-use crate::cmd::simulate::Violated;
+use crate::simulation::Violated;
 use crate::ui::number::{count, grouped};
 use crate::ui::{Paint, Render, json};
 use serde::Serialize;

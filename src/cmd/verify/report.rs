@@ -3,7 +3,7 @@
 use super::clauses::Clauses;
 use super::processes::Generated;
 use super::schedules::Coverage;
-use crate::cmd::simulate;
+use crate::simulation;
 use serde::Serialize;
 use suki_meaning::Verdict;
 use suki_meaning::refine::{Replayed, Violation};
@@ -35,7 +35,7 @@ pub struct Report {
     /// Whether the generated code of the plan does what the plan means.
     pub generated_plan: Generated,
     /// What simulations of source and plan have shown; none where they were left out.
-    pub simulation: Option<Vec<simulate::Report>>,
+    pub simulation: Option<Vec<simulation::Report>>,
     /// The reason why there are no simulations.
     pub simulation_skipped: Option<&'static str>,
     /// Whether the source has a timer or a random source, to which `--beats` applies.
@@ -148,7 +148,7 @@ impl Report {
     }
 
     /// Returns the first seed that has failed in a simulation.
-    pub fn failed_seed(&self) -> Option<&simulate::Violated> {
+    pub fn failed_seed(&self) -> Option<&simulation::Violated> {
         self.simulation.iter().flatten().find_map(|report| report.shown.violations.first())
     }
 }

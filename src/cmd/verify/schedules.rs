@@ -3,7 +3,7 @@
 use super::closures::Compiled;
 use super::server::Server;
 use super::{Args, STATES};
-use crate::cmd::read;
+use crate::input::read;
 use serde::Serialize;
 use std::collections::BTreeMap;
 use suki_ir::Clause;

@@ -1,10 +1,10 @@
 //! The closures and the processes of a program, compiled, in a process of their own that answers requests.
 
-use crate::cmd::compile::{Building, Place};
-use crate::cmd::read::{self, Text};
-use crate::cmd::run::build::Profile;
-use crate::cmd::{cache, generate, panic_place};
-use crate::problem::Problem;
+use crate::build::cargo::Profile;
+use crate::build::compile::{Building, Place};
+use crate::build::{cache, generate, panic_place};
+use crate::problem::{Problem, reason};
+use crate::text::Text;
 use crate::ui::Ui;
 use std::cell::RefCell;
 use std::collections::HashMap;
@@ -77,7 +77,7 @@ impl Server {
         let mut command = Command::new(folder.executable(CLOSURE_SERVER));
         command.stdout(Stdio::piped());
         let started = ChildProcess::spawn(CLOSURE_SERVER.into(), command, folder.log(CLOSURE_SERVER));
-        let mut process = started.map_err(|error| failed(read::reason(&error)))?;
+        let mut process = started.map_err(|error| failed(reason(&error)))?;
         let (Some(requests), Some(answers)) = (process.child.stdin.take(), process.child.stdout.take()) else {
             return Err(failed("cannot open pipes to the process".into()));
         };
@@ -144,7 +144,7 @@ impl Server {
         let mut frame = Vec::new();
         bytes::put_u32(request.len(), &mut frame);
         frame.extend(request);
-        let ended = |error: std::io::Error| InterpretError::new(format!("closures: {}", read::reason(&error)));
+        let ended = |error: std::io::Error| InterpretError::new(format!("closures: {}", reason(&error)));
         let (requests, answers) = &mut *self.pipes.borrow_mut();
         requests.write_all(&frame).map_err(ended)?;
         let mut length = [0; 4];

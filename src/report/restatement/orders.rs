@@ -3,7 +3,7 @@
 
 use super::Restatement;
 use crate::report::edits::{Edit, copies, edits};
-use crate::report::suggestion::{statement, unordered_promise};
+use crate::report::words::{statement, unordered_promise};
 use suki_driver::reliance::{Interleave, Reliance};
 use suki_ir::delivery::Delivery;
 use suki_ir::{Fact, Kind, LocationKind, Op, OperatorId, Order, Program, Shape, SourceFile, Sources, Stream};

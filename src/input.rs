@@ -1,0 +1,4 @@
+//! Reads and checks the files that the command line names: programs, targets and profiles.
+
+pub mod connectors;
+pub mod read;

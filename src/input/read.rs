@@ -1,0 +1,203 @@
+//! Reading what the command line names.
+
+use crate::problem::{Line, Problem, reason};
+use crate::text::{Text, counted, did_you_mean};
+use crate::ui::Ui;
+use std::fs::File;
+use std::io::Read;
+use std::path::Path;
+use std::sync::OnceLock;
+use suki_cost_model::{Target, TunedProfile};
+use suki_ir::limits::TEXT_BYTES_MAX;
+use suki_ir::text::Reading;
+use suki_ir::{Clause, Program, json};
+
+/// The names of the commands, which the dispatcher sets. A missing file may be a misspelled command.
+pub static COMMAND_NAMES: OnceLock<&[&str]> = OnceLock::new();
+
+/// The environment variable with the name of the program on standard input.
+const STDIN_NAME: &str = "SUKI_STDIN_NAME";
+
+/// The program of `path`; `-` is standard input. A program in JSON is read as the text that it stands for.
+pub fn source(path: &Path) -> Result<Text, Problem> {
+    let file = text(path)?;
+    // No text of the language begins with a brace.
+    let unmarked = file.text.trim_start_matches('\u{feff}');
+    if !unmarked.trim_start().starts_with('{') {
+        return Ok(file);
+    }
+    match json::read(unmarked) {
+        Ok(program) => Ok(Text::new(format!("{} (as text)", file.name), program.to_string())),
+        Err(error) => Err(json_problem(file, &error)),
+    }
+}
+
+fn json_problem(file: Text, error: &json::JsonError) -> Problem {
+    let problem = Problem::failed(format!("{} is not a valid program: {error}", file.name));
+    match error.place {
+        Some((number, _)) => problem.at(Line { path: file.name, text: file.text, number }),
+        None => problem.help("ir/schema/program-v1.json describes every field"),
+    }
+}
+
+/// What the program in `path` is called: the file's name without its ending.
+pub fn stem(path: &Path) -> String {
+    match path.file_stem().map(|stem| stem.to_string_lossy()) {
+        Some(stem) if stem != "-" && !stem.starts_with("<stdin>") => stem.into_owned(),
+        Some(_) | None => "stdin".into(),
+    }
+}
+
+/// Names the text of a generated plan. It is in the directory of its source, where the paths of crates start.
+pub fn plan_of(source: Text, plan: impl Into<String>) -> Text {
+    let file = Path::new(&source.name);
+    let name = file.with_file_name(format!("{}.plan.ir", stem(file))).display().to_string();
+    Text { planned_from: Some(Box::new(source)), ..Text::new(name, plan) }
+}
+
+/// The text of a program in `path`; `-` is standard input.
+pub fn text(path: &Path) -> Result<Text, Problem> {
+    text_of(path, "programs are .ir files, and `-` reads standard input")
+}
+
+/// Returns the name of the program on standard input. A Rust program passes its own name when it starts `suki-opt`.
+fn stdin_name() -> String {
+    std::env::var(STDIN_NAME).unwrap_or_else(|_| "<stdin>".into())
+}
+
+/// Returns whether a program in Rust has generated `source`, whose lines are then not those of any file.
+pub fn is_generated(source: &Text) -> bool {
+    std::env::var(STDIN_NAME).is_ok_and(|name| source.name.starts_with(&name))
+}
+
+/// The text of `path`; `-` is standard input. `help` is for those who name a file that is not there, nor any like it.
+fn text_of(path: &Path, help: &str) -> Result<Text, Problem> {
+    let name = if path == Path::new("-") { stdin_name() } else { path.display().to_string() };
+    let bytes = bytes(path).map_err(|error| {
+        let problem = Problem::could_not_run(format!("could not read {name}: {}", reason(&error)));
+        match error.kind() {
+            std::io::ErrorKind::NotFound => problem.help(missing(path, help)),
+            std::io::ErrorKind::IsADirectory => problem.help("pass a file in that directory"),
+            _ => problem,
+        }
+    })?;
+    if bytes.len() > TEXT_BYTES_MAX {
+        let mib = TEXT_BYTES_MAX >> 20;
+        return Err(Problem::could_not_run(format!("could not read {name}: it is larger than {mib} MiB")));
+    }
+    let text = String::from_utf8(bytes).map_err(|error| {
+        let valid = &error.as_bytes()[..error.utf8_error().valid_up_to()];
+        let line = valid.iter().filter(|byte| **byte == b'\n').count() + 1;
+        Problem::could_not_run(format!("could not read {name}: invalid UTF-8 on line {line}"))
+            .help("programs are UTF-8 text")
+    })?;
+    Ok(Text::new(name, text))
+}
+
+/// The program in `source` and in the files that it uses, and all that is wrong with it.
+pub fn program(source: &Text) -> Reading {
+    suki_ir::text::read(&source.name, &source.text, &mut used_file)
+}
+
+/// The text of a file that another uses, or why there is none.
+pub fn used_file(name: &str) -> Result<String, String> {
+    let bytes = bytes(Path::new(name)).map_err(|error| reason(&error))?;
+    String::from_utf8(bytes).map_err(|_| "it is not UTF-8".to_string())
+}
+
+/// The program in `source`, when it has no errors. Everything that is wrong with it is said; `verb` is what it is for.
+pub fn usable(source: &Text, verb: &str, ui: &Ui) -> Result<Program, Problem> {
+    usable_with_warnings(source, verb, ui).map(|(program, _)| program)
+}
+
+/// Reads a program as [`usable`] does, and also returns the number of warnings that it has reported.
+pub fn usable_with_warnings(source: &Text, verb: &str, ui: &Ui) -> Result<(Program, usize), Problem> {
+    let Reading { program, mut diagnostics, sources, .. } = program(source);
+    // The author cannot act on warnings about a generated plan.
+    diagnostics.retain(|diagnostic| diagnostic.is_error() || source.planned_from.is_none());
+    ui.diagnostics(&sources, &diagnostics);
+    match diagnostics.iter().filter(|diagnostic| diagnostic.is_error()).count() {
+        0 => Ok((program, diagnostics.len())),
+        errors => Err(Problem::failed(format!("could not {verb} {}: {}", source.name, counted(errors, "error")))),
+    }
+}
+
+/// The advice for a program without a workload.
+pub const WORKLOAD_HELP: &str = "specify requests and replies in `workload { drive(..); answer(..); }`";
+
+/// Returns whether the program has a workload that sends requests.
+pub fn is_driven(program: &Program) -> bool {
+    let mut clauses = program.workload.iter().flat_map(|workload| &workload.clauses);
+    clauses.any(|clause| matches!(clause, Clause::Drive { .. }))
+}
+
+/// Says so where no client asks anything: whatever is run or simulated then shows little.
+pub fn warn_undriven(program: &Program, name: &str, ui: &Ui) {
+    if !is_driven(program) {
+        ui.warning(&format!("{name} has no workload: clients send nothing, and no replies are checked"), WORKLOAD_HELP);
+    }
+}
+
+/// At most one byte more than a text may have, so that a device does not fill the memory.
+fn bytes(path: &Path) -> std::io::Result<Vec<u8>> {
+    let mut bytes = Vec::new();
+    let bytes_max = TEXT_BYTES_MAX as u64 + 1;
+    if path == Path::new("-") {
+        std::io::stdin().lock().take(bytes_max).read_to_end(&mut bytes)?;
+    } else {
+        File::open(path)?.take(bytes_max).read_to_end(&mut bytes)?;
+    }
+    Ok(bytes)
+}
+
+fn missing(path: &Path, help: &str) -> String {
+    let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    let name = path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
+    let Ok(entries) = std::fs::read_dir(folder) else {
+        return format!("directory {} does not exist", folder.display());
+    };
+    let mut names: Vec<String> =
+        entries.flatten().map(|entry| entry.file_name().to_string_lossy().into_owned()).collect();
+    names.sort();
+    let close = |known: Vec<&str>| suki_ir::closest(&name, known).map(str::to_string);
+    if let Some(verb) = COMMAND_NAMES.get().and_then(|names| close(names.to_vec())) {
+        return format!("did you mean `suki-opt {verb}`?");
+    }
+    match close(names.iter().map(String::as_str).collect()) {
+        Some(near) => format!("did you mean {}?", path.with_file_name(near).display()),
+        None => help.into(),
+    }
+}
+
+/// The target of that name, or in that file.
+pub fn target(word: &str) -> Result<Target, Problem> {
+    if let Some(target) = Target::shipped(word) {
+        return Ok(target);
+    }
+    if !word.ends_with(".toml") && !Path::new(word).exists() {
+        let help = did_you_mean(word, "built-in targets", &Target::names());
+        return Err(Problem::could_not_run(format!("unknown target `{word}`"))
+            .help(format!("{help}; or use a TOML file as described in cost-model/TARGETS.md")));
+    }
+    let built_in = Target::names().join(", ");
+    let help = format!("`suki-opt calibrate --out {word}` writes one; the built-in targets are {built_in}");
+    let file = text_of(Path::new(word), &help)?;
+    Target::read(&file.name, &file.text, &mut used_file).map_err(|error| {
+        toml_problem(file, error.line, &error.message, "cost-model/TARGETS.md describes every field of a target")
+    })
+}
+
+/// The profile in that file; without a file nothing is measured.
+pub fn profile(path: Option<&Path>) -> Result<TunedProfile, Problem> {
+    let Some(path) = path else { return Ok(TunedProfile::default()) };
+    let file = text_of(path, "`suki-opt profile` writes one")?;
+    let help = "a profile has one line per stream under `[streams]`, such as `NAME = { rate = 3.0, bytes = 8 }`, and \
+                positive numbers under `[factors]`";
+    TunedProfile::parse(&file.text).map_err(|error| toml_problem(file, error.line, &error.message, help))
+}
+
+fn toml_problem(file: Text, number: usize, message: &str, help: &str) -> Problem {
+    let first = message.lines().next().unwrap_or_default();
+    let rest: Vec<String> = message.lines().skip(1).map(str::to_string).collect();
+    Problem::could_not_run(first).at(Line { path: file.name, text: file.text, number }).notes(rest).help(help)
+}

@@ -1,0 +1,268 @@
+//! Requests for plans as the command line states them: a program's file and flags; and why there is no plan, with what
+//! to write instead.
+
+use super::{caveats, refused};
+use crate::args::{Rates, Search};
+use crate::build::cargo::Profile;
+use crate::input::read;
+use crate::problem::Problem;
+use crate::report::why_uncountable;
+use crate::simulation;
+use crate::text::{Text, did_you_mean};
+use crate::ui::Ui;
+use std::path::Path;
+use suki_cost_model::{Target, rates};
+use suki_driver::{CheckedPlan, Options, PlanError, Request, UnknownMeasurement};
+use suki_ir::{Program, Sources};
+use suki_optimizer::{Failure, Goal};
+use suki_supervisor::StopSignal;
+
+/// A program that is to be planned, with the text that it was read from.
+pub struct FileRequest {
+    source: Text,
+    /// What is asked of the plan.
+    pub request: Request,
+    /// The number of warnings that [`FileRequest::read`] has printed.
+    pub warnings: usize,
+    /// Whether a simulated run has supplied rates and sizes.
+    is_counted: bool,
+    /// The comparison with the plan summary, if this command has other defaults.
+    comparison: Option<caveats::Comparison>,
+    ui: Ui,
+}
+
+impl FileRequest {
+    /// The program in `file`, and what `search` names.
+    pub fn read(file: &Path, search: &Search, ui: &Ui) -> Result<Self, Problem> {
+        let source = read::source(file)?;
+        let (program, warnings) = read::usable_with_warnings(&source, "plan", ui)?;
+        Ok(Self { warnings, ..Self::of(source, &program, search, ui)? })
+    }
+
+    /// `program`, which was read from `source`, and what `search` names.
+    pub fn of(source: Text, program: &Program, search: &Search, ui: &Ui) -> Result<Self, Problem> {
+        Self::on(read::target(search.target())?, source, program, search, ui)
+    }
+
+    /// The same for the machines of `target`, whatever `search` names.
+    pub fn on(target: Target, source: Text, program: &Program, search: &Search, ui: &Ui) -> Result<Self, Problem> {
+        let target = if search.tls { target.encrypted() } else { target };
+        let target = if search.durable { target.durable() } else { target };
+        let target = if search.gateway { target.with_gateway() } else { target };
+        let tuned = read::profile(search.profile.as_deref())?;
+        let (target, profile) = (tuned.adjust(target), tuned.profile);
+        let options = Options { target, profile, goal: goal(search), time_limit: search.time_limit };
+        let request = Request::new(program, &options).map_err(|error| problem(error, &source, &options))?;
+        request.unknown_measurements().iter().for_each(|unknown| warn(unknown, ui));
+        caveats::warn_of_missing_prices(&options, ui);
+        let mut file = Self { source, request, warnings: 0, is_counted: false, comparison: None, ui: *ui };
+        if search.rates == Some(Rates::Counted) {
+            file.count_rates(Profile::Dev, &StopSignal::default())?;
+        }
+        let options = Options { profile: file.request.options().profile.clone(), ..options };
+        Ok(Self { comparison: caveats::Comparison::new(program, options, search.emit_defaults), ..file })
+    }
+
+    /// Replaces guessed rates and sizes by the counts of a simulated run. If that run fails, it warns and keeps the guesses.
+    ///
+    /// # Errors
+    /// Fails if a signal has arrived.
+    pub fn count_rates(&mut self, build: Profile, asked: &StopSignal) -> Result<(), Problem> {
+        let (program, options) = (self.request.program().clone(), self.request.options());
+        let streams = suki_ir::infer(&program).0;
+        let assumptions = rates(&program, &streams, &options.profile).assumptions;
+        if !assumptions.iter().any(|it| it.guesses_rate() || it.guesses_size()) {
+            return Ok(());
+        }
+        let counts = match why_uncountable(&program, options.goal.keeps_closures) {
+            Some(reason) => Err(reason.to_string()),
+            None => simulation::count(self.source(), build, asked, &self.ui).map_err(|problem| problem.message),
+        };
+        asked.check()?;
+        self.is_counted = counts.is_ok();
+        match counts {
+            Ok(counts) => self.request.change(|options| {
+                if let Some(stream) = counts.complete(&mut options.profile, &program, &streams).first() {
+                    let note = "is not that of the workload, so the streams after it keep their derived rates";
+                    self.ui.say(&format!("note: the declared rate of `{stream}` {note}"));
+                }
+            }),
+            Err(why) => {
+                self.ui.say(&format!("note: using derived rates, because {} cannot be counted: {why}", self.name()))
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds the CPU times and sizes in `costs` to the profile, and prices the program's closures with them.
+    pub fn add_costs(&mut self, costs: suki_cost_model::Profile) -> Result<(), Problem> {
+        let mut options = self.request.options().clone();
+        for (stream, measured) in costs.streams {
+            let entry = options.profile.streams.entry(stream).or_default();
+            (entry.cpu_ns, entry.bytes) = (measured.cpu_ns, measured.bytes.or(entry.bytes));
+        }
+        // The new request does not know that the file had a placement.
+        self.source = self.source();
+        self.request = Request::new(self.request.program(), &options).map_err(|error| self.problem(error))?;
+        Ok(())
+    }
+
+    /// Returns the value of `--rates` with which another command plans for the same rates.
+    pub fn rates(&self) -> &'static str {
+        if self.is_counted { "counted" } else { "derived" }
+    }
+
+    /// The program, without the placement that it may have had, with the text that it is read from.
+    pub fn source(&self) -> Text {
+        let Text { name, text, .. } = &self.source;
+        let text = if self.request.is_replanned() { self.request.program().to_string() } else { text.clone() };
+        Text::new(name, text)
+    }
+
+    /// Returns the program with its placement, if the file has one.
+    pub fn placed(&self) -> Option<Program> {
+        self.request.is_replanned().then(|| read::program(&self.source).program)
+    }
+
+    /// Returns the files to which the spans of the program refer, unless a program in Rust has generated its text.
+    pub fn sources(&self) -> Option<Sources> {
+        (!read::is_generated(&self.source)).then(|| read::program(&self.source).sources)
+    }
+
+    /// The file's name.
+    pub fn name(&self) -> &str {
+        &self.source.name
+    }
+
+    /// The best plan that is found. Warns when better ones were refused.
+    pub fn plan(&self) -> Result<CheckedPlan, Problem> {
+        self.reported(self.ui.during("planning", || self.request.plan()))
+    }
+
+    /// Plans a program that is served over HTTP. Raises a budget that only lacks room for the gateway, because earlier releases did
+    /// not count gateways.
+    pub fn plan_with_gateway(&self) -> Result<CheckedPlan, Problem> {
+        let plan = match (self.request.plan(), self.request.options().goal.machines_max) {
+            (Err(error @ PlanError::NotFound(Failure::Budget { .. })), Some(budget)) => {
+                let raised = budget.saturating_add(1);
+                self.request.plan_within(Some(raised)).map_err(|_| error).inspect(|_| {
+                    self.ui.warning(
+                        &format!("--max-machines {budget} leaves no machine for the gateway, so the plan has {raised}"),
+                        "with --http, gateways count as machines",
+                    );
+                })
+            }
+            (planned, _) => planned,
+        };
+        self.reported(plan)
+    }
+
+    fn reported(&self, plan: Result<CheckedPlan, PlanError>) -> Result<CheckedPlan, Problem> {
+        let plan = plan.map_err(|error| self.problem(error))?;
+        refused::warn(plan.refused(), &self.source(), &self.ui);
+        if let Some(comparison) = &self.comparison {
+            comparison.warn_if_worse(&plan, &self.ui);
+        }
+        Ok(plan)
+    }
+
+    /// Why there is no plan, in words of the command line.
+    pub fn problem(&self, error: PlanError) -> Problem {
+        problem(error, &self.source, self.request.options())
+    }
+}
+
+/// What the flags ask for.
+pub fn goal(search: &Search) -> Goal {
+    Goal {
+        objective: search.objective.into(),
+        machines_max: search.max_machines,
+        latency_ns_max: search.max_latency.map(|time| time.as_nanos() as f64),
+        throughput_per_s_min: search.min_throughput,
+        price_per_hour_max: search.max_price,
+        flush: search.flush().into(),
+        colocate: search.colocate.iter().map(|group| group.0.clone()).collect(),
+        fixed_addresses: search.fixed_addresses,
+        prove: search.prove,
+        keeps_closures: search.for_rust,
+        checks_overflow: search.for_library,
+        ..Goal::default()
+    }
+}
+
+/// Warns of a measured stream or operator that the program does not have.
+fn warn(unknown: &UnknownMeasurement, ui: &Ui) {
+    let UnknownMeasurement { stream, operator, known } = unknown;
+    let known: Vec<&str> = known.iter().map(String::as_str).collect();
+    match operator {
+        None => ui.warning(
+            &format!("the profile measures `{stream}`, which the program does not have"),
+            &did_you_mean(stream, "streams", &known),
+        ),
+        Some(name) => ui.warning(
+            &format!("the profile measures `{name}` in `{stream}`, which has no such operator"),
+            &did_you_mean(name, "operators", &known),
+        ),
+    }
+}
+
+/// Why there is no plan for `source`, in words of the command line.
+pub fn problem(error: PlanError, source: &Text, options: &Options) -> Problem {
+    let words = error.to_string();
+    let listed = |known: &[String], name: &str, what: &str| {
+        did_you_mean(name, what, &known.iter().map(String::as_str).collect::<Vec<_>>())
+    };
+    match error {
+        PlanError::UnknownRegion { region, known, span, .. } => Problem::failed(words)
+            .help(listed(&known, &region, "regions"))
+            .at_span(&read::program(source).sources, span),
+        PlanError::NoPrice { .. } => no_price(&words),
+        PlanError::UnknownLocation { name, known } => {
+            Problem::could_not_run(format!("--colocate: {words}")).help(listed(&known, &name, "the program has"))
+        }
+        PlanError::Separated { .. } => Problem::could_not_run(format!("--colocate: {words}")),
+        PlanError::NotFound(failure) => not_found(failure, &source.name, options),
+        PlanError::Refused(refusals) => Problem::failed(format!("the checker rejected every plan for {}", source.name))
+            .notes(refusals.iter().map(ToString::to_string).collect())
+            .help("this is a bug in suki-opt, not in your program: please report it with the program"),
+    }
+}
+
+fn no_price(words: &str) -> Problem {
+    let is_priced = |name: &&str| Target::shipped(name).is_some_and(|target| target.machine.price_per_hour.is_some());
+    let priced = Target::names().into_iter().filter(is_priced).collect::<Vec<_>>().join(" and ");
+    Problem::could_not_run(format!("--max-price: {words}"))
+        .help(format!("{priced} have prices; in a target file, set `price_per_hour` under `[machine]`"))
+}
+
+fn not_found(failure: Failure, name: &str, options: &Options) -> Problem {
+    let words = failure.to_string();
+    match failure {
+        Failure::Program(diagnostics) => match diagnostics.as_slice() {
+            [suki_ir::Diagnostic { message, help: Some(help), .. }] => {
+                Problem::failed(format!("could not plan {name}: {message}")).help(help)
+            }
+            _ => Problem::failed(format!("could not plan {name}: {} errors", diagnostics.len())),
+        },
+        Failure::Budget { budget, needed } => {
+            let are = if budget == 1 { "machine is" } else { "machines are" };
+            let price = options.target.machine.price_per_hour.map(|each| each * needed as f64);
+            let price = price.filter(|_| options.target.regions.is_none());
+            let too_much = price.filter(|price| options.goal.price_per_hour_max.is_some_and(|most| *price > most));
+            Problem::failed(format!("could not plan {name}: {budget} {are} not enough"))
+                .notes(vec![format!("the program as written needs {needed}, one for each process and cluster member")])
+                .help(match too_much {
+                    Some(price) => format!("raise the price limit: --max-price {:.2}", (price * 100.0).ceil() / 100.0),
+                    None => format!("raise the limit: --max-machines {needed}"),
+                })
+        }
+        Failure::Unmet(_) => Problem::failed(format!("could not plan {name}: {words}"))
+            .help("`suki-opt pareto` shows the available trade-offs"),
+        Failure::UnknownLocation(_) => Problem::could_not_run(words),
+        Failure::Operator(_) => Problem::failed(format!("could not plan {name}: {words}"))
+            .help("the program is valid, but the optimizer does not support this operator in this position"),
+        Failure::Plan(reason) => Problem::failed(format!("every plan for {name} failed validation"))
+            .notes(reason.lines().take(1).map(str::to_string).collect())
+            .help("this is a bug in suki-opt, not in your program: please report it with the program"),
+    }
+}

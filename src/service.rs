@@ -1,0 +1,15 @@
+//! Operates the processes of a program: chooses and stores their plan, migrates their state, and reaches them on a host or a cluster.
+
+pub mod backup;
+pub mod choice;
+pub mod cluster;
+pub mod compiled;
+pub mod counters;
+pub mod migration;
+mod origin;
+pub mod previous;
+pub mod report;
+mod stored;
+pub mod supervisor;
+pub mod target;
+mod unlisted;

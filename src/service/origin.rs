@@ -1,0 +1,80 @@
+//! The last line of a stored plan, which records the program, the flags and the proof for which the plan was made.
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
+use suki_ir::{HASH_START, Program, hash_text};
+use suki_rewrites::{Certificate, Layouts};
+
+/// The text between the plan and its origin. The number is the version of the format; other versions are ignored.
+pub const BETWEEN: &str = "\n// ---- Origin, format 1: ";
+
+/// The planning flags that differ from their defaults, by name.
+pub type Flags = Map<String, Value>;
+
+/// The program and the flags for which a plan was made.
+#[derive(Serialize, Deserialize)]
+pub struct Origin {
+    /// The hash of the program's canonical text.
+    pub program: String,
+    /// The flags that the plan was made for.
+    pub flags: Flags,
+    /// The proof of the plan; `None` if the program runs as written, or with its own `.plan` file.
+    pub certificate: Option<Certificate>,
+    /// The layouts of its state. Releases up to 0.1.5 did not write them.
+    pub layouts: Option<Layouts>,
+    /// Whether the plan is known to list the states that it merges or removes.
+    #[serde(default)]
+    pub lists_states: bool,
+    /// The stages that a plan of 0.1.5 or earlier has applied to the stored elements of a join.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub narrowed: Vec<Narrowed>,
+}
+
+impl Origin {
+    /// Reads the origin of the stored plan `text`.
+    pub fn of(text: &str) -> Option<Self> {
+        serde_json::from_str(text.rsplit_once(BETWEEN)?.1).ok()
+    }
+}
+
+/// The hashes of the stateless operators behind a join. If a plan has moved them before it, its state lacks what they discard.
+pub type Stages = Vec<u64>;
+
+/// A join of the source whose state may lack the elements that its `stages` discard.
+#[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Narrowed {
+    pub name: String,
+    /// The hash of all operators before it, or `None` if it may be any join.
+    pub inputs: Option<u64>,
+    pub stages: Stages,
+}
+
+/// Returns whether the stored plan `text` states its layouts.
+pub fn has_layouts(text: &str) -> bool {
+    Origin::of(text).is_some_and(|origin| origin.layouts.is_some())
+}
+
+/// Returns whether the stored plan `text` is known to be its program as written.
+pub fn is_as_written(text: &str) -> bool {
+    Origin::of(text)
+        .zip(text.rsplit_once(BETWEEN))
+        .is_some_and(|(origin, (plan, _))| origin.program == hash_of_text(plan))
+}
+
+/// Returns whether two stored plans are known to belong to the same version of a program.
+pub fn have_same_program(one: &str, other: &str) -> bool {
+    match Origin::of(one).zip(Origin::of(other)) {
+        Some((one, other)) => one.program == other.program,
+        None => suki_ir::parse(one).0 == suki_ir::parse(other).0,
+    }
+}
+
+/// Returns the hash that identifies a version of a program.
+pub fn hash(program: &Program) -> String {
+    hash_of_text(&program.to_string())
+}
+
+/// Returns the hash that identifies a text.
+pub fn hash_of_text(text: &str) -> String {
+    format!("{:016x}", hash_text(HASH_START, text))
+}

@@ -1,0 +1,251 @@
+//! The plan that a data directory keeps.
+//!
+//! `plan.ir` has the text of the plan. Its last line is a comment with the plan's [`Origin`], which releases did not write. A stored
+//! plan is used only after the current checker has accepted it for the program, so a plan that has turned out to be wrong is replaced.
+
+use super::origin::{BETWEEN, Flags, Narrowed, Origin, hash, hash_of_text};
+use super::unlisted;
+use crate::args::{Rates, Search};
+use crate::input::read;
+use crate::planning::recheck;
+use crate::problem::Problem;
+use crate::text::Text;
+use crate::ui::Ui;
+use serde_json::{Value, json};
+use std::path::Path;
+use suki_ir::Program;
+use suki_rewrites::Certificate;
+
+/// Adds an origin to the stored plan `text` of a release before 0.1.2, if it is a proven plan of `program`.
+pub fn with_origin(text: String, program: &Program) -> String {
+    let proven = Origin::of(&text).is_none().then(|| Stored::parse(&text, program, &Flags::new()).ok()?).flatten();
+    proven.map_or(text, |stored| stored.text(program, &[]))
+}
+
+/// Returns `program` with the library functions and flows of the stored plan `text`, if an update of these is its only change since
+/// that plan.
+///
+/// `source` is the text of `program`.
+pub fn with_stored_library(text: &str, source: &Text, program: &Program) -> Option<Program> {
+    let origin = Origin::of(text).filter(|origin| origin.program != hash(program))?;
+    let (sources, stored) = (read::program(source).sources, suki_ir::parse(text).0.items);
+    let with_stored_functions = |mut earlier: Program| {
+        for (item, stored) in earlier.items.iter_mut().zip(&stored) {
+            if sources.locate(item.span).is_some_and(|(file, _)| file.name.starts_with("std::")) {
+                item.text.clone_from(&stored.text);
+            }
+        }
+        (hash(&earlier) == origin.program).then_some(earlier)
+    };
+    with_stored_functions(program.clone()).or_else(|| {
+        with_stored_functions(
+            suki_ir::read_with_earlier_flows(&source.name, &source.text, &mut read::used_file).program,
+        )
+    })
+}
+
+/// A plan with its origin.
+pub struct Stored {
+    /// The plan.
+    pub plan: Program,
+    /// The flags that it was made for.
+    pub flags: Flags,
+    /// Its proof, unless it needs none.
+    pub certificate: Option<Certificate>,
+}
+
+impl Stored {
+    /// Returns the plan in `data` if it is a plan for `program`, and if `flags` are empty or those that it was made for.
+    pub fn read(data: &Path, program: &Program, flags: &Flags, ui: &Ui) -> Result<Option<Self>, Problem> {
+        let Some(text) = suki_supervisor::stored_plan(data)? else { return Ok(None) };
+        Ok(Self::parse(&text, program, flags).unwrap_or_else(|Replaced(why)| {
+            ui.warning(
+                &format!("the plan in {} is replaced: {why}", data.display()),
+                "the state is migrated to a new plan; give the planning flags again to get a similar one. If the checker refuses \
+                 the plan, see \"Known wrong plans\" in the manual",
+            );
+            None
+        }))
+    }
+
+    fn parse(text: &str, program: &Program, asked: &Flags) -> Result<Option<Self>, Replaced> {
+        let origin = Origin::of(text);
+        let is_same_program = origin.as_ref().map(|origin| origin.program == hash(program));
+        let (flags, certificate) = origin.map(|origin| (origin.flags, origin.certificate)).unwrap_or_default();
+        if is_same_program == Some(false) && asked.is_empty() && !flags.is_empty() {
+            let names: Vec<String> = flags.keys().map(|name| format!("--{}", name.replace('_', "-"))).collect();
+            return Err(Replaced(format!("the program has changed, and is planned without {}", names.join(" and "))));
+        }
+        if is_same_program == Some(false) || !(asked.is_empty() || *asked == flags) {
+            return Ok(None);
+        }
+        let plan = recheck::valid(text).filter(|plan| !plan.operators.is_empty());
+        let plan = plan.ok_or_else(|| Replaced("`plan.ir` is not a valid program".into()))?;
+        if certificate.is_none() && plan == *program {
+            return Ok(Some(Stored { plan, flags, certificate }));
+        }
+        match recheck::proof(program, &plan, certificate) {
+            Ok(certificate) => Ok(Some(Stored { plan, flags, certificate: Some(certificate) })),
+            Err(refusals) if is_same_program.is_some() => Err(Replaced(match refusals.first() {
+                Some(why) => format!("the current checker refuses it: {why}"),
+                None => "the current checker has no proof for it".into(),
+            })),
+            // Without an origin, it may be the plan of another version.
+            Err(_) => Ok(None),
+        }
+    }
+
+    /// Returns the contents of `plan.ir` for this plan of `program`. `narrowed` is the result of [`unlisted::check`].
+    pub fn text(&self, program: &Program, narrowed: &[Narrowed]) -> String {
+        let origin = Origin {
+            program: hash(program),
+            flags: self.flags.clone(),
+            certificate: self.certificate.clone(),
+            layouts: Some(recheck::layouts(&self.plan)),
+            lists_states: unlisted::lists_states(&self.plan, program),
+            narrowed: narrowed.to_vec(),
+        };
+        format!("{}{BETWEEN}{}\n", self.plan, json!(origin))
+    }
+}
+
+/// The reason why a plan is replaced although the user has not asked for another one.
+#[derive(Debug)]
+struct Replaced(String);
+
+/// Returns the flags that ask for a certain plan. A file counts by its contents.
+pub fn flags(search: &Search) -> Flags {
+    let rates = search.rates.filter(|rates| *rates != Rates::Derived);
+    // `durable` and `gateway` describe the service, like `--data` and `--http`.
+    let (given, defaults) =
+        (Search { durable: false, gateway: false, rates, ..search.clone() }, json!(Search::with(&[])));
+    let Value::Object(mut flags) = json!(given) else { unreachable!("it is a struct") };
+    flags.retain(|name, value| *value != defaults[name]);
+    for name in ["target", "profile"] {
+        if let Some(text) = flags.get(name).and_then(|path| std::fs::read_to_string(path.as_str()?).ok()) {
+            flags.insert(name.into(), hash_of_text(&text).into());
+        }
+    }
+    flags
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::input::read;
+    use crate::service::unlisted;
+    use suki_driver::Options;
+
+    const KVS: &str = r#"struct Request { key: u64, note: u64 }
+        process server; external clients;
+        let counts = clients.input::<Request>("requests").send(server).key_by(|(_, request)| request.key).arrival_order()
+            .scan(|| 0u64, #[cost_ns(50000)] |n, (client, _), out| { *n += 1; out.push((client, *n)) });
+        clients.output("replies", counts.values());"#;
+
+    fn program(text: &str) -> Program {
+        suki_ir::parse(text).0
+    }
+
+    /// Returns the plan of `KVS` for three machines.
+    fn stored() -> Stored {
+        let plan = suki_driver::plan(&program(KVS), &Options::default().within(3)).expect("it has a plan");
+        assert!(plan.program().is_placed());
+        let flags = flags(&Search::with(&["--max-machines", "3"]));
+        Stored { plan: plan.program().clone(), flags, certificate: Some(plan.certificate().clone()) }
+    }
+
+    /// Returns whether the plan in `text` is kept; `None` if it is replaced with a warning.
+    fn is_kept(text: &str, source: &str, words: &[&str]) -> Option<bool> {
+        Stored::parse(text, &program(source), &flags(&Search::with(words))).ok().map(|kept| kept.is_some())
+    }
+
+    #[test]
+    fn a_plan_is_kept_for_the_same_program_and_flags() {
+        let text = stored().text(&program(KVS), &[]);
+        assert_eq!(is_kept(&text, KVS, &[]), Some(true));
+        assert_eq!(is_kept(&text, &format!("// A comment.\n{KVS}"), &["--max-machines", "3", "--durable"]), Some(true));
+        assert_eq!(is_kept(&text, KVS, &["--max-machines", "4"]), Some(false));
+        assert_eq!(is_kept(&text, &KVS.replace("+= 1", "+= 2"), &["--max-machines", "3"]), Some(false));
+        assert_eq!(is_kept(&text, &KVS.replace("+= 1", "+= 2"), &[]), None, "the budget is dropped");
+    }
+
+    #[test]
+    fn a_plan_of_a_release_is_kept_only_with_a_proof() {
+        let text = stored().plan.to_string();
+        assert_eq!(is_kept(&text, KVS, &[]), Some(true));
+        assert_eq!(is_kept(KVS, KVS, &[]), Some(true));
+        assert_eq!(is_kept(&text, &KVS.replace("+= 1", "+= 2"), &[]), Some(false));
+        assert_eq!(is_kept(&text, &KVS.replace("note: u64", "note: u32"), &[]), Some(false));
+        assert_eq!([is_kept("not a plan", KVS, &[]), is_kept("", KVS, &[])], [None, None]);
+    }
+
+    #[test]
+    fn a_plan_without_an_origin_is_compared_only_with_its_own_program() {
+        let is_compared =
+            |text: &str, source: &str| unlisted::is_comparable(&with_origin(text.into(), &program(source)));
+        let (bare, whole) = (stored().plan.to_string(), stored().text(&program(KVS), &[]));
+        let edited = KVS.replace("+= 1", "+= 2");
+        assert!(is_compared(&bare, KVS) && is_compared(&whole, &edited));
+        assert!(!is_compared(&bare, &edited) && !is_compared(&whole.replace("process server", "process"), KVS));
+    }
+
+    #[test]
+    fn a_wrong_plan_is_not_kept() {
+        let text = stored().text(&program(KVS), &[]);
+        let wrong = text.replace("x.1.key", "x.1.note");
+        assert_ne!(wrong, text);
+        for words in [&[][..], &["--max-machines", "3"]] {
+            let replaced = Stored::parse(&wrong, &program(KVS), &flags(&Search::with(words))).err();
+            assert!(
+                replaced.as_ref().is_some_and(|it| it.0.contains("the current checker refuses it: ")),
+                "{replaced:?}"
+            );
+        }
+    }
+
+    #[test]
+    fn only_the_functions_of_the_library_are_taken_from_a_stored_plan() {
+        const JOB: &str = r#"use std::analytics; process p; epoch job at p: whole;
+            fn halved(value: f64) -> f64 { value / 2.0 }
+            let _keys = p.read_from::<f64>(csv("in.csv")).batch(job).map(|x| float_key(halved(x))).write_to(stdout());"#;
+        let source = Text::new("job.ir", JOB);
+        let now = read::program(&source).program;
+        let is_taken = |old: &str, new: &str| {
+            let mut earlier = now.clone();
+            earlier.items.iter_mut().for_each(|item| item.text = item.text.replace(old, new));
+            assert!(earlier != now, "{old}");
+            let text = Stored { plan: earlier.clone(), flags: Flags::new(), certificate: None }.text(&earlier, &[]);
+            with_stored_library(&text, &source, &now).is_some_and(|found| found == earlier)
+        };
+        assert!(is_taken("NAN.abs()", "NAN.exp()"));
+        assert!(!is_taken("value / 2.0", "value / 3.0"));
+    }
+
+    #[test]
+    fn a_job_keeps_the_sessions_that_it_has_begun_with() {
+        const JOB: &str = r#"use std::analytics; process p; epoch pane at p: windows(10s);
+            let hits = p.read_from::<(u64, u64, u64)>(csv("in.csv")).window(pane, |hit| hit.1);
+            let _visits = hits.sessions::<u64, u64>(pane, 30s).write_to(json_lines("out"));"#;
+        let earlier = suki_ir::read_with_earlier_flows("job.ir", JOB, &mut read::used_file).program;
+        let text = Stored { plan: earlier.clone(), flags: Flags::new(), certificate: None }.text(&earlier, &[]);
+        // This statement is in the `scan` that only the current flow has.
+        assert!(
+            !earlier.operators.is_empty() && !earlier.to_string().contains("earlier.append(&mut session)"),
+            "{earlier}"
+        );
+        let resumed = |job: &str| {
+            let source = Text::new("job.ir", job);
+            with_stored_library(&text, &source, &read::program(&source).program)
+        };
+        assert_eq!(resumed(JOB), Some(earlier));
+        assert_eq!(resumed(&JOB.replace("30s", "40s")), None);
+    }
+
+    /// The names and values are stored, and later versions compare them.
+    #[test]
+    fn flags_have_a_stable_form() {
+        let words = ["--max-machines", "3", "--objective", "latency", "--flush", "each", "--colocate", "a,b", "--tls"];
+        let expected = json!({ "max_machines": 3, "objective": "latency", "flush": "each", "colocate": [["a", "b"]], "tls": true });
+        assert_eq!(json!(flags(&Search::with(&words))), expected);
+    }
+}

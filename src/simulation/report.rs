@@ -1,0 +1,77 @@
+//! The result of a simulation. Tools rely on its JSON fields.
+
+use super::Checks;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// What a simulation has shown; tools rely on its fields.
+#[derive(Clone, Debug, Serialize)]
+pub struct Report {
+    /// The program's name.
+    pub program: String,
+    /// `source` or `optimised`.
+    pub plan: &'static str,
+    /// What is checked, and what is not.
+    #[serde(flatten)]
+    pub checks: Checks,
+    /// All that the simulation says.
+    #[serde(flatten)]
+    pub shown: Shown,
+    /// Whether the source of this plan has failed the same check, so that people need no second counterexample.
+    #[serde(skip)]
+    pub fails_like_source: bool,
+}
+
+/// What the simulation says.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Shown {
+    /// Seeds that were simulated.
+    pub seeds: u64,
+    /// Events of all of them.
+    pub steps: u64,
+    /// How often each kind of fault struck.
+    pub faults: BTreeMap<String, u64>,
+    /// The number of seeds whose linearizability could not be decided after a burst.
+    #[serde(default)]
+    pub undecided: u64,
+    /// The replies that clients have received at the level of elements.
+    #[serde(default)]
+    pub replies: Option<Replies>,
+    /// What was wrong.
+    pub violations: Vec<Violated>,
+    /// What happened in the first seed, where that was asked for.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub trace: Vec<String>,
+}
+
+/// The replies of all seeds.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub struct Replies {
+    /// The elements of all outputs.
+    pub outputs: u64,
+    /// The elements that have answered a request.
+    pub answers: u64,
+}
+
+impl Report {
+    /// Returns whether a request was answered. Without an `answer` clause any output counts, and so do the files of a job.
+    pub fn has_results(&self) -> bool {
+        let count = |replies: Replies| if self.checks.has("answers") { replies.answers } else { replies.outputs };
+        self.checks.has("files") || self.shown.replies.is_some_and(|replies| count(replies) > 0)
+    }
+}
+
+/// A seed that fails.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Violated {
+    /// The seed.
+    pub seed: u64,
+    /// Who says that something is wrong.
+    pub oracle: String,
+    /// Why, in words.
+    pub why: String,
+    /// Steps of the seed, and of the smallest simulation found that fails alike.
+    pub steps: [u64; 2],
+    /// The counterexample: the requests and replies that matter, the run, and a last line with the violation.
+    pub trace: Vec<String>,
+}
