@@ -10,6 +10,8 @@ mod documentation;
 mod layers;
 #[path = "tidy/modules.rs"]
 mod modules;
+#[path = "tidy/mutants.rs"]
+mod mutants;
 #[path = "tidy/operators.rs"]
 mod operators;
 #[path = "tidy/packages.rs"]

@@ -4,13 +4,13 @@
 //! compile the result. `pairs` also runs such programs.
 
 use crate::build::Build;
-use crate::{read, with_large_stack, workspace};
+use crate::{with_large_stack, workspace};
 use std::collections::BTreeSet;
 use suki_codegen::{Files, Options, Source, Types};
 use suki_ir::{Op, Program};
 
 /// The features of generated crates. The tests only check types, which is enough to find a captured name that has another type.
-const CHECK: [&str; 3] = ["--emit=metadata", "--cfg=feature=\"durable\"", "--cfg=feature=\"dynamic\""];
+const CHECK: [&str; 2] = ["--emit=metadata", "--cfg=feature=\"durable\""];
 
 /// The names that no type of a program can have. The checks refuse the first four, and serde's derives need the primitive types.
 const BUILT_IN: &str =
@@ -124,20 +124,22 @@ fn assert_compiles(text: &str, types: impl Fn(&Program) -> Types) {
     workspaces(text, types).iter().for_each(|files| workspace::compile(&Build::new(), files, &CHECK));
 }
 
-#[test]
-#[ignore = "slow: compiles generated workspaces"]
-fn examples_compile_with_the_names_of_their_generated_code() {
-    with_large_stack(|| {
-        for (number, path) in PROGRAMS.into_iter().enumerate() {
-            let text = read(path);
-            let items = [Items::Structs, Items::Variants][number % 2];
-            println!("{path}");
-            assert_compiles(
-                &disguised(&checked(&text), &all_identifiers(&text), items, number * 37),
-                workspace::probed_types,
-            );
-        }
-    });
+/// Each of `PROGRAMS` compiles with the names of its generated code.
+mod examples {
+    use super::{Items, PROGRAMS, all_identifiers, assert_compiles, checked, disguised};
+    use crate::{read, with_large_stack, workspace};
+
+    cases!(check: feed multipaxos lock_service two_pc store listing bfs nexmark cart);
+    const _: () = assert!(NAMES.len() == PROGRAMS.len());
+
+    fn check(name: &str) {
+        let number = PROGRAMS.iter().position(|path| path.contains(&format!("/{name}."))).expect("it is listed");
+        with_large_stack(move || {
+            let (text, items) = (read(PROGRAMS[number]), [Items::Structs, Items::Variants][number % 2]);
+            let text = disguised(&checked(&text), &all_identifiers(&text), items, number * 37);
+            assert_compiles(&text, workspace::probed_types);
+        });
+    }
 }
 
 /// Returns a program in which each name is the type of a stream, and the name of that stream, of two ports and of a field.

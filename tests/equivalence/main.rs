@@ -1,6 +1,10 @@
 //! The property test of equivalence: a generated program and its plan, both built by a real back end, behave alike in the
 //! simulator. `README.md` describes the generator, the oracles and the long campaign.
 
+#[macro_use]
+#[path = "../support/cases.rs"]
+mod cases;
+
 #[path = "../support/artifacts.rs"]
 mod artifacts;
 mod build;
@@ -47,7 +51,7 @@ fn read(file: &str) -> String {
 }
 
 /// Runs a test on a stack that is large enough for the planner.
-fn with_large_stack(test: fn()) {
+fn with_large_stack(test: impl FnOnce() + Send + 'static) {
     let thread = std::thread::Builder::new().stack_size(suki_driver::STACK_BYTES).spawn(test);
     thread.expect("a thread starts").join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
 }

@@ -1,10 +1,23 @@
 //! Seeded bugs as patches of source files. All bugs of a crate are compiled in at once; a variable switches one of them on.
 
+#![allow(dead_code, reason = "each test target uses only a part of this file")]
+
 use serde::Deserialize;
 use std::path::Path;
 
 /// The variable that has the number of the bug that is switched on.
 pub const VARIABLE: &str = "SUKI_MUTANT";
+
+/// The crates with bugs that an ordinary test has to kill.
+pub const CRATES: [&str; 7] = [
+    "verification/semantics",
+    "runtime",
+    "runtime/base",
+    "runtime/client",
+    "verification/simulator",
+    "verification",
+    "codegen/physical",
+];
 
 /// What patches ask, at the end of each crate that has some.
 const SWITCH: &str = r#"
@@ -32,11 +45,9 @@ pub struct Mutant {
     /// What sees it: a target of the crate, and a test in it.
     pub test: String,
     /// The folder of the crate with that test, if it is not the patched one.
-    #[allow(dead_code, reason = "the tests of generated code share this file")]
     pub tested_in: Option<String>,
     /// For the differential campaign: skeletons or productions, each of which must show the bug.
     #[serde(default)]
-    #[allow(dead_code, reason = "the tests of generated code share this file")]
     pub only: Vec<String>,
 }
 
@@ -44,6 +55,16 @@ impl Mutant {
     /// The folder of its crate.
     pub fn package(&self) -> &str {
         self.file.split_once("/src/").expect("a file of a crate").0
+    }
+
+    /// Returns whether the patch changes a generated file, and not one of the repository.
+    pub fn is_in_generated_code(&self) -> bool {
+        !CRATES.contains(&self.package()) && !self.is_differential()
+    }
+
+    /// Returns whether the differential campaign has to kill the bug.
+    pub fn is_differential(&self) -> bool {
+        self.test.starts_with("differential::")
     }
 }
 

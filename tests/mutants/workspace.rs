@@ -1,12 +1,11 @@
-//! A copy of the crates with all seeded bugs compiled in. It is built once, for both tests that switch bugs on.
+//! A copy of the crates with all seeded bugs compiled in. The first test builds it, and the others find it built.
 
-use crate::patch::{Mutant, all, with_bugs};
-use crate::{CRATES, planner, read, root, target_and_test};
+use crate::patch::{CRATES, Mutant, all, with_bugs};
+use crate::support::root;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::LazyLock;
 
 /// The folders that are copied, with the crates that are nested in them.
 const FOLDERS: [&str; 9] = [
@@ -28,27 +27,38 @@ const INCLUDED: ([&str; 2], &str) = (["book/src/library.md", "examples/paxos.ir"
 const PROFILE: &str = "\n[profile.dev]\nincremental = false\ndebug = false\n";
 
 /// The test executables, by the folder of their crate and the name of their target.
-static EXECUTABLES: LazyLock<BTreeMap<(String, String), PathBuf>> = LazyLock::new(|| {
-    let mutants = all(root());
-    copy(&mutants);
-    build(&mutants)
-});
+pub struct Workspace(BTreeMap<(String, String), PathBuf>);
 
-/// Returns a command that runs the test that `mutant` names, with no bug switched on. The first call builds the workspace.
-pub fn test_of(mutant: &Mutant) -> Command {
-    let (target, test) = target_and_test(mutant);
-    let folder = match target {
-        _ if planner::is_here(mutant) => "",
-        "lib" => mutant.tested_in.as_deref().unwrap_or(mutant.package()),
-        _ => TESTS,
-    };
-    let executable = EXECUTABLES.get(&(folder.to_string(), target.to_string()));
-    let mut command = Command::new(executable.unwrap_or_else(|| panic!("`{folder}` has no test target {target}")));
-    command
-        .args(["--include-ignored", "--exact", test])
-        .current_dir(workspace().join(folder))
-        .env_remove(crate::patch::VARIABLE);
-    command
+impl Workspace {
+    /// Brings the copy up to date, and builds what has changed.
+    pub fn build() -> Self {
+        let (_lock, mutants) = (crate::lock("seeded-bugs"), all(root()));
+        copy(&mutants);
+        Self(build(&mutants))
+    }
+
+    /// Returns a command that runs the test that `mutant` names, with no bug switched on.
+    pub fn test_of(&self, mutant: &Mutant) -> Command {
+        let (target, test) = target_and_test(mutant);
+        let folder = match target {
+            _ if mutant.is_differential() => "",
+            "lib" => mutant.tested_in.as_deref().unwrap_or(mutant.package()),
+            _ => TESTS,
+        };
+        let executable = self.0.get(&(folder.to_string(), target.to_string()));
+        let mut command = Command::new(executable.unwrap_or_else(|| panic!("`{folder}` has no test target {target}")));
+        command.args(["--include-ignored", "--exact", test]);
+        command.current_dir(workspace().join(folder)).env_remove(crate::patch::VARIABLE);
+        command
+    }
+}
+
+fn target_and_test(mutant: &Mutant) -> (&str, &str) {
+    mutant.test.split_once("::").unwrap_or_else(|| panic!("{} is no target with a test", mutant.test))
+}
+
+fn read(path: &Path) -> String {
+    std::fs::read_to_string(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
 }
 
 fn workspace() -> PathBuf {
@@ -124,7 +134,7 @@ fn build(mutants: &[Mutant]) -> BTreeMap<(String, String), PathBuf> {
     let mut cargo = Command::new(env!("CARGO"));
     cargo.current_dir(workspace()).args(["test", "--no-run", "--offline", "--quiet", "--lib"]);
     cargo.args(["--message-format=json-render-diagnostics", "--target-dir=target"]);
-    let here = mutants.iter().filter(|mutant| crate::is_here(mutant) || planner::is_here(mutant));
+    let here = mutants.iter().filter(|mutant| !mutant.is_in_generated_code());
     let targets: BTreeSet<&str> = here.map(|mutant| target_and_test(mutant).0).collect();
     cargo.args(targets.iter().filter(|name| **name != "lib").flat_map(|name| ["--test", name]));
     let output = cargo.output().expect("cargo can be started");

@@ -58,32 +58,19 @@ fn fused_paxos_is_linearizable() {
     is_linearizable(&report);
 }
 
-/// Examples that have no more to show than that their answers are right.
-const OTHERS: [&str; 13] = [
-    "cart",
-    "documents",
-    "echo",
-    "gossip_membership",
-    "lock_service",
-    "multipaxos",
-    "primary_backup",
-    "reliable_broadcast",
-    "store",
-    "token_ring",
-    "total_order",
-    "transitive_closure",
-    "word_count",
-];
+// These examples only have to give the right answers.
+cases! {
+    runs: cart documents echo gossip_membership lock_service multipaxos primary_backup reliable_broadcast store token_ring
+    total_order transitive_closure word_count
+}
 
-#[test]
-#[ignore = "slow: builds 26 workspaces"]
-fn the_other_examples() {
-    OTHERS.iter().for_each(|name| drop(both(name, &[])));
+fn runs(name: &str) {
+    both(name, &[]);
 }
 
 #[test]
 fn no_example_is_left_out() {
-    let mut all = [&["voting", "kvs", "two_pc", "paxos"], &OTHERS[..]].concat();
+    let mut all = [&["voting", "kvs", "two_pc", "paxos"], NAMES].concat();
     all.sort_unstable();
     let entries = std::fs::read_dir(root().join("examples")).expect("they are there").flatten();
     let files = entries.filter_map(|entry| entry.file_name().to_str()?.strip_suffix(".ir").map(str::to_string));

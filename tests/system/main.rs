@@ -1,5 +1,9 @@
 //! Tests that build programs with the binary, and run, measure, upgrade or deploy them. They belong to the slow tier.
 
+#[macro_use]
+#[path = "../support/cases.rs"]
+mod cases;
+
 mod applications;
 mod ask;
 mod atoms;

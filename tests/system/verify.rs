@@ -1,6 +1,5 @@
 //! `suki-opt verify`: what it says of a plan that is right, and of one that is wrong.
 
-mod mutants;
 mod schedules;
 
 use crate::support::runs::cache;

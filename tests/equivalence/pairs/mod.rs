@@ -11,15 +11,14 @@ mod native;
 mod program;
 
 use crate::build::Build;
-use crate::hygiene::{Items, checked, disguised, identifiers};
+use crate::hygiene::checked;
 use crate::{coverage, with_large_stack, workspace};
 use enumerate::Case;
 use program::Text;
-use std::sync::LazyLock;
 use suki_codegen::{Files, Source};
 
-/// The number of cases in one program.
-const BATCH: usize = 300;
+/// The number of programs into which the cases are divided. Each has a test in `generated` and in `renamed`.
+const BATCHES: usize = 20;
 
 /// The statement that includes the comparison in a batch.
 const HARNESS: &str =
@@ -29,15 +28,14 @@ fn cases() -> Vec<Case> {
     enumerate::cases(&coverage::operators())
 }
 
-static BATCHES: LazyLock<Vec<(String, Vec<String>)>> = LazyLock::new(|| {
-    let batch = |cases: &[Case]| {
-        let mut text = Text::default();
-        text.add_alone(cases);
-        text.add_shared(cases);
-        (text.program(), text.outputs)
-    };
-    cases().chunks(BATCH).map(batch).collect()
-});
+/// Returns the program of one batch, and a description of each of its outputs.
+fn batch(cases: &[Case], number: usize) -> (String, Vec<String>) {
+    let cases = &cases[number * cases.len() / BATCHES..(number + 1) * cases.len() / BATCHES];
+    let mut text = Text::default();
+    text.add_alone(cases);
+    text.add_shared(cases);
+    (text.program(), text.outputs)
+}
 
 /// The results of the batches of one test.
 #[derive(Default)]
@@ -59,11 +57,15 @@ impl Findings {
         }
     }
 
-    /// A few pairs can have no results, such as a `filter_if_none` whose condition is made of its own input.
     fn assert_equal(&self) {
         println!("{} outputs, of which {} had no element", self.outputs, self.silent.len());
         assert!(self.differing.is_empty(), "these differ from the interpreter:\n{}", self.differing.join("\n"));
-        assert!(self.silent.len() * 50 < self.outputs, "these have compared nothing:\n{}", self.silent.join("\n"));
+    }
+
+    /// Asserts that less than one of `ratio` outputs had no element. A few pairs can have no results, such as a `filter_if_none`
+    /// whose condition is made of its own input.
+    fn assert_rarely_silent(&self, ratio: usize) {
+        assert!(self.silent.len() * ratio < self.outputs, "these have compared nothing:\n{}", self.silent.join("\n"));
     }
 }
 
@@ -88,43 +90,62 @@ fn generate(text: &str) -> Files {
     files
 }
 
-/// Builds and runs each batch, after `edit` has changed its text.
-fn compare_generated(edit: impl Fn(usize, &str) -> String) {
-    let mut findings = Findings::default();
-    for (number, (text, outputs)) in BATCHES.iter().enumerate() {
-        let build = Build::new();
-        workspace::compile(&build, &generate(&edit(number, text)), &[]);
-        findings.add(build.run_with(0, &[]), outputs);
-    }
-    findings.assert_equal();
-}
-
-#[test]
-#[ignore = "slow: builds thousands of pairs"]
-fn generated_pairs_equal_the_interpreter() {
-    with_large_stack(|| compare_generated(|_, text| text.into()));
-}
-
-#[test]
-#[ignore = "slow: builds thousands of pairs"]
-fn generated_pairs_with_the_names_of_their_code_equal_the_interpreter() {
-    with_large_stack(|| {
-        compare_generated(|number, text| {
-            let items = [Items::Structs, Items::Variants][number % 2];
-            disguised(&checked(text), &identifiers(&generate(text)), items, number * 37)
-        });
+/// Builds and runs the batch with this `name`, after `edit` has changed its text.
+fn compare_generated(name: &str, edit: fn(usize, &str) -> String) {
+    let number = name.trim_start_matches("batch_").parse().expect("a batch has a number");
+    with_large_stack(move || {
+        let ((text, outputs), build, mut findings) = (batch(&cases(), number), Build::new(), Findings::default());
+        workspace::compile(&build, &generate(&edit(number, &text)), &[]);
+        findings.add(build.run_with(0, &[]), &outputs);
+        findings.assert_equal();
+        // Such pairs are neighbors, so one batch may have many. The test of the native back end limits their total.
+        findings.assert_rarely_silent(5);
     });
+}
+
+/// Generated code equals the interpreter.
+mod generated {
+    cases! {
+        check: batch_0 batch_1 batch_2 batch_3 batch_4 batch_5 batch_6 batch_7 batch_8 batch_9 batch_10 batch_11
+        batch_12 batch_13 batch_14 batch_15 batch_16 batch_17 batch_18 batch_19
+    }
+    const _: () = assert!(NAMES.len() == super::BATCHES);
+
+    fn check(name: &str) {
+        super::compare_generated(name, |_, text| text.into());
+    }
+}
+
+/// Generated code equals the interpreter if the program uses the identifiers of that code as its own names.
+mod renamed {
+    use crate::hygiene::{Items, checked, disguised, identifiers};
+
+    cases! {
+        check: batch_4 batch_13;
+        release: batch_0 batch_1 batch_2 batch_3 batch_5 batch_6 batch_7 batch_8 batch_9 batch_10 batch_11
+        batch_12 batch_14 batch_15 batch_16 batch_17 batch_18 batch_19
+    }
+    const _: () = assert!(NAMES.len() == super::BATCHES);
+
+    fn check(name: &str) {
+        super::compare_generated(name, |number, text| {
+            let items = [Items::Structs, Items::Variants][number % 2];
+            disguised(&checked(text), &identifiers(&super::generate(text)), items, number * 37)
+        });
+    }
 }
 
 #[test]
 #[ignore = "slow: builds a program in Rust"]
 fn native_pairs_equal_the_interpreter() {
     with_large_stack(|| {
-        let (build, mut findings) = (native::build(&cases()), Findings::default());
-        for (text, outputs) in BATCHES.iter() {
-            build.write("case.ir", text);
-            findings.add(build.run_with(0, &[]), outputs);
+        let cases = cases();
+        let (build, mut findings) = (native::build(&cases), Findings::default());
+        for (text, outputs) in (0..BATCHES).map(|number| batch(&cases, number)) {
+            build.write("case.ir", &text);
+            findings.add(build.run_with(0, &[]), &outputs);
         }
         findings.assert_equal();
+        findings.assert_rarely_silent(50);
     });
 }

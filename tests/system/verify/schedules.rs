@@ -29,23 +29,44 @@ fn read(path: &str) -> String {
     std::fs::read_to_string(root().join(path)).expect("it is there")
 }
 
-#[test]
-#[ignore = "slow: builds every example"]
-fn every_example_matches_itself_its_plan_and_their_generated_code() {
-    let entries = ["examples", "examples/consensus", "benches/mechanisms"]
-        .map(|it| std::fs::read_dir(root().join(it)).expect("it is there"));
-    let files = entries.into_iter().flatten().flatten().map(|entry| entry.path().display().to_string());
-    let files: Vec<String> = files.filter(|path| path.ends_with(".ir")).collect();
-    assert!(files.len() >= 24, "{files:?}");
-    for file in &files {
+/// Each example matches itself and its plan, and the generated code of both matches the interpreter.
+mod examples {
+    use super::check_matches;
+    use crate::support::root;
+    use std::collections::{BTreeMap, BTreeSet};
+
+    cases! {
+        check: multipaxos barrier locks;
+        release: cart documents echo gossip_membership kvs lock_service paxos primary_backup reliable_broadcast store token_ring
+        total_order transitive_closure two_pc voting word_count single_log combiner filter_before_map join_order
+        key_across_channels two_tables
+    }
+
+    /// Returns the path of each example, by its name.
+    fn files() -> BTreeMap<String, String> {
+        let entries = ["examples", "examples/consensus", "benches/mechanisms"]
+            .map(|it| std::fs::read_dir(root().join(it)).expect("it is there"));
+        let named = |entry: std::fs::DirEntry| {
+            Some((entry.file_name().to_str()?.strip_suffix(".ir")?.to_string(), entry.path().display().to_string()))
+        };
+        entries.into_iter().flatten().flatten().filter_map(named).collect()
+    }
+
+    fn check(name: &str) {
+        let file = &files()[name];
         check_matches(&["--compare=0", "--plan", file, file]);
         let report = check_matches(&[file]);
         for code in [&report["generated"], &report["generated_plan"]] {
             assert!(
                 code["verdict"] == "equal" && code["schedules"] == 20 && code["letters"].as_u64() > Some(200),
-                "{file}: {code}"
+                "{code}"
             );
         }
+    }
+
+    #[test]
+    fn no_example_is_left_out() {
+        assert_eq!(BTreeSet::from_iter(files().keys().map(String::as_str)), BTreeSet::from_iter(NAMES.iter().copied()));
     }
 }
 

@@ -1,9 +1,10 @@
-//! Mutates the golden plans of the examples, and requires that `verify` refutes nine in ten of a seeded sample with its defaults.
+//! Mutates the golden plans of the examples, and requires that `verify` refutes a seeded sample with its defaults.
 //!
 //! The examples on `std::replicated` are left out, because each of their mutants takes a minute to build.
 
-use super::verify;
-use crate::support::{root, scratch};
+use crate::support::runs::cache;
+use crate::support::{command, root, run, scratch};
+use libtest_mimic::Trial;
 use serde_json::Value;
 use std::collections::BTreeSet;
 use suki_ir::{Closure, Kind, Op, Operator, OperatorId, Program, Span};
@@ -26,6 +27,11 @@ const EXAMPLES: [&str; 14] = [
     "word_count",
 ];
 const MUTANTS: usize = 100;
+/// The slow tier checks this many of the first mutants, and the tier for releases checks all.
+const ROUTINE: usize = MUTANTS / 10;
+/// The mutants that `verify` does not refute. A change of the golden plans draws other mutants, and then changes this list.
+const SURVIVORS: [(&str, &str); 0] = [];
+const _: () = assert!(10 * SURVIVORS.len() <= MUTANTS, "`verify` must refute nine in ten mutants");
 /// The edits of functions and closures.
 const EDITS: [[&str; 2]; 8] = [
     [" += 1", " += 2"],
@@ -135,23 +141,27 @@ fn sample() -> Vec<Mutant> {
             drawn.extend((!diagnostics.iter().chain(&suki_ir::check(&plan)).any(|it| it.is_error())).then_some(mutant));
         }
     }
-    drawn.sort_by_key(|mutant| mutant.example);
+    assert_eq!(drawn.len(), MUTANTS);
     drawn
 }
 
-#[test]
-#[ignore = "slow: builds a hundred plans"]
-fn nine_in_ten_mutants_of_plans_are_refuted() {
-    let (mutants, mut refuted) = (sample(), 0);
-    assert_eq!(mutants.len(), MUTANTS);
-    for Mutant { example, what, text } in mutants {
-        let plan = scratch("mutant.ir", text).display().to_string();
-        let run =
-            verify(&["--message-format=json", "--seeds", "100", "--plan", &plan, &format!("examples/{example}.ir")]);
-        // A mutant without a report, such as one that does not compile, is not refuted.
-        let report: Value = serde_json::from_str(&run.stdout).unwrap_or_default();
-        println!("{example}, {what}: {}: {}", report["verdict"], report["summary"].as_str().unwrap_or(&run.stderr));
-        refuted += usize::from(report["verdict"] == "failed" && run.code == 1);
-    }
-    assert!(10 * refuted >= 9 * MUTANTS, "{refuted} of {MUTANTS} mutants were refuted");
+/// Returns a test for each mutant of the sample.
+pub fn tests() -> impl Iterator<Item = Trial> {
+    sample().into_iter().enumerate().map(|(number, mutant)| {
+        let module = format!("{}plans::{}", if number < ROUTINE { "" } else { "release::" }, mutant.example);
+        crate::test(&module, &format!("{number} {}", mutant.what), move || check(&mutant))
+    })
+}
+
+fn check(Mutant { example, what, text }: &Mutant) {
+    // The mutants of one example share a file, so that each build compiles only the crates that differ.
+    let file = format!("mutant-of-{example}.ir");
+    let (_lock, plan) = (crate::lock(&file), scratch(&file, text).display().to_string());
+    let args = ["verify", "--message-format=json", "--seeds=100", "--plan", &plan, &format!("examples/{example}.ir")];
+    let run = run(command(&args).env("SUKI_CACHE", cache()));
+    // A mutant without a report, such as one that does not compile, is not refuted.
+    let report: Value = serde_json::from_str(&run.stdout).unwrap_or_default();
+    let is_refuted = report["verdict"] == "failed" && run.code == 1;
+    let summary = report["summary"].as_str().unwrap_or(&run.stderr);
+    assert_eq!(is_refuted, !SURVIVORS.contains(&(example, what)), "{:?}: {summary}", (example, what));
 }

@@ -1,0 +1,27 @@
+//! Turns the cases of a loop into tests that can be scheduled, timed and run by their names.
+
+/// Declares a slow test for each name, which calls `$check` with that name, and the list `NAMES` of all names.
+///
+/// The tests after `release:` are put into a module of that name, which only `.ci/run --release` runs.
+macro_rules! cases {
+    ($check:ident: $($name:ident)+ $(; release: $($rare:ident)+)?) => {
+        #[allow(dead_code, reason = "only some tests compare it with a directory")]
+        const NAMES: &[&str] = &[$(stringify!($name),)+ $($(stringify!($rare),)+)?];
+        $(
+            #[test]
+            #[ignore = "slow: builds a program"]
+            fn $name() {
+                $check(stringify!($name));
+            }
+        )+
+        $(mod release {
+            $(
+                #[test]
+                #[ignore = "release: the slow tier runs a sample of these cases"]
+                fn $rare() {
+                    super::$check(stringify!($rare));
+                }
+            )+
+        })?
+    };
+}
