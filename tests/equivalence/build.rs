@@ -116,6 +116,7 @@ impl Build {
         batch.current_dir(&self.0).arg(number.to_string()).args(arguments);
         let ended = batch.output().expect("it has been built");
         let printed = String::from_utf8_lossy(&ended.stdout).into_owned();
+        eprint!("{}", String::from_utf8_lossy(&ended.stderr));
         match ended.status.code() {
             Some(0) => Ok(printed),
             Some(1) => Err(printed),

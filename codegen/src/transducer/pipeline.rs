@@ -124,9 +124,8 @@ impl Transducer<'_> {
             Op::KeyBy(_) | Op::Values | Op::Keys | Op::Inspect(_) => self.called(reader, element, ty),
             Op::Union | Op::ArrivalOrder | Op::Unordered | Op::Entries | Op::EndAtomic => self.emit(reader, element),
             Op::Batch(_) => {
-                let buffer = self.buffer(self.plan.names.get(reader), self.element_type(reader));
-                let whole = take();
-                quote!(self.#buffer.push(#whole);)
+                let (buffer, whole) = (self.next_batch(reader), take());
+                quote!(#buffer.push(#whole);)
             }
             Op::Output { .. } | Op::PersistTo { .. } => {
                 let (field, whole) = (self.plan.outgoing(reader), take());

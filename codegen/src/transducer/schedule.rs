@@ -2,6 +2,9 @@
 //!
 //! A singleton is ready one stratum after all of its inputs. An operator that reads it runs in that stratum or later,
 //! as late as its readers allow. A stream that is needed in a later stratum than it is made in is buffered.
+//!
+//! The new elements of a history are an exception: they are pushed to their readers at once, whatever stratum those have. They become an
+//! ordinary stream only at a `delta`, which may therefore run in any stratum from the first on.
 
 use super::demand::Demand;
 use super::pipeline::leaves_tick;
@@ -18,8 +21,6 @@ pub(super) struct Schedule {
     stratum: BTreeMap<OperatorId, usize>,
     /// The stratum from which a singleton or optional can be read.
     ready: BTreeMap<OperatorId, usize>,
-    /// The first stratum in which each incremental `delta` runs, if that is before its own.
-    early_deltas: BTreeMap<OperatorId, usize>,
     /// Streams that are buffered for all readers.
     buffered: BTreeSet<OperatorId>,
     /// Streams whose elements reach a join of two logs in the same stratum.
@@ -33,39 +34,21 @@ impl Schedule {
         let here = |id: &OperatorId| plan.at(*id) == at && plan.clock(*id) == Some(tick);
         let order: Vec<OperatorId> = plan.order().filter(here).collect();
         let demand = Demand::of(plan, &order);
-        let (stratum, ready, early_deltas, buffered, reaches_join) = Default::default();
-        let mut schedule = Schedule { order, stratum, ready, early_deltas, buffered, reaches_join, demand };
+        let (stratum, ready, buffered, reaches_join) = Default::default();
+        let mut schedule = Schedule { order, stratum, ready, buffered, reaches_join, demand };
         for id in schedule.order.clone() {
             schedule.early(plan, id);
         }
         for id in schedule.order.clone().into_iter().rev() {
             schedule.late(plan, id);
         }
-        schedule.find_early_deltas(plan);
         schedule
-    }
-
-    /// The new elements of a history are pushed to their readers at once, whatever stratum those have. That is harmless until a
-    /// `delta` passes them to operators that must wait.
-    fn find_early_deltas(&mut self, plan: &Plan) {
-        let mut first = self.stratum.clone();
-        for id in self.order.iter().copied().filter(|id| self.stratum.contains_key(id)) {
-            let own = first[&id];
-            if plan.evaluation(id) == Evaluation::Delta && own < self.stratum[&id] {
-                self.early_deltas.insert(id, own);
-            }
-            for edge in plan.edges(id).iter().filter(|edge| !self.is_cut(plan, id, **edge)) {
-                if plan.ticks.accepts_new(*edge) && plan.ticks[id].is_append_only {
-                    first.entry(edge.reader).and_modify(|stratum| *stratum = own.min(*stratum));
-                }
-            }
-        }
     }
 
     /// Returns whether a `delta` needs a buffer only because it runs early. No release stores that buffer with the state.
     pub fn waits_only_if_early(&self, plan: &Plan, id: OperatorId) -> bool {
         let waits = |edge: &Edge| self.is_later(plan, *edge, self.stratum.get(&id));
-        self.early_deltas.contains_key(&id) && !plan.edges(id).iter().any(waits)
+        runs_early(plan, id) && !plan.edges(id).iter().any(waits)
     }
 
     /// Computes the first possible stratum.
@@ -140,7 +123,7 @@ impl Schedule {
         if matches!(plan.op(id), Op::Persist) {
             return !plan.ticks.accepts_new(edge);
         }
-        self.is_later(plan, edge, self.early_deltas.get(&id).or(self.stratum.get(&id)))
+        self.is_later(plan, edge, if runs_early(plan, id) { Some(&0) } else { self.stratum.get(&id) })
     }
 
     /// Returns whether a reader must not get its elements in this `stratum`, but in a later one.
@@ -179,6 +162,11 @@ impl Schedule {
 /// reads its buffer after the code that fills it in the same stratum.
 fn pause(plan: &Plan, Edge { reader, position }: Edge) -> usize {
     usize::from(plan.ticks[reader].build_side == Some(position) && plan.evaluation(reader) != Evaluation::Sort)
+}
+
+/// Returns whether an operator is a `delta` that gets the new elements of a history.
+fn runs_early(plan: &Plan, id: OperatorId) -> bool {
+    plan.evaluation(id) == Evaluation::Delta && plan.is_incremental(id)
 }
 
 /// Returns whether an operator emits only the new pairs of two append-only streams.

@@ -5,7 +5,7 @@ use super::element::{Element, Hold};
 use super::schedule::{Schedule, is_group, joins_new_pairs};
 use crate::types::borrows;
 use proc_macro2::{Ident, TokenStream};
-use quote::quote;
+use quote::{ToTokens, quote};
 use suki_ir::{Op, OperatorId, TickId};
 use suki_physical::{Edge, Evaluation};
 use syn::Type;
@@ -62,8 +62,16 @@ impl Transducer<'_> {
                 body.extend(quote!(let mut #held = Vec::new();));
             }
         }
+        strata.extend(order.iter().filter_map(|id| self.next_value(*id)));
+        for id in order.iter().filter(|id| matches!(self.plan.op(**id), Op::Batch(_))) {
+            let next = self.variable(*id, "next");
+            if next.occurs_in(&strata) {
+                let batch = self.waiting(*id);
+                body.extend(quote!(let mut #next = Vec::new();));
+                strata.extend(quote!(#batch.append(&mut #next);));
+            }
+        }
         body.extend(strata);
-        body.extend(order.iter().filter_map(|id| self.next_value(*id)));
         for id in &order {
             body.extend(self.end_value(*id));
         }
@@ -116,6 +124,13 @@ impl Transducer<'_> {
                 quote!(self.#field)
             }
         }
+    }
+
+    /// Returns the buffer for the elements that the `batch` with this `id` has in the next tick. While its tick runs, that is a local
+    /// variable, because the field still holds the elements of the current tick.
+    pub(super) fn next_batch(&self, id: OperatorId) -> TokenStream {
+        let (field, is_running) = (self.waiting(id), self.schedule.borrow().as_ref().is_some_and(|it| it.has(id)));
+        if is_running { self.variable(id, "next").to_token_stream() } else { field }
     }
 
     /// Code that buffers an element for a later stratum.

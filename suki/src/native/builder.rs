@@ -202,7 +202,9 @@ impl<'g> Builder<'g> {
             Op::Persist => mode == Mode::New,
             _ => false,
         };
-        passes && self.plan.edges(id).len() == 1 && !self.plan.is_value(id) && !self.results.contains_key(&(id, mode))
+        // A `persist` may be built once for each mode, and both read the same elements.
+        let has_one_reader = matches!(self.plan.edges(id), [edge] if *self.plan.op(edge.reader) != Op::Persist);
+        passes && has_one_reader && !self.plan.is_value(id) && !self.results.contains_key(&(id, mode))
     }
 
     /// The result of an operator that passes its elements to `reader`; whether it does.

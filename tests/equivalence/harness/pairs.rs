@@ -223,6 +223,7 @@ pub fn compare(subject: &Subject) {
             for (number, (id, port)) in outputs.iter().enumerate() {
                 if lines(&difference.reference, port) != lines(&difference.generated, port) {
                     println!("differs {number}");
+                    eprintln!("{}\n{}", lines(&difference.reference, port), lines(&difference.generated, port));
                     processes.ignored.insert(*id);
                 }
             }

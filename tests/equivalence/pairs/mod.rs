@@ -4,6 +4,7 @@
 //! second reader of its first operator, and inside and outside ticks if the language allows it.
 
 mod enumerate;
+mod graphs;
 #[allow(dead_code, reason = "the batches call it, and the linters check it here")]
 #[path = "../harness/pairs.rs"]
 mod harness;

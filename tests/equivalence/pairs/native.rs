@@ -66,6 +66,11 @@ fn add(stream: &Stream, text: &mut Text, seen: &mut BTreeSet<String>) {
 pub fn build(cases: &[Case]) -> Build {
     let (mut text, mut seen) = (Text::default(), BTreeSet::new());
     cases.iter().flat_map(|case| case.replies.iter().flatten()).for_each(|it| add(it, &mut text, &mut seen));
+    compile(&text)
+}
+
+/// Compiles an executable that can run the operators of `text`, for the types that they have there.
+pub fn compile(text: &Text) -> Build {
     let statement = |line: &String| {
         let has_watermark = line.contains(").until(");
         let line = SPELLINGS.iter().fold(line.clone(), |line, (ir, rust)| line.replace(ir, rust));

@@ -123,7 +123,8 @@ impl Text {
         self.define(&stream.step, &stream.inputs, &names)
     }
 
-    fn output(&mut self, name: &str, case: String) {
+    /// Sends the replies with this `name` to the clients, as the results of `case`.
+    pub fn output(&mut self, name: &str, case: String) {
         self.statements.push(format!("clients.output(\"o{}\", {name});", self.outputs.len()));
         self.outputs.push(case);
     }
