@@ -63,13 +63,9 @@ fn size(start: &str, layers: &[&str], end: &str) -> usize {
 /// Shapes of one statement repeated, and mixed ones.
 fn shapes(statements: Shape, layers: usize) -> Vec<Vec<&'static str>> {
     let mut shapes: Vec<Vec<&str>> = statements.iter().map(|statement| vec![*statement; layers]).collect();
-    let mut state = 0x9E37_79B9_u64;
+    let mut random = fastrand::Rng::with_seed(0);
     for _ in 0..30 {
-        let mut drawn = || {
-            state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-            statements[(state >> 33) as usize % statements.len()]
-        };
-        shapes.push((0..layers).map(|_| drawn()).collect());
+        shapes.push((0..layers).map(|_| statements[random.usize(..statements.len())]).collect());
     }
     shapes
 }

@@ -2,6 +2,9 @@
 
 #![cfg(feature = "csv")]
 
+#[path = "../../../verification/semantics/src/splitmix.rs"]
+mod splitmix;
+
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::fmt::Debug;
@@ -64,10 +67,7 @@ fn check<C: Clone, T: Debug + PartialEq>(connector: &C, read: fn(&mut C) -> Vec<
 fn quoted_line_breaks_stay_in_their_rows() {
     let pieces = ["a", ",", " ", "\"", "\n", "\r", "\r\n", "\"b\n\"\"\n\",", "\u{feff}"];
     let (mut seed, mut valid) = (1_u64, 0);
-    let mut piece = || {
-        seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
-        pieces[(seed >> 33) as usize % pieces.len()]
-    };
+    let mut piece = || pieces[splitmix::next(&mut seed) as usize % pieces.len()];
     for _ in 0..500 {
         let text: String = std::iter::once("x\n").chain((0..8).map(|_| piece())).collect();
         let table = csv(&saved("quotes", text.as_bytes())).separator(',');

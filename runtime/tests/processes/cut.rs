@@ -2,15 +2,16 @@
 
 use crate::cluster::Cluster;
 use crate::echo::{CLIENTS, ECHO_PLACE, Echo, LEADER_PLACE, Leader, PLAN, REPLIES, REQUESTS};
-use crate::proxy::{Dice, cutting};
+use crate::proxy::cutting;
 use std::rc::Rc;
 use std::sync::atomic::Ordering;
+use suki_runtime::client::rng::Rng;
 use suki_runtime::{Address, ExitReason, Flush, Membership};
 
 fn check(seed: u64, flush: Flush) {
     let cluster = Cluster::new(&PLAN, false);
     let folder = cluster.folder.path().to_path_buf();
-    let cuts = cutting(&folder.join("proxy.sock"), folder.join("echo-0-0.sock"), Dice(seed));
+    let cuts = cutting(&folder.join("proxy.sock"), folder.join("echo-0-0.sock"), Rng::new(seed, 0, 0));
     let list = folder.join("through-the-proxy.toml");
     let text = format!(
         "[addresses]\n\"leader/0/0\" = \"unix:{0}/leader-0-0.sock\"\n\"echo/0/0\" = \"unix:{0}/proxy.sock\"\n",

@@ -2,7 +2,7 @@
 
 use crate::cluster::{Cluster, Socket};
 use crate::echo::{ANSWERS, CLIENTS, ECHO_PLACE, Echo, LEADER_PLACE, Leader, PLAN, REPLIES, REQUESTS};
-use crate::proxy::Dice;
+use suki_runtime::client::rng::Rng;
 use suki_runtime::limits::{ADMIN_CONNECTIONS_MAX, FRAME_BYTES_MAX, HANDSHAKES_MAX};
 use suki_runtime::wire::frame;
 use suki_runtime::wire::hello::{From, HELLO_BYTES, Hello, Refusal};
@@ -185,12 +185,12 @@ fn noise_does_no_harm() {
     let cluster = Cluster::new(&PLAN, false);
     let leader = cluster.start(LEADER_PLACE, Leader::default);
     let echo = cluster.start(ECHO_PLACE, Echo::default);
-    let mut dice = Dice(3);
+    let mut random = Rng::new(3, 0, 0);
     for round in 0..300 {
         let mut socket =
             if round % 2 == 0 { cluster.connect(LEADER_PLACE) } else { cluster.client(LEADER_PLACE, CLIENTS, 9) };
-        let length = dice.below(300) as usize;
-        let bytes: Vec<u8> = (0..length).map(|_| dice.below(256) as u8).collect();
+        let length = random.below(300) as usize;
+        let bytes: Vec<u8> = (0..length).map(|_| random.below(256) as u8).collect();
         // It may have been closed before all of it was written.
         let _ = socket.write(&bytes);
     }

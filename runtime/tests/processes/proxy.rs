@@ -5,21 +5,11 @@ use std::os::unix::net::{UnixListener, UnixStream};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-
-/// Numbers that look random and can be had again.
-#[derive(Clone)]
-pub struct Dice(pub u64);
-
-impl Dice {
-    pub fn below(&mut self, end: u64) -> u64 {
-        self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        (self.0 >> 33) % end
-    }
-}
+use suki_runtime::client::rng::Rng;
 
 /// Forwards connections to `to`, and cuts each after a few thousand bytes in one of its directions, wherever that is.
 /// Returns how often it has cut.
-pub fn cutting(at: &Path, to: PathBuf, mut dice: Dice) -> Arc<AtomicU64> {
+pub fn cutting(at: &Path, to: PathBuf, mut random: Rng) -> Arc<AtomicU64> {
     let listener = UnixListener::bind(at).expect("the folder can be written");
     let cuts = Arc::new(AtomicU64::new(0));
     let counted = cuts.clone();
@@ -29,7 +19,7 @@ pub fn cutting(at: &Path, to: PathBuf, mut dice: Dice) -> Arc<AtomicU64> {
             let pairs = [(&one, &other), (&other, &one)].map(|(from, to)| (from.try_clone(), to.try_clone()));
             for (from, to) in pairs {
                 let (from, to) = (from.expect("a handle"), to.expect("a handle"));
-                let (allowed, cuts) = (60 + dice.below(20_000), counted.clone());
+                let (allowed, cuts) = (60 + random.below(20_000), counted.clone());
                 std::thread::spawn(move || {
                     if forward(&from, &to, allowed) {
                         cuts.fetch_add(1, Ordering::Relaxed);

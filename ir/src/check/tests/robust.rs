@@ -39,13 +39,12 @@ fn base() -> Program {
     }
 }
 
-/// A small generator of numbers, so that a failure can be repeated by its seed.
-struct Random(u64);
+/// Draws the parts of arbitrary programs. A failure can be repeated by its seed.
+struct Random(fastrand::Rng);
 
 impl Random {
     fn below(&mut self, n: u64) -> u64 {
-        self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        (self.0 >> 33) % n
+        self.0.u64(..n)
     }
 
     fn closure(&mut self) -> Quoted {
@@ -138,7 +137,7 @@ impl Random {
 #[ignore = "slow: checks many or large cases"]
 fn any_graph_has_a_diagnosis() {
     for seed in 0..3_000 {
-        let mut random = Random(seed);
+        let mut random = Random(fastrand::Rng::with_seed(seed));
         let mut program = base();
         let n = 1 + random.below(24);
         for i in 0..n {
@@ -165,7 +164,7 @@ fn any_graph_has_a_diagnosis() {
 
 #[test]
 fn no_tables_at_all() {
-    let mut random = Random(1);
+    let mut random = Random(fastrand::Rng::with_seed(1));
     for _ in 0..500 {
         let operators = vec![Operator::new(random.op(), vec![OperatorId(0)])];
         infer(&Program { operators, ..Program::default() });

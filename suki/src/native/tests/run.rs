@@ -3,6 +3,7 @@
 use crate::native::Executable;
 use std::any::Any;
 use std::collections::{BTreeMap, VecDeque};
+use suki_meaning::{Choices, Seeded};
 use suki_runtime::host::{Host, Receiver, random};
 use suki_runtime::{ClientId, Instance, Place, Recovered, Sender};
 
@@ -32,30 +33,24 @@ pub fn replies<T: Any>(executable: &Executable, port: &str, inputs: &[T], seed: 
         });
         assert!(is_sent, "there is no input {port} with such elements");
     }
-    let (mut replies, mut state) = (Vec::new(), seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1);
-    let mut draw = |below: usize| {
-        state ^= state << 13;
-        state ^= state >> 7;
-        state ^= state << 17;
-        (state % below as u64) as usize
-    };
+    let (mut replies, mut choices) = (Vec::new(), Seeded::new(seed));
     let mut due: Vec<Place> = hosts.keys().copied().collect();
     loop {
         let waiting: Vec<_> = ways.iter().filter(|(_, way)| !way.is_empty()).map(|(way, _)| *way).collect();
         if waiting.is_empty() && due.is_empty() {
             break;
         }
-        let place = if due.is_empty() || (!waiting.is_empty() && draw(2) == 0) {
-            let way = waiting[draw(waiting.len())];
+        let place = if due.is_empty() || (!waiting.is_empty() && choices.choose(2) == 0) {
+            let way = waiting[choices.choose(waiting.len())];
             let queue = ways.get_mut(&way).expect("it waits");
-            let count = 1 + draw(queue.len());
+            let count = 1 + choices.choose(queue.len());
             let host = hosts.get_mut(&way.1).expect("it runs");
             for (channel, from, payload) in queue.drain(..count) {
                 host.receive(channel, from, &payload).expect("it is of its channel");
             }
             way.1
         } else {
-            due.swap_remove(draw(due.len()))
+            due.swap_remove(choices.choose(due.len()))
         };
         let host = hosts.get_mut(&place).expect("it runs");
         let again = host.turn(|receiver, frame| match receiver {
