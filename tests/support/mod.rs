@@ -7,25 +7,14 @@ pub mod runs;
 
 use std::io::Write;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Output, Stdio};
+use std::process::{Command, Stdio};
 
-/// The beginning of the note that a command prints when it waits for a lock.
-pub const WAITING: &str = "waiting for the lock on ";
+#[allow(unused_imports, reason = "each test target uses only some of them")]
+pub use harness::{Run, WAITING, progress, run};
 
 /// The folder of the package.
 pub fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
-}
-
-/// What a run printed, and how it ended.
-#[derive(Debug)]
-pub struct Run {
-    /// The exit code.
-    pub code: i32,
-    /// Standard output.
-    pub stdout: String,
-    /// Standard error.
-    pub stderr: String,
 }
 
 /// Runs the binary in the package's folder.
@@ -51,11 +40,6 @@ pub fn without_compiler(name: &str, args: &[&str]) -> Command {
     command
 }
 
-/// Runs `command` to its end.
-pub fn run(command: &mut Command) -> Run {
-    finished(&command.output().expect("the binary is built"))
-}
-
 /// Runs the binary with `input` as standard input.
 pub fn with_stdin(args: &[&str], input: &[u8]) -> Run {
     let mut command = command(args);
@@ -65,22 +49,7 @@ pub fn with_stdin(args: &[&str], input: &[u8]) -> Run {
     // A run that ends before it has read everything closes the pipe.
     let _ = stdin.write_all(input);
     drop(stdin);
-    finished(&child.wait_with_output().expect("it ends"))
-}
-
-/// Returns the message of a line of progress, such as `[0:02] planning`.
-pub fn progress(line: &str) -> Option<&str> {
-    let (time, message) = line.strip_prefix('[')?.split_once("] ")?;
-    let (minutes, seconds) = time.split_once(':')?;
-    (minutes.parse::<u32>().is_ok() && seconds.parse::<u32>().is_ok()).then_some(message)
-}
-
-fn finished(output: &Output) -> Run {
-    let text = |bytes: &[u8]| String::from_utf8(bytes.to_vec()).expect("output is UTF-8");
-    // Tests share a cache and the cores, so any of them may have to wait for another, or take long enough to show progress.
-    let is_stable = |line: &&str| !line.starts_with(WAITING) && progress(line).is_none();
-    let stderr = text(&output.stderr).split_inclusive('\n').filter(is_stable).collect();
-    Run { code: output.status.code().unwrap_or(-1), stdout: text(&output.stdout), stderr }
+    child.wait_with_output().expect("it ends").into()
 }
 
 /// A file for this test run.
@@ -157,6 +126,8 @@ pub fn version(test: &str, number: u8) -> PathBuf {
 }
 
 /// Returns a copy of an executable with `number` appended, so that it counts as another build.
+///
+/// No other test may use the name `test`.
 pub fn numbered(program: &Path, test: &str, number: u8) -> PathBuf {
     let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("{test}-version-{number}"));
     // Written here, it could be open in the child of another test at its start, and would be busy.

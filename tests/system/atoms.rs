@@ -3,9 +3,9 @@
 //! Each shopper has an item of its own and waits for every reply, so a serial execution determines all replies. They change if a
 //! checkout or an erasure is lost, repeated, applied to only the carts or the stock, or not seen by the next request.
 
-use crate::ask::Service;
-use crate::support::runs::wait_until;
+use crate::ask::start;
 use crate::support::{fresh, in_rust, root};
+use harness::{Service, Signal, wait_until};
 use serde_json::{Value, json};
 use std::path::Path;
 use std::sync::mpsc::{SyncSender, sync_channel};
@@ -20,7 +20,7 @@ fn shop(cart: &Service, item: u64, kills: &SyncSender<()>) {
             kills.send(()).expect("the test is running");
         }
         let is_refused =
-            |op: Value| cart.call("requests", &json!({ "user": 1_000 * item + buyer, "op": op }))["refused"] == true;
+            |op: Value| cart.call_at("requests", &json!({ "user": 1_000 * item + buyer, "op": op }))["refused"] == true;
         if buyer % 10 == 0 {
             let erased = [json!({ "Add": item }), json!("Erase"), json!("Checkout")].map(is_refused);
             assert_eq!(erased, [false; 3], "an erased cart takes nothing");
@@ -32,14 +32,14 @@ fn shop(cart: &Service, item: u64, kills: &SyncSender<()>) {
 }
 
 fn check_cart(program: &Path, test: &str) {
-    let cart = &Service::start(program, "cart", &fresh(test), &["--plan", "source", "--data", "state"]);
+    let cart = &start(program, "cart", &fresh(test), &["--plan", "source", "--data", "state"]);
     std::thread::scope(|threads| {
         let (kills, requested) = sync_channel(0);
         for (item, kills) in [(0, kills.clone()), (1, kills)] {
             threads.spawn(move || shop(cart, item, &kills));
         }
         for ((), victim) in requested.into_iter().zip(["stock", "carts", "orders", "front"].into_iter().cycle()) {
-            wait_until(victim, || cart.signal("KILL", victim) > 0);
+            wait_until(victim, || cart.signal(Signal::KILL, &format!("/bin/{victim}")) > 0);
         }
     });
 }

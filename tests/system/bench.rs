@@ -1,18 +1,17 @@
 //! `suki-opt bench`: short runs; fields and arithmetic, never speeds.
 
-use crate::support::runs::{cache, left, processes, remaining, runs, wait_until};
-use crate::support::{command, run, scratch, suki_opt, version};
+use crate::program::Compiled;
+use crate::support::runs::{cache, wait_until};
+use crate::support::{command, run, scratch, suki_opt};
+use harness::{Child, Folder, Process, Signal, run_cleanly};
 use serde_json::Value;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::{Command, Stdio};
 
-/// The command with the cache that tests of `run` use too, and a folder for runs that is this test's own.
-fn bench(args: &[&str], runs: &Path) -> Command {
-    std::fs::create_dir_all(runs).expect("the folder can be written");
-    let mut all = vec!["bench", "--build", "dev", "--pairs", "1", "--warm-up", "0.2"];
-    all.extend(args);
-    let mut command = command(&all);
-    command.env("SUKI_CACHE", cache()).env("TMPDIR", runs);
+/// Returns the command for one short pair of runs, with the shared cache.
+fn bench(args: &[&str]) -> Command {
+    let mut command = command(&[&["bench", "--build", "dev", "--pairs", "1", "--warm-up", "0.2"], args].concat());
+    command.env("SUKI_CACHE", cache());
     command
 }
 
@@ -25,13 +24,12 @@ fn is_about(found: &Value, expect: f64) {
 #[test]
 #[ignore = "slow: builds its own programs"]
 fn voting_is_measured_beside_its_plan() {
-    let (folder, out) = (runs("bench"), scratch("bench-out", "").with_extension("d"));
+    let out = scratch("bench-out", "").with_extension("d");
     let out_word = out.to_str().expect("it is UTF-8");
     let args = ["examples/voting.ir", "--budget", "6", "--flush", "turn", "--slow-cpu"];
     let more = ["--seconds", "1", "--share", "0.1", "--keep-unsound", "--out", out_word, "--message-format", "json"];
-    let run = run(&mut bench(&[&args[..], &more].concat(), &folder));
-    assert_eq!(run.code, 0, "{run:?}");
-    let report: Value = serde_json::from_str(&run.stdout).expect("it is JSON");
+    let run = run_cleanly(&mut bench(&[&args[..], &more].concat())).succeeds();
+    let report = run.json();
     assert_eq!((&report["program"], &report["target"]), (&"voting".into(), &"emulated-cluster".into()));
     let cells = report["cells"].as_array().expect("there are cells");
     assert_eq!(cells.len(), 1);
@@ -70,7 +68,6 @@ fn voting_is_measured_beside_its_plan() {
         assert!(std::fs::read_to_string(out.join(name)).is_ok_and(|text| text.len() > 500), "{name}");
     }
     std::fs::remove_dir_all(&out).expect("it is ours");
-    assert_eq!(left(&folder), Vec::<PathBuf>::new());
 }
 
 #[test]
@@ -79,20 +76,19 @@ fn a_program_that_is_wrong_is_not_measured() {
     let text = std::fs::read_to_string(crate::support::root().join("examples/voting.ir")).expect("it is there");
     let late = text.replace("map(|(id, (client, ()))| (client, id))", "map(|(id, (client, ()))| (client, id + 1))");
     assert_ne!(late, text);
-    let (folder, file) = (runs("bench-wrong"), scratch("off_by_one.ir", late));
+    let file = scratch("off_by_one.ir", late);
     let file = file.to_str().expect("it is UTF-8");
     let args = [file, "--budget", "4", "--flush", "turn", "--clients", "2x2", "--slow-cpu", "--share", "0.1"];
-    let run = run(&mut bench(&[&args[..], &["--seconds", "1"]].concat(), &folder));
+    let run = run_cleanly(&mut bench(&[&args[..], &["--seconds", "1"]].concat()));
     assert_eq!((run.code, run.stdout.as_str()), (1, ""), "{run:?}");
     assert!(run.stderr.contains("gave incorrect results, so it was not measured"), "{}", run.stderr);
-    assert_eq!(left(&folder), Vec::<PathBuf>::new());
 }
 
 /// Keeps a plan for 30 clients, and then compares it with itself without a compiler, at a rate that it cannot serve.
 #[test]
 #[ignore = "slow: builds its own programs"]
 fn kept_executables_are_measured_again() {
-    let (folder, kept) = (runs("bench-kept"), crate::support::fresh("bench-kept").display().to_string());
+    let kept = crate::support::fresh("bench-kept").display().to_string();
     let (plan, plot) = (format!("{kept}/plan-2-turn"), format!("{kept}/latency.svg"));
     let common = ["examples/echo.ir", "--seconds", "0.3", "--slow-cpu", "--keep-unsound", "--out", &kept];
     let cell = || {
@@ -100,8 +96,7 @@ fn kept_executables_are_measured_again() {
         serde_json::from_str::<Value>(&text).expect("it is JSON")["cells"][0].take()
     };
     let flags = ["--budget", "2", "--clients", "30", "--keep", &kept, "--plot", &plot];
-    let first = run(bench(&common, &folder).args(flags));
-    assert_eq!(first.code, 0, "{first:?}");
+    let first = run(bench(&common).args(flags)).succeeds();
     assert_eq!(first.stderr.matches("saturates the plan").count(), 1, "{first:?}");
     let found = cell();
     for (clients, side) in [(&found["clients"], &found["source"]), (&found["plan_clients"], &found["optimised"])] {
@@ -115,20 +110,19 @@ fn kept_executables_are_measured_again() {
 
     let again = ["--baseline", &plan, "--plan", &plan, "--rate", "1000000", "--clients", "2x20"];
     let empty_cache = Path::new(&kept).join("cache");
-    let second = run(bench(&common, &folder).args(again).env("SUKI_CACHE", &empty_cache));
+    let second = run(bench(&common).args(again).env("SUKI_CACHE", &empty_cache));
     assert!(second.code == 0 && second.stdout.contains("OVERLOADED, the baseline"), "{second:?}");
     assert!(!empty_cache.exists(), "nothing is built");
     let repeated = cell();
     assert_eq!((&repeated["plan_hash"], &repeated["source"]["machines"]), (&found["plan_hash"], &2.into()));
     assert!(repeated["predicted_ratio"].is_null(), "{repeated}");
 
-    let refused = run(bench(&common, &folder).args(["--baseline", &plan, "--keep", &kept]));
-    assert!(refused.code == 2 && refused.stderr.contains("--keep could overwrite"), "{refused:?}");
+    run(bench(&common).args(["--baseline", &plan, "--keep", &kept])).exits(2, "--keep could overwrite");
 
     let file = format!("{plan}/plan.ir");
     let edited = std::fs::read_to_string(&file).expect("it was kept").replace("[2];", "[3];");
     std::fs::write(file, edited).expect("it is ours");
-    let refused = run(&mut bench(&["examples/kvs.ir", "--plan", &plan], &folder));
+    let refused = run_cleanly(&mut bench(&["examples/kvs.ir", "--plan", &plan]));
     for message in ["are those of `echo`, not of `kvs`", "were not built from its `plan.ir`"] {
         assert!(refused.code == 2 && refused.stderr.contains(message), "{refused:?}");
     }
@@ -146,8 +140,7 @@ fn a_slow_closure_is_planned_with_its_measured_cost() {
     let file = scratch("slow_closure.ir", text);
     let flags = "--budget 1 --build dev --pairs 1 --seconds 0.5 --clients 4x10 --slow-cpu --keep-unsound";
     let mut tune = command(&["tune", file.to_str().expect("it is UTF-8")]);
-    let run = run(tune.args(flags.split(' ')).env("SUKI_CACHE", cache()));
-    assert_eq!(run.code, 0, "{run:?}");
+    run(tune.args(flags.split(' ')).env("SUKI_CACHE", cache())).succeeds();
     let plan = std::fs::read_to_string(file.with_extension("tuned.ir")).expect("it was written");
     let cost = plan.split_once("#[cost_ns(").and_then(|(_, rest)| rest.split_once(')')?.0.parse::<u64>().ok());
     assert!(cost > Some(300), "{plan}");
@@ -157,17 +150,15 @@ fn a_slow_closure_is_planned_with_its_measured_cost() {
 ///
 /// There are no quotas, under which a debug build on a busy machine would miss its heartbeats.
 pub fn check_saturated_paxos() {
-    let folder = runs("bench-paxos");
     let plan = ["examples/paxos.ir", "--target", "emulated-cluster"];
     let load = ["--share", "0", "--clients", "10x3000", "--keep-unsound"];
-    let run = run(&mut bench(&[&plan[..], &load].concat(), &folder));
+    let run = run_cleanly(&mut bench(&[&plan[..], &load].concat()));
     assert!(run.code == 0 && !run.stdout.contains("NOT VERIFIED"), "{run:?}");
     assert!(run.stdout.starts_with("The plan of paxos serves "), "{run:?}");
     assert!(run.stderr.contains("CPU quotas: none"), "{run:?}");
     for progress in ["pair 1 of 1, source; about 0:10 left", "pair 1 of 1, plan; about ", "], predicted "] {
         assert!(run.stderr.contains(progress), "{progress}: {run:?}");
     }
-    assert_eq!(left(&folder), Vec::<PathBuf>::new());
 }
 
 /// A short run with few clients, for tests of modes.
@@ -191,7 +182,7 @@ const BRIEFLY: [&str; 13] = [
 #[track_caller]
 fn check_gateways(run: &crate::support::Run) -> Value {
     assert_eq!(run.code, 0, "{run:?}");
-    let report: Value = serde_json::from_str(&run.stdout).expect("it is JSON");
+    let report = run.json();
     let cell = &report["cells"][0];
     for side in [&cell["source"], &cell["optimised"]] {
         let roles = side["roles"].as_array().expect("there are roles");
@@ -209,11 +200,11 @@ fn check_gateways(run: &crate::support::Run) -> Value {
 #[test]
 #[ignore = "slow: builds its own programs"]
 fn a_replicated_store_is_measured_durable_with_tls_through_gateways() {
-    let (folder, data) = (runs("bench-deployed"), crate::support::fresh("bench-deployed"));
+    let data = Folder::new();
     let args = ["examples/paxos.ir", "--budget", "10", "--tls", "--data", data.to_str().expect("it is UTF-8")];
-    let report = check_gateways(&run(&mut bench(&[&args[..], &BRIEFLY].concat(), &folder)));
+    let report = check_gateways(&run_cleanly(&mut bench(&[&args[..], &BRIEFLY].concat())));
     assert!(["durable", "tls", "http"].iter().all(|mode| report[mode] == true), "{report}");
-    assert_eq!((left(&folder), left(&data)), (Vec::new(), Vec::new()));
+    data.assert_unused();
 }
 
 #[test]
@@ -222,7 +213,7 @@ fn a_program_that_declares_durability_is_measured_with_its_log() {
     let text = std::fs::read_to_string(crate::support::root().join("examples/kvs.ir")).expect("it is there");
     let file = scratch("declared.ir", text.replace("\nprocess ", "\n#[durable] process "));
     let args = [file.to_str().expect("it is UTF-8"), "--budget", "1"];
-    let run = run(&mut bench(&[&args[..], &BRIEFLY[..10]].concat(), &runs("bench-declared")));
+    let run = run(&mut bench(&[&args[..], &BRIEFLY[..10]].concat()));
     assert!(run.code == 0 && run.stdout.contains(", durable: one pair"), "{run:?}");
 }
 
@@ -233,23 +224,18 @@ fn a_wrong_value_is_detected_through_the_gateway() {
     let (program, workload) = text.split_once("workload {").expect("it has a workload");
     let stale =
         format!("{program}workload {{{}", workload.replace("register.replace(new)", "register.replace(new + 1)"));
-    let (folder, file) = (runs("bench-stale"), scratch("stale.ir", stale.replace("10_000", "3")));
-    let data = folder.to_str().expect("it is UTF-8");
-    let args = [file.to_str().expect("it is UTF-8"), "--budget", "2", "--check-share", "1", "--data", data];
-    let run = run(&mut bench(&[&args[..], &BRIEFLY].concat(), &folder));
-    assert!(run.code == 1 && run.stderr.contains("linearizable: violated"), "{run:?}");
-    assert_eq!(left(&folder), Vec::<PathBuf>::new());
+    let (data, file) = (Folder::new(), scratch("stale.ir", stale.replace("10_000", "3")));
+    let args = [file.to_str().expect("it is UTF-8"), "--budget", "2", "--check-share", "1", "--data", &data.at("")];
+    run_cleanly(&mut bench(&[&args[..], &BRIEFLY].concat())).exits(1, "linearizable: violated");
+    data.assert_unused();
 }
 
 #[test]
 #[ignore = "slow: measures for seconds"]
 fn a_rust_program_is_measured_as_a_service() {
-    let (folder, data, program) = (runs("bench-rust"), crate::support::fresh("bench-rust"), version("bench", 1));
+    let (data, program) = (Folder::new(), Compiled::shop("bench", 1));
     let bench = |flags: &[&str]| {
-        std::fs::create_dir_all(&folder).expect("the folder can be written");
-        let mut command = Command::new(&program);
-        command.args(["bench", "--pairs", "1", "--warm-up", "0.2", "--budget", "5"]).args(flags);
-        run(command.env("SUKI_OPT", env!("CARGO_BIN_EXE_suki-opt")).env("SUKI_CACHE", cache()).env("TMPDIR", &folder))
+        run_cleanly(program.command(&["bench", "--pairs", "1", "--warm-up", "0.2", "--budget", "5"]).args(flags))
     };
     let durable = ["--data", data.to_str().expect("it is UTF-8")];
     assert_eq!(check_gateways(&bench(&[&durable[..], &BRIEFLY].concat()))["program"], "shop");
@@ -259,25 +245,22 @@ fn a_rust_program_is_measured_as_a_service() {
     let again = bench(&[&durable[..], &BRIEFLY[..10], &["--plan", &format!("{kept}/plan-5-turn")]].concat());
     assert!(again.code == 0 && !again.stderr.contains("are those of"), "{again:?}");
     std::fs::remove_dir_all(kept).expect("it is ours");
-    assert_eq!((left(&folder), left(&data)), (Vec::new(), Vec::new()));
+    data.assert_unused();
 }
 
 /// With control groups where the system has them: the processes are in them.
 #[test]
 #[ignore = "slow: builds its own programs"]
 fn an_interrupted_measurement_leaves_nothing() {
-    let folder = runs("bench-interrupt");
+    let folder = Folder::new();
     let args = ["examples/voting.ir", "--budget", "6", "--flush", "turn", "--clients", "4x5", "--seconds", "500"];
-    let mut command = bench(&args, &folder);
-    let child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the binary is built");
+    let mut child = Child::start(bench(&args).env("TMPDIR", &*folder).stdout(Stdio::null()).stderr(Stdio::piped()));
     // The leader, three participants, the client.
-    wait_until("start", || processes(&folder).len() == 5);
-    let pid = child.id().to_string();
-    assert!(Command::new("kill").args(["-INT", &pid]).status().expect("there is a kill").success());
-    let output = child.wait_with_output().expect("it ends");
-    let stderr = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.code() == Some(2) && stderr.contains("interrupted"), "{stderr}");
-    assert_eq!((remaining(&folder), left(&folder)), (Vec::new(), Vec::new()));
+    wait_until("start", || Process::mentioning(&folder).len() == 5);
+    let pid = child.id();
+    child.signal(Signal::INT);
+    child.finish().exits(2, "interrupted");
+    folder.assert_unused();
     for groups in ["/sys/fs/cgroup", "/sys/fs/cgroup/cpu"] {
         assert!(!Path::new(groups).join(format!("suki-{pid}-0")).exists());
     }
@@ -297,8 +280,7 @@ fn wrong_arguments_are_said() {
         (["--budget", "0"], "budget"),
         (["--target", "nowhere"], "unknown target `nowhere`"),
     ] {
-        let run = suki_opt(&["bench", "examples/voting.ir", args[0], args[1]]);
-        assert!(run.code == 2 && run.stderr.contains(words), "{run:?}");
+        suki_opt(&["bench", "examples/voting.ir", args[0], args[1]]).exits(2, words);
     }
 }
 
@@ -306,23 +288,19 @@ fn wrong_arguments_are_said() {
 #[test]
 #[ignore = "slow: builds its own programs"]
 fn a_tuned_profile_predicts_what_tune_has_fitted() {
-    let (folder, out) = (runs("tune"), crate::support::fresh("tune"));
-    std::fs::create_dir_all(&folder).expect("the folder can be written");
+    let out = crate::support::fresh("tune");
     let flags =
         "--budget 1 --build dev --pairs 1 --seconds 1 --clients 4x50 --slow-cpu --keep-unsound --message-format json";
     let mut tune = command(&["tune", "examples/echo.ir", "--out", out.to_str().expect("it is UTF-8")]);
-    let run = run(tune.args(flags.split(' ')).env("SUKI_CACHE", cache()).env("TMPDIR", &folder));
-    assert_eq!(run.code, 0, "{run:?}");
-    let report: Value = serde_json::from_str(&run.stdout).expect("it is JSON");
+    let run = run_cleanly(tune.args(flags.split(' ')).env("SUKI_CACHE", cache())).succeeds();
+    let report = run.json();
     let [plan, profile] = ["plan", "profile"].map(|name| report[name].as_str().expect("it is a path"));
     let [predicted, fitted] =
         ["predicted_per_s", "fitted_per_s"].map(|name| report["trials"][0][name].as_f64().expect("a rate"));
     assert!(fitted < predicted / 2.0, "an unoptimized build is slower than the target: {report}");
-    let planned = suki_opt(&[plan, "--profile", profile, "--message-format", "json"]);
-    let planned: Value = serde_json::from_str(&planned.stdout).expect("it is JSON");
+    let planned = suki_opt(&[plan, "--profile", profile, "--message-format", "json"]).json();
     is_about(&planned["before"]["throughput_per_s"], fitted);
     assert!(suki_opt(&[plan, "--profile", profile]).stdout.contains("per turn, tuned\n"));
-    assert_eq!(left(&folder), Vec::<PathBuf>::new());
 }
 
 #[test]
@@ -346,7 +324,6 @@ fn a_program_without_a_workload_is_refused_before_the_build() {
     let text = r#"process p; external clients; clients.output("out", clients.input::<u64>("in").send(p));"#;
     let file = crate::support::scratch("bench_no_workload.ir", text).display().to_string();
     for verb in ["bench", "tune"] {
-        let run = crate::support::suki_opt(&[verb, &file, "--max-machines", "3"]);
-        assert!(run.code == 2 && run.stderr.contains("it has no workload"), "{run:?}");
+        crate::support::suki_opt(&[verb, &file, "--max-machines", "3"]).exits(2, "it has no workload");
     }
 }

@@ -1,6 +1,6 @@
 //! The build cache: which edits need the compiler, and who waits for whom.
 
-use crate::support::runs::{cache, runner, runs};
+use crate::support::runs::{cache, runner};
 use crate::support::{WAITING, command, fresh, run, scratch};
 use std::fs::File;
 use std::io::{BufRead, BufReader};
@@ -18,7 +18,7 @@ clients.output(\"sums\", sums);
 /// Returns the command that runs `text` with the state in `data`, and adds 100.
 fn add_100(text: &str, data: &Path) -> Command {
     let script = scratch("edited.jsonl", "{\"port\": \"asks\", \"client\": 0, \"value\": 100}\n");
-    let mut command = runner(&["--plan", "source"], &runs("edited"));
+    let mut command = runner(&["--plan", "source"]);
     command.arg(scratch("edited.ir", text)).arg("--script").arg(script).arg("--data").arg(data);
     command
 }
@@ -60,32 +60,30 @@ fn a_comment_needs_no_build_and_an_expression_does() {
     assert!(stdout.contains("400") && stderr.contains(WAITING), "{stdout}{stderr}");
 
     // An upgrade with another profile waits for the compiler. The program, which is built, starts meanwhile.
-    let held = lock(&cache().join("target"));
+    let (held, temporary) = (lock(&cache().join("target")), harness::Folder::new());
     let mut upgrade = command(&["upgrade", "--plan", "source", "--build", "release"]);
-    upgrade.arg(&data).arg(scratch("edited.ir", &doubled)).env("SUKI_CACHE", cache()).env("TMPDIR", runs("edited"));
+    upgrade.arg(&data).arg(scratch("edited.ir", &doubled)).env("SUKI_CACHE", cache()).env("TMPDIR", &*temporary);
     let mut upgrade = upgrade.env("CARGO", "/bin/false").stderr(Stdio::piped()).spawn().expect("the binary is built");
     let mut lines = BufReader::new(upgrade.stderr.take().expect("it is piped")).lines().map_while(Result::ok);
     assert!(lines.any(|line| line.starts_with(WAITING)));
     let (stdout, stderr) = run_beside(held, &mut add_100(&doubled, &data));
     upgrade.kill().and_then(|()| upgrade.wait()).expect("it is ours");
     assert!(stdout.contains("600") && !stderr.contains(WAITING), "{stdout}{stderr}");
-    std::fs::remove_dir_all(runs("edited")).expect("it is ours");
 }
 
 #[test]
 fn a_build_evicts_what_exceeds_the_limit() {
-    let (cache, runs) = (fresh("small-cache"), runs("small-cache"));
+    let cache = fresh("small-cache");
     let old = cache.join("old-source-0123abcd");
     // Closing the file would leave the lock with any child that another test is starting.
     lock(&old).unlock().expect("it is locked");
     std::fs::write(old.join("large"), vec![0; 3 << 20]).expect("it can be written");
     let build = |limit: &str| {
-        let mut command = runner(&["examples/echo.ir", "--plan", "source"], &runs);
+        let mut command = runner(&["examples/echo.ir", "--plan", "source"]);
         run(command.env("SUKI_CACHE", &cache).env("SUKI_CACHE_MIB", limit).env("CARGO", "/bin/false"))
     };
     let refused = build("2 GiB");
     assert!(refused.code == 2 && refused.stderr.contains("SUKI_CACHE_MIB is `2 GiB`") && old.exists(), "{refused:?}");
     build("2");
     assert!(!old.exists());
-    std::fs::remove_dir_all(runs).expect("it is ours");
 }

@@ -11,13 +11,15 @@
 //! `SUKI_FAULTS` says how many faults strike each program, `SUKI_SEED` repeats a campaign whose seed was printed. Full and
 //! slow disks need root and `strace`.
 
-pub mod faults;
+mod faults;
+mod notebook;
 pub mod processes;
 mod proxies;
-mod service;
 mod traffic;
 
-use faults::{Dice, Fault};
+use crate::support::runs::assert_all_answered;
+use fastrand::Rng;
+use faults::Fault;
 use processes::{Processes, Programs};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
@@ -35,19 +37,19 @@ fn variable(name: &str) -> Option<u64> {
 fn campaign(name: &str, program: &[&str], count: u64, time: Duration, kinds: &[Fault], default_seed: u64) {
     let seed = variable("SUKI_SEED").unwrap_or(default_seed);
     println!("{name}: SUKI_SEED={seed}");
-    let programs = Programs::build(name, program);
+    let programs = Programs::build(program);
     let (mut struck, mut episode) = (0, 0);
     while struck < count {
-        let mut dice = Dice::new(seed.wrapping_add(episode));
-        let mut processes = Processes::start(&programs, &format!("{name}-{episode}"), kinds.contains(&Fault::FullDisk));
+        let mut dice = Rng::with_seed(seed.wrapping_add(episode));
+        let mut processes = Processes::start(&programs, kinds.contains(&Fault::FullDisk));
         let mut client = processes.drive(time);
         let started = Instant::now();
         let mut told = Vec::new();
         while started.elapsed() + CALM < time && struck < count {
-            processes.pass(Duration::from_millis(dice.below(1_000)));
-            let together = 1 + dice.below(2);
+            processes.pass(Duration::from_millis(dice.u64(..1_000)));
+            let together = dice.u64(1..=2);
             for _ in 0..together {
-                let fault = kinds[dice.below(kinds.len() as u64) as usize];
+                let fault = kinds[dice.usize(..kinds.len())];
                 told.push(format!(
                     "{:.1} s: {}",
                     started.elapsed().as_secs_f64(),
@@ -55,22 +57,17 @@ fn campaign(name: &str, program: &[&str], count: u64, time: Duration, kinds: &[F
                 ));
             }
             struck += together;
-            processes.pass(Duration::from_millis(dice.below(3_000)));
+            processes.pass(Duration::from_millis(dice.u64(..3_000)));
             processes.heal();
         }
         let report = processes.finish(&mut client);
         let told = told.join("\n");
-        let count = |field: &str| report[field].as_u64().unwrap_or(u64::MAX);
-        assert_eq!(
-            [count("lost"), count("duplicated"), count("wrong")],
-            [0, 0, 0],
-            "{name}, {episode}: {report}\n{told}"
-        );
+        assert_all_answered(&report, &format!("{name}, {episode}:\n{told}"));
         for check in ["linearizable", "atomic"] {
             let verdict = report[check]["verdict"].as_str().unwrap_or("holds");
             assert_eq!(verdict, "holds", "{name}, {episode}, {check}: {report}\n{told}");
         }
-        println!("{name}: {struck} faults, {} answers in episode {episode}", count("replies"));
+        println!("{name}: {struck} faults, {} answers in episode {episode}", report["replies"]);
         episode += 1;
     }
 }

@@ -1,9 +1,8 @@
 //! `suki-opt import --batch`, from Datalog to result files.
 
-use crate::support::runs::{left, runner, runs};
-use crate::support::{root, run, scratch, suki_opt};
+use crate::support::runs::runner;
+use crate::support::{fresh, root, run, scratch, suki_opt};
 use std::fs;
-use std::path::Path;
 
 #[test]
 fn unstratified_negation_is_reported_at_its_place() {
@@ -24,20 +23,15 @@ fn imported_programs_write_their_known_results() {
     let comments = text.split("\n/* ").skip(1).filter_map(|comment| comment.split_once("*/")?.0.split_once('\n'));
     let (outputs, inputs): (Vec<_>, Vec<_>) = comments.partition(|(name, _)| name.ends_with(".csv"));
 
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("datalog");
-    let _ = fs::remove_dir_all(&folder);
+    let folder = fresh("datalog");
     fs::create_dir_all(&folder).expect("the folder can be written");
     for (name, rows) in inputs {
         fs::write(folder.join(name), rows).expect("the folder can be written");
     }
-    let imported = suki_opt(&["import", "--batch", scratch("all.dl", &text).to_str().expect("it is UTF-8")]);
-    assert_eq!(imported.code, 0, "{imported:?}");
+    let imported = suki_opt(&["import", "--batch", scratch("all.dl", &text).to_str().expect("it is UTF-8")]).succeeds();
     fs::write(folder.join("all.ir"), imported.stdout).expect("the folder can be written");
 
-    let runs = runs("datalog");
-    let finished = run(runner(&["all.ir"], &runs).current_dir(&folder));
-    assert_eq!(finished.code, 0, "{finished:?}");
-    left(&runs);
+    run(runner(&["all.ir"]).current_dir(&folder)).succeeds();
     for (name, rows) in outputs {
         assert_eq!(fs::read_to_string(folder.join(name)).ok().as_deref(), Some(rows), "{name}");
     }

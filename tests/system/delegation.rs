@@ -1,19 +1,16 @@
 //! The commands of a Rust program that `suki-opt` carries out.
 
-use crate::support::{Run, in_rust, run, scratch};
-use std::process::Command;
+use crate::program::Compiled;
+use crate::support::{Run, scratch};
 
 /// Runs the Rust example `begin` with this `suki-opt` and a plan file of its own.
 fn begin(test: &str, args: &[&str]) -> Run {
-    let plan = scratch(&format!("{test}.plan"), "");
-    let mut command = Command::new(in_rust("suki-begin"));
-    run(command.args(args).env("SUKI_OPT", env!("CARGO_BIN_EXE_suki-opt")).env("SUKI_PLAN", plan))
+    Compiled::example("suki-begin", scratch(&format!("{test}.plan"), "")).run(args)
 }
 
 #[test]
 fn the_plan_of_a_rust_program_shows_its_name() {
-    let planned = begin("named", &["plan", "--max-machines", "4"]);
-    assert_eq!(planned.code, 0, "{planned:?}");
+    let planned = begin("named", &["plan", "--max-machines", "4"]).succeeds();
     assert!(planned.stdout.starts_with("begin") && !planned.stdout.contains("stdin"), "{}", planned.stdout);
 }
 

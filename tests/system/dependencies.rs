@@ -83,7 +83,7 @@ fn types_are_asked_for_one_program_at_a_time() {
         start_until_locked(command(&[&file, "--emit", &emit]).env("SUKI_CACHE", cache()), &probe, "probe.log");
     assert!(!text.exists(), "another program has the place");
     drop(lock);
-    assert!(generating.wait().expect("it is ours").success());
+    assert!(generating.wait().success());
 }
 
 #[test]

@@ -25,13 +25,12 @@ mod resources;
 mod rollout;
 mod stand_in;
 
-use crate::support::runs::{cache, wait_until};
-use crate::support::{Run, command, copy_executable, in_rust, root, run, scratch, suki_opt};
+use crate::support::runs::{assert_all_answered, cache, wait_until};
+use crate::support::{Run, command, copy_executable, fresh, in_rust, root, run, scratch, suki_opt};
+use harness::{Failure, Gateway, Response};
 use serde_json::{Value, json};
-use std::io::{Read, Write};
-use std::net::TcpStream;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Output};
+use std::process::Command;
 use std::time::{Duration, Instant};
 
 /// The pause between two polls of a real cluster. Each call of kubectl takes about 0.1 s of CPU time.
@@ -39,8 +38,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(1_500);
 
 /// A folder with nothing but a program called kubectl, which does what `script` says; without one it is empty.
 fn path_with(name: &str, script: Option<&str>) -> PathBuf {
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("path-{name}"));
-    let _ = std::fs::remove_dir_all(&folder);
+    let folder = fresh(&format!("path-{name}"));
     std::fs::create_dir_all(&folder).expect("a folder");
     if let Some(script) = script {
         let text = scratch(&format!("path-{name}.sh"), format!("#!/bin/sh\n{script}\n"));
@@ -117,8 +115,7 @@ fn what_is_missing_is_said_before_anything_is_built() {
     for flag in ["--namespace", "--storage-class", "--cert-manager"] {
         refused("names", Some(&open), &[flag, "My Own"], &[flag, "`My Own` is not a Kubernetes name"]);
     }
-    let missing = run(&mut command(&["deploy", "examples/nothing.ir"]));
-    assert!(missing.code == 2 && missing.stderr.contains("could not read examples/nothing.ir"), "{missing:?}");
+    run(&mut command(&["deploy", "examples/nothing.ir"])).exits(2, "could not read examples/nothing.ir");
     refused(
         "issuer",
         Some(&open),
@@ -144,11 +141,10 @@ fn a_denial_is_reported_with_its_reason() {
 #[test]
 fn manifests_are_shown_without_a_cluster() {
     let args = ["--plan", "source", "--dry-run", "--http", "--cert-manager", "ClusterIssuer/ours", "--name", "votes"];
-    let unscoped = deploy_with(&path_with("dry", None), &args);
-    assert!(unscoped.code == 0 && unscoped.stderr.contains("names the namespace `default`"), "{unscoped:?}");
+    deploy_with(&path_with("dry", None), &args).exits(0, "names the namespace `default`");
     let run = deploy_with(&path_with("dry", None), &[&args[..], &["--namespace", "staging"]].concat());
     assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
-    let list: Value = serde_json::from_str(&run.stdout).expect("it is JSON");
+    let list = run.json();
     let items = list["items"].as_array().expect("it has items");
     let count = |kind: &str| items.iter().filter(|item| item["kind"] == kind).count();
     // The leader and three participants; clients and scrapers have a certificate, too.
@@ -172,7 +168,7 @@ fn pods_get_variables_secrets_and_memory() {
         run(deploy.args(flags.split(' ')).env("PATH", path_with("variables", None)))
     };
     let shown = deploy("--env A=1 --env A=b=$(C) --env-from-secret keys --memory 1.5Gi");
-    let list: Value = serde_json::from_str(&shown.stdout).expect("it is JSON");
+    let list = shown.json();
     for (kind, memory) in [("StatefulSet", "1536Mi"), ("Deployment", "64Mi")] {
         let item = list["items"].as_array().into_iter().flatten().find(|item| item["kind"] == kind);
         let container = &item.expect("there is one")["spec"]["template"]["spec"]["containers"][0];
@@ -182,8 +178,7 @@ fn pods_get_variables_secrets_and_memory() {
         assert!(container["volumeMounts"].to_string().contains("/tmp"));
     }
     for wrong in ["--env A", "--env =1", "--env SUKI_PLAN=x", "--env-from-secret A", "--memory 512"] {
-        let refused = deploy(wrong);
-        assert!(refused.code == 2 && refused.stderr.contains("invalid"), "{refused:?}");
+        deploy(wrong).exits(2, "invalid");
     }
 }
 
@@ -193,10 +188,9 @@ fn a_program_in_rust_is_all_of_its_processes() {
     let deploy = |args: &[&str]| {
         run(command(&[&["deploy", &program, "--dry-run"], args].concat()).env("PATH", path_with("rust", None)))
     };
-    let shown = deploy(&["--without-tls", "--http"]);
-    assert_eq!(shown.code, 0, "{shown:?}");
+    let shown = deploy(&["--without-tls", "--http"]).succeeds();
     assert!(shown.stderr.contains("begin has no plan") && shown.stderr.contains("is a debug build"), "{shown:?}");
-    let list: Value = serde_json::from_str(&shown.stdout).expect("it is JSON");
+    let list = shown.json();
     let items = list["items"].as_array().expect("it has items");
     let container = |item: &Value| item["spec"]["template"]["spec"]["containers"][0].clone();
     let sets: Vec<Value> = items.iter().filter(|item| item["kind"] == "StatefulSet").map(container).collect();
@@ -210,12 +204,9 @@ fn a_program_in_rust_is_all_of_its_processes() {
     for words in ["begin: it was built without TLS support", "features = [\"tls\"]", "--without-tls"] {
         assert!(refused.stderr.contains(words), "{words:?} is missing in\n{}", refused.stderr);
     }
-    let refused = deploy(&["--max-machines", "4"]);
-    assert!(refused.code == 2 && refused.stderr.contains("planning flags"), "{refused:?}");
-    let dropping = deploy(&["--without-tls", "--drop", "x"]);
-    assert_eq!(dropping.code, 0, "{dropping:?}");
-    let other = run(&mut command(&["deploy", "/bin/true", "--dry-run"]));
-    assert!(other.code == 2 && other.stderr.contains("/bin/true is no program of suki-opt"), "{other:?}");
+    deploy(&["--max-machines", "4"]).exits(2, "planning flags");
+    deploy(&["--without-tls", "--drop", "x"]).succeeds();
+    run(&mut command(&["deploy", "/bin/true", "--dry-run"])).exits(2, "/bin/true is no program of suki-opt");
 }
 
 /// What `suki-opt` has to know of the namespace `name`.
@@ -245,9 +236,7 @@ impl Cluster {
     /// Deploys a program, and waits until it serves.
     #[track_caller]
     fn deploy(&self, file: &Path, args: &[&str]) -> Value {
-        let run = self.try_deploy(file, args);
-        assert_eq!(run.code, 0, "{run:?}");
-        serde_json::from_str(&run.stdout).expect("it is JSON")
+        self.try_deploy(file, args).succeeds().json()
     }
 
     fn try_deploy(&self, file: &Path, args: &[&str]) -> Run {
@@ -272,10 +261,9 @@ impl Cluster {
 
     #[track_caller]
     fn kubectl(&self, args: &[&str]) -> String {
-        let ended = Command::new("kubectl").args(within(self.name)).args(args).output();
-        let Output { status, stdout, stderr } = ended.expect("there is kubectl");
-        assert!(status.success(), "{args:?}: {}", String::from_utf8_lossy(&stderr));
-        String::from_utf8_lossy(&stdout).into_owned()
+        let ended = run(Command::new("kubectl").args(within(self.name)).args(args));
+        assert_eq!(ended.code, 0, "{args:?}: {}", ended.stderr);
+        ended.stdout
     }
 
     /// The names of all pods with a process.
@@ -304,8 +292,7 @@ impl Cluster {
     #[track_caller]
     fn start_driver(&self, image: &Value, seconds: &str) {
         let args = ["--tls", "/t", "--seconds", seconds, "--settle", "300"];
-        let started = run(&mut self.client_with(&format!("{}-client", self.name), "driver", image, &args));
-        assert_eq!(started.code, 0, "{started:?}");
+        run(&mut self.client_with(&format!("{}-client", self.name), "driver", image, &args)).succeeds();
         wait_until("the driver starts", || self.phase("driver") != "Pending");
         wait_until("it connects", || {
             self.kubectl(&["logs", "driver"]).contains("\"ready\"") || self.has_ended("driver")
@@ -317,9 +304,7 @@ impl Cluster {
     fn check_driver(&self) {
         let log = self.final_log("driver");
         let report: Value = log.lines().rev().find_map(|line| serde_json::from_str(line).ok()).expect(&log);
-        let count = |field: &str| report[field].as_u64().unwrap_or(u64::MAX);
-        assert_eq!([count("lost"), count("duplicated"), count("wrong")], [0, 0, 0], "{report}");
-        assert!(count("replies") > 0 && count("replies") < u64::MAX, "{report}");
+        assert_all_answered(&report, "");
         assert!(report["linearizable"].is_null() || report["linearizable"]["verdict"] == "holds", "{report}");
     }
 
@@ -386,8 +371,7 @@ impl Cluster {
         ];
         let started = cases.map(|(name, secret, tls, why)| {
             let pod = format!("{}-{name}", self.name);
-            let started = run(&mut self.client_with(secret, &pod, image, &[tls, &["--seconds", "1"]].concat()));
-            assert_eq!(started.code, 0, "{started:?}");
+            run(&mut self.client_with(secret, &pod, image, &[tls, &["--seconds", "1"]].concat())).succeeds();
             (format!("pod/{pod}"), why)
         });
         // They may end before kubectl has attached: only their logs have all that they say.
@@ -419,29 +403,23 @@ fn post(address: &str, body: &Value) -> Result<Value, String> {
     post_to(address, "requests", body)
 }
 
-/// Sends a request to an input of a gateway, and returns the reply, or else the whole response. Retries connecting,
+/// Sends a request to an input of a gateway, and returns the reply, or else the status and the body. Retries connecting,
 /// and repeats a request that has timed out while it was held.
 fn post_to(address: &str, input: &str, body: &Value) -> Result<Value, String> {
-    post_with(address, input, "", body)
+    post_with(address, input, &[], body)
 }
 
-/// Sends a request like [`post_to`], with further header lines.
-fn post_with(address: &str, input: &str, headers: &str, body: &Value) -> Result<Value, String> {
+/// Sends a request like [`post_to`], with further headers.
+fn post_with(address: &str, input: &str, headers: &[(&str, &str)], body: &Value) -> Result<Value, String> {
     let (body, began) = (body.to_string(), Instant::now());
     loop {
         assert!(began.elapsed() < Duration::from_secs(1_800), "no gateway accepts the request");
-        let Ok(mut stream) = TcpStream::connect(address) else {
-            std::thread::sleep(Duration::from_millis(50));
-            continue;
-        };
-        let head = format!("POST /{input} HTTP/1.1\r\nHost: test\r\n{headers}Connection: close\r\nContent-Length:");
-        let sent = stream.write_all(format!("{head} {}\r\n\r\n{body}", body.len()).as_bytes());
-        let mut response = String::new();
-        sent.and_then(|()| stream.read_to_string(&mut response)).map_err(|error| error.to_string())?;
-        match response.split_once("\r\n\r\n").map(|(head, reply)| (head.split(' ').nth(1), reply)) {
-            Some((Some("200"), reply)) => return Ok(serde_json::from_str(reply).expect("it is JSON")),
-            Some((Some("504"), problem)) if problem.contains("stopped for an upgrade") => {}
-            _ => return Err(response),
+        match Gateway::new(address).try_send(&format!("POST /{input}"), headers, &body) {
+            Ok(Response { status: 200, body }) => return Ok(serde_json::from_str(&body).expect("it is JSON")),
+            Ok(Response { status: 504, body }) if body.contains("stopped for an upgrade") => {}
+            Ok(Response { status, body }) => return Err(format!("status {status}: {body}")),
+            Err(Failure::NotConnected) => std::thread::sleep(Duration::from_millis(50)),
+            Err(Failure::Broken(error)) => return Err(error),
         }
     }
 }
@@ -477,7 +455,6 @@ fn two_phase_commit_is_upgraded_under_load_on_kubernetes() {
     assert!(served["changed"].as_u64() > Some(0), "{served}");
     cluster.delete_pods();
     cluster.check_driver();
-    let status = cluster.suki_opt(&["status", "commits", "--message-format", "json"]);
-    let status: Value = serde_json::from_str(&status.stdout).expect("it is JSON");
+    let status = cluster.suki_opt(&["status", "commits", "--message-format", "json"]).json();
     assert_eq!(status["processes"].as_array().map(Vec::len), served["processes"].as_u64().map(|count| count as usize));
 }

@@ -2,9 +2,10 @@
 
 use crate::support::runs::cache;
 use crate::support::{Run, command, copy_executable, fresh, run, scratch};
+use harness::Child;
 use serde_json::Value;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 
 const VOTING: &str = "examples/voting.ir";
 
@@ -109,8 +110,7 @@ fn a_workspace_needs_a_folder_of_its_own() {
     refused(&["--emit", "ir=x", "-o", "y"], &["-o is unused, because every output already has a path"]);
     refused(&["--emit", "rust,ir", "-o", "x"], &["only one output can be written to the path of -o", "rust,ir=PATH"]);
     refused(&["--emit", "rust=x", "--as", "app"], &["programs, library"]);
-    let run = run(&mut command(&["run", VOTING, "--plan", "source", "--out", "src"]));
-    assert!(run.code == 2 && run.stderr.contains("cannot go to src"), "{run:?}");
+    run(&mut command(&["run", VOTING, "--plan", "source", "--out", "src"])).exits(2, "cannot go to src");
 }
 
 #[test]
@@ -119,19 +119,6 @@ fn o_is_the_place_of_a_text_too() {
     let run = emit(&["--emit", "ir", "-o", path.to_str().expect("it is UTF-8")]);
     assert_eq!((run.code, run.stdout.as_str(), run.stderr.as_str()), (0, "", ""));
     assert_eq!(std::fs::read_to_string(&path).expect("it is written"), emit(&["--emit", "ir"]).stdout);
-}
-
-/// Processes that are ended with the test.
-struct Started(Vec<Child>);
-
-impl Drop for Started {
-    fn drop(&mut self) {
-        for child in &mut self.0 {
-            // It may have ended by itself.
-            let _ = child.kill();
-            let _ = child.wait();
-        }
-    }
 }
 
 /// Starts all processes as the README of the workspace says, and drives them; the client's report.
@@ -187,18 +174,13 @@ fn json(path: &Path) -> Value {
 
 #[track_caller]
 fn drive(folder: &Path, programs: &Path, commands: &[Vec<String>], membership: &str) -> Value {
-    let mut started = Started(Vec::new());
-    for command in commands {
-        let mut process = Command::new(programs.join(&command[0]));
-        let process = process.args(&command[1..]).current_dir(folder).stderr(Stdio::null()).spawn();
-        started.0.push(process.expect("it is built"));
-    }
+    let start = |words: &Vec<String>| {
+        Child::start(Command::new(programs.join(&words[0])).args(&words[1..]).current_dir(folder).stderr(Stdio::null()))
+    };
+    let _started = Vec::from_iter(commands.iter().map(start));
     let mut client = Command::new(programs.join("client"));
     client.current_dir(folder).args(["--membership", membership, "--requests", "500", "--outstanding", "5"]);
-    let said = client.output().expect("it is built");
-    let [shown, why] = [&said.stdout, &said.stderr].map(|text| String::from_utf8_lossy(text).into_owned());
-    serde_json::from_str(shown.lines().last().unwrap_or_default())
-        .unwrap_or_else(|error| panic!("{error}: {shown}{why}"))
+    run(&mut client).report()
 }
 
 #[test]
@@ -229,8 +211,7 @@ fn the_plan_becomes_a_workspace_that_builds() {
     assert!(read("README.md").contains("leader_helper"));
     // Again, for something else: what is not asked for any more is gone, what is not ours stays.
     std::fs::write(folder.join("notes.txt"), "mine").expect("a file");
-    let again = emit(&["--emit", "rust", "-o", folder.to_str().expect("it is UTF-8"), "--as", "library"]);
-    assert_eq!(again.code, 0, "{again:?}");
+    emit(&["--emit", "rust", "-o", folder.to_str().expect("it is UTF-8"), "--as", "library"]).succeeds();
     assert!(folder.join("leader/src/lib.rs").exists() && !folder.join("leader/src/main.rs").exists());
     assert!(!folder.join("deploy/compose.json").exists());
     assert!(!folder.join("client/src/main.rs").exists() && folder.join("notes.txt").exists());
@@ -248,8 +229,7 @@ fn locks_are_complete() {
     let folder = fresh("locked");
     let to = format!("rust={}", folder.display());
     for (file, form) in [(&*table, "programs"), (VOTING, "programs"), (VOTING, "library")] {
-        let made = run(command(&[file, "--emit", &to, "--as", form]).env("SUKI_CACHE", cache()));
-        assert_eq!(made.code, 0, "{made:?}");
+        run(command(&[file, "--emit", &to, "--as", form]).env("SUKI_CACHE", cache())).succeeds();
         let mut cargo = Command::new(env!("CARGO"));
         let ended = cargo.current_dir(&folder).args(["update", "--workspace", "--offline", "--locked"]).output();
         let ended = ended.expect("cargo can be started");
@@ -262,8 +242,7 @@ fn locks_are_complete() {
 fn plans_may_share_a_target_folder() {
     let version = |name: &str, machines: &str| {
         let folder = fresh(name);
-        let made = emit(&["--max-machines", machines, "--emit", &format!("rust={}", folder.display())]);
-        assert_eq!(made.code, 0, "{made:?}");
+        emit(&["--max-machines", machines, "--emit", &format!("rust={}", folder.display())]).succeeds();
         let manifest = std::fs::read_to_string(folder.join("leader/Cargo.toml")).expect("it is there");
         manifest.lines().find(|line| line.starts_with("version = ")).expect("it has one").to_string()
     };

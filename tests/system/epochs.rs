@@ -7,20 +7,19 @@ pub mod jobs;
 mod late;
 mod memory;
 
-use crate::support::runs::{cache, left, remaining, runner, runs, wait_until};
-use crate::support::{Run, command, in_rust, root, run, suki_opt};
+use crate::support::runs::{cache, runner, wait_until};
+use crate::support::{Run, command, fresh, in_rust, root, run, suki_opt};
 use BackEnd::{Generated, PlannedGenerated, PlannedRust, Rust};
+use harness::{Service, Signal, run_cleanly};
 use std::collections::BTreeMap;
-use std::ffi::OsString;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 
 /// Returns an empty working directory with these files.
 fn folder(name: &str, files: &[(&str, &[u8])]) -> PathBuf {
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("epochs-{name}"));
-    let _ = fs::remove_dir_all(&folder);
+    let folder = fresh(&format!("epochs-{name}"));
     fs::create_dir_all(&folder).expect("the folder can be created");
     files.iter().for_each(|(name, bytes)| fs::write(folder.join(name), bytes).expect("the folder can be written"));
     folder
@@ -80,20 +79,14 @@ impl BackEnd {
         command
     }
 
-    /// Returns the command that runs an example in `folder`, with its sockets in `runs`.
-    fn example(self, name: &str, folder: &Path, runs: &Path) -> Command {
-        fs::create_dir_all(runs).expect("the folder can be created");
-        let mut command = self.command("run", name, folder);
-        command.env("TMPDIR", runs);
-        command
+    /// Returns the command that runs an example in `folder`.
+    fn example(self, name: &str, folder: &Path) -> Command {
+        self.command("run", name, folder)
     }
 
     /// Runs an example to its end, and checks that it leaves nothing behind.
     fn finish(self, name: &str, folder: &Path) -> Run {
-        let runs = runs(&folder.file_name().unwrap_or_default().to_string_lossy());
-        let finished = run(&mut self.example(name, folder, &runs));
-        assert_eq!((left(&runs), remaining(&runs)), (Vec::new(), Vec::new()), "{finished:?}");
-        finished
+        run_cleanly(&mut self.example(name, folder))
     }
 
     /// Returns an empty working directory with these files.
@@ -185,38 +178,32 @@ fn bad_input_is_an_error_and_keeps_the_old_result() {
 
 #[test]
 fn a_full_standard_output_is_an_error() {
-    let (folder, runs) = (folder("full", &[("book.txt", BOOK)]), runs("epochs-full"));
+    let folder = folder("full", &[("book.txt", BOOK)]);
     let full = fs::File::options().write(true).open("/dev/full").expect("it is Linux");
-    let failed = run(Rust.example("word_count", &folder, &runs).stdout(full));
-    assert!(failed.code == 2 && failed.stderr.contains("cannot write standard output: No space"), "{failed:?}");
-    left(&runs);
+    run(Rust.example("word_count", &folder).stdout(full)).exits(2, "cannot write standard output: No space");
 }
 
 #[test]
 fn two_writers_of_one_path_are_refused() {
-    let (folder, runs) = (folder("writers", &[("edges.csv", EDGES), (".distances.csv.part", b"")]), runs("writers"));
+    let folder = folder("writers", &[("edges.csv", EDGES), (".distances.csv.part", b"")]);
     let other_run = fs::File::open(folder.join(".distances.csv.part")).expect("it exists");
     other_run.lock().expect("it is free");
-    let failed = run(&mut Rust.example("bfs", &folder, &runs));
-    assert!(failed.code == 2 && failed.stderr.contains("another run writes it"), "{failed:?}");
-    left(&runs);
+    run(&mut Rust.example("bfs", &folder)).exits(2, "another run writes it");
 }
 
 #[test]
 fn a_resumed_run_refuses_the_rows_of_another_run() {
     // The last line is malformed, so the first attempt stops with rows in its hidden file.
     let lines: String = (0..300_000).map(|number| format!("line {number}\n")).collect();
-    let (folder, runs) = (folder("mixed", &[("book.txt", &[lines.as_bytes(), b"\xff\n"].concat())]), runs("mixed"));
-    let attempt = || run(Rust.example("copy", &folder, &runs).args(["--data", "data"]));
+    let folder = folder("mixed", &[("book.txt", &[lines.as_bytes(), b"\xff\n"].concat())]);
+    let attempt = || run(Rust.example("copy", &folder).args(["--data", "data"]));
     assert_eq!(attempt().code, 2);
     let hidden = folder.join(".copy.txt.part");
     let rows = fs::read_to_string(&hidden).expect("it exists");
     fs::write(&hidden, rows.replacen("line", "LINE", 1)).expect("it can be written");
     fs::write(folder.join("book.txt"), lines).expect("it can be written");
-    let resumed = attempt();
-    assert!(resumed.code == 2 && resumed.stderr.contains("its hidden file was changed"), "{resumed:?}");
+    attempt().exits(2, "its hidden file was changed");
     assert!(!folder.join("copy.txt").exists());
-    left(&runs);
 }
 
 #[test]
@@ -251,8 +238,7 @@ fn events() -> String {
 
 fn check_nexmark(back_end: BackEnd) {
     let folder = back_end.folder("nexmark", &[("events.jsonl", events().as_bytes())]);
-    let finished = back_end.finish("nexmark", &folder);
-    assert!(finished.code == 0 && finished.stderr.contains("1 late element"), "{finished:?}");
+    back_end.finish("nexmark", &folder).exits(0, "1 late element");
     let mut expected = vec![
         ("q5/0.csv".into(), "1,1"),
         ("q7/0.csv".into(), "9,2,1 price,auction,bidder"),
@@ -271,59 +257,24 @@ fn nexmark_publishes_a_file_for_each_window() {
     check_nexmark(Rust);
 }
 
-/// Returns the IDs of the processes whose command line mentions `runs`, and `filter`.
-pub fn process_ids(runs: &Path, filter: &str) -> Vec<OsString> {
-    let is_own = |entry: &fs::DirEntry| {
-        let line = String::from_utf8_lossy(&fs::read(entry.path().join("cmdline")).unwrap_or_default()).into_owned();
-        line.contains(&format!("{}/", runs.display())) && line.contains(filter)
-    };
-    fs::read_dir("/proc").expect("it exists").flatten().filter(is_own).map(|entry| entry.file_name()).collect()
-}
-
-pub fn signal(name: &str, ids: Vec<OsString>) {
-    let script = format!("kill -{name} \"$@\" 2>/dev/null");
-    Command::new("sh").args(["-c", &script, "sh"]).args(ids).status().expect("there is a shell");
-}
-
-/// A supervisor that is killed if its test fails. Its processes then exit by themselves.
-struct Supervisor(Child);
-
-impl Supervisor {
-    fn start(command: &mut Command) -> Self {
-        Supervisor(command.spawn().expect("it starts"))
-    }
-
-    fn has_exited(&mut self) -> bool {
-        self.0.try_wait().expect("it is ours").is_some()
-    }
-
-    fn code(&mut self) -> Option<i32> {
-        wait_until("the end of the run", || self.has_exited());
-        self.0.wait().expect("it is ours").code()
-    }
-}
-
-impl Drop for Supervisor {
-    fn drop(&mut self) {
-        let _ = self.0.kill().and_then(|()| self.0.wait());
-    }
-}
-
 #[test]
 fn an_unfinished_run_never_exits_with_zero() {
-    for (name, victim) in [("KILL", "/counter"), ("KILL", "/reader"), ("INT", "")] {
+    for victim in [Some("/counter"), Some("/reader"), None] {
         // The pipe has no end while it is open here.
-        let (folder, runs) = (folder("unfinished", &[]), runs("unfinished"));
+        let folder = folder("unfinished", &[]);
         assert!(Command::new("mkfifo").arg(folder.join("book.txt")).status().expect("it is installed").success());
-        let mut command = Rust.example("word_count", &folder, &runs);
-        let mut supervisor = Supervisor::start(command.stderr(Stdio::null()));
+        let mut job = Service::of(&mut Rust.example("word_count", &folder));
         let _book = fs::File::options().write(true).open(folder.join("book.txt")).expect("the reader opens it");
-        wait_until("both processes", || process_ids(&runs, "").len() == 2);
-        signal(
-            name,
-            if victim.is_empty() { vec![supervisor.0.id().to_string().into()] } else { process_ids(&runs, victim) },
-        );
-        assert_eq!((supervisor.code(), left(&runs), remaining(&runs)), (Some(2), Vec::new(), Vec::new()), "{victim}");
+        wait_until("both processes", || job.processes("").len() == 2);
+        let status = match victim {
+            Some(victim) => {
+                job.kill(victim);
+                job.wait()
+            }
+            None => job.stop(Signal::INT),
+        };
+        assert_eq!(status.code(), Some(2), "{victim:?}");
+        job.assert_clean();
     }
 }
 
@@ -342,21 +293,15 @@ fn check_kills(back_end: BackEnd, events: u64, kills: usize) {
         }
         consumed.len()
     };
-    let runs = runs(&rough.file_name().unwrap_or_default().to_string_lossy());
-    let log = || fs::File::options().create(true).append(true).open(rough.join("log")).expect("it can be written");
-    let start =
-        || Supervisor::start(back_end.example("nexmark", &rough, &runs).args(["--data", "state"]).stderr(log()));
-    let (mut supervisor, mut count, mut hits) = (start(), 0, 0);
+    let mut command = back_end.example("nexmark", &rough);
+    let (mut job, mut count, mut hits) = (Service::of(command.args(["--data", "state"])), 0, 0);
     for victim in ["/queries", "", "/source"].into_iter().cycle().take(kills) {
-        wait_until("another file", || consume() > count || supervisor.has_exited());
+        wait_until("another file", || consume() > count || job.has_exited());
         if victim.is_empty() {
-            let ids = process_ids(&runs, victim);
-            drop(supervisor);
-            signal("KILL", ids);
-            assert_eq!(remaining(&runs), Vec::<String>::new());
-            supervisor = start();
+            job.crash();
+            job.start(&mut command);
         } else {
-            signal("KILL", process_ids(&runs, victim));
+            job.signal(Signal::KILL, victim);
         }
         count = consume();
         if count == expected.len() {
@@ -364,13 +309,13 @@ fn check_kills(back_end: BackEnd, events: u64, kills: usize) {
         }
         hits += 1;
     }
+    assert_eq!(job.wait().code(), Some(0));
     // The second run finds the work complete.
-    let codes = [supervisor.code(), start().code()];
-    assert_eq!(codes, [Some(0); 2], "{}", fs::read_to_string(rough.join("log")).unwrap_or_default());
+    job.start(&mut command);
+    assert_eq!(job.wait().code(), Some(0));
     consume();
     assert!(consumed == expected, "{consumed:?}");
     assert!(hits >= 3, "only {hits} kills came before the end");
-    left(&runs);
 }
 
 #[test]
@@ -402,13 +347,12 @@ fn plans_publish_the_same_results_and_survive_simulated_crashes() {
 
 #[test]
 fn a_plan_without_flags_is_not_run_on_one_machine() {
-    let (folder, runs) = (folder("default-plan", &[("book.txt", BOOK)]), runs("default-plan"));
+    let folder = folder("default-plan", &[("book.txt", BOOK)]);
     let mut planner = Rust.command("plan", "word_count", &folder);
     let planned = run(planner.env("SUKI_OPT", env!("CARGO_BIN_EXE_suki-opt")).env("SUKI_PLAN", "words.plan"));
     assert!(planned.code == 0 && planned.stdout.contains("reader_helper"), "{planned:?}");
-    let finished = run(Rust.example("word_count", &folder, &runs).env("SUKI_PLAN", "words.plan"));
+    let finished = run(Rust.example("word_count", &folder).env("SUKI_PLAN", "words.plan"));
     assert!(finished.stdout == TOTALS && finished.stderr.contains("running as written"), "{finished:?}");
-    left(&runs);
 }
 
 #[test]
@@ -430,8 +374,7 @@ fn long_campaign_of_the_generated_examples() {
     check_kills(PlannedGenerated, 200_000, 20);
     // Each example runs both as written and as planned.
     check_simulations(PlannedGenerated, "1000");
-    let simulated = run(generated.command("simulate", "cart", root()).args(["--plan", "source", "--durable"]));
-    assert_eq!(simulated.code, 0, "{simulated:?}");
+    run(generated.command("simulate", "cart", root()).args(["--plan", "source", "--durable"])).succeeds();
 }
 
 #[test]
@@ -452,9 +395,7 @@ fn generated_code_publishes_what_the_program_means() {
     let (source, folder) = (root().join("suki/tests/epochs"), folder("conformance", &[]));
     fs::create_dir_all(folder.join("tests/epochs")).expect("the folder can be created");
     fs::copy(source.join("rows.jsonl"), folder.join("tests/epochs/rows.jsonl")).expect("it can be copied");
-    let (runs, program) = (runs("conformance"), source.join("conformance.ir").display().to_string());
-    let finished = run(runner(&[&program], &runs).current_dir(&folder));
-    assert_eq!((finished.code, left(&runs)), (0, Vec::new()), "{finished:?}");
+    run_cleanly(runner(&[]).arg(source.join("conformance.ir")).current_dir(&folder)).succeeds();
     let names = ["counts", "shifted", "found", "sizes", "recent", "total", "sums", "fresh", "known", "mixed", "down"];
     let listing: String = published(&folder, &names).iter().map(|(path, rows)| format!("{path}: {rows}\n")).collect();
     assert_eq!(listing, fs::read_to_string(source.join("conformance.txt")).expect("it exists"));

@@ -1,11 +1,11 @@
 //! What goes wrong. A process of the optimised Paxos is killed, or stopped for ever, under load: the others go on, nothing that was
 //! acknowledged is lost or done twice, and the history is linearizable.
 
-use crate::applications::signal;
-use crate::support::runs::{cache, instances, left, ran, remaining, runner, runs, tried, wait_until};
+use crate::support::runs::{assert_all_answered, cache, instances, ran, runner, tried, wait_until};
 use crate::support::{command, fresh, run, scratch, suki_opt};
+use harness::{Child, Folder, Service, Signal};
 use serde_json::Value;
-use std::io::{BufRead, BufReader, Write};
+use std::io::Write;
 use std::os::unix::fs::FileTypeExt;
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
@@ -17,10 +17,8 @@ const MEMBERS: [(&str, u64); 4] = [("proposers", 2), ("acceptors", 3), ("replica
 /// Runs the plan; halfway `blow`, `--kill` or `--freeze`, hits `victim`. Every request is answered all the same.
 #[track_caller]
 fn check(blow: &str, victim: &str) -> Value {
-    let name = format!("fault{blow}-{}", victim.replace('/', "-"));
-    let report = ran(&name, &["examples/paxos.ir", "--seconds", "4", "--settle", "15", blow, victim]);
-    let count = |field: &str| report[field].as_u64().unwrap_or(u64::MAX);
-    assert_eq!([count("lost"), count("duplicated"), count("wrong")], [0, 0, 0], "{blow} {victim}: {report}");
+    let report = ran(&["examples/paxos.ir", "--seconds", "4", "--settle", "15", blow, victim]);
+    assert_all_answered(&report, &format!("{blow} {victim}"));
     assert_eq!(report["linearizable"]["verdict"], "holds", "{blow} {victim}: {report}");
     let calls = report["roles"].as_array().into_iter().flatten();
     assert!(calls.filter_map(|role| role["syscalls_per_command"].as_f64()).sum::<f64>() > 0.0, "{report}");
@@ -63,16 +61,14 @@ fn a_long_campaign_kills_and_freezes_every_process() {
 
 #[test]
 fn durable_processes_come_back_with_their_state() {
-    let state = Path::new(env!("CARGO_TARGET_TMPDIR")).join("durable-state");
-    let _ = std::fs::remove_dir_all(&state);
+    let state = fresh("durable-state");
     let state = state.to_str().expect("the path is UTF-8");
     for victim in ["all", "coordinator/0/0"] {
         let program = ["examples/two_pc.ir", "--plan", "source", "--seconds", "2", "--kill", victim];
         // So little log that there are snapshots.
-        let report = ran("fault-durable", &[&program[..], &["--data", state, "--log-bytes", "200000"]].concat());
-        let count = |field: &str| report[field].as_u64().unwrap_or(u64::MAX);
-        assert_eq!([count("lost"), count("duplicated"), count("wrong")], [0, 0, 0], "{victim}: {report}");
-        assert!(count("replies") > 0 && report["client"]["reconnects"].as_u64() > Some(0), "{victim}: {report}");
+        let report = ran(&[&program[..], &["--data", state, "--log-bytes", "200000"]].concat());
+        assert_all_answered(&report, victim);
+        assert!(report["client"]["reconnects"].as_u64() > Some(0), "{victim}: {report}");
         assert_eq!(report["client"]["atomic"]["verdict"], "holds", "{victim}: {report}");
     }
     let files = std::fs::read_dir(Path::new(state).join("coordinator-0-0")).expect("it is there").flatten();
@@ -106,13 +102,11 @@ workload {
 #[test]
 #[ignore = "slow: builds its own program"]
 fn one_location_can_be_durable_alone() {
-    let (file, state) = (scratch("front.ir", FRONT), Path::new(env!("CARGO_TARGET_TMPDIR")).join("front-state"));
-    let _ = std::fs::remove_dir_all(&state);
+    let (file, state) = (scratch("front.ir", FRONT), fresh("front-state"));
     let [file, state] = [&file, &state].map(|path| path.to_str().expect("the path is UTF-8"));
     let program = [file, "--plan", "source", "--seconds", "2", "--kill", "store/0/0", "--data", state];
-    let report = ran("fault-front", &program);
-    let count = |field: &str| report[field].as_u64().unwrap_or(u64::MAX);
-    assert_eq!([count("lost"), count("duplicated"), count("wrong")], [0, 0, 0], "{report}");
+    let report = ran(&program);
+    assert_all_answered(&report, "");
     let mut folders: Vec<_> =
         std::fs::read_dir(state).expect("it is there").flatten().map(|it| it.file_name()).collect();
     folders.sort();
@@ -126,8 +120,7 @@ fn simulated_processes_come_back_with_their_state() {
     let programs = ["examples/two_pc.ir", "examples/kvs.ir"];
     let flags = ["--durable", "--faults", "restart,pause,delay", "--seeds", "300", "--build", "dev"];
     let args = [&["simulate"], &programs[..], &flags, &["--message-format", "json"]].concat();
-    let run = run(command(&args).env("SUKI_CACHE", cache()));
-    assert_eq!(run.code, 0, "{run:?}");
+    let run = run(command(&args).env("SUKI_CACHE", cache())).succeeds();
     let reports: Vec<Value> =
         serde_json::Deserializer::from_str(&run.stdout).into_iter().map_while(Result::ok).collect();
     assert_eq!(reports.len(), 2 * programs.len(), "{run:?}");
@@ -140,31 +133,19 @@ fn simulated_processes_come_back_with_their_state() {
 #[test]
 #[ignore = "slow: runs Paxos under load for several seconds"]
 fn clients_come_again() {
-    let (at, runs) = (fresh("clients-at"), runs("clients"));
-    let at = at.to_str().expect("the path is UTF-8");
-    let mut served = runner(&["examples/paxos.ir", "--plan", "source", "--serve", at], &runs)
-        .stdout(Stdio::piped())
-        .stderr(Stdio::null())
-        .spawn()
-        .expect("the binary is built");
-    let mut said = String::new();
-    BufReader::new(served.stdout.take().expect("it is piped")).read_line(&mut said).expect("it says where it serves");
-    let client = runs.join(format!("suki-run-{}/bin/client", served.id()));
-    let drive = || Command::new(&client).args(["--membership", at, "--seconds", "1"]).output().expect("it is built");
-    let strike = |name: &str| signal(name, |line| line.contains("/bin/proposers --member 0 ") && line.contains(at));
-    let first = [drive(), drive()];
-    strike("-STOP");
-    let all = first.into_iter().chain([drive()]).collect::<Vec<_>>();
-    strike("-CONT");
-    let ended = Command::new("kill").args(["-INT", &served.id().to_string()]).status();
-    assert!(ended.expect("there is a kill").success() && served.wait().expect("it is ours").success());
-    assert_eq!((left(&runs), remaining(&runs)), (Vec::new(), Vec::new()));
-    for (number, run) in all.iter().enumerate() {
-        let [shown, why] = [&run.stdout, &run.stderr].map(|text| String::from_utf8_lossy(text));
-        let report: Value = serde_json::from_str(shown.lines().last().unwrap_or_default()).unwrap_or_default();
-        let counts = ["lost", "duplicated", "wrong"].map(|count| report[count].as_u64());
-        assert!(counts == [Some(0); 3] && report["replies"].as_u64() > Some(0), "{number}: {shown}{why}");
-        assert_eq!(why.contains("continuing without a process: proposers/0/0"), number == 2, "{number}: {why}");
+    let at = fresh("clients-at");
+    let mut served = Service::of(runner(&["examples/paxos.ir", "--plan", "source", "--serve"]).arg(&at));
+    let drive = || run(Command::new(served.run_path("bin/client")).args(["--seconds", "1", "--membership"]).arg(&at));
+    let strike = |signal| assert_eq!(served.signal(signal, "/bin/proposers --member 0 "), 1);
+    let [first, second] = [drive(), drive()];
+    strike(Signal::STOP);
+    let third = drive();
+    strike(Signal::CONT);
+    assert!(served.stop(Signal::INT).success());
+    served.assert_clean();
+    for (run, is_frozen) in [(first, false), (second, false), (third, true)] {
+        assert_all_answered(&run.report(), &run.stderr);
+        assert_eq!(run.stderr.contains("continuing without a process: proposers/0/0"), is_frozen, "{run:?}");
     }
 }
 
@@ -178,42 +159,34 @@ fn sockets(runs: &Path) -> Vec<PathBuf> {
 #[test]
 #[ignore = "slow: runs Paxos under load for several seconds"]
 fn noise_on_every_port_does_no_harm() {
-    let runs = runs("noise");
+    let runs = Folder::new();
     let fused = ["--target", "loopback", "--flush", "each", "--colocate", "proposers,acceptors,replicas"];
     let args = [&["examples/paxos.ir", "--seconds", "3", "--message-format", "json"], &fused[..]].concat();
-    let child = runner(&args, &runs).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("it is built");
+    let child = Child::start(runner(&args).env("TMPDIR", &*runs).stdout(Stdio::piped()).stderr(Stdio::piped()));
     // Three processes, each with its port and its metrics.
     wait_until("start", || sockets(&runs).len() == 6);
-    let mut state = 1_u64;
-    let mut noise = || {
-        state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        (state >> 33) as u8
-    };
+    let mut noise = fastrand::Rng::with_seed(1);
     for round in 0..60 {
         for socket in sockets(&runs) {
             let Ok(mut stream) = UnixStream::connect(&socket) else { continue };
-            let start: &[u8] = [&b"suki"[..], b"GET /metrics HTTP/1.1\r\n", b""][round % 3];
-            let bytes: Vec<u8> = start.iter().copied().chain((0..round * 50).map(|_| noise())).collect();
+            let start: &[u8] = [&b"suki"[..], harness::raw::REQUEST_LINE, b""][round % 3];
+            let bytes: Vec<u8> = start.iter().copied().chain((0..round * 50).map(|_| noise.u8(..))).collect();
             // It may be closed before all of it was written.
             let _ = stream.write_all(&bytes);
         }
     }
-    let output = child.wait_with_output().expect("it ends");
-    let report: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
-    assert_eq!(output.status.code(), Some(0), "{}", String::from_utf8_lossy(&output.stderr));
+    let report = child.finish().succeeds().json();
     assert_eq!(report["linearizable"]["verdict"], "holds", "{report}");
-    assert_eq!((left(&runs), remaining(&runs)), (Vec::new(), Vec::new()));
+    runs.assert_unused();
 }
 
 #[test]
 fn whoever_nobody_can_do_without_is_missed() {
     let victim = ["--seconds", "1", "--settle", "1", "--kill", "leader/0/0"];
-    let run = tried("fault-voting", &[&["examples/voting.ir", "--plan", "source"], &victim[..]].concat());
-    assert!(run.code == 1 && run.stderr.contains("lost"), "{run:?}");
-    let run = suki_opt(&["run", "examples/voting.ir", "--kill", "leader/0/0", "--freeze", "leader/0/0"]);
-    assert!(run.code == 2 && run.stderr.contains("cannot be used with"), "{run:?}");
+    tried(&[&["examples/voting.ir", "--plan", "source"], &victim[..]].concat()).exits(1, "lost");
+    suki_opt(&["run", "examples/voting.ir", "--kill", "leader/0/0", "--freeze", "leader/0/0"])
+        .exits(2, "cannot be used with");
     let wrong = ["examples/voting.ir", "--plan", "source", "--kill", "leader/0/1"];
-    let run = tried("fault-nobody", &wrong);
-    assert!(run.code == 2 && run.stderr.contains("no process is called `leader/0/1`"), "{run:?}");
+    let run = tried(&wrong).exits(2, "no process is called `leader/0/1`");
     assert!(run.stderr.contains("did you mean `leader/0/0`?"), "{run:?}");
 }

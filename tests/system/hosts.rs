@@ -6,12 +6,14 @@
 //! There is no systemd: a loop of the shell does what the unit asks of it. A host ends with its standard input.
 
 use crate::emit::build_with;
-use crate::support::{copy_executable, fresh, root, suki_opt};
+use crate::support::runs::{assert_all_answered, wait_until};
+use crate::support::{copy_executable, fresh, root, run, suki_opt};
+use harness::{Child, Signal};
 use serde_json::Value;
 use std::io::Write;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
-use std::process::{Child, ChildStdin, Command, Output, Stdio};
+use std::process::{Command, Stdio};
 use std::time::Duration;
 
 /// The processes of the program, each on a host of its own: its address ends with the position, from 1.
@@ -26,9 +28,8 @@ struct Switch {
 
 /// A host with one process.
 struct Host {
+    /// Its standard input takes the names of signals for the process of the unit.
     process: Child,
-    /// Names of signals for the process of the unit.
-    signals: ChildStdin,
     /// Its place at the switch.
     link: String,
     log: PathBuf,
@@ -38,7 +39,7 @@ struct Host {
 fn namespace(flags: &[&str], script: &str) -> Child {
     let mut command = Command::new("unshare");
     command.args(flags).args(["sh", "-c", script]).stdin(Stdio::piped());
-    command.process_group(0).spawn().expect("only root may make networks")
+    Child::start(command.process_group(0))
 }
 
 impl Switch {
@@ -49,9 +50,8 @@ impl Switch {
         );
         let mut command = Command::new("unshare");
         command.args(["--net", "sh", "-c", &script]).stdin(Stdio::piped()).stdout(Stdio::piped());
-        let mut process = command.spawn().expect("only root may make networks");
-        let mut ready = [0; 5];
-        std::io::Read::read_exact(process.stdout.as_mut().expect("it is piped"), &mut ready).expect("it has a bridge");
+        let mut process = Child::start(&mut command);
+        assert_eq!(process.lines().next().as_deref(), Some("ready"), "only root may create networks");
         Switch { process, links: 0 }
     }
 
@@ -64,8 +64,7 @@ impl Switch {
 
     #[track_caller]
     fn ip(&self, words: &str) {
-        let status = self.command(Path::new("ip")).args(words.split(' ')).status();
-        assert!(status.expect("there is iproute2").success(), "ip {words}");
+        run(self.command(Path::new("ip")).args(words.split(' '))).succeeds();
     }
 
     /// Starts the host of the process with this number; its files are below `folder`.
@@ -91,47 +90,29 @@ impl Switch {
         );
         let mut process = namespace(&["--net", "--pid", "--fork", "--kill-child"], &script);
         let of = |id: u32| std::fs::read_link(format!("/proc/{id}/ns/net")).ok();
-        while of(process.id()) == of(std::process::id()) {
-            std::thread::sleep(Duration::from_millis(10));
-        }
+        wait_until("the network of the host", || of(process.id()) != of(std::process::id()));
         self.links += 1;
         let link = format!("host{}", self.links);
         self.ip(&format!("link add {link} type veth peer name eth0 netns {}", process.id()));
         self.ip(&format!("link set {link} master hosts up"));
-        let mut signals = process.stdin.take().expect("it is piped");
-        writeln!(signals, "begin").expect("it reads");
-        Host { process, signals, link, log }
+        writeln!(process.stdin(), "begin").expect("it reads");
+        Host { process, link, log }
     }
 }
 
 impl Host {
     fn signal(&mut self, name: &str) {
-        writeln!(self.signals, "{name}").expect("it reads");
+        writeln!(self.process.stdin(), "{name}").expect("it reads");
     }
 
     /// All that runs there is gone at once, and nobody hears of it: its power has failed.
     fn lose(&mut self, switch: &Switch) {
         switch.ip(&format!("link set {} down", self.link));
-        self.process.kill().expect("it is ours");
-        self.process.wait().expect("it is ours");
+        self.process.stop(Signal::KILL);
     }
 
     fn log(&self) -> String {
         std::fs::read_to_string(&self.log).unwrap_or_default()
-    }
-}
-
-impl Drop for Host {
-    fn drop(&mut self) {
-        let _ = self.process.kill();
-        let _ = self.process.wait();
-    }
-}
-
-impl Drop for Switch {
-    fn drop(&mut self) {
-        let _ = self.process.kill();
-        let _ = self.process.wait();
     }
 }
 
@@ -143,8 +124,7 @@ fn built(name: &str, text: &str) -> (PathBuf, PathBuf) {
     std::fs::write(&file, text).expect("a file");
     let emit = format!("rust={}", folder.display());
     let file = file.to_str().expect("it is UTF-8");
-    let made = suki_opt(&[file, "--max-machines", "3", "--flush", "turn", "--durable", "--tls", "--emit", &emit]);
-    assert_eq!(made.code, 0, "{made:?}");
+    suki_opt(&[file, "--max-machines", "3", "--flush", "turn", "--durable", "--tls", "--emit", &emit]).succeeds();
     let programs = build_with(&folder, &["--features", "durable,tls"]);
     (folder, programs)
 }
@@ -155,10 +135,6 @@ fn install(program: &Path, to: &Path) {
     std::fs::create_dir_all(to.parent().expect("it has one")).expect("a folder");
     copy_executable(program, &next);
     std::fs::rename(next, to).expect("it is there");
-}
-
-fn text(output: &Output) -> String {
-    String::from_utf8_lossy(&[&output.stdout[..], &output.stderr].concat()).into_owned()
 }
 
 #[test]
@@ -196,14 +172,14 @@ fn three_hosts_lose_nothing_and_let_in_nobody_else() {
         let mut client = switch.command(&programs.join("client"));
         client.arg("--membership").arg(&members).args(["--seconds", seconds, "--settle", "30", "--json", "yes"]);
         client.args(tls.into_iter().flat_map(|tls| [Path::new("--tls"), tls]));
-        client.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("it is built")
+        Child::start(client.stdout(Stdio::piped()).stderr(Stdio::piped()))
     };
     let own = tls.join("client");
     let load = client(&switch, Some(&own), "20");
     std::thread::sleep(Duration::from_secs(3));
     // Whoever has no certificate is told so, and the others notice nothing.
-    let stranger = client(&switch, None, "1").wait_with_output().expect("it ends");
-    assert!(!stranger.status.success() && text(&stranger).contains("--tls"), "{}", text(&stranger));
+    let stranger = client(&switch, None, "1").finish();
+    assert!(stranger.code != 0 && stranger.text().contains("--tls"), "{stranger:?}");
     for host in &mut hosts {
         host.signal("KILL");
         std::thread::sleep(Duration::from_secs(2));
@@ -217,27 +193,21 @@ fn three_hosts_lose_nothing_and_let_in_nobody_else() {
         host.signal("TERM");
         std::thread::sleep(Duration::from_secs(2));
     }
-    let ended = load.wait_with_output().expect("it ends");
+    let ended = load.finish();
     let logs: String = hosts.iter().map(Host::log).collect();
-    let lines = text(&ended);
+    let lines = ended.text();
     let mut reports = lines.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
     let report = reports.rfind(|line| line["replies"].is_u64() && line["lost"].is_u64());
     let report = report.unwrap_or_else(|| panic!("{lines}\n{logs}"));
-    for count in ["lost", "duplicated", "wrong"] {
-        assert_eq!(report[count], 0, "{report}\n{logs}");
-    }
-    assert!(report["replies"].as_u64() > Some(0) && report["linearizable"]["verdict"] == "holds", "{report}");
+    assert_all_answered(&report, &logs);
+    assert_eq!(report["linearizable"]["verdict"], "holds", "{report}");
     let refusals = hosts[0].log().lines().filter(|line| line.contains("_refused")).count();
     assert_eq!(refusals, 1, "{}", hosts[0].log());
     // Callers over HTTP come through the gateway, which has a certificate.
     let mut gateway = switch.command(&programs.join("primary-backup-http"));
     gateway.arg("--membership").arg(&members).arg("--tls").arg(&own).args(["--listen", "127.0.0.1:8080"]);
-    let mut gateway = gateway.stdout(Stdio::null()).spawn().expect("it is built");
+    let _gateway = Child::start(gateway.stdout(Stdio::null()));
     let mut curl = switch.command(Path::new("curl"));
     curl.args(["--silent", "--fail-with-body", "--retry", "20", "--retry-delay", "1", "--retry-connrefused"]);
-    let answer = curl.args(["http://127.0.0.1:8080/requests", "-d", r#"{"key": 5000, "op": {"Put": 7}}"#]).output();
-    let _ = gateway.kill();
-    let _ = gateway.wait();
-    let answer = answer.expect("there is curl");
-    assert!(answer.status.success(), "{}", text(&answer));
+    run(curl.args(["http://127.0.0.1:8080/requests", "-d", r#"{"key": 5000, "op": {"Put": 7}}"#])).succeeds();
 }

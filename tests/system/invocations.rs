@@ -1,11 +1,10 @@
 //! One table of `run` invocations, for `suki-opt` and for a Rust program. Both programs have a `leader` that needs all its members.
 
-use crate::support::runs::{cache, left, remaining, runs};
+use crate::support::runs::cache;
 use crate::support::{command, fresh, in_rust, root};
-use rustix::process::{Pid, Signal, kill_process};
+use harness::{Child, Folder, Signal};
 use serde_json::{Value, json};
 use std::fs::{self, File};
-use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};
 
 const CORRECT: &str = "0 lost, 0 duplicated, 0 wrong";
@@ -37,29 +36,28 @@ const TABLE: &[(&str, i32, &str, &str)] = &[
 
 /// Runs the rows that have the `flag`, with `request` as the script. A service is interrupted as soon as it prints its address.
 fn check_table(test: &str, flag: &str, request: Value, start: impl Fn() -> Command) {
-    let (folder, runs) = (fresh(test), runs(test));
-    [&folder, &runs].into_iter().try_for_each(fs::create_dir_all).expect("they can be created");
+    let (folder, runs) = (fresh(test), Folder::new());
+    fs::create_dir_all(&folder).expect("it can be created");
     fs::write(folder.join("script.jsonl"), json!({ "port": "requests", "client": 0, "value": request }).to_string())
         .expect("it can be written");
     for (flags, code, words, file) in TABLE.iter().filter(|(flags, ..)| flags.contains(flag)) {
         let (mut command, log) = (start(), File::create(folder.join("log")).expect("it can be created"));
-        command.args(flags.split(' ')).current_dir(&folder).env("TMPDIR", &runs).env("SUKI_CACHE", cache());
-        let mut child = command.stdout(Stdio::piped()).stderr(log).spawn().expect("it is built");
-        let mut output = String::new();
-        for line in BufReader::new(child.stdout.take().expect("it is piped")).lines().map_while(Result::ok) {
-            if line == "at" {
-                let address = fs::read_to_string(folder.join("at/leader-0-0"));
-                kill_process(Pid::from_child(&child), Signal::INT).expect("it is a child");
-                assert_eq!(address.expect("it is published").starts_with("127.0.0.1:"), flags.contains("--tcp"));
-            }
-            output += &(line + "\n");
+        command.args(flags.split(' ')).current_dir(&folder).env("TMPDIR", &*runs).env("SUKI_CACHE", cache());
+        let mut child = Child::start(command.stdout(Stdio::piped()).stderr(log));
+        let lines = child.lines().map(|line| line + "\n");
+        let mut output: String =
+            if *code == 0 && flags.contains("--serve") { lines.take(1).collect() } else { lines.collect() };
+        if output == "at\n" {
+            let address = fs::read_to_string(folder.join("at/leader-0-0")).expect("it is published");
+            assert_eq!(address.starts_with("127.0.0.1:"), flags.contains("--tcp"));
+            child.signal(Signal::INT);
         }
-        let status = child.wait().expect("it is a child");
+        let status = child.wait();
         output += &fs::read_to_string(folder.join("log")).expect("it exists");
         assert!(status.code() == Some(*code) && output.contains(words), "{flags}: {status}\n{output}");
         assert!(folder.join(file).exists(), "{flags}: there is no {file}");
     }
-    assert_eq!((left(&runs), remaining(&runs)), (Vec::new(), Vec::new()));
+    runs.assert_unused();
 }
 
 fn rust_program(optimizer: &str) -> Command {

@@ -2,9 +2,10 @@
 
 use crate::campaign::processes::Programs;
 use crate::support::{fresh, run, scratch};
+use harness::Child;
 use serde_json::{Value, json};
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 
 const STORE: &str = "optimizer/tests/services/write_ahead_log.ir";
 const KEYS: usize = 30;
@@ -20,16 +21,14 @@ fn check(programs: &Programs, data: &Path, value: u64, expect: Option<u64>) {
         command
     };
     let start = |[name, _, part]: &[String; 3]| {
-        program(name).args(["--part", part, "--data"]).arg(data).stderr(Stdio::null()).spawn().expect("it is built")
+        Child::start(program(name).args(["--part", part, "--data"]).arg(data).stderr(Stdio::null()))
     };
     let started: Vec<Child> = programs.places.iter().map(start).collect();
     let set = |id| json!({ "Set": { "id": id, "key": format!("key {id}"), "value": value } });
     let lines = (0..KEYS).map(|id| json!({ "port": "commands", "value": set(id), "wait": true }).to_string() + "\n");
     let script = scratch("logs.jsonl", lines.collect::<String>());
     let played = run(program("client").arg("--script").arg(script));
-    for mut process in started {
-        process.kill().and_then(|()| process.wait()).expect("it is ours");
-    }
+    drop(started);
     let replies = played.stdout.lines().map(|line| serde_json::from_str::<Value>(line).expect("it is JSON"));
     let before: Vec<Option<u64>> = replies.map(|reply| reply["value"][1].as_u64()).collect();
     assert_eq!(before, [expect; KEYS], "{played:?}");
@@ -37,8 +36,8 @@ fn check(programs: &Programs, data: &Path, value: u64, expect: Option<u64>) {
 
 #[test]
 fn a_log_is_split_and_joined_again() {
-    let whole = Programs::build("log-whole", &[STORE, "--plan", "source"]);
-    let split = Programs::build("log-split", &[STORE, "--max-machines", "3"]);
+    let whole = Programs::build(&[STORE, "--plan", "source"]);
+    let split = Programs::build(&[STORE, "--max-machines", "3"]);
     let data = fresh("split-log");
     check(&whole, &data, 1, None);
     check(&split, &data, 2, Some(1));

@@ -29,6 +29,7 @@ mod laws;
 mod logs;
 mod members;
 mod profile;
+mod program;
 mod programs;
 mod rates;
 mod run;

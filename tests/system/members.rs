@@ -6,44 +6,43 @@
 //! The tests with `bounded_latency` in their names need the CPU to themselves: an election among unoptimized processes takes seconds
 //! if they have to wait for it.
 
+pub mod cluster;
 mod load;
 mod refusals;
 mod released;
-pub mod service;
 
 use crate::support::runs::{cache, ran, wait_until};
 use crate::support::{command, fresh, root, run, suki_opt};
-use crate::upgrade::service::post;
+use cluster::{Cluster, Program};
+use harness::Signal;
 use load::Load;
-use rustix::process::{Signal, kill_process};
 use serde_json::json;
-use service::{Program, Service};
 use std::time::Duration;
 
 const STORE: &str = "examples/store.ir";
 const READY: [&str; 3] = ["ready"; 3];
 
-fn started(test: &str, program: Program) -> Service {
-    let mut service = Service::new(test, program);
+fn started(program: Program) -> Cluster {
+    let mut service = Cluster::new(program);
     service.start();
     service.await_nodes(&READY);
     service
 }
 
 /// Starts the Rust store with a plan that gives each node helpers.
-fn started_with_helpers(test: &str) -> Service {
-    let mut service = Service::new(test, Program::Rust);
+fn started_with_helpers() -> Cluster {
+    let mut service = Cluster::new(Program::Rust);
     service.ok("plan --max-machines 9");
     service.start();
     service.await_nodes(&READY);
-    assert!(service.processes().len() > 3, "the plan has helpers");
+    assert!(service.processes("--admin").len() > 3, "the plan has helpers");
     service
 }
 
 /// Deletes the folder of every member in turn and replaces the member, then goes from 3 to 5 members and back.
-fn check_replacing_and_resizing(mut service: Service) {
+fn check_replacing_and_resizing(mut service: Cluster) {
     let load = Load::default();
-    let longest = load.during(&service.address, || {
+    let longest = load.during(service.gateway(), || {
         for slot in 0..3 {
             service.unmount(&format!("nodes-{slot}-0"));
             wait_until("the report", || {
@@ -68,33 +67,33 @@ fn check_replacing_and_resizing(mut service: Service) {
         ["nodes/0", "nodes/1"].into_iter().for_each(|name| drop(service.ok(&format!("member replace DIR {name}"))));
         service.ok("member scale DIR nodes=3");
         assert!(!service.data.join("nodes-4-0").exists() && service.data.join("retired/nodes-4-0").exists());
-        assert!(service.processes().iter().all(|(_, line)| !line.contains("--member 4")));
+        assert!(service.processes("--member 4").is_empty());
         // Two of the remaining three are a majority only if the retired ones no longer count.
         service.ok("member replace DIR nodes/2");
     });
     assert!(longest < Duration::from_secs(1), "a request took {longest:?}");
     service.end(Signal::TERM);
     service.start();
-    load.during(&service.address, || service.await_nodes(&READY));
+    load.during(service.gateway(), || service.await_nodes(&READY));
 }
 
 #[test]
 #[ignore = "slow: builds a program, and changes its members under load"]
 fn every_member_of_a_generated_program_is_replaced_with_bounded_latency() {
-    check_replacing_and_resizing(started("replace-ir", Program::Ir(STORE.into())));
+    check_replacing_and_resizing(started(Program::Ir(STORE.into())));
 }
 
 #[test]
 #[ignore = "slow: changes members under load"]
 fn every_member_of_a_rust_program_with_helpers_is_replaced_with_bounded_latency() {
-    check_replacing_and_resizing(started_with_helpers("replace-rust"));
+    check_replacing_and_resizing(started_with_helpers());
 }
 
 #[test]
 #[ignore = "slow: starts a service several times"]
 fn run_and_upgrade_work_while_a_minority_is_lost() {
-    let (mut service, load) = (started("minority", Program::Rust), Load::default());
-    load.during(&service.address, || drop(service.ok("member scale DIR nodes=4")));
+    let (mut service, load) = (started(Program::Rust), Load::default());
+    load.during(service.gateway(), || drop(service.ok("member scale DIR nodes=4")));
     service.end(Signal::KILL);
     service.unmount("nodes-1-0");
     service.ok("plan --max-machines 9");
@@ -102,10 +101,10 @@ fn run_and_upgrade_work_while_a_minority_is_lost() {
     assert!(!service.data.join("nodes-1-0").exists() && !service.data.join("nodes-4-0").exists());
     service.start();
     assert!(service.log().contains("nodes/1 is lost"), "{}", service.log());
-    load.during(&service.address, || drop(service.ok("member replace DIR nodes/1")));
+    load.during(service.gateway(), || drop(service.ok("member replace DIR nodes/1")));
     service.await_nodes(&["ready"; 4]);
     service.ok("migrate DIR --live --plan source");
-    load.during(&service.address, || assert_eq!(service.processes().len(), 4));
+    load.during(service.gateway(), || assert_eq!(service.processes("--admin").len(), 4));
     service.end(Signal::TERM);
     (0..4).for_each(|slot| drop(service.unmount(&format!("nodes-{slot}-0"))));
     assert!(!service.try_start() && service.log().contains("`cargo run -- restore`"), "{}", service.log());
@@ -114,14 +113,14 @@ fn run_and_upgrade_work_while_a_minority_is_lost() {
 #[test]
 #[ignore = "slow: starts a service several times"]
 fn a_change_survives_the_end_of_its_command_and_of_the_supervisor() {
-    let (mut service, load) = (started("interrupted", Program::Rust), Load::default());
+    let (mut service, load) = (started(Program::Rust), Load::default());
     for (change, count) in [("scale DIR nodes=5", 5), ("replace DIR nodes/0", 5), ("scale DIR nodes=3", 3)] {
-        load.during(&service.address, || {
+        load.during(service.gateway(), || {
             service.refused(&format!("member {change} --timeout 0"), 1, "repeat the command")
         });
         service.end(Signal::KILL);
         service.start();
-        load.during(&service.address, || drop(service.ok(&format!("member {change}"))));
+        load.during(service.gateway(), || drop(service.ok(&format!("member {change}"))));
         service.await_nodes(&vec!["ready"; count]);
     }
     service.refused("member scale DIR nodes=8", 2, "1 to 7 members");
@@ -132,12 +131,12 @@ fn a_change_survives_the_end_of_its_command_and_of_the_supervisor() {
 #[test]
 #[ignore = "slow: starts a service several times"]
 fn a_member_with_a_damaged_log_is_left_out_until_it_is_replaced() {
-    let (mut service, load) = (started("damaged", Program::Rust), Load::default());
-    load.during(&service.address, || {});
+    let (mut service, load) = (started(Program::Rust), Load::default());
+    load.during(service.gateway(), || {});
     service.end(Signal::KILL);
     std::fs::write(service.data.join("nodes-0-0/turns.0"), [7; 5_000]).expect("it can be written");
     service.start();
-    load.during(&service.address, || {
+    load.during(service.gateway(), || {
         service.await_nodes(&["failing", "ready", "ready"]);
         service.ok("member replace DIR nodes/0");
     });
@@ -148,11 +147,10 @@ fn a_member_with_a_damaged_log_is_left_out_until_it_is_replaced() {
 #[test]
 #[ignore = "slow: writes large values"]
 fn a_member_that_was_away_for_long_catches_up_by_itself() {
-    let service = started("away", Program::Rust);
+    let service = started(Program::Rust);
     let away = service.unmount("nodes-2-0");
     service.await_nodes(&["ready", "ready", "lost"]);
-    let call =
-        |key: usize, op| post(&service.address, &json!({ "key": key.to_string(), "op": op })).expect("it is answered");
+    let call = |key: usize, op| service.call(&json!({ "key": key.to_string(), "op": op }));
     let value = |number: usize| format!("{number:050000}");
     (0..200).for_each(|number| drop(call(number % 20, json!({ "Write": value(number) }))));
     std::thread::sleep(Duration::from_secs(4));
@@ -163,15 +161,15 @@ fn a_member_that_was_away_for_long_catches_up_by_itself() {
 }
 
 /// Kills all processes, or only the last one, so many times. Each kill follows acknowledged writes.
-fn check_kills(service: &Service, rounds: u64) {
+fn check_kills(service: &Cluster, rounds: u64) {
     let load = Load::default();
-    load.during(&service.address, || {
+    load.during(service.gateway(), || {
         for round in 0..rounds {
-            service.kill("--admin");
+            assert!(service.signal(Signal::KILL, "--admin") > 0);
             load.progress();
             if round % 4 == 0 {
                 service.await_nodes(&READY);
-                service.kill(&service.processes().pop().expect("it has processes").1);
+                service.processes("--admin").pop().expect("it has processes").signal(Signal::KILL);
                 load.progress();
             }
             std::thread::sleep(Duration::from_millis(round * 37 % 300));
@@ -184,15 +182,15 @@ fn check_kills(service: &Service, rounds: u64) {
 #[test]
 #[ignore = "slow: kills a service several times"]
 fn killing_all_processes_loses_nothing() {
-    check_kills(&started_with_helpers("kills"), 5);
+    check_kills(&started_with_helpers(), 5);
 }
 
 #[test]
 #[ignore = "campaign: kills all processes 200 times, for each back end"]
 fn long_campaign_of_kills() {
     std::thread::scope(|scope| {
-        scope.spawn(|| check_kills(&started_with_helpers("campaign-rust"), 200));
-        check_kills(&started("campaign-ir", Program::Ir(STORE.into())), 200);
+        scope.spawn(|| check_kills(&started_with_helpers(), 200));
+        check_kills(&started(Program::Ir(STORE.into())), 200);
     });
 }
 
@@ -201,7 +199,7 @@ fn long_campaign_of_kills() {
 fn the_load_driver_ignores_vacant_slots_and_follows_a_new_leader_with_bounded_latency() {
     let data = fresh("members-driver");
     let flags = ["--plan", "source", "--seconds", "2", "--rate", "500", "--kill", "nodes/0/0", "--data"];
-    let report = ran("members-driver", &[&[STORE], &flags[..], &[data.to_str().expect("it is UTF-8")]].concat());
+    let report = ran(&[&[STORE], &flags[..], &[data.to_str().expect("it is UTF-8")]].concat());
     assert_eq!(report["linearizable"]["verdict"], "holds", "{report}");
     assert!(report["latency_ns"]["max"].as_u64().is_some_and(|max| max < 1_000_000_000), "{report}");
 }
@@ -209,20 +207,17 @@ fn the_load_driver_ignores_vacant_slots_and_follows_a_new_leader_with_bounded_la
 #[test]
 #[ignore = "slow: builds a program"]
 fn workers_without_a_disk_are_killed_and_scaled_and_each_job_has_one_result() {
-    let mut service = Service::new("pool", Program::Ir("tests/simulation/programs/jobs.ir".into()));
+    let mut service = Cluster::new(Program::Ir("tests/simulation/programs/jobs.ir".into()));
     service.start();
-    let workers = || service.processes().into_iter().filter(|(_, line)| line.contains("/workers ")).collect::<Vec<_>>();
+    let workers = || service.processes("/workers ");
     let change = || {
         for count in [16, 2] {
             service.ok(&format!("member scale DIR workers={count}"));
             assert_eq!(workers().len(), count);
             for round in 0..50 {
-                workers()
-                    .iter()
-                    .cycle()
-                    .skip(round)
-                    .take(1)
-                    .for_each(|(pid, _)| kill_process(*pid, Signal::KILL).unwrap_or(()));
+                if let Some(worker) = workers().iter().cycle().nth(round) {
+                    worker.signal(Signal::KILL);
+                }
                 std::thread::sleep(Duration::from_millis(40));
             }
         }
@@ -239,10 +234,8 @@ fn workers_without_a_disk_are_killed_and_scaled_and_each_job_has_one_result() {
 #[test]
 #[ignore = "slow: builds two programs"]
 fn a_fixed_cluster_that_has_lost_a_member_adopts_rejoin() {
-    let mut service = Service::new("adopt", Program::Ir("examples/paxos.ir".into()));
-    let put = |service: &Service, value: u64| {
-        post(&service.address, &json!({ "op": { "Put": [1, value] } })).expect("it is answered")["value"].as_u64()
-    };
+    let mut service = Cluster::new(Program::Ir("examples/paxos.ir".into()));
+    let put = |service: &Cluster, value: u64| service.call(&json!({ "op": { "Put": [1, value] } }))["value"].as_u64();
     service.start();
     assert_eq!(put(&service, 1), None);
     service.end(Signal::TERM);
@@ -278,12 +271,12 @@ fn a_fixed_cluster_that_has_lost_a_member_adopts_rejoin() {
 #[test]
 #[ignore = "slow: generates a workspace"]
 fn a_workspace_has_no_platform_files_and_init_creates_its_founders() {
-    let service = Service::new("init", Program::Ir(STORE.into()));
-    let code = service.path("code").display().to_string();
+    let service = Cluster::new(Program::Ir(STORE.into()));
+    let code = service.folder.join("code").display().to_string();
     let emitted =
         run(command(&[STORE, "--max-machines", "3", "--emit", &format!("rust={code}")]).env("SUKI_CACHE", cache()));
     assert!(
-        emitted.code == 0 && emitted.stderr.contains("no `deploy/`") && !service.path("code/deploy").exists(),
+        emitted.code == 0 && emitted.stderr.contains("no `deploy/`") && !service.folder.join("code/deploy").exists(),
         "{emitted:?}"
     );
     service.ok(&format!("member init DIR {code}"));
@@ -294,7 +287,7 @@ fn a_workspace_has_no_platform_files_and_init_creates_its_founders() {
 
 #[test]
 fn a_rust_program_creates_its_founders_and_needs_a_service_for_changes() {
-    let service = Service::new("stopped", Program::Rust);
+    let service = Cluster::new(Program::Rust);
     service.ok("member init DIR nodes/1");
     assert!(service.data.join("nodes-1-0/identity").exists() && !service.data.join("nodes-0-0").exists());
     service.refused("member list DIR", 2, "no service is running");

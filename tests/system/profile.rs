@@ -1,19 +1,16 @@
 //! `suki-opt profile`: what voting carries is known beforehand. `upgrade.rs` has that of a service that runs.
 
-use crate::support::{command, run, scratch, suki_opt};
-use std::path::{Path, PathBuf};
+use crate::support::runs::cache;
+use crate::support::{command, scratch, suki_opt};
+use harness::run_cleanly;
 use suki_cost_model::Profile;
 
 #[test]
 fn voting_has_three_votes_for_a_request() {
-    let temporary = tempfile::tempdir().expect("a temporary directory");
-    let runs = temporary.path();
     let path = scratch("voting.profile.toml", "");
     let out = path.to_str().expect("it is UTF-8");
     let args = ["profile", "examples/voting.ir", "--build", "dev", "--requests", "500", "--out", out];
-    let mut command = command(&args);
-    let cache = Path::new(env!("CARGO_TARGET_TMPDIR")).join("cache");
-    let run = run(command.env("SUKI_CACHE", cache).env("TMPDIR", runs));
+    let run = run_cleanly(command(&args).env("SUKI_CACHE", cache()));
     assert_eq!((run.code, run.stdout.as_str()), (0, ""), "{run:?}");
     let next = format!("wrote {out}; plan with it: suki-opt plan examples/voting.ir --profile {out}");
     assert!(run.stderr.contains(&next), "{run:?}");
@@ -27,6 +24,4 @@ fn voting_has_three_votes_for_a_request() {
     assert_eq!(of("votes").1, Some(8.0));
     let planned = suki_opt(&["examples/voting.ir", "--profile", out, "--message-format", "json"]);
     assert_eq!((planned.code, planned.stderr.as_str()), (0, ""));
-    let left: Vec<PathBuf> = std::fs::read_dir(runs).expect("it is there").flatten().map(|it| it.path()).collect();
-    assert_eq!(left, Vec::<PathBuf>::new());
 }

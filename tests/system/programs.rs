@@ -1,9 +1,10 @@
 //! Programs and files as parts of a program. What runs here is on every machine.
 
-use crate::applications::{Served, kill};
+use crate::applications::{serve, stop};
 use crate::support::runs::{check, tried, wait_until};
 use crate::support::{root, scratch, suki_opt};
-use serde_json::Value;
+use harness::{Process, Signal};
+use serde_json::json;
 use std::path::Path;
 
 /// A program that doubles numbers, one that ends after each order, a table and a file of lines.
@@ -40,7 +41,7 @@ fn elements_go_through_programs_and_files() {
     assert_eq!(lines, expected);
     // The same program with a table that it cannot read.
     scratch("orders.csv", "id,price\n1,2.5\n2,many\n");
-    let run = tried("programs", &[file.to_str().expect("it is UTF-8"), "--plan", "source"]);
+    let run = tried(&[file.to_str().expect("it is UTF-8"), "--plan", "source"]);
     let why = "orders.csv, line 3: column `price`: `many` is not a number";
     assert!(run.code == 2 && run.stderr.contains(why) && !run.stderr.contains("panicked"), "{run:?}");
 }
@@ -73,21 +74,21 @@ fn a_classifier_that_is_killed_goes_on_learning() {
     let text = std::fs::read_to_string(root().join("examples/programs/digits.ir")).expect("it is there");
     let keeps = text.replace("learn_digits.py", &format!("learn_digits.py {model}"));
     assert_ne!(keeps, text);
-    let served = Served::start(&scratch("digits.ir", keeps).display().to_string());
+    let served = serve(scratch("digits.ir", keeps));
     // How many pictures it has seen, and how many of the last it knew; the board answers whatever happens.
     let score = || {
-        let (status, answer) = served.http("POST /questions", "{}");
-        let answer: Value = serde_json::from_str(&answer).unwrap_or_default();
-        assert!(status == 200 && answer[1]["seen"].is_u64(), "{status} {answer}");
+        let answer = served.call_at("questions", &json!({}));
+        assert!(answer[1]["seen"].is_u64(), "{answer}");
         (answer[1]["seen"].as_u64().unwrap_or_default(), answer[1]["known"].as_f64().unwrap_or_default())
     };
     wait_until("it learns", || score().0 > 500);
     let before = score().0;
-    kill(|line| line.contains("learn_digits.py") && line.contains(&model));
+    let kill = |process: &Process| process.line.contains("learn_digits.py") && process.signal(Signal::KILL);
+    wait_until("the classifier", || Process::mentioning(Path::new(&model)).iter().any(kill));
     wait_until("the program goes on", || score().0 > before + 100);
     let before = score().0;
-    served.kill("trainer");
+    served.kill("/bin/trainer ");
     wait_until("its location goes on", || score().0 > before + 100);
     assert!(score().1 > 0.6, "{:?}", score());
-    served.stop();
+    stop(served);
 }

@@ -16,9 +16,7 @@ const AUDITED: &str = r#"process server; process auditor; external clients;
 
 fn succeeded(name: &str, text: &str, args: &str) -> Run {
     let file = scratch(&format!("{name}.ir"), text);
-    let ran = run(command(&Vec::from_iter(args.split(' '))).arg(file).env("SUKI_CACHE", cache()));
-    assert_eq!(ran.code, 0, "{ran:?}");
-    ran
+    run(command(&Vec::from_iter(args.split(' '))).arg(file).env("SUKI_CACHE", cache())).succeeds()
 }
 
 #[test]

@@ -1,11 +1,11 @@
 //! `suki-opt run`: how it starts, checks its results and ends. `examples.rs` runs all examples.
 
-use crate::support::runs::{left, processes, ran, remaining, runner, runs, tried, wait_until};
+use crate::support::runs::{ran, runner, tried, wait_until};
 use crate::support::{Run, root, run, scratch, suki_opt};
+use harness::{Service, Signal, run_cleanly};
 use serde_json::Value;
 use std::net::TcpListener;
-use std::path::PathBuf;
-use std::process::{Child, Command, Stdio};
+use std::process::Stdio;
 
 #[test]
 fn a_program_that_loses_replies_fails() {
@@ -15,27 +15,9 @@ fn a_program_that_loses_replies_fails() {
         "clients.output(\"replies\", replies.filter(|(_, id)| *id % 100 != 7));",
     );
     assert_ne!(lossy, text);
-    let file = scratch("lossy.ir", lossy);
-    let runs = runs("lossy");
-    let mut command = runner(
-        &[
-            file.to_str().expect("it is UTF-8"),
-            "--plan",
-            "source",
-            "--requests",
-            "200",
-            "--connections",
-            "1",
-            "--settle",
-            "1",
-        ],
-        &runs,
-    );
-    let run = run(&mut command);
-    assert_eq!(run.code, 1, "{run:?}");
-    assert!(run.stderr.contains("lossy failed its checks: 2 lost"), "{}", run.stderr);
+    let mut command = runner(&["--plan", "source", "--requests", "200", "--connections", "1", "--settle", "1"]);
+    let run = run_cleanly(command.arg(scratch("lossy.ir", lossy))).exits(1, "lossy failed its checks: 2 lost");
     assert!(run.stdout.contains("2 lost, 0 duplicated, 0 wrong"), "{}", run.stdout);
-    assert_eq!((left(&runs), remaining(&runs)), (Vec::new(), Vec::new()));
 }
 
 #[test]
@@ -48,12 +30,10 @@ fn a_script_is_played() {
         r#"{"port":"requests","client":1,"value":{"seq":3,"key":7,"op":"Get"}}"#,
     ];
     let script = scratch("script.jsonl", lines.join("\n"));
-    let runs = runs("script");
     let script = script.to_str().expect("it is UTF-8");
-    let run = run(&mut runner(&["examples/kvs.ir", "--plan", "source", "--script", script], &runs));
+    let run = run_cleanly(&mut runner(&["examples/kvs.ir", "--plan", "source", "--script", script]));
     let expected = "{\"port\":\"replies\",\"client\":0,\"value\":{\"seq\":0,\"value\":null}}\n{\"port\":\"replies\",\"client\":0,\"value\":{\"seq\":1,\"value\":5}}\n{\"port\":\"replies\",\"client\":0,\"value\":{\"seq\":2,\"value\":5}}\n{\"port\":\"replies\",\"client\":1,\"value\":{\"seq\":3,\"value\":6}}\n";
     assert_eq!((run.code, run.stdout.as_str()), (0, expected), "{run:?}");
-    assert_eq!(left(&runs), Vec::<PathBuf>::new());
 }
 
 #[test]
@@ -68,7 +48,7 @@ fn a_script_warns_of_answers_that_never_come() {
     ];
     let (file, script) = (scratch("unanswered.ir", text), scratch("unanswered.jsonl", lines.join("\n")));
     let [file, script] = [&file, &script].map(|path| path.to_str().expect("it is UTF-8"));
-    let run = run(&mut runner(&[file, "--plan", "source", "--script", script], &runs("unanswered")));
+    let run = run(&mut runner(&[file, "--plan", "source", "--script", script]));
     assert_eq!((run.code, run.stdout.lines().count()), (0, 1), "{run:?}");
     for warning in ["the script continues after its input 1,", "the script ends, although 1 "] {
         assert!(run.stderr.contains(warning), "{warning}: {run:?}");
@@ -83,8 +63,7 @@ fn a_script_fails_if_a_process_cannot_decode_its_request() {
         clients.output("replies", clients.input::<Odd>("asks").send(server).map(|(client, odd)| (client, odd.1)));"#;
     let (file, script) = (scratch("odd.ir", text), scratch("odd.jsonl", r#"{"port":"asks","value":[1,2]}"#));
     let [file, script] = [&file, &script].map(|path| path.to_str().expect("it is UTF-8"));
-    let run = run(&mut runner(&[file, "--plan", "source", "--script", script], &runs("odd")));
-    assert!(run.code == 1 && run.stderr.contains("requests may be lost"), "{run:?}");
+    run(&mut runner(&[file, "--plan", "source", "--script", script])).exits(1, "requests may be lost");
 }
 
 /// Serde knows arrays of up to 32 elements: longer ones are sent, logged and answered as well, also by themselves.
@@ -96,9 +75,9 @@ fn long_arrays_travel() {
         clients.output(\"kept\", pages.union(old));\n";
     let page = serde_json::to_string(&vec![7; 40]).expect("numbers");
     let script = scratch("pages.jsonl", format!(r#"{{"port":"pages","value":{page}}}"#));
-    let (file, runs) = (scratch("pages.ir", text), runs("pages"));
+    let file = scratch("pages.ir", text);
     let [file, script] = [&file, &script].map(|path| path.to_str().expect("it is UTF-8"));
-    let run = run(&mut runner(&[file, "--plan", "source", "--script", script], &runs));
+    let run = run(&mut runner(&[file, "--plan", "source", "--script", script]));
     let expected = format!("{{\"port\":\"kept\",\"client\":0,\"value\":{page}}}\n");
     assert_eq!((run.code, run.stdout), (0, expected), "{}", run.stderr);
 }
@@ -108,8 +87,8 @@ fn a_program_that_nobody_asks_is_named() {
     let text = "process server;\nexternal clients;\n\
         clients.output(\"replies\", clients.input::<u64>(\"ask\").send(server));\n";
     let file = scratch("unasked.ir", text);
-    let run = tried("unasked", &[file.to_str().expect("it is UTF-8"), "--plan", "source", "--seconds", "0.1"]);
-    assert!(run.code == 0 && run.stderr.contains("unasked has no workload: clients send nothing"), "{run:?}");
+    tried(&[file.to_str().expect("it is UTF-8"), "--plan", "source", "--seconds", "0.1"])
+        .exits(0, "unasked has no workload: clients send nothing");
 }
 
 /// The plan has no use for it, and clients may send to it.
@@ -120,9 +99,9 @@ fn an_input_that_nothing_reads_is_taken() {
         let _notes = clients.input::<u64>(\"note\").send(server).unique();\n\
         clients.output(\"replies\", asked);\n";
     let lines = "{\"port\":\"note\",\"value\":1}\n{\"port\":\"ask\",\"value\":2}\n";
-    let (file, script, runs) = (scratch("dead.ir", text), scratch("dead.jsonl", lines), runs("dead"));
+    let (file, script) = (scratch("dead.ir", text), scratch("dead.jsonl", lines));
     let [file, script] = [&file, &script].map(|path| path.to_str().expect("it is UTF-8"));
-    let run = run(&mut runner(&[file, "--script", script], &runs));
+    let run = run(&mut runner(&[file, "--script", script]));
     let expected = "{\"port\":\"replies\",\"client\":0,\"value\":2}\n";
     assert_eq!((run.code, run.stdout.as_str()), (0, expected), "{}", run.stderr);
 }
@@ -154,7 +133,7 @@ workload {
 "#;
     let file = scratch("slow_consumer.ir", text);
     let file = file.to_str().expect("it is UTF-8");
-    let report = ran("slow", &[file, "--plan", "source", "--seconds", "4", "--rate", "100", "--connections", "2"]);
+    let report = ran(&[file, "--plan", "source", "--seconds", "4", "--rate", "100", "--connections", "2"]);
     assert_eq!(report["warnings"], Value::Array(Vec::new()), "{report}");
     assert!(report["replies"].as_u64() > Some(100), "{report}");
 }
@@ -173,54 +152,36 @@ fn wrong_arguments_are_said() {
     said(&suki_opt(&["run", "examples/kvs.ir", "--http", &port]), 2, "could not serve HTTP at 127.0.0.1:");
 }
 
-/// A run that goes on until it is ended, once all its processes are there.
-fn endless(name: &str) -> (Child, PathBuf) {
-    let runs = runs(name);
-    let mut command = runner(&["examples/voting.ir", "--plan", "source", "--seconds", "500"], &runs);
-    let child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the binary is built");
-    // The leader, three participants, the client.
-    wait_until("start", || processes(&runs).len() == 5);
-    (child, runs)
-}
-
-fn signal(pid: &str, signal: &str) {
-    let status = Command::new("kill").args([signal, pid]).status().expect("there is a kill");
-    assert!(status.success());
+/// Starts a run without an end, and waits for the leader, three participants and the client.
+fn endless() -> Service {
+    let service =
+        Service::of(runner(&["examples/voting.ir", "--plan", "source", "--seconds", "500"]).stdout(Stdio::null()));
+    wait_until("start", || service.processes("").len() == 5);
+    service
 }
 
 #[test]
 fn ends_cleanly_when_it_is_interrupted() {
-    let (child, runs) = endless("interrupt");
-    signal(&child.id().to_string(), "-INT");
-    let output = child.wait_with_output().expect("it ends");
-    assert_eq!(output.status.code(), Some(2));
-    assert!(String::from_utf8_lossy(&output.stderr).contains("interrupted"));
-    assert_eq!((left(&runs), remaining(&runs)), (Vec::new(), Vec::new()));
+    let mut service = endless();
+    assert_eq!(service.stop(Signal::INT).code(), Some(2));
+    assert!(service.log().contains("interrupted"));
+    service.assert_clean();
 }
 
 #[test]
 fn leaves_nothing_when_it_is_killed() {
-    let (mut child, runs) = endless("kill");
-    child.kill().expect("it runs");
-    child.wait().expect("it ends");
-    wait_until("the processes end", || processes(&runs).is_empty());
-    assert_eq!(left(&runs), Vec::<PathBuf>::new());
+    let mut service = endless();
+    service.stop(Signal::KILL);
+    service.assert_clean();
 }
 
 #[test]
 fn says_which_process_has_ended() {
-    let (child, runs) = endless("crash");
-    let victim = std::fs::read_dir("/proc").expect("it is there").flatten().find_map(|entry| {
-        let line = std::fs::read(entry.path().join("cmdline")).ok()?;
-        let line = String::from_utf8_lossy(&line).into_owned();
-        (line.contains(&runs.display().to_string()) && line.contains("bin/participants"))
-            .then(|| entry.file_name().to_string_lossy().into_owned())
-    });
-    signal(&victim.expect("a participant runs"), "-KILL");
-    let output = child.wait_with_output().expect("it ends");
-    assert_eq!(output.status.code(), Some(2));
-    let stderr = String::from_utf8_lossy(&output.stderr);
-    assert!(stderr.contains("participants/") && stderr.contains("was killed by signal 9"), "{stderr}");
-    assert!(stderr.contains("listening"), "the end of its log is shown: {stderr}");
-    assert_eq!((left(&runs), remaining(&runs)), (Vec::new(), Vec::new()));
+    let mut service = endless();
+    service.kill("bin/participants");
+    assert_eq!(service.wait().code(), Some(2));
+    let log = service.log();
+    assert!(log.contains("participants/") && log.contains("was killed by signal 9"));
+    assert!(log.contains("listening"), "the end of its log is shown");
+    service.assert_clean();
 }

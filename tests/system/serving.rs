@@ -2,7 +2,7 @@
 //!
 //! The commands run without a compiler. They leave the generated workspace, whose manifest shows the plan.
 
-use crate::support::runs::{runner, runs};
+use crate::support::runs::runner;
 use crate::support::{command, fresh, run, scratch, suki_opt};
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -23,10 +23,7 @@ fn generated(test: &str, command: &mut Command) -> Manifest {
 
 #[track_caller]
 fn of_run(test: &str, args: &[&str]) -> Manifest {
-    let runs = runs(test);
-    let manifest = generated(test, &mut runner(args, &runs));
-    std::fs::remove_dir_all(runs).expect("it is ours");
-    manifest
+    generated(test, &mut runner(args))
 }
 
 /// Returns a directory that a release has served with a plan for three machines, and the manifest of that plan.

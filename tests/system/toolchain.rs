@@ -55,8 +55,8 @@ fn a_panic_aborts_the_load_driver() {
 #[test]
 fn a_missing_linker_is_named() {
     let folder = project("toolchain-linker");
-    let ran = run(runner(&folder, &folder.join("cache")).env("CARGO_BUILD_RUSTFLAGS", "-Clinker=no-such-linker"));
-    assert!(ran.code == 2 && ran.stderr.contains("linker `no-such-linker` not found"), "{ran:?}");
+    run(runner(&folder, &folder.join("cache")).env("CARGO_BUILD_RUSTFLAGS", "-Clinker=no-such-linker"))
+        .exits(2, "linker `no-such-linker` not found");
 }
 
 /// With an empty `CARGO_HOME`, the build reaches the linker only if it has found the vendored crates.
@@ -68,15 +68,12 @@ fn vendored_sources_of_the_project_are_used() {
         runner.env("CARGO_HOME", folder.join("home")).env("CARGO_NET_OFFLINE", "true");
         run(runner.env("CARGO_BUILD_RUSTFLAGS", "-Clinker=no-such-linker"))
     };
-    let ran = offline();
-    assert!(ran.code == 2 && ran.stderr.contains("\"Without a network\""), "{ran:?}");
+    offline().exits(2, "\"Without a network\"");
 
-    let emitted = run(command(&["settings.ir", "--emit", "rust=code"]).current_dir(&folder).env("SUKI_CACHE", cache()));
-    assert_eq!(emitted.code, 0, "{emitted:?}");
+    run(command(&["settings.ir", "--emit", "rust=code"]).current_dir(&folder).env("SUKI_CACHE", cache())).succeeds();
     let mut vendor = Command::new(env!("CARGO"));
     vendor.args(["vendor", "--respect-source-config", "--manifest-path", "code/Cargo.toml"]);
-    let vendored = run(vendor.current_dir(&folder));
-    assert_eq!(vendored.code, 0, "{vendored:?}");
+    let vendored = run(vendor.current_dir(&folder)).succeeds();
     std::fs::write(folder.join(".cargo/config.toml"), vendored.stdout).expect("a file");
     let ran = offline();
     assert!(ran.stderr.contains("linker `no-such-linker` not found"), "{ran:?}");

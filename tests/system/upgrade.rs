@@ -4,19 +4,19 @@ mod compiled;
 mod families;
 mod keys;
 pub mod poison;
-pub mod service;
 mod tables;
 mod versions;
 mod wrong_plans;
 
-use crate::support::runs::{cache, left, remaining, runner, runs};
-use crate::support::{Run, command, root, run, scratch};
-use serde_json::Value;
-use service::{OnDrop, Service, post};
+use crate::program::serve;
+use crate::support::runs::{cache, runner, wait_until};
+use crate::support::{Run, command, fresh, root, run, scratch};
+use harness::{Gateway, Signal, run_cleanly, under_load};
+use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use suki_cost_model::Profile;
 
@@ -74,9 +74,7 @@ fn path(path: &Path) -> &str {
 
 /// An empty folder for states.
 fn states(name: &str) -> PathBuf {
-    let data = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("upgrade-{name}"));
-    let _ = std::fs::remove_dir_all(&data);
-    data
+    fresh(&format!("upgrade-{name}"))
 }
 
 /// Plays inputs to a program that goes on with `data`; what came, by port.
@@ -85,11 +83,8 @@ fn played(file: &Path, data: &Path, inputs: &[Value]) -> BTreeMap<String, Vec<Va
     let lines: Vec<String> = inputs.iter().map(ToString::to_string).collect();
     let name = file.file_stem().expect("it has a name").to_string_lossy().into_owned();
     let script = scratch(&format!("{name}-{}.jsonl", inputs.len()), lines.join("\n"));
-    let runs = runs(&format!("up-{name}"));
     let args = [path(file), "--plan", "source", "--data", path(data), "--script", path(&script)];
-    let run = run(&mut runner(&args, &runs));
-    assert_eq!((left(&runs), remaining(&runs)), (Vec::new(), Vec::new()), "something is left behind");
-    assert_eq!(run.code, 0, "{run:?}");
+    let run = run_cleanly(&mut runner(&args)).succeeds();
     let mut outputs: BTreeMap<String, Vec<Value>> = BTreeMap::new();
     for line in run.stdout.lines() {
         let line: Value = serde_json::from_str(line).expect("it is JSON");
@@ -99,7 +94,7 @@ fn played(file: &Path, data: &Path, inputs: &[Value]) -> BTreeMap<String, Vec<Va
 }
 
 fn order(id: u64, item: u32, count: u32) -> Value {
-    serde_json::json!({"port": "orders", "value": {"id": id, "item": item, "count": count}, "wait": true})
+    json!({"port": "orders", "value": {"id": id, "item": item, "count": count}, "wait": true})
 }
 
 /// `suki-opt upgrade` and `migrate`, with the cache of all tests.
@@ -107,9 +102,24 @@ fn asked(args: &[&str]) -> Run {
     run(command(&[args, &["--message-format", "json"]].concat()).env("SUKI_CACHE", cache()))
 }
 
+/// Returns the flags that select a file as written, and the quickest build.
+fn as_written(file: &Path) -> [&str; 5] {
+    [path(file), "--plan", "source", "--build", "dev"]
+}
+
+/// Runs `suki-opt upgrade` to a file as written.
+fn upgraded(data: &Path, file: &Path, flags: &[&str]) -> Run {
+    asked(&[&["upgrade", path(data)], &as_written(file)[..], flags].concat())
+}
+
+/// Runs `suki-opt migrate` to a file as written.
+fn migrated(data: &Path, file: &Path, flags: &[&str]) -> Run {
+    asked(&[&["migrate", path(data), "--to"], &as_written(file)[..], flags].concat())
+}
+
 /// What becomes of each stream.
 fn outcomes(run: &Run) -> BTreeMap<String, (String, String)> {
-    let said: Value = serde_json::from_str(&run.stdout).unwrap_or_else(|_| panic!("{run:?}"));
+    let said = run.json();
     let streams = said["streams"].as_array().into_iter().flatten();
     let text = |value: &Value| value.as_str().unwrap_or_default().to_string();
     streams.map(|row| (text(&row["name"]), (text(&row["outcome"]), text(&row["why"])))).collect()
@@ -138,18 +148,18 @@ clients.output(\"lists\", lists.map(|(((client, _), all), before)| (client, (all
 fn saved_lists_replace_their_initial_elements() {
     let data = states("lists");
     let check = |name: &str, text: &str, number: u64, expected: Value| {
-        let input = serde_json::json!({"port": "numbers", "value": number, "wait": true});
+        let input = json!({"port": "numbers", "value": number, "wait": true});
         let outputs = played(&scratch(name, text), &data, &[input]);
-        assert_eq!(serde_json::json!([outputs["sums"][0], outputs["lists"][0]]), expected);
+        assert_eq!(json!([outputs["sums"][0], outputs["lists"][0]]), expected);
     };
-    check("lists.ir", LISTS, 1, serde_json::json!([[1, 0], [[9, 1], [8]]]));
-    check("lists.ir", LISTS, 2, serde_json::json!([[3, 0], [[9, 1, 2], [9, 1]]]));
+    check("lists.ir", LISTS, 1, json!([[1, 0], [[9, 1], [8]]]));
+    check("lists.ir", LISTS, 2, json!([[3, 0], [[9, 1, 2], [9, 1]]]));
     let renamed = changed(LISTS, &[("let sums", "let totals"), ("\", sums)", "\", totals)")]);
-    check("lists2.ir", &renamed, 4, serde_json::json!([[7, 0], [[9, 1, 2, 4], [9, 1, 2]]]));
+    check("lists2.ir", &renamed, 4, json!([[7, 0], [[9, 1, 2, 4], [9, 1, 2]]]));
     // Another operator under the same name must not discard the state silently.
     let fold = "fold(|| vec![9u64], |all: &mut Vec<u64>, (_, n)| all.push(n))";
     let counted = scratch("lists3.ir", changed(&renamed, &[(fold, "count()"), ("|| vec![8u64]", "|| 0")]));
-    let refused = asked(&["upgrade", path(&data), path(&counted), "--plan", "source", "--build", "dev", "--dry-run"]);
+    let refused = upgraded(&data, &counted, &["--dry-run"]);
     assert!(outcomes(&refused)["all"].1.contains("it was a `fold`"), "{refused:?}");
 }
 
@@ -158,8 +168,8 @@ fn a_folder_without_states_is_refused_before_anything_is_built() {
     let data = states("no-states");
     std::fs::create_dir_all(data.join("other")).expect("a folder");
     // Nothing can be built without cargo.
-    let run = run(command(&["upgrade", path(&data), "examples/kvs.ir", "--dry-run"]).env("PATH", ""));
-    assert!(run.code == 2 && run.stderr.contains("contains no state of durable processes"), "{run:?}");
+    run(command(&["upgrade", path(&data), "examples/kvs.ir", "--dry-run"]).env("PATH", ""))
+        .exits(2, "contains no state of durable processes");
 }
 
 #[test]
@@ -167,10 +177,10 @@ fn a_shop_gets_new_versions() {
     let data = states("shop");
     let first = scratch("shop.ir", SHOP);
     let outputs = played(&first, &data, &[order(1, 7, 3), order(2, 8, 9)]);
-    assert_eq!(outputs["totals"], [serde_json::json!([1, 3]), serde_json::json!([2, 9])]);
+    assert_eq!(outputs["totals"], [json!([1, 3]), json!([2, 9])]);
     let second = scratch("shop2.ir", changed(SHOP, &CHANGES));
     let outputs = played(&second, &data, &[order(1, 7, 2), order(3, 8, 1)]);
-    assert_eq!(outputs["totals"], [serde_json::json!([1, 305]), serde_json::json!([3, 310])]);
+    assert_eq!(outputs["totals"], [json!([1, 305]), json!([3, 310])]);
     assert_eq!((&outputs["new"][..], &outputs["items"][..]), (&[Value::from(3)][..], &[7, 8].map(Value::from)[..]));
     assert!(!outputs.contains_key("firsts"), "a set is a state, too: {outputs:?}");
     // A stream is gone, and another one is called otherwise.
@@ -191,9 +201,7 @@ fn a_shop_gets_new_versions() {
         ],
     );
     let (third, other) = (scratch("shop3.ir", gone), scratch("shop4.ir", other));
-    let upgrade = |file: &Path, more: &[&str]| {
-        asked(&[&["upgrade", path(&data), path(file), "--plan", "source", "--build", "dev"], more].concat())
-    };
+    let upgrade = |file: &Path, more: &[&str]| upgraded(&data, file, more);
     let refused = upgrade(&other, &[]);
     let found = outcomes(&refused);
     assert_eq!(
@@ -219,12 +227,11 @@ fn a_shop_gets_new_versions() {
     let dropped = upgrade(&third, &["--drop", "seen"]);
     assert_eq!((dropped.code, outcomes(&dropped)["seen"].0.as_str()), (0, "dropped"), "{dropped:?}");
     let outputs = played(&third, &data, &[order(4, 7, 1)]);
-    assert_eq!(outputs["totals"], [serde_json::json!([4, 306])]);
+    assert_eq!(outputs["totals"], [json!([4, 306])]);
     // What was dropped is there again, and what has happened since is not.
-    let back = run(&mut command(&["upgrade", path(&data), "--back"]));
-    assert!(back.code == 0 && back.stderr.contains("rolled back"), "{back:?}");
+    run(&mut command(&["upgrade", path(&data), "--back"])).exits(0, "rolled back");
     let outputs = played(&second, &data, &[order(3, 7, 1), order(5, 7, 1)]);
-    assert_eq!(outputs["totals"], [serde_json::json!([3, 306]), serde_json::json!([5, 307])]);
+    assert_eq!(outputs["totals"], [json!([3, 306]), json!([5, 307])]);
     assert_eq!(outputs["new"], [Value::from(5)]);
 }
 
@@ -236,14 +243,13 @@ fn registers_are_divided_over_parts_and_put_together_again() {
     let plan = run(&mut command(&["examples/kvs.ir", "--emit", "ir", "--max-machines", "4"])).stdout;
     let (one, several) = (scratch("registers.ir", text), scratch("registers4.ir", &plan));
     assert!(plan.contains("helper server_part of server[4];"), "{plan}");
-    let request = |seq: u64, key: u64, op: Value| serde_json::json!({"port": "requests", "client": key % 3, "value": {"seq": seq, "key": key, "op": op}, "wait": key.is_multiple_of(9)});
-    let puts: Vec<Value> = (0..200).map(|key| request(key, key, serde_json::json!({"Put": key * 7}))).collect();
+    let request = |seq: u64, key: u64, op: Value| json!({"port": "requests", "client": key % 3, "value": {"seq": seq, "key": key, "op": op}, "wait": key.is_multiple_of(9)});
+    let puts: Vec<Value> = (0..200).map(|key| request(key, key, json!({"Put": key * 7}))).collect();
     assert_eq!(played(&one, &data, &puts)["replies"].len(), 200);
     // Reading a missing key leaves its register at the initial value, which needs no entry.
     let misses: Vec<Value> = (200..500).map(|key| request(key, key, "Get".into())).collect();
     assert_eq!(played(&one, &data, &misses)["replies"].len(), 300);
-    let shown = asked(&["upgrade", path(&data), path(&several), "--plan", "source", "--build", "dev", "--dry-run"]);
-    let shown: Value = serde_json::from_str(&shown.stdout).unwrap_or_else(|_| panic!("{shown:?}"));
+    let shown = upgraded(&data, &several, &["--dry-run"]).json();
     assert_eq!(shown["streams"][0]["entries"], 200, "{shown}");
     let gets: Vec<Value> = (0..200).map(|key| request(1_000 + key, key, "Get".into())).collect();
     for file in [&several, &one] {
@@ -254,25 +260,9 @@ fn registers_are_divided_over_parts_and_put_together_again() {
     }
     // The same into another folder.
     let out = states("kvs4");
-    let migrate = asked(&[
-        "migrate",
-        path(&data),
-        "--to",
-        path(&several),
-        "--plan",
-        "source",
-        "--build",
-        "dev",
-        "--out",
-        path(&out),
-    ]);
+    let migrate = migrated(&data, &several, &["--out", path(&out)]);
     assert_eq!((migrate.code, outcomes(&migrate)["answered"].0.as_str()), (0, "same"), "{migrate:?}");
     assert_eq!(played(&several, &out, &gets)["replies"].len(), 200);
-}
-
-/// The answer to a request for a register.
-fn called(address: &str, key: u64, op: &Value) -> Option<Value> {
-    post(address, &serde_json::json!({"key": key, "op": op}))
 }
 
 /// Callers write all the time, and remember what was acknowledged. The service gets four parts after a crash, then one again; and
@@ -288,22 +278,23 @@ fn a_service_grows_and_shrinks_under_load() {
     let (one, several) = (scratch("store.ir", text), scratch("store4.ir", &plan));
     let closure = changed(&plan, &[("Op::Get => *register,", "Op::Get => register.clone(),")]);
     let next = scratch("store4b.ir", closure);
-    let (address, is_over) = (Mutex::new(String::new()), AtomicBool::new(false));
+    let mut service = serve(&one, &data);
+    let gateway: Mutex<Gateway> = Mutex::new(service.gateway().clone());
     let (refused, answered) = (AtomicU64::new(0), [0; WRITERS as usize].map(AtomicU64::new));
     // Waits until each writer has written all its keys again.
     let progress = || {
         for (count, before) in answered.each_ref().map(|count| (count, count.load(Ordering::Relaxed))) {
-            crate::support::runs::wait_until("writes", || count.load(Ordering::Relaxed) > before + KEYS);
+            wait_until("writes", || count.load(Ordering::Relaxed) > before + KEYS);
         }
     };
-    let write = |writer: u64| {
+    let write = |writer: u64, is_over: &dyn Fn() -> bool| {
         // By key: the last value that was acknowledged, and the last that was sent.
         let mut written = vec![(0, 0); KEYS as usize];
-        for value in 1.. {
+        for value in (1..).take_while(|_| !is_over()) {
             let key = value % KEYS;
             written[key as usize].1 = value;
-            let address = address.lock().expect("nobody panics").clone();
-            match called(&address, writer * KEYS + key, &serde_json::json!({"Put": value})) {
+            let gateway = gateway.lock().expect("no thread panics").clone();
+            match gateway.try_call(&json!({"key": writer * KEYS + key, "op": {"Put": value}})) {
                 Some(_) => {
                     written[key as usize].0 = value;
                     answered[writer as usize].fetch_add(1, Ordering::Relaxed);
@@ -313,29 +304,17 @@ fn a_service_grows_and_shrinks_under_load() {
                     std::thread::sleep(Duration::from_millis(10));
                 }
             }
-            if is_over.load(Ordering::Relaxed) {
-                break;
-            }
         }
         written
     };
-    std::thread::scope(|scope| {
-        // Also when something fails here: the writers would go on for ever.
-        let _end = OnDrop(|| is_over.store(true, Ordering::Relaxed));
-        let mut service = Service::start("service", &one, &data);
-        let goes_on = |service: &Service| *address.lock().expect("nobody panics") = service.address.clone();
-        goes_on(&service);
-        let writers: Vec<_> = (0..WRITERS).map(|writer| scope.spawn(move || write(writer))).collect();
-        for (file, signal) in [(&several, "-KILL"), (&one, "-INT"), (&several, "-INT")] {
+    let (all_written, ()) = under_load(WRITERS, write, || {
+        for (file, signal) in [(&several, Signal::KILL), (&one, Signal::INT), (&several, Signal::INT)] {
             progress();
-            service.end(signal);
-            service = Service::start("service", file, &data);
-            goes_on(&service);
+            service.stop(signal);
+            service = serve(file, &data);
+            *gateway.lock().expect("no thread panics") = service.gateway().clone();
         }
-        let live = |file: &Path| {
-            let new = ["--to", path(file), "--plan", "source", "--build", "dev", "--live"];
-            asked(&[&["migrate", path(&data)], &new[..]].concat())
-        };
+        let live = |file: &Path| migrated(&data, file, &["--live"]);
         progress();
         refused.store(0, Ordering::Relaxed);
         let other = live(&scratch("other.ir", SHOP));
@@ -348,22 +327,20 @@ fn a_service_grows_and_shrinks_under_load() {
         assert_eq!(refused.load(Ordering::Relaxed), 0, "callers wait");
         let profile = scratch("service.profile.toml", "");
         let of_service = ["profile", path(&one), "--data", path(&data), "--build", "dev", "--out", path(&profile)];
-        let profiled = asked(&of_service);
-        assert_eq!(profiled.code, 0, "{profiled:?}");
-        is_over.store(true, Ordering::Relaxed);
+        asked(&of_service).succeeds();
         // Each request has one reply, whichever part gives it.
         let measured = Profile::parse(&std::fs::read_to_string(&profile).expect("it was written")).expect("a profile");
         let rate = |name: &str| measured.streams.get(name).and_then(|stream| stream.rate);
         assert_eq!(["requests", "answered", "replies"].map(rate), [Some(1.0); 3], "{measured:?}");
-        for (writer, written) in (0..).zip(writers) {
-            for (key, (acknowledged, sent)) in (0..).zip(written.join().expect("no panic")) {
-                let found = called(&service.address, writer * KEYS + key, &"Get".into()).expect("it answers");
-                let value = found["value"].as_u64().unwrap_or(0);
-                assert!(acknowledged > 0 && (acknowledged..=sent).contains(&value), "{value}: {acknowledged}, {sent}");
-            }
-        }
-        service.end("-INT");
     });
+    for (writer, written) in (0..).zip(all_written) {
+        for (key, (acknowledged, sent)) in (0..).zip(written) {
+            let found = service.call(&json!({"key": writer * KEYS + key, "op": "Get"}));
+            let value = found["value"].as_u64().unwrap_or(0);
+            assert!(acknowledged > 0 && (acknowledged..=sent).contains(&value), "{value}: {acknowledged}, {sent}");
+        }
+    }
+    service.stop(Signal::INT);
     let names: Vec<_> =
         std::fs::read_dir(&data).expect("it is there").flatten().map(|entry| entry.file_name()).collect();
     assert!(names.contains(&"server_part-0-3".into()) && names.contains(&"before".into()), "{names:?}");
@@ -404,15 +381,11 @@ fn every_example_can_change_to_its_plan_and_back() {
     for file in files {
         let name = file.file_stem().expect("it has a name").to_string_lossy().into_owned();
         let [source, plan] = ["source", "plan"].map(|which| folder.join(format!("{name}-{which}")));
-        let emitted =
-            run(command(&[path(&file), "--emit", &format!("rust={}", path(&plan))]).env("SUKI_CACHE", cache()));
-        assert_eq!(emitted.code, 0, "{emitted:?}");
+        run(command(&[path(&file), "--emit", &format!("rust={}", path(&plan))]).env("SUKI_CACHE", cache())).succeeds();
         // It is generated, and then there is nobody to build it.
-        let runs = runs("examples");
         let args = [path(&file), "--plan", "source", "--out", path(&source)];
-        let run = run(runner(&args, &runs).env("CARGO", "/bin/false"));
+        let run = run(runner(&args).env("CARGO", "/bin/false"));
         assert!(run.stderr.contains("cargo could not build"), "{run:?}");
-        let _ = std::fs::remove_dir_all(&runs);
         let found = kept(&source);
         count += found.len();
         let planned = kept(&plan);

@@ -4,12 +4,13 @@
 //! All processes are this program once more, with one test and a variable that says which of them it is.
 
 use super::{Build, kvs, outside, paxos};
+use harness::{Child, Signal, wait_within};
 use std::path::Path;
 use std::pin::Pin;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use suki::native::Executable;
 use suki_runtime::{Address, ExitReason, Membership, Options, host};
 
@@ -66,8 +67,8 @@ fn process() {
 
 /// The processes of an optimised program.
 struct Fleet {
-    folder: tempfile::TempDir,
     processes: Vec<(String, Child)>,
+    folder: tempfile::TempDir,
 }
 
 /// The command of a process: the program, numbers for its kind, member and part, and the folder.
@@ -79,7 +80,7 @@ pub fn process_of(text: &str) -> Command {
 }
 
 fn spawn(text: &str) -> Child {
-    process_of(text).spawn().expect("it is this program")
+    Child::start(&mut process_of(text))
 }
 
 impl Fleet {
@@ -107,24 +108,12 @@ impl Fleet {
     /// Kills each process, one after the other, and starts it again. Each time some calls are answered first.
     fn strike(&mut self, answered: &AtomicU64) {
         for (text, process) in &mut self.processes {
-            let (before, began) = (answered.load(Relaxed), Instant::now());
-            while answered.load(Relaxed) < before + KEYS {
-                assert!(began.elapsed() < PATIENCE, "{text}: nothing is answered any more");
-                std::thread::sleep(Duration::from_millis(5));
-            }
-            process.kill().expect("it is ours");
-            let status = process.wait().expect("it is ours");
-            assert_eq!(status.code(), None, "{text} has run until now");
+            let before = answered.load(Relaxed);
+            wait_within(PATIENCE, &format!("replies before the kill of {text}"), || {
+                answered.load(Relaxed) >= before + KEYS
+            });
+            assert_eq!(process.stop(Signal::KILL).code(), None, "{text} has run until now");
             *process = spawn(text);
-        }
-    }
-}
-
-impl Drop for Fleet {
-    fn drop(&mut self) {
-        for (_, process) in &mut self.processes {
-            let _ = process.kill();
-            let _ = process.wait();
         }
     }
 }

@@ -1,24 +1,19 @@
 //! The command line that `suki::run` gives a program.
 
-use std::io::{BufRead, BufReader, Read, Write};
-use std::net::TcpStream;
+use harness::{Service, Signal, wait_within};
 use std::path::PathBuf;
-use std::process::{Command, Stdio};
-use std::thread::sleep;
+use std::process::Command;
 use std::time::Duration;
 
-/// What a command prints, and its exit code.
-fn run(arguments: &[&str], variables: &[(&str, &str)]) -> (String, Option<i32>) {
+/// Runs a command of the program.
+fn run(arguments: &[&str], variables: &[(&str, &str)]) -> harness::Run {
     let mut command = Command::new(env!("CARGO_BIN_EXE_suki-begin"));
-    let output = command.args(arguments).envs(variables.iter().copied()).output().expect("it runs");
-    let text = [output.stdout, output.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned()).concat();
-    (text, output.status.code())
+    harness::run(command.args(arguments).envs(variables.iter().copied()))
 }
 
 #[track_caller]
 fn check(arguments: &[&str], variables: &[(&str, &str)], code: i32, parts: &[&str]) {
-    let (text, found) = run(arguments, variables);
-    assert_eq!(found, Some(code), "{text}");
+    let text = run(arguments, variables).exits(code, "").text();
     for part in parts {
         assert!(text.contains(part), "no `{part}` in\n{text}");
     }
@@ -26,7 +21,7 @@ fn check(arguments: &[&str], variables: &[(&str, &str)], code: i32, parts: &[&st
 
 /// A plan file, as `plan` writes it.
 fn plan(name: &str, change: impl Fn(&str) -> String) -> PathBuf {
-    let (text, _) = run(&["ir"], &[]);
+    let text = run(&["ir"], &[]).text();
     let program = suki_ir::parse(&text).0;
     let mut options = suki_driver::Options::default().within(6);
     options.goal.keeps_closures = true;
@@ -101,7 +96,7 @@ fn commands_print_their_own_help() {
             check(&[command, help], &without_optimizer, 0, &[&[usage.as_str()], flags].concat());
         }
     }
-    assert!(!run(&["simulate", "--help"], &[]).0.contains("--mutant"));
+    assert!(!run(&["simulate", "--help"], &[]).text().contains("--mutant"));
     check(&["run", "--http", "0", "--help"], &[], 0, &["Usage: cargo run -- run"]);
 }
 
@@ -111,47 +106,33 @@ fn run_accepts_repeated_flags_and_those_of_the_load_driver() {
     check(&flags.split(' ').collect::<Vec<_>>(), &[], 0, &["begin, as written, 3 processes", "0 lost"]);
 }
 
-/// Status line and body.
-fn http(address: &str, path: &str, body: &str) -> (String, String) {
-    let mut stream = TcpStream::connect(address).expect("it listens");
-    let length = body.len();
-    let head = format!("POST {path} HTTP/1.1\r\nHost: x\r\nConnection: close\r\nContent-Length: {length}\r\n\r\n");
-    stream.write_all((head + body).as_bytes()).expect("it reads");
-    let mut response = String::new();
-    stream.read_to_string(&mut response).expect("it answers");
-    let (head, body) = response.split_once("\r\n\r\n").expect("it has a head");
-    (head.lines().next().unwrap_or_default().to_string(), body.to_string())
-}
-
 #[test]
 fn a_program_is_served_until_it_is_no_longer_wanted() {
-    let temporary = tempfile::tempdir().expect("a temporary directory");
-    let folder = temporary.path();
-    let [at, data] = ["at", "data"].map(|part| folder.join(part).display().to_string());
+    let mut served = Service::stopped();
+    let [at, data] = ["at", "data"].map(|name| served.folder.at(name));
     let mut command = Command::new(env!("CARGO_BIN_EXE_suki-begin"));
-    command.args(["run", "--serve", &at, "--data", &data, "--http", "0"]).env("SUKI_OPT", "/nowhere/suki-opt");
-    let mut served = command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().expect("it runs");
-    let mut lines = BufReader::new(served.stdout.take().expect("it is piped")).lines().map_while(Result::ok);
-    assert_eq!(lines.next(), Some(at.clone()));
-    let address = lines.next().expect("it says where").trim_start_matches("http://").to_string();
-    let (status, answer) = http(&address, "/requests", "{}");
-    assert!(status.ends_with("200 OK") && answer.parse::<u64>().is_ok(), "{status} {answer}");
-    let (status, answer) = http(&address, "/requests", "{\n\"id\": 7}");
-    assert!(status.ends_with("400 Bad Request") && answer.contains("unknown field `id`"), "{status} {answer}");
-    assert!(answer.contains("\"line\":2"), "{answer}");
-    let children = std::fs::read_to_string(format!("/proc/{0}/task/{0}/children", served.id())).expect("it runs");
-    assert_eq!(children.split_whitespace().count(), 4, "three processes and the gateway");
-    let killed = Command::new("kill").arg("-KILL").args(children.split_whitespace()).status();
-    assert!(killed.expect("there is a kill").success());
+    served.start(
+        command.args(["run", "--serve", &at, "--data", &data, "--http", "0"]).env("SUKI_OPT", "/nowhere/suki-opt"),
+    );
+    assert_eq!(served.announced()[0], at);
+    let post = |body| served.gateway().send("POST /requests", &[], body);
+    let answer = post("{}");
+    assert!(answer.status == 200 && answer.body.parse::<u64>().is_ok(), "{answer:?}");
+    let answer = post("{\n\"id\": 7}");
+    assert!(answer.status == 400 && answer.body.contains("unknown field `id`"), "{answer:?}");
+    assert!(answer.body.contains("\"line\":2"), "{answer:?}");
+    let children = served.processes("");
+    assert_eq!(children.len(), 4, "three processes and the gateway");
+    assert!(children.iter().all(|child| child.signal(Signal::KILL)));
     // A gateway that is dying could still accept the connection.
-    let is_alive = |id: &str| PathBuf::from("/proc").join(id).exists();
-    (0..1_000).take_while(|_| children.split_whitespace().any(is_alive)).for_each(|_| sleep(Duration::from_millis(10)));
-    assert!(http(&address, "/requests", "{}").0.ends_with("200 OK"), "all of them restart");
-    let stopped = Command::new("kill").args(["-INT", &served.id().to_string()]).status();
-    assert!(stopped.expect("there is a kill").success());
-    assert_eq!(served.wait().expect("it ends").code(), Some(0));
+    wait_within(Duration::from_secs(10), "their end", || children.iter().all(|child| child.read("stat").is_none()));
+    assert_eq!(post("{}").status, 200, "all of them restart");
+    assert_eq!(served.stop(Signal::INT).code(), Some(0));
     assert_eq!(std::fs::read_dir(&at).expect("it is there").count(), 0, "nobody looks for what has ended");
-    assert!(folder.join("data/leader-0-0/state.1").exists(), "another version could not go on with the log alone");
+    assert!(
+        served.folder.join("data/leader-0-0/state.1").exists(),
+        "another version could not go on with the log alone"
+    );
 }
 
 #[test]

@@ -112,15 +112,12 @@ fn files_are_read_and_written() {
     std::fs::write(folder.join("at/copied.plan"), plan).expect("it can be written");
     let pictures: String = (0..100).map(|n| format!("{{\"pixels\":[{n}]}}\n")).collect();
     std::fs::write(folder.join("pictures.jsonl"), &pictures).expect("it can be written");
-    let mut process =
-        process_of(&format!("copied 0 0 0 {}", folder.display())).current_dir(folder).spawn().expect("ours");
+    let _process = harness::Child::start(process_of(&format!("copied 0 0 0 {}", folder.display())).current_dir(folder));
     let (began, expect) = (Instant::now(), pictures.replace("pixels", "digits"));
     let mut labels = String::new();
     while labels.len() < expect.len() && began.elapsed() < PATIENCE {
         std::thread::sleep(Duration::from_millis(20));
         labels = std::fs::read_to_string(folder.join("labels.jsonl")).unwrap_or_default();
     }
-    process.kill().expect("it is ours");
-    process.wait().expect("it is ours");
     assert_eq!(labels, expect);
 }

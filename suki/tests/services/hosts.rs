@@ -1,57 +1,54 @@
 //! A service on three plain hosts. Each host is a directory or a namespace, which a stand-in for `ssh` enters.
 
-use crate::processes::{Node, version};
-use crate::running::{PATIENCE, Running, block_on, until, within};
+use crate::processes::version;
+use crate::running::{PATIENCE, block_on, command, until, within};
 use crate::tally::first::TallyClient;
-use std::fs::File;
+use harness::{Child, Run, Service, run};
 use std::path::Path;
 use suki::Options;
 
 const SSH: &str = "#!/bin/sh\nwhile [ \"$1\" != -- ]; do shift; done\ncd \"$2\" && exec sh -c \"$3\"\n";
 
-struct Hosts(Running);
+struct Hosts(Service);
 
 impl Hosts {
     /// Creates one founder on each of the hosts `0`, `1` and `2`.
-    fn new(test: &str) -> Hosts {
-        let hosts = Hosts(Running::new(test));
+    fn new() -> Hosts {
+        let hosts = Hosts(Service::stopped());
         let folder = &hosts.0.folder;
         // Written here, the script could be open in the child of another test, and so be busy.
-        let written = hosts.0.command("sh").args(["-c", "printf %s \"$0\" > ssh && chmod +x ssh", SSH]).status();
-        assert!(written.expect("a shell").success());
+        run(command(&hosts.0, "sh").args(["-c", "printf %s \"$0\" > ssh && chmod +x ssh", SSH])).succeeds();
         let lines = [0, 1, 2].map(|at| format!("\"nodes/{at}/0\" = \"unix:{}/{at}/port\"\n", folder.display()));
         std::fs::write(folder.join("at.toml"), format!("[addresses]\n{}", lines.concat())).expect("a file");
         (0..3).for_each(|at| hosts.check(&format!("member init {at}/data nodes/{at}"), true, "created"));
         hosts
     }
 
-    fn start(&self, at: u8, variables: &[(&str, &str)]) -> Node {
-        let log = File::options().append(true).create(true).open(self.0.folder.join("log")).expect("a file");
+    fn start(&self, at: u8, variables: &[(&str, &str)]) -> Child {
         let flags = format!("--member {at} --membership at.toml --data {at}/data --durable yes --admin 127.0.0.1:0");
         let mut command = version(&self.0, 1);
-        command.env("SUKI_PROCESS", "nodes").envs(variables.iter().copied()).args(flags.split(' ')).stderr(log);
-        Node(command.spawn().expect("it is built"))
+        command.env("SUKI_PROCESS", "nodes").envs(variables.iter().copied()).args(flags.split(' '));
+        Child::start(command.stderr(self.0.log_file()))
     }
 
-    fn call(&self, line: &str) -> (bool, String) {
+    fn call(&self, line: &str) -> Run {
         let built = Path::new(env!("CARGO_BIN_EXE_suki-tally")).with_file_name("");
         let path = format!("{}:{}:/usr/bin:/bin", self.0.folder.display(), built.display());
         let mut command = version(&self.0, 1);
         command.env("PATH", path).env("SUKI_CACHE", self.0.folder.join("cache")).args(line.split(' '));
-        let output = command.output().expect("it is built");
-        (output.status.success(), String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
+        run(&mut command)
     }
 
     #[track_caller]
     fn check(&self, line: &str, succeeds: bool, expected: &str) {
-        let (is_done, text) = self.call(line);
-        assert!(is_done == succeeds && text.contains(expected), "{text}");
+        let run = self.call(line);
+        assert!((run.code == 0) == succeeds && run.text().contains(expected), "{run:?}");
     }
 
     async fn await_members(&self, expected: &str) {
         let has_statuses = async || {
             tokio::time::sleep(std::time::Duration::from_millis(300)).await;
-            let (_, text) = self.call("member list data --host 0,1,2");
+            let text = self.call("member list data --host 0,1,2").text();
             let rows = text.lines().filter(|line| line.trim_start().starts_with("nodes/"));
             rows.filter_map(|row| row.split_whitespace().nth(1)).eq(expected.split(' '))
         };
@@ -67,30 +64,28 @@ impl Hosts {
 #[test]
 #[ignore = "slow: needs root for namespaces"]
 fn the_page_on_plain_hosts_works_as_printed() {
-    let (running, built) = (Running::new("hosts-page"), Path::new(env!("CARGO_BIN_EXE_suki-tally")));
+    let (running, built) = (Service::stopped(), Path::new(env!("CARGO_BIN_EXE_suki-tally")));
     std::os::unix::fs::symlink(built, running.folder.join("seats")).expect("it can be written");
-    let mut command = running.command("timeout");
+    let mut command = command(&running, "timeout");
     command.args("--signal KILL 400 unshare --net --pid --mount-proc --kill-child bash".split(' '));
     command.args(
         ["../tests/services/hosts_page.sh", "../../book/src/hosts.md"]
             .map(|it| Path::new(env!("CARGO_MANIFEST_DIR")).join(it)),
     );
     command.env("PATH", format!("{}:/usr/sbin:/usr/bin:/sbin:/bin", built.with_file_name("").display()));
-    let output =
-        command.env_remove("SUKI_OPT").env("SUKI_CACHE", running.folder.join("cache")).output().expect("a shell");
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&[output.stdout, output.stderr].concat()));
+    run(command.env_remove("SUKI_OPT").env("SUKI_CACHE", running.folder.join("cache"))).succeeds();
 }
 
 #[test]
 #[ignore = "slow: takes four backups, and waits for a lost majority"]
 fn members_on_hosts_are_listed_and_backed_up() {
-    let hosts = Hosts::new("hosts");
+    let hosts = Hosts::new();
     hosts.check("certificates", true, "tls/nodes-2-0");
     let [_first, second, third] = [0, 1, 2].map(|at| hosts.start(at, &[]));
     block_on(async {
         hosts.await_members("ready ready ready").await;
         assert_eq!(hosts.client().await.key("a").add(5).await.ok(), Some(5));
-        until("it is stored", async || hosts.call("state 0/data").1.contains(r#""total":5"#)).await;
+        until("it is stored", async || hosts.call("state 0/data").text().contains(r#""total":5"#)).await;
         hosts.check("backup data out --host 0,1", false, "--without nodes/2");
         hosts.check("backup data out --host 0,1,gone", false, "the host gone");
         hosts.check("backup data out --host 0,1,1", false, "`nodes-1-0` on 1 conflicts");
@@ -105,9 +100,9 @@ fn members_on_hosts_are_listed_and_backed_up() {
 #[test]
 #[ignore = "slow: waits for two comparisons"]
 fn replicas_without_a_majority_serve_only_if_the_operator_allows_it() {
-    let hosts = Hosts::new("diverged");
+    let hosts = Hosts::new();
     let nodes = [0, 1, 2].map(|at| hosts.start(at, &[]));
-    let has_exited = |node: &mut Node| node.0.try_wait().expect("it is ours").is_some();
+    let has_exited = |node: &mut Child| node.status().is_some();
     block_on(async {
         hosts.await_members("ready ready ready").await;
         hosts.client().await.key("a").diverge().await.expect("an answer");
@@ -129,6 +124,6 @@ fn replicas_without_a_majority_serve_only_if_the_operator_allows_it() {
         let _nodes = [0, 1, 2].map(|at| hosts.start(at, &[("SUKI_SERVE_DIVERGED", "1")]));
         within(4 * PATIENCE, "a node warns", async || hosts.0.log().contains("diverged_but_serving")).await;
         hosts.client().await.key("a").diverge_at(0).await.expect("it overwrites the key");
-        until("the replicas agree", async || hosts.call("backup data out --host 0,1,2").0).await;
+        until("the replicas agree", async || hosts.call("backup data out --host 0,1,2").code == 0).await;
     });
 }

@@ -4,7 +4,8 @@
 //! payments are retried too.
 
 use crate::checkout::{CartClient, Inventory, Orders, Status};
-use crate::running::{PATIENCE, Running, block_on, until};
+use crate::running::{PATIENCE, RUN, block_on, command, kill, options, until};
+use harness::Service;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufRead, BufReader, Write};
 use std::net::{TcpListener, TcpStream};
@@ -74,11 +75,11 @@ async fn shop(carts: CartClient, customer: String, progress: Arc<Progress>) -> V
     orders
 }
 
-fn check(test: &str, kills: u32) {
+fn check(kills: u32) {
     let (provider, ledger) = (TcpListener::bind("127.0.0.1:0").expect("a port"), Arc::new(Ledger::default()));
-    let mut running = Running::new(test);
+    let mut running = Service::stopped();
     let address = provider.local_addr().expect("it is bound").to_string();
-    running.start(running.command(env!("CARGO_BIN_EXE_suki-checkout")).env("PAYMENTS", address));
+    running.start(command(&running, env!("CARGO_BIN_EXE_suki-checkout")).args(RUN).env("PAYMENTS", address));
     let seen = ledger.clone();
     std::thread::spawn(move || {
         for (connection, ledger) in provider.incoming().flatten().zip(std::iter::repeat(seen)) {
@@ -86,7 +87,7 @@ fn check(test: &str, kills: u32) {
         }
     });
     block_on(async {
-        let (carts, progress) = (CartClient::connect(running.options()).await?, Arc::new(Progress::default()));
+        let (carts, progress) = (CartClient::connect(options(&running)).await?, Arc::new(Progress::default()));
         let (inventory, orders) = (carts.service::<Inventory>(), carts.service::<Orders>());
         for (item, count, cents) in ITEMS {
             inventory.key(item).restock(count, cents).await?;
@@ -96,11 +97,11 @@ fn check(test: &str, kills: u32) {
             .map(|at| tokio::spawn(shop(hasty.clone(), format!("customer{at}"), progress.clone())))
             .collect();
         // Each member is killed alone, and then all three together.
-        for kill in 0..kills {
-            let goal = progress.orders.load(Relaxed) + if kill % 6 < 4 { 2 * CUSTOMERS } else { 0 };
+        for round in 0..kills {
+            let goal = progress.orders.load(Relaxed) + if round % 6 < 4 { 2 * CUSTOMERS } else { 0 };
             let has_failed = || customers.iter().any(|customer| customer.is_finished());
             until("orders are placed", async || progress.orders.load(Relaxed) >= goal || has_failed()).await;
-            until("the member runs", async || running.kill(kill % 3)).await;
+            until("the member runs", async || kill(&running, round % 3)).await;
         }
         progress.is_over.store(true, Relaxed);
 
@@ -145,11 +146,11 @@ fn check(test: &str, kills: u32) {
 
 #[test]
 fn kills_lose_and_repeat_no_order_payment_or_stock() {
-    check("kills", 6);
+    check(6);
 }
 
 #[test]
 #[ignore = "campaign: kills processes 200 times"]
 fn a_long_campaign_of_kills_loses_and_repeats_nothing() {
-    check("many-kills", 200);
+    check(200);
 }

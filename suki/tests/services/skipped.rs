@@ -1,6 +1,5 @@
 //! Flows whose state has a field that serde skips.
 
-use crate::running::Running;
 use suki::Embedded;
 use suki::prelude::*;
 
@@ -29,8 +28,8 @@ fn tickets(desk: Desk, clients: Clients) {
 
 #[test]
 fn only_a_durable_flow_is_refused_for_a_skipped_field() {
-    let running = Running::new("skipped");
-    let why = Embedded::start_durable(tickets, running.folder.join("data")).expect_err("it is refused").to_string();
+    let folder = harness::Folder::new();
+    let why = Embedded::start_durable(tickets, folder.join("data")).expect_err("it is refused").to_string();
     assert!(why.contains("serde skips `Counter::count`") && why.contains("skipped.rs:"), "{why}");
     assert!(Embedded::start(tickets).and_then(Embedded::stop).is_ok());
 }

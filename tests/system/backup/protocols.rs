@@ -2,11 +2,11 @@
 //!
 //! `SUKI_BACKUPS` sets the number of backups of each program in the campaign (100).
 
-use super::{Directories, lines, succeeds, tool};
-use crate::support::runs::{runner, runs, wait_until};
-use crate::upgrade::service::{OnDrop, Service, post};
+use super::{lines, tool};
+use crate::support::runs::{runner, wait_until};
+use harness::{Folder, Service, Signal, under_load};
 use serde_json::{Value, json};
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst};
+use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
 use std::time::Instant;
 
 /// The number of concurrent callers.
@@ -28,7 +28,7 @@ struct Protocol {
 
 /// Commits a transaction on `key`, and returns the number of earlier commits on it, unless it is aborted.
 fn commit(service: &Service, key: u64) -> Option<u64> {
-    post(&service.address, &json!({ "key": key })).expect("it is answered")["turn"].as_u64()
+    service.call(&json!({ "key": key }))["turn"].as_u64()
 }
 
 /// Two callers compete for each key, so that transactions also abort. Their progress is the number of commits on it.
@@ -42,7 +42,7 @@ const TWO_PC: Protocol = Protocol {
             // A commit needs the same count from all participants, and no lock that a lost message has left behind.
             wait_until("a commit", || commit(service, key).inspect(|turn| *commits = *turn).is_some());
         }
-        let locks = lines(&succeeds(tool(&["state", data])));
+        let locks = lines(&tool(&["state", data]).succeeds().stdout);
         let locks: Vec<&Value> = locks.iter().map(|line| &line["entry"]).filter(|it| it[1]["turn"].is_u64()).collect();
         assert_eq!(locks.len(), 3 * commits.len(), "{locks:?}");
         for lock in locks {
@@ -55,7 +55,7 @@ const TWO_PC: Protocol = Protocol {
 
 /// Returns the value of the register before the operation.
 pub fn register(service: &Service, op: Value) -> u64 {
-    post(&service.address, &json!({ "op": op })).expect("it is answered")["value"].as_u64().unwrap_or(0)
+    service.call(&json!({ "op": op }))["value"].as_u64().unwrap_or(0)
 }
 
 /// Each caller writes its progress to one key and then to another, so the second can never be ahead.
@@ -83,12 +83,12 @@ fn written_pairs(read: impl Fn(u64) -> u64) -> Progress {
 /// Writes a number to `examples/store.ir`.
 pub fn write(service: &Service, key: u64, value: u64) {
     let request = json!({ "key": key.to_string(), "op": { "Write": value.to_string() } });
-    post(&service.address, &request).expect("it is answered");
+    service.call(&request);
 }
 
 /// Reads a number from `examples/store.ir`; 0 if there is none.
 pub fn read(service: &Service, key: u64) -> u64 {
-    let reply = post(&service.address, &json!({ "key": key.to_string(), "op": "Read" })).expect("it is answered");
+    let reply = service.call(&json!({ "key": key.to_string(), "op": "Read" }));
     reply["value"].as_str().map_or(0, |value| value.parse().expect("a number"))
 }
 
@@ -106,54 +106,46 @@ const STORE: Protocol = Protocol {
 /// Takes backups of the program as written while it serves, and then checks each under another plan.
 fn check(protocol: &Protocol, backups: usize) {
     let Protocol { name, machines, step, retained } = protocol;
-    let test = format!("{name}-{backups}");
-    let (dirs, file) = (Directories::new(&test), format!("examples/{name}.ir"));
-    let serve = |flags: &[&str]| {
-        let runs = runs(&test);
-        Service::of(runner(&[&[&file, "--http", "0"], flags].concat(), &runs), runs)
-    };
+    let (dirs, file) = (Folder::new(), format!("examples/{name}.ir"));
+    let serve = |flags: &[&str]| Service::of(runner(&[&file, "--http", "0"]).args(flags));
     // Short logs make the processes replace their snapshots during the backups.
-    let service = serve(&["--data", &dirs.at("data"), "--plan", "source", "--log-bytes", "200000"]);
-    let (progress, is_over) = ([0; CALLERS as usize].map(AtomicU64::new), AtomicBool::new(false));
+    let mut service = serve(&["--data", &dirs.at("data"), "--plan", "source", "--log-bytes", "200000"]);
+    let progress = [0; CALLERS as usize].map(AtomicU64::new);
     let (now, slowest_us) = (|| progress.each_ref().map(|one| one.load(SeqCst)), AtomicU64::new(0));
     let advance = || {
         let before = now();
         wait_until("progress", || now().iter().zip(before).all(|(now, before)| *now > before + 1));
     };
-    let acknowledged: Vec<Progress> = std::thread::scope(|scope| {
-        let _end = OnDrop(|| is_over.store(true, SeqCst));
-        for (caller, own) in (0..).zip(&progress) {
-            let (service, is_over, slowest_us) = (&service, &is_over, &slowest_us);
-            scope.spawn(move || {
-                while !is_over.load(SeqCst) {
-                    let started = Instant::now();
-                    own.store(step(service, caller, own.load(SeqCst)), SeqCst);
-                    slowest_us.fetch_max(started.elapsed().as_micros() as u64, SeqCst);
-                }
-            });
+    let call = |caller: u64, is_over: &dyn Fn() -> bool| {
+        while !is_over() {
+            let (own, started) = (&progress[caller as usize], Instant::now());
+            own.store(step(&service, caller, own.load(SeqCst)), SeqCst);
+            slowest_us.fetch_max(started.elapsed().as_micros() as u64, SeqCst);
         }
+    };
+    let (_, acknowledged): (_, Vec<Progress>) = under_load(CALLERS, call, || {
         // The first requests wait for an election.
         advance();
         slowest_us.store(0, SeqCst);
         let take = |number| {
             advance();
             let before = now();
-            succeeds(tool(&["backup", &dirs.at("data"), &dirs.at(&format!("out-{number}"))]));
+            tool(&["backup", &dirs.at("data"), &dirs.at(&format!("out-{number}"))]).succeeds();
             before
         };
         (0..backups).map(take).collect()
     });
     println!("{name}: the slowest step of a caller during {backups} backups took {slowest_us:?} us");
-    service.end("-KILL");
+    service.stop(Signal::KILL);
     for (number, acknowledged) in acknowledged.into_iter().enumerate() {
         let (out, data) = (dirs.at(&format!("out-{number}")), dirs.at("restored"));
         let plan = ["--to", &file, "--max-machines", machines, "--build", "dev"];
-        let report = succeeds(tool(&[&["restore", &out, "--data", &data], &plan[..]].concat()));
+        let report = tool(&[&["restore", &out, "--data", &data], &plan[..]].concat()).succeeds().stdout;
         assert!(report.contains("state migration"), "the plan must differ: {report}");
-        let service = serve(&["--data", &data]);
+        let mut service = serve(&["--data", &data]);
         let found = retained(&service, &data);
         assert!(found.iter().zip(acknowledged).all(|(found, it)| *found >= it), "{found:?} lacks {acknowledged:?}");
-        service.end("-KILL");
+        service.stop(Signal::KILL);
         [out, data].iter().for_each(|dir| std::fs::remove_dir_all(dir).expect("it is ours"));
     }
 }

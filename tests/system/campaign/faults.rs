@@ -2,20 +2,7 @@
 
 use super::processes::Processes;
 use super::proxies::Link;
-use suki_meaning::Seeded;
-
-/// Numbers by chance, the same for the same seed.
-pub struct Dice(Seeded);
-
-impl Dice {
-    pub fn new(seed: u64) -> Dice {
-        Dice(Seeded::new(seed))
-    }
-
-    pub fn below(&mut self, end: u64) -> u64 {
-        self.0.next_u64() % end
-    }
-}
+use fastrand::Rng;
 
 /// One kind of fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -54,10 +41,10 @@ impl Fault {
     ];
 
     /// Strikes; in words. It lasts until [`Processes::heal`].
-    pub fn begin(self, processes: &mut Processes, dice: &mut Dice) -> String {
+    pub fn begin(self, processes: &mut Processes, dice: &mut Rng) -> String {
         let count = processes.len();
-        let victim = dice.below(count as u64) as usize;
-        let clients_too = dice.below(2) == 0;
+        let victim = dice.usize(..count);
+        let clients_too = dice.bool();
         let spares = |one: usize| one == count && !clients_too;
         match self {
             Fault::Kill => processes.kill(victim),

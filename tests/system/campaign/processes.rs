@@ -2,12 +2,13 @@
 
 use super::proxies::{Proxies, socket};
 use crate::support::copy_executable;
-use crate::support::runs::{left, runner, runs, wait_until};
+use crate::support::runs::runner;
+use harness::{Child, Folder, Service, Signal};
 use serde_json::Value;
 use std::fs::File;
-use std::io::{BufRead, BufReader, Write};
-use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::io::Write;
+use std::path::Path;
+use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 /// How long the supervisor waits before it starts a process again.
@@ -19,25 +20,19 @@ const LOG_BYTES: &str = "100000";
 
 /// The programs of a plan.
 pub struct Programs {
-    pub folder: PathBuf,
+    pub folder: Folder,
     /// Name, member and part of each process.
     pub places: Vec<[String; 3]>,
 }
 
 impl Programs {
     /// Builds what `suki-opt run` runs.
-    pub fn build(name: &str, program: &[&str]) -> Programs {
-        let (folder, runs) = (runs(&format!("{name}-built")), runs(&format!("{name}-run")));
+    pub fn build(program: &[&str]) -> Programs {
+        let folder = Folder::new();
         let at = folder.join("at");
-        let [served, state] = [&at, &folder.join("state")].map(|path| path.display().to_string());
-        let args = [program, &["--serve", &served, "--data", &state]].concat();
-        let mut run = runner(&args, &runs).stdout(Stdio::piped()).spawn().expect("the binary is built");
-        let mut line = String::new();
-        let said = BufReader::new(run.stdout.take().expect("it is piped")).read_line(&mut line);
-        assert!(said.is_ok_and(|bytes| bytes > 0), "it says where it serves");
+        let mut service = Service::of(runner(program).arg("--serve").arg(&at).arg("--data").arg(folder.join("state")));
         let files = |folder: &Path| std::fs::read_dir(folder).expect("it is there").flatten().map(|it| it.path());
-        let own = files(&runs).next().expect("the folder of the run").join("bin");
-        for program in files(&own) {
+        for program in files(&service.run_path("bin")) {
             copy_executable(&program, &folder.join(program.file_name().expect("it is a file")));
         }
         let mut places: Vec<[String; 3]> = files(&at)
@@ -51,33 +46,20 @@ impl Programs {
             })
             .collect();
         places.sort();
-        signal(run.id(), "-INT");
-        run.wait().expect("it ends");
-        assert_eq!(left(&runs), Vec::<PathBuf>::new());
+        service.stop(Signal::INT);
+        service.assert_clean();
         Programs { folder, places }
     }
-}
-
-impl Drop for Programs {
-    fn drop(&mut self) {
-        let _ = std::fs::remove_dir_all(&self.folder);
-    }
-}
-
-fn signal(process: u32, signal: &str) {
-    assert!(Command::new("kill").args([signal, &process.to_string()]).status().expect("there is a kill").success());
 }
 
 struct Process {
     child: Child,
     ended: Option<Instant>,
-    is_paused: bool,
 }
 
 /// The processes, their disk and their network.
 pub struct Processes<'a> {
     programs: &'a Programs,
-    folder: PathBuf,
     all: Vec<Process>,
     pub proxies: Proxies,
     /// Whether the disk is one that can be filled.
@@ -85,15 +67,14 @@ pub struct Processes<'a> {
     is_full: bool,
     /// Slow disks.
     tracers: Vec<Child>,
+    /// This field is the last, because the others use the folder until they are dropped.
+    folder: Folder,
 }
-
-/// The load driver.
-pub struct Client(Child);
 
 impl<'a> Processes<'a> {
     /// Starts all processes with a new state. With `has_disk`, that is on a small disk of their own.
-    pub fn start(programs: &'a Programs, name: &str, has_disk: bool) -> Processes<'a> {
-        let folder = runs(name);
+    pub fn start(programs: &'a Programs, has_disk: bool) -> Processes<'a> {
+        let folder = Folder::new();
         let count = programs.places.len();
         std::fs::create_dir_all(folder.join("state")).expect("it can be written");
         let mut mount = Command::new("mount");
@@ -112,7 +93,7 @@ impl<'a> Processes<'a> {
             let lines: String = programs.places.iter().enumerate().map(address).collect();
             std::fs::write(folder.join(format!("m{one}")), format!("[addresses]\n{lines}")).expect("it can be written");
         }
-        let start = |one| Process { child: spawn(programs, &folder, one, None), ended: None, is_paused: false };
+        let start = |one| Process { child: spawn(programs, &folder, one, None), ended: None };
         let all = (0..count).map(start).collect();
         Processes { programs, folder, all, proxies, has_disk, is_full: false, tracers: Vec::new() }
     }
@@ -126,14 +107,14 @@ impl<'a> Processes<'a> {
     }
 
     /// Starts the load driver.
-    pub fn drive(&self, time: Duration) -> Client {
+    pub fn drive(&self, time: Duration) -> Child {
         let mut command = Command::new(self.programs.folder.join("client"));
         command.arg("--membership").arg(self.folder.join(format!("m{}", self.len())));
         command.arg("--data").arg(self.folder.join("state"));
         command.args(["--connections", "4", "--outstanding", "8", "--settle", BACK_SECONDS]);
         command.args(["--warm-up", "0", "--seconds", &time.as_secs().to_string()]);
         let out = File::create(self.folder.join("client.out")).expect("it can be written");
-        Client(command.stdin(Stdio::null()).stdout(out).spawn().expect("it is built"))
+        Child::start(command.stdin(Stdio::null()).stdout(out))
     }
 
     /// Lets `time` pass, and starts again whatever has ended.
@@ -152,7 +133,7 @@ impl<'a> Processes<'a> {
 
     fn tend(&mut self, one: usize) {
         let process = &mut self.all[one];
-        let Some(status) = process.child.try_wait().expect("it is ours") else { return };
+        let Some(status) = process.child.status() else { return };
         let ended = *process.ended.get_or_insert_with(Instant::now);
         if ended.elapsed() < RESTART {
             return;
@@ -162,33 +143,24 @@ impl<'a> Processes<'a> {
             let said = std::fs::read_to_string(self.folder.join(format!("l{one}"))).unwrap_or_default();
             panic!("{} has ended, {status}: {}", self.name(one), said.lines().last().unwrap_or_default());
         }
-        self.all[one] = Process { child: spawn(self.programs, &self.folder, one, None), ended: None, is_paused: false };
+        self.all[one] = Process { child: spawn(self.programs, &self.folder, one, None), ended: None };
     }
 
     pub fn kill(&mut self, one: usize) {
-        let process = &mut self.all[one];
-        process.child.kill().expect("it is ours");
-        process.child.wait().expect("it is ours");
-        process.is_paused = false;
+        self.all[one].child.stop(Signal::KILL);
     }
 
     pub fn pause(&mut self, one: usize) {
-        let process = &mut self.all[one];
-        if process.child.try_wait().expect("it is ours").is_none() {
-            signal(process.child.id(), "-STOP");
-            process.is_paused = true;
-        }
+        self.all[one].child.signal(Signal::STOP);
     }
 
     /// Starts a process that runs already, by mistake: it has to end, and to do no harm.
     pub fn start_twice(&mut self, one: usize, has_other_address: bool) {
-        if self.all[one].child.try_wait().expect("it is ours").is_some() {
+        if self.all[one].child.status().is_some() {
             return;
         }
         let other = has_other_address.then(|| self.folder.join("second"));
-        let mut second = spawn(self.programs, &self.folder, one, other.as_deref());
-        wait_until("the second one ends", || second.try_wait().expect("it is ours").is_some());
-        let status = second.wait().expect("it is ours");
+        let status = spawn(self.programs, &self.folder, one, other.as_deref()).wait();
         assert_eq!(status.code(), Some(1), "{} runs twice", self.name(one));
     }
 
@@ -204,32 +176,25 @@ impl<'a> Processes<'a> {
         let mut tracer = Command::new("strace");
         tracer.args(["-f", "-qq", "-o", "/dev/null", "-e", "trace=fdatasync"]);
         tracer.args(["-e", "inject=fdatasync:delay_exit=500000", "-p", &self.all[one].child.id().to_string()]);
-        self.tracers.push(tracer.stdin(Stdio::null()).stderr(Stdio::null()).spawn().expect("a slow disk needs strace"));
+        self.tracers.push(Child::start(tracer.stdin(Stdio::null()).stderr(Stdio::null())));
     }
 
     /// Ends all faults.
     pub fn heal(&mut self) {
         self.proxies.set(super::proxies::Link::Open, |_, _| true);
         for mut tracer in self.tracers.drain(..) {
-            if tracer.try_wait().expect("it is ours").is_none() {
-                signal(tracer.id(), "-TERM");
-            }
-            tracer.wait().expect("it is ours");
+            tracer.stop(Signal::TERM);
         }
         if std::mem::take(&mut self.is_full) {
             // It may not have had room for itself.
             let _ = std::fs::remove_file(self.folder.join("state/full"));
         }
-        for process in &mut self.all {
-            if std::mem::take(&mut process.is_paused) {
-                signal(process.child.id(), "-CONT");
-            }
-        }
+        self.all.iter_mut().for_each(|process| process.child.signal(Signal::CONT));
     }
 
     /// Waits for the load driver, and returns its report.
-    pub fn finish(&mut self, Client(client): &mut Client) -> Value {
-        while client.try_wait().expect("it is ours").is_none() {
+    pub fn finish(&mut self, client: &mut Child) -> Value {
+        while client.status().is_none() {
             self.pass(Duration::from_millis(50));
         }
         let said = std::fs::read_to_string(self.folder.join("client.out")).expect("it is there");
@@ -240,24 +205,12 @@ impl<'a> Processes<'a> {
 
 impl Drop for Processes<'_> {
     fn drop(&mut self) {
-        self.tracers.iter_mut().chain(self.all.iter_mut().map(|process| &mut process.child)).for_each(|child| {
-            let _ = child.kill();
-            let _ = child.wait();
-        });
+        self.tracers.clear();
+        self.all.clear();
         if self.has_disk {
             // Makers of snapshots may still write there.
             let _ = Command::new("umount").arg("-l").arg(self.folder.join("state")).status();
         }
-        if !std::thread::panicking() {
-            let _ = std::fs::remove_dir_all(&self.folder);
-        }
-    }
-}
-
-impl Drop for Client {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
     }
 }
 
@@ -270,6 +223,5 @@ fn spawn(programs: &Programs, folder: &Path, one: usize, other: Option<&Path>) -
     command.arg("--membership").arg(folder.join(format!("m{one}"))).arg("--data").arg(folder.join("state"));
     command.arg("--listen").arg(format!("unix:{}", address.display()));
     let log = File::options().create(true).append(true).open(folder.join(format!("l{one}")));
-    command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(log.expect("it can be written"));
-    command.spawn().expect("it is built")
+    Child::start(command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(log.expect("it can be written")))
 }

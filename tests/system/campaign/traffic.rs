@@ -12,9 +12,9 @@
 //! SUKI_CAMPAIGN=full cargo test --workspace --test system campaign::traffic -- --ignored --nocapture --test-threads 1
 //! ```
 
-use super::faults::Dice;
-use super::service::{BackEnd, Service};
-use rustix::process::{Resource, Rlimit, Signal, getrlimit, kill_process, setrlimit};
+use super::notebook::{BackEnd, Notebook, answer};
+use harness::Signal;
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -72,7 +72,7 @@ enum Outcome {
 }
 
 struct Campaign {
-    service: Service,
+    notebook: Notebook,
     /// The outcome of each append, by its ID.
     writes: Mutex<BTreeMap<u64, Outcome>>,
     ids: AtomicU64,
@@ -106,7 +106,7 @@ impl Campaign {
     fn call(&self, key: u64, op: &str) -> Value {
         let began = Instant::now();
         loop {
-            match self.service.send(key, op).answer() {
+            match answer(self.notebook.send(key, op)) {
                 Ok(value) => return value,
                 Err(status) => self.excuse(status),
             };
@@ -137,14 +137,14 @@ impl Campaign {
     fn burst(&self) {
         let send = |_| {
             let id = self.ids.fetch_add(1, Relaxed);
-            let append = self.service.send(list_of(id), &format!("{{\"Append\": {id}}}"));
-            (id, append, self.service.send(SHARED, "\"Read\""))
+            let append = self.notebook.send(list_of(id), &format!("{{\"Append\": {id}}}"));
+            (id, append, self.notebook.send(SHARED, "\"Read\""))
         };
         let shared = text(80_000, SHARED);
         for (id, append, read) in (0..500).map(send).collect::<Vec<_>>() {
             let applied = |value: Value| Outcome::Applied(value["count"].as_u64().expect("a number"));
-            self.record(id, append.answer().map_or_else(|status| self.excuse(status), applied));
-            match read.answer() {
+            self.record(id, answer(append).map_or_else(|status| self.excuse(status), applied));
+            match answer(read) {
                 Ok(value) => assert!(value["text"] == shared, "a value of 80 kB comes back changed"),
                 Err(status) => drop(self.excuse(status)),
             }
@@ -152,19 +152,19 @@ impl Campaign {
     }
 
     fn visit(&self, clients: u64, requests: u64) {
-        self.service.visit(clients, requests);
+        self.notebook.visit(clients, requests);
         self.counted.fetch_add(requests, Relaxed);
     }
 
     /// Sends a request that appends its ID and then panics, until it has reached the program.
     fn poison(&self) {
         // A replicated state is guarded. A single process puts the request in quarantine, and its caller times out.
-        let expected = if self.service.is_replicated { 500 } else { 504 };
+        let expected = if self.notebook.is_replicated { 500 } else { 504 };
         let began = Instant::now();
         loop {
             let id = self.ids.fetch_add(1, Relaxed);
             self.record(id, Outcome::Refused);
-            match self.service.send(list_of(id), &format!("{{\"Divide\": [{id}, 0]}}")).answer() {
+            match answer(self.notebook.send(list_of(id), &format!("{{\"Divide\": [{id}, 0]}}"))) {
                 Err(status) if status == expected => return,
                 Err(status) => self.excuse(status),
                 Ok(value) => panic!("a division by zero is answered with {value}"),
@@ -188,22 +188,20 @@ impl Campaign {
 
     /// Kills one, several or all processes again and again. Returns the number of kills.
     fn kill_until(&self, has_gateway: bool, is_over: &dyn Fn() -> bool) -> usize {
-        let (mut dice, mut kills) = (Dice::new(1), 0);
+        let (mut dice, mut kills) = (fastrand::Rng::with_seed(1), 0);
         for round in 0.. {
             // The pauses grow, so that a slow machine finishes too.
-            let due = Instant::now() + Duration::from_millis(50 + dice.below(200) + 200 * round);
+            let due = Instant::now() + Duration::from_millis(dice.u64(50..250) + 200 * round);
             while Instant::now() < due {
                 if is_over() {
                     return kills;
                 }
                 sleep(Duration::from_millis(20));
             }
-            let mut processes: Vec<_> = self.service.processes().into_iter().collect();
-            processes.retain(|(line, _)| has_gateway || line.contains("--member\0"));
+            let mut processes = self.notebook.service.processes(if has_gateway { "" } else { "--member " });
             let victims = [processes.len(), 1, processes.len().div_ceil(2), 1][round as usize % 4];
             for _ in 0..victims.min(processes.len()) {
-                let (_, pid) = processes.swap_remove(dice.below(processes.len() as u64) as usize);
-                kills += usize::from(kill_process(pid, Signal::KILL).is_ok());
+                kills += usize::from(processes.swap_remove(dice.usize(..processes.len())).signal(Signal::KILL));
             }
         }
         unreachable!("the loop has no end")
@@ -234,14 +232,14 @@ impl Campaign {
     /// the processes, and whether it has returned in time.
     fn settled_memory(&self, before: &[u64], slack_mib: u64) -> (Vec<u64>, bool) {
         (0..self.values.load(Relaxed)).for_each(|value| self.put(VALUES + value, ""));
-        if self.service.is_replicated {
+        if self.notebook.is_replicated {
             self.visit(50, CHECKPOINT_REQUESTS);
         }
         // Buffers shrink in the next maintenance rounds.
         let deadline = Instant::now() + Duration::from_secs(30);
         loop {
             sleep(Duration::from_secs(1));
-            let after = self.service.memory_mib();
+            let after = self.notebook.memory_mib();
             let has_returned = after.len() == before.len()
                 && before.iter().zip(&after).all(|(before, after)| *after <= before + slack_mib);
             if has_returned || Instant::now() > deadline {
@@ -260,21 +258,21 @@ fn check(back_end: BackEnd, is_replicated: bool) {
     let maximum = getrlimit(Resource::Nofile).maximum;
     setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum }).expect("the hard limit is allowed");
     let (writes, ids, values, counted, timeouts) = Default::default();
-    let campaign =
-        Campaign { service: Service::start(back_end, is_replicated), writes, ids, values, counted, timeouts };
+    let mut campaign =
+        Campaign { notebook: Notebook::start(back_end, is_replicated), writes, ids, values, counted, timeouts };
     let (began, name) =
         (Instant::now(), format!("{back_end:?}, {}", if is_replicated { "replicated" } else { "single" }));
     campaign.put(SHARED, &text(80_000, SHARED));
-    let before = campaign.service.memory_mib();
+    let before = campaign.notebook.memory_mib();
 
-    let survivors = campaign.service.processes();
+    let survivors = campaign.notebook.service.processes("");
     // The quarantine restarts a process.
     campaign.traffic(Size { panics: if is_replicated { size.panics } else { 0 }, ..size }, |_| ());
     campaign.verify();
     let (after, has_returned) = campaign.settled_memory(&before, SLACK_MIB);
     let timeouts = campaign.timeouts.swap(0, Relaxed);
     println!("{name}: no kills, {timeouts} timeouts, {:.0?}; MiB before {before:?}, after {after:?}", began.elapsed());
-    assert_eq!(campaign.service.processes(), survivors, "a process has ended without a kill");
+    assert_eq!(campaign.notebook.service.processes(""), survivors, "a process has ended without a kill");
     assert!(has_returned, "memory has not returned");
 
     let kills = campaign.traffic(size, |is_over| campaign.kill_until(false, is_over));
@@ -296,7 +294,7 @@ fn check(back_end: BackEnd, is_replicated: bool) {
     let last = Size { values: size.values.min(VALUE_BYTES.len()), bursts: 2, visits: 1, panics: 0, ..size };
     assert!(campaign.traffic(last, |is_over| campaign.kill_until(true, is_over)) > 0);
     campaign.verify();
-    campaign.service.stop();
+    assert!(campaign.notebook.service.stop(Signal::INT).success());
 }
 
 #[test]

@@ -40,9 +40,8 @@ fn unusable_issuers_are_refused() {
     for (answer, cause) in
         [(issuer("acme"), "ACME"), (issuer("selfSigned"), "self-signed"), ((GET_ISSUER, String::new()), "not exist")]
     {
-        let refused =
-            deploy_with(&stand_in("issuers", &[answer]), &[&VOTING[1..], &["--dry-run", "--context", "test"]].concat());
-        assert!(refused.code == 2 && refused.stderr.contains(cause), "{refused:?}");
+        deploy_with(&stand_in("issuers", &[answer]), &[&VOTING[1..], &["--dry-run", "--context", "test"]].concat())
+            .exits(2, cause);
     }
 }
 
@@ -73,8 +72,7 @@ fn deleting_the_data_deletes_certificates_and_then_their_secrets() {
     ];
     let calls = |flags: &[&str]| {
         let path = stand_in("issued", &answers);
-        let ended = run(command(&[&["undeploy", "voting"], flags].concat()).env("PATH", &path));
-        assert_eq!(ended.code, 0, "{ended:?}");
+        run(command(&[&["undeploy", "voting"], flags].concat()).env("PATH", &path)).succeeds();
         std::fs::read_to_string(path.join("kubectl.calls")).expect("kubectl was called")
     };
     let retained = calls(&[]);

@@ -75,8 +75,8 @@ impl Version {
         std::fs::write(cluster.dir.join("kustomization.yaml"), overlay.to_string()).expect("a file");
         let path = std::env::var("PATH").expect("it is set");
         let args = ["patch", "--local", "-k", path_of(&cluster.dir), "--type=merge", "--patch={}", "-o", "json"];
-        let ended = run(Command::new("kubectl").args(args).env("PATH", path.split_once(':').expect("it has more").1));
-        assert_eq!(ended.code, 0, "{ended:?}");
+        let ended = run(Command::new("kubectl").args(args).env("PATH", path.split_once(':').expect("it has more").1))
+            .succeeds();
         let objects = serde_json::Deserializer::from_str(&ended.stdout).into_iter::<Value>();
         self.run_job(cluster, &Vec::from_iter(objects.map(|object| object.expect("it is JSON"))))
     }

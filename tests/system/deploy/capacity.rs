@@ -50,9 +50,9 @@ pub(super) fn dry_run(name: &str, args: &[&str], answers: &[(&str, String)]) -> 
     let mut deploy = command(&[&["deploy", "--dry-run"], args, context].concat());
     let path = format!("{}:{}", stand_in(name, answers).display(), std::env::var("PATH").unwrap_or_default());
     // A separate cache, so that it never waits for a build.
-    let shown = run(deploy.env("PATH", path).env("SUKI_CACHE", cache().with_file_name("cache-of-placement")));
-    assert_eq!(shown.code, 0, "{shown:?}");
-    let list: Value = serde_json::from_str(&shown.stdout).expect("it is JSON");
+    let shown =
+        run(deploy.env("PATH", path).env("SUKI_CACHE", cache().with_file_name("cache-of-placement"))).succeeds();
+    let list = shown.json();
     (list["items"].as_array().expect("it has items").clone(), shown.stderr)
 }
 

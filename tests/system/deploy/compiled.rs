@@ -1,6 +1,7 @@
 //! A Rust program on the real cluster, beside a Helm release of the same name.
 
 use super::{Cluster, path_of, post};
+use crate::program::Compiled;
 use crate::support::{root, run, scratch, version};
 use serde_json::{Value, json};
 use std::path::Path;
@@ -37,8 +38,7 @@ fn helm_release() -> Value {
 fn status_from_a_pod(cluster: &Cluster) -> String {
     let mut image = Command::new("sh");
     image.args(["-c", "\"$0\" image localhost/operator:1 \"$1\" \"$(command -v kubectl)\""]);
-    let built = run(image.arg(root().join("tests/kubernetes/cluster")).arg(env!("CARGO_BIN_EXE_suki-opt")));
-    assert_eq!(built.code, 0, "{built:?}");
+    run(image.arg(root().join("tests/kubernetes/cluster")).arg(env!("CARGO_BIN_EXE_suki-opt"))).succeeds();
     cluster.kubectl(&["create", "rolebinding", "operator", "--clusterrole=edit", "--serviceaccount=shop:default"]);
     let confined = json!({
         "allowPrivilegeEscalation": false, "capabilities": { "drop": ["ALL"] }, "runAsNonRoot": true, "runAsUser": 1_000,
@@ -88,18 +88,15 @@ fn a_program_in_rust_goes_on_with_its_state_on_kubernetes() {
 
     // Another version and another plan at once. The first attempt fails after the migrated state is installed.
     let plan = scratch("deployed.plan", "");
-    let mut planning = Command::new(&third);
-    planning.args(["plan", "--max-machines", "4"]).env("SUKI_OPT", env!("CARGO_BIN_EXE_suki-opt"));
-    assert_eq!(run(planning.env("SUKI_PLAN", &plan)).code, 0);
+    Compiled { executable: third.clone(), plan: plan.clone() }.plan("4");
     let deploy_planned = |program: &Path| run(cluster.command(program, &flags).env("SUKI_PLAN", &plan));
     let failed = deploy_planned(&broken);
     for words in ["exited with code 1", "the previous version is running again"] {
         assert!(failed.code == 2 && failed.stderr.contains(words), "{failed:?}");
     }
     assert_eq!(order(), [4, 2]);
-    let planned = deploy_planned(&third);
-    assert_eq!(planned.code, 0, "{planned:?}");
-    let served: Value = serde_json::from_str(&planned.stdout).expect("it is JSON");
+    let planned = deploy_planned(&third).succeeds();
+    let served = planned.json();
     assert!(served["processes"].as_u64() > Some(3), "{served}");
     assert_eq!(order(), [5, 30]);
 

@@ -15,8 +15,7 @@ fn the_state_of_a_service_with_files_is_never_copied() {
         let flags = ["--name", "shop", "--volume", "files", "--without-tls", "--load", "true"];
         run(stand_in.command(&["deploy", path_of(&version("files", number))]).args(flags))
     };
-    let first = deploy(1);
-    assert_eq!(first.code, 0, "{first:?}");
+    deploy(1).succeeds();
     assert_fails(&deploy(2), 2, &["cannot upgrade shop", "`files`", "the previous version is still running"]);
     let mut backup = stand_in.command(&["backup", "--deployed", "shop", path_of(&stand_in.dir.join("backup"))]);
     assert_fails(&run(&mut backup), 2, &["cannot back up shop"]);
@@ -52,8 +51,7 @@ fn a_service_with_epochs_keeps_its_state_in_an_upgrade_on_kubernetes() {
     let (cluster, first) = (Cluster::new("atoms"), in_rust("suki-epochs"));
     let deploy = |program: &Path| {
         let flags = ["--without-tls", "--http", "--env", "EXAMPLE=cart"];
-        let ended = run(cluster.command(program, &flags).env("EXAMPLE", "cart"));
-        assert_eq!(ended.code, 0, "{ended:?}");
+        run(cluster.command(program, &flags).env("EXAMPLE", "cart")).succeeds();
     };
     deploy(&first);
     let gateway = cluster.gateway();

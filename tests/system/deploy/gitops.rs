@@ -61,8 +61,7 @@ impl<'a> Repository<'a> {
     /// Writes the base, and returns its [`FILES`].
     #[track_caller]
     fn write(&self, file: &Path, flags: &[&str]) -> [String; 2] {
-        let run = self.0.try_deploy(file, &[&["--kustomize", path_of(&self.1.join("base"))], flags].concat());
-        assert_eq!(run.code, 0, "{run:?}");
+        self.0.try_deploy(file, &[&["--kustomize", path_of(&self.1.join("base"))], flags].concat()).succeeds();
         self.read()
     }
 
@@ -218,8 +217,7 @@ fn a_refused_base_with_fewer_machines_leaves_the_majority_protected_on_kubernete
         let dir = repository.1.join(dir);
         let mut deploy =
             cluster.command(&store, &["--http", "--without-tls", "--context", "test", flag, path_of(&dir)]);
-        let ended = run(deploy.env("SUKI_PLAN", &plan));
-        assert_eq!(ended.code, 0, "{ended:?}");
+        run(deploy.env("SUKI_PLAN", &plan)).succeeds();
     };
     deploy("--kustomize", "base");
     let planned = repository.read();
@@ -256,7 +254,8 @@ fn a_service_in_rust_is_rolled_by_kubectl_and_administered_on_kubernetes() {
     let address = cluster.gateway();
     let counter = |count: Option<u64>| {
         let (method, body) = if count.is_some() { ("add", json!({ "amount": 1 })) } else { ("total", json!({})) };
-        let header = count.map(|count| format!("Idempotency-Key: {count}\r\n")).unwrap_or_default();
+        let key = count.map(|count| count.to_string());
+        let header = Vec::from_iter(key.as_deref().map(|key| ("Idempotency-Key", key)));
         until_answered(|| post_with(&address, &format!("Tally/b/{method}"), &header, &body)).as_u64().expect("a number")
     };
     linearizable_during(counter, || {
@@ -270,8 +269,7 @@ fn a_service_in_rust_is_rolled_by_kubectl_and_administered_on_kubernetes() {
 
     let keys = cluster.suki_opt(&["admin", "keys", "--deployed", "tally", "--key", "a"]);
     assert!(keys.code == 0 && keys.stdout.contains("\"total\":7"), "{keys:?}");
-    let refused = cluster.suki_opt(&["admin", "retry", "--deployed", "tally", "failed/7/42"]);
-    assert!(refused.code == 1 && refused.stderr.contains("cannot retry failed/7/42"), "{refused:?}");
+    cluster.suki_opt(&["admin", "retry", "--deployed", "tally", "failed/7/42"]).exits(1, "cannot retry failed/7/42");
     assert_eq!(cluster.suki_opt(&["undeploy", "tally", "--delete-data"]).code, 0);
     let kinds = "all,networkpolicies,serviceaccounts,rolebindings,roles";
     assert_eq!(cluster.kubectl(&["get", kinds, "-l", "app.kubernetes.io/name=tally", "-o", "name"]), "");

@@ -2,8 +2,9 @@
 
 use super::{Cluster, changed_file, path_of, post};
 use crate::support::{root, scratch};
+use harness::{Child, Signal};
 use serde_json::{Value, json};
-use std::process::{Child, Stdio};
+use std::process::Stdio;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 use suki_cost_model::Profile;
@@ -24,16 +25,6 @@ fn wait_until(what: &str, mut holds: impl FnMut() -> bool) {
     while !holds() {
         assert!(Instant::now() < deadline, "{what}: it takes too long");
         std::thread::sleep(super::POLL_INTERVAL);
-    }
-}
-
-/// `deploy --autoscale`, which would go on after a failed test.
-struct Scaling(Child);
-
-impl Drop for Scaling {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
     }
 }
 
@@ -58,22 +49,19 @@ fn a_service_follows_its_load_on_kubernetes() {
         "register.replace(new.to_string()).map(|text| text.len() as u64)",
     );
     let texts = changed_file(&file, "store-next", &[(&numbers, &texts)]);
-    let refused = cluster.try_deploy(&texts, &["--http", "--max-machines", "1"]);
-    assert!(refused.code == 1 && refused.stderr.contains("nothing has changed"), "{refused:?}");
+    cluster.try_deploy(&texts, &["--http", "--max-machines", "1"]).exits(1, "nothing has changed");
     assert_eq!(before, pods());
     // What it has logged says what it carries.
     let profile = scratch("store.profile.toml", "");
     let args = ["profile", path_of(&file), "--deployed", "store", "--build", "dev", "--out", path_of(&profile)];
-    let profiled = cluster.suki_opt(&args);
-    assert_eq!(profiled.code, 0, "{profiled:?}");
+    cluster.suki_opt(&args).succeeds();
     let measured = Profile::parse(&std::fs::read_to_string(&profile).expect("it was written")).expect("a profile");
     assert_eq!(measured.streams["answered"].rate, Some(1.0), "{measured:?}");
 
     // An idle process of the dev build can use 1 % of a core, and shrinking needs less than 40 % of this target.
     let target = super::capacity::light_gateway("growth");
     let limits = ["--http", "--target", &target, "--autoscale", "2..3", "--cpu-percent", "4", "--cooldown", "20s"];
-    let scaling = cluster.command(&file, &limits).stdout(Stdio::null()).spawn();
-    let mut scaling = Scaling(scaling.expect("the binary is built"));
+    let mut scaling = Child::start(cluster.command(&file, &limits).stdout(Stdio::null()));
     let processes = ["get", "statefulsets", "-l", "app.kubernetes.io/component=instance", "-o", "name"];
     let sets = || cluster.kubectl(&processes).lines().count();
     let annotations = ["get", "configmap", "store", "-o", "jsonpath={.metadata.annotations}"];
@@ -113,14 +101,11 @@ fn a_service_follows_its_load_on_kubernetes() {
         assert_eq!(called(&address, 1_007, &json!("Get")), Some(7));
     });
     wait_until("the rollout ends", || !cluster.kubectl(&annotations).contains("suki-opt/upgrade"));
-    let stopped = std::process::Command::new("kill").args(["-INT", &scaling.0.id().to_string()]).status();
-    assert!(stopped.expect("there is a kill").success() && scaling.0.wait().expect("it is ours").success());
+    assert!(scaling.stop(Signal::INT).success());
 
     // What has ended can go on, unless its data is deleted.
-    let ended = cluster.suki_opt(&["undeploy", "store"]);
-    assert!(ended.code == 0 && ended.stderr.contains("its data is retained in "), "{ended:?}");
-    let status = cluster.suki_opt(&["status", "store"]);
-    assert!(status.code == 2 && status.stderr.contains("store is not running, but its data is retained"), "{status:?}");
+    cluster.suki_opt(&["undeploy", "store"]).exits(0, "its data is retained in ");
+    cluster.suki_opt(&["status", "store"]).exits(2, "store is not running, but its data is retained");
     cluster.deploy(&file, &["--http", "--max-machines", "1"]);
     let address = cluster.gateway();
     assert_eq!(called(&address, 1_007, &json!("Get")), Some(7));

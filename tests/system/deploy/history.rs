@@ -5,9 +5,8 @@
 //! call shows a smaller value than one that had ended before it began.
 
 use super::replacement::call;
-use crate::upgrade::service::OnDrop;
+use harness::under_load;
 use serde_json::json;
-use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use std::time::{Duration, Instant};
 
 /// A call, with the value of the counter when it took effect.
@@ -41,12 +40,11 @@ pub(super) fn counter_in_store(address: String) -> impl Fn(Option<u64>) -> u64 +
 ///
 /// `counter(None)` reads the counter. `counter(Some(n))` raises it from `n`, and returns its old or new value.
 pub(super) fn linearizable_during(counter: impl Fn(Option<u64>) -> u64 + Sync, scenario: impl FnOnce()) -> Duration {
-    let is_over = AtomicBool::new(false);
-    let client = |is_write: bool| {
-        let mut history = Vec::new();
+    let client = |number: u64, is_over: &dyn Fn() -> bool| {
+        let (is_write, mut history) = (number == 0, Vec::new());
         // The last call begins after the scenario.
         let mut is_last = false;
-        while !std::mem::replace(&mut is_last, is_over.load(SeqCst)) {
+        while !std::mem::replace(&mut is_last, is_over()) {
             let (began, count) = (Instant::now(), history.len() as u64);
             let found = counter(is_write.then_some(count));
             assert!(!is_write || [count, count + 1].contains(&found), "found {found} after writing {count}");
@@ -60,13 +58,7 @@ pub(super) fn linearizable_during(counter: impl Fn(Option<u64>) -> u64 + Sync, s
         }
         history
     };
-    let history: Vec<Call> = std::thread::scope(|scope| {
-        let end = OnDrop(|| is_over.store(true, SeqCst));
-        let clients = [true, false, false].map(|is_write| scope.spawn(move || client(is_write)));
-        scenario();
-        drop(end);
-        clients.into_iter().flat_map(|client| client.join().expect("every call is answered")).collect()
-    });
+    let history = under_load(3, client, scenario).0.concat();
     assert!(violation(&history).is_none(), "{:?}", violation(&history));
     let longest = history.iter().map(|call| call.ended - call.began).max().expect("there are calls");
     println!("{} calls are linearizable; the longest took {longest:.1?}", history.len());

@@ -2,12 +2,12 @@
 
 use super::{Cluster, assert_fails, path_of};
 use crate::epochs::jobs::{PROGRAM, table};
+use crate::program::Compiled;
 use crate::support::runs::wait_until;
 use crate::support::{fresh, in_rust, root, run, suki_opt};
 use serde_json::{Value, json};
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::time::Duration;
 use suki_supervisor::{JobProcess, StopSignal};
 
@@ -92,8 +92,7 @@ fn a_workspace_has_only_the_deployment_files_that_work() {
         [("epochs/bfs", [false, false, false]), ("ask/cart", [false, false, true]), ("epochs/cart", [true; 3])]
     {
         let (file, out) = (format!("examples/{example}.ir"), fresh("job-workspace"));
-        let emitted = suki_opt(&[&file, "--max-machines", "4", "--emit", &format!("rust={}", out.display())]);
-        assert_eq!(emitted.code, 0, "{emitted:?}");
+        suki_opt(&[&file, "--max-machines", "4", "--emit", &format!("rust={}", out.display())]).succeeds();
         let found =
             ["kubernetes.json", "compose.json", "instance@.service"].map(|it| out.join("deploy").join(it).exists());
         assert_eq!(found, expected, "{example}");
@@ -181,17 +180,15 @@ fn a_partitioned_job_writes_each_row_once_although_pods_are_deleted_on_kubernete
 fn a_planned_job_in_rust_runs_again_with_new_input_on_kubernetes() {
     let (cluster, program) = (Cluster::new("words"), in_rust("suki-epochs"));
     let files = cluster.shared_volume();
-    let (mut planner, plan) = (Command::new(&program), files.join("words.plan"));
-    planner.args(["plan", "--max-machines", "4"]).env("SUKI_OPT", env!("CARGO_BIN_EXE_suki-opt"));
-    assert_eq!(run(planner.env("SUKI_PLAN", &plan)).code, 0);
+    let plan = files.join("words.plan");
+    Compiled::example("suki-epochs", &plan).plan("4");
     let deploy = |claim| run(cluster.command(&program, &["--without-tls", "--volume", claim]).env("SUKI_PLAN", &plan));
     assert_fails(&deploy("other"), 2, &["`other`: it does not exist"]);
     assert_fails(&deploy("files"), 1, &["words has failed", "book.txt"]);
     for (text, expected) in [("to be or\nnot to be\n", "be\t2\nnot\t1\nor\t1\nto\t2\n"), ("be\n", "be\t1\n")] {
         fs::write(files.join("book.txt"), text).expect("a file");
-        let ended = deploy("files");
-        assert_eq!(ended.code, 0, "{ended:?}");
-        let finished: Value = serde_json::from_str(&ended.stdout).expect("it is JSON");
+        let ended = deploy("files").succeeds();
+        let finished = ended.json();
         assert!(finished["processes"].as_u64() > Some(2), "{finished}");
         let printed = finished["summary"][1].as_str().and_then(|line| line.strip_prefix("standard output is in "));
         assert_eq!(fs::read_to_string(files.join(printed.expect("it is named"))).expect("it exists"), expected);

@@ -2,9 +2,10 @@
 
 use super::path_of;
 use super::stand_in::{StandIn, name, waiting};
-use crate::members::service::{Program, Service};
+use crate::members::cluster::{Cluster, Program};
 use crate::support::runs::{cache, wait_until};
 use crate::support::{Run, command, fresh, in_rust, run, scratch, suki_opt};
+use harness::{Child, Signal};
 use serde_json::{Value, json};
 use std::process::{Command, Stdio};
 
@@ -26,8 +27,7 @@ workload {
 
 fn objects(file: &str) -> Vec<Value> {
     let mut deploy = command(&["deploy", file, "--plan", "source", "--dry-run"]);
-    let run = run(deploy.env("SUKI_CACHE", cache()));
-    assert_eq!(run.code, 0, "{run:?}");
+    let run = run(deploy.env("SUKI_CACHE", cache())).succeeds();
     serde_json::from_str::<Value>(&run.stdout).expect("it is JSON")["items"].as_array().expect("it has items").clone()
 }
 
@@ -85,12 +85,12 @@ fn a_pod_starts_only_a_member_that_has_been_created_and_never_creates_it_again()
     };
     publish(true);
     let log = std::fs::File::create(dir.join("log")).expect("a file");
-    let mut start = pod("start").stdout(Stdio::null()).stderr(log).spawn().expect("it starts");
+    let mut start = Child::start(pod("start").stdout(Stdio::null()).stderr(log));
     (0..2).for_each(|_| assert_eq!(run(&mut pod("create")).code, 0));
     wait_until("it waits", || std::fs::read_to_string(dir.join("log")).is_ok_and(|log| log.contains("waits until")));
     assert!(!started.exists());
     publish(false);
-    assert_eq!(start.wait().expect("it is ours").code(), Some(9));
+    assert_eq!(start.wait().code(), Some(9));
 
     std::fs::remove_dir_all(data.join("nodes-1-0")).expect("it was created");
     let [created, lost] = ["create", "start"].map(|action| run(&mut pod(action)));
@@ -107,11 +107,11 @@ fn a_pod_lets_the_previous_executable_finish_a_lazy_log() {
     assert_eq!(suki_opt(&["member", "init", path_of(&data), path_of(&old), "nodes/0"]).code, 0);
     let mut process = Command::new(&old);
     process.args(["--membership", path_of(&dir.join("at")), "--data", path_of(&data), "--durable", "yes"]);
-    let mut process = process.env("SUKI_PROCESS", "nodes").stderr(Stdio::null()).spawn().expect("it starts");
+    let mut process = Child::start(process.env("SUKI_PROCESS", "nodes").stderr(Stdio::null()));
     wait_until("it listens", || dir.join("at/nodes-0-0").exists());
     // Its first turn is on disk after the next maintenance round.
     std::thread::sleep(std::time::Duration::from_secs(1));
-    process.kill().and_then(|()| process.wait()).expect("it is ours");
+    process.stop(Signal::KILL);
 
     let slots = json!({ "0": { "id": 0, "phase": "active" } });
     let members = json!({ "version": 0, "clusters": { "nodes": { "founders": 3, "slots": slots } } });
@@ -149,9 +149,9 @@ fn succeeds(run: Run) -> Run {
 #[test]
 #[ignore = "slow: takes and unpacks a backup"]
 fn a_backup_that_cannot_be_loaded_is_not_deployed() {
-    let (cluster, mut service) = (StandIn::new("unloadable"), Service::new("unloadable", Program::Rust));
+    let (cluster, mut service) = (StandIn::new("unloadable"), Cluster::new(Program::Rust));
     service.start();
-    service.end(rustix::process::Signal::TERM);
+    service.end(Signal::TERM);
     let (flag, backup) = (cluster.dir.join("fails"), cluster.dir.join("backup"));
     let script =
         format!("#!/bin/sh\ntest ! -e '{}' && exec '{}' \"$@\"", flag.display(), in_rust("suki-store").display());
@@ -217,8 +217,7 @@ fn founders_are_created_once_and_a_rollout_continues_without_a_lost_one() {
     let claim =
         json!({ "kind": "PersistentVolumeClaim", "metadata": { "name": "data-store-nodes-0-0-0", "labels": labels } });
     cluster.cluster().objects.push(claim);
-    let refused = deploy(&cluster, &[]);
-    assert!(refused.code == 2 && refused.stderr.contains("it has volume claims, but no ConfigMap"), "{refused:?}");
+    deploy(&cluster, &[]).exits(2, "it has volume claims, but no ConfigMap");
 }
 
 #[test]

@@ -51,11 +51,10 @@ fn volume_claims_with_earlier_names_are_not_abandoned() {
 #[test]
 fn undeploy_deletes_only_objects_with_both_labels() {
     let shown = deploy_with(&path_with("record", None), &["--plan", "source", "--dry-run"]);
-    let list: Value = serde_json::from_str(&shown.stdout).expect("it is JSON");
+    let list = shown.json();
     let record = json!({ "data": { "manifest.json": list["items"][0]["data"]["manifest.json"] } });
     let path = path_with("undeploy", Some(&kubectl(&[("get configmap voting ", record)])));
-    let ended = run(command(&["undeploy", "voting", "--delete-data"]).env("PATH", &path));
-    assert_eq!(ended.code, 0, "{ended:?}");
+    run(command(&["undeploy", "voting", "--delete-data"]).env("PATH", &path)).succeeds();
     let calls = std::fs::read_to_string(path.join("kubectl.calls")).expect("kubectl was called");
     let deletions: Vec<&str> =
         calls.lines().filter(|call| call.contains(" delete ") && !call.contains("can-i")).collect();
@@ -65,7 +64,7 @@ fn undeploy_deletes_only_objects_with_both_labels() {
 /// Runs `undeploy --delete-data` with a kubectl that always lists one volume, unless `deletes` has succeeded for it.
 fn undeploy_with(name: &str, deletes: &str) -> Run {
     let shown = deploy_with(&path_with(&format!("{name}-record"), None), &["--plan", "source", "--dry-run"]);
-    let list: Value = serde_json::from_str(&shown.stdout).expect("it is JSON");
+    let list = shown.json();
     let record = json!({ "data": { "manifest.json": list["items"][0]["data"]["manifest.json"] } });
     let claims = json!({ "items": [{ "kind": "PersistentVolumeClaim", "metadata": { "name": "data" } }] });
     let script = format!(

@@ -4,8 +4,9 @@
 
 use super::members::POOL;
 use super::{Cluster, path_of, post};
+use crate::program::Compiled;
 use crate::support::{Run, fresh, in_rust, run, scratch};
-use crate::upgrade::service::OnDrop;
+use harness::OnDrop;
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -74,19 +75,16 @@ fn under_load(request: impl Fn(u64) + Sync, scenario: impl FnOnce(&dyn Fn(&str) 
 
 /// Plans the store with helpers, and returns the plan file.
 pub(super) fn plan_with_helpers(name: &str) -> PathBuf {
-    let (mut planning, plan) = (Command::new(in_rust("suki-store")), scratch(&format!("{name}.plan"), ""));
-    planning.args(["plan", "--max-machines", "6"]).env("SUKI_OPT", env!("CARGO_BIN_EXE_suki-opt"));
-    assert_eq!(run(planning.env("SUKI_PLAN", &plan)).code, 0);
-    plan
+    let store = Compiled::example("suki-store", scratch(&format!("{name}.plan"), ""));
+    store.plan("6");
+    store.plan
 }
 
 impl Cluster {
     /// Runs a command that takes `--deployed`, and returns its report.
     #[track_caller]
     pub(super) fn operate(&self, command: &[&str], args: &[&str]) -> Value {
-        let run = self.try_operate(command, args);
-        assert_eq!(run.code, 0, "{run:?}");
-        serde_json::from_str(&run.stdout).expect("it is JSON")
+        self.try_operate(command, args).succeeds().json()
     }
 
     fn try_operate(&self, command: &[&str], args: &[&str]) -> Run {
@@ -157,9 +155,7 @@ fn a_store_loses_no_write_to_replacement_and_restore_on_kubernetes() {
     drop(cluster);
 
     let (cluster, plan) = (Cluster::new("restored"), plan_with_helpers("restored"));
-    let restored =
-        run(cluster.command(&store, &["--without-tls", "--http", "--restore", &backup]).env("SUKI_PLAN", &plan));
-    assert_eq!(restored.code, 0, "{restored:?}");
+    run(cluster.command(&store, &["--without-tls", "--http", "--restore", &backup]).env("SUKI_PLAN", &plan)).succeeds();
     assert!(cluster.pods().len() > 3, "the plan must have helpers");
     assert!(
         cluster
@@ -202,8 +198,7 @@ fn long_campaign_upgrades_a_store_with_helpers_and_a_lost_member_on_kubernetes()
     assert!(copy.status().expect("a shell").success());
     let deploy = |file: &Path, flags: &[&str]| {
         let flags = [&["--http", "--without-tls", "--timeout", "180"], flags].concat();
-        let deployed = run(cluster.command(file, &flags).env("SUKI_PLAN", &plan));
-        assert_eq!(deployed.code, 0, "{deployed:?}");
+        run(cluster.command(file, &flags).env("SUKI_PLAN", &plan)).succeeds();
     };
     deploy(&first, &[]);
     let address = cluster.gateway();

@@ -19,7 +19,7 @@ fn call(address: &str, op: &Value) -> Option<u64> {
         match post(address, &json!({ "op": op })) {
             Ok(reply) => return reply["value"].as_u64(),
             Err(response) => {
-                let is_late = ["HTTP/1.1 503", "HTTP/1.1 504"].iter().any(|status| response.starts_with(status));
+                let is_late = ["status 503", "status 504"].iter().any(|status| response.starts_with(status));
                 assert!(is_late && began.elapsed() < Duration::from_secs(600), "{response}");
             }
         }
@@ -81,7 +81,8 @@ fn paxos_keeps_what_it_has_acknowledged_whatever_happens_to_its_pods_on_kubernet
     keys.for_each(|key| assert_eq!(call(&address, &json!({ "Get": key })), Some(key * 7)));
 
     let before = cluster.generations();
-    let refused = cluster.try_deploy(&version(&[("const F: usize = 1", "const F: usize = 2")]), &as_written);
-    assert!(refused.code == 1 && refused.stderr.contains("`acceptors` has 3 members and would have 5"), "{refused:?}");
+    cluster
+        .try_deploy(&version(&[("const F: usize = 1", "const F: usize = 2")]), &as_written)
+        .exits(1, "`acceptors` has 3 members and would have 5");
     assert_eq!(cluster.generations(), before);
 }

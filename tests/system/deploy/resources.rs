@@ -5,6 +5,7 @@ use super::stand_in::{StandIn, name, waiting};
 use super::{compiled, path_of, refused};
 use crate::support::runs::wait_until;
 use crate::support::{run, scratch};
+use harness::{Child, Signal};
 use serde_json::{Value, json};
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -89,8 +90,7 @@ fn deploying(cluster: &StandIn, args: &[&str]) -> Command {
 
 #[track_caller]
 fn deploy(cluster: &StandIn, args: &[&str]) -> String {
-    let run = run(&mut deploying(cluster, args));
-    assert_eq!(run.code, 0, "{run:?}");
+    let run = run(&mut deploying(cluster, args)).succeeds();
     run.stderr
 }
 
@@ -119,11 +119,11 @@ fn flags_that_do_not_change_existing_volumes_are_reported() {
 fn the_private_directory_of_a_killed_deploy_is_deleted_by_the_next() {
     let cluster = StandIn::new("killed");
     cluster.cluster().status = Box::new(|_, _| Some(waiting("ContainerCreating", 0)));
-    let mut killed = deploying(&cluster, &[]).stderr(Stdio::null()).spawn().expect("it starts");
+    let mut killed = Child::start(deploying(&cluster, &[]).stderr(Stdio::null()));
     let dir = |number: u32| cluster.dir.join(format!("cache/deploy-{number}"));
     wait_until("it waits", || cluster.cluster().objects.iter().any(|object| object["kind"] == "Pod"));
     let is_locked = fs::File::open(dir(killed.id()).join("deploy.lock")).is_ok_and(|lock| lock.try_lock().is_err());
-    killed.kill().and_then(|()| killed.wait()).expect("it is ours");
+    killed.stop(Signal::KILL);
     assert_eq!(dir(killed.id()).metadata().expect("it remains").permissions().mode() & 0o777, 0o700);
     assert!(is_locked);
     cluster.shorten_lease();

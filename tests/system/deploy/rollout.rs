@@ -4,8 +4,9 @@ mod operation;
 
 use super::path_of;
 use super::stand_in::{LAST_APPLIED, StandIn, name, ready, waiting};
-use crate::support::runs::{runs, wait_until};
-use crate::support::{Run, command, run, version};
+use crate::program::Compiled;
+use crate::support::{Run, command, in_rust, run};
+use harness::{Child, Signal, build_once, wait_until};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -15,70 +16,61 @@ use std::sync::LazyLock;
 const FRONT: &str = "shop-front-0-0-0";
 const STORE: &str = "shop-store-0-0-0";
 
-/// A version of the shop, and its plan file.
-struct Version(PathBuf, PathBuf);
-
-impl Version {
-    fn new(number: u8, is_planned: bool) -> Self {
-        let program = version("rollout", number);
-        let plan = program.with_extension("plan");
-        let _ = std::fs::remove_file(&plan);
-        if is_planned {
-            let mut planning = Command::new(&program);
-            planning.args(["plan", "--max-machines", "4"]).env("SUKI_OPT", env!("CARGO_BIN_EXE_suki-opt"));
-            assert_eq!(run(planning.env("SUKI_PLAN", &plan)).code, 0);
-        }
-        Version(program, plan)
-    }
+/// Calls `build` unless another test has written the files called `name` with the same executables. Returns the path of that name.
+fn shared(name: &str, build: impl FnOnce(&Path)) -> PathBuf {
+    let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
+    let inputs = [&in_rust("suki-versions"), Path::new(env!("CARGO_BIN_EXE_suki-opt"))];
+    build_once(&path.with_extension("stamp"), &inputs, || build(&path));
+    path
 }
 
-static FIRST: LazyLock<Version> = LazyLock::new(|| Version::new(1, false));
+/// Returns a version of the shop that all tests of rollouts share.
+fn shop(number: u8, is_planned: bool) -> Compiled {
+    let executable = shared(&format!("rollout-version-{number}"), |path| {
+        let shop = Compiled::shop("rollout", number);
+        assert_eq!(shop.executable, path);
+        if is_planned {
+            shop.plan("4");
+        }
+    });
+    Compiled { plan: executable.with_extension("plan"), executable }
+}
+
+static FIRST: LazyLock<Compiled> = LazyLock::new(|| shop(1, false));
 /// It has the processes and messages of [`FIRST`].
-static COMPATIBLE: LazyLock<Version> = LazyLock::new(|| Version::new(2, false));
+static COMPATIBLE: LazyLock<Compiled> = LazyLock::new(|| shop(2, false));
 /// It has helpers, so the state of [`FIRST`] needs a migration.
-static PLANNED: LazyLock<Version> = LazyLock::new(|| Version::new(3, true));
+static PLANNED: LazyLock<Compiled> = LazyLock::new(|| shop(3, true));
 /// It has the processes and messages of [`PLANNED`].
-static PLANNED_NEXT: LazyLock<Version> = LazyLock::new(|| Version::new(4, true));
+static PLANNED_NEXT: LazyLock<Compiled> = LazyLock::new(|| shop(4, true));
 
 /// A data directory that [`FIRST`] has written.
 static DATA: LazyLock<PathBuf> = LazyLock::new(|| {
-    let (data, at) = (FIRST.0.with_extension("data"), runs("rollout"));
-    let _ = std::fs::remove_dir_all(&data);
-    let mut service = Command::new(&FIRST.0);
-    service.args(["run", "--as-written", "--serve", path_of(&at), "--data", path_of(&data)]).env("SUKI_PLAN", &FIRST.1);
-    service.env("SUKI_OPT", env!("CARGO_BIN_EXE_suki-opt")).stdout(Stdio::null()).stderr(Stdio::null());
-    let mut service = service.spawn().expect("it starts");
-    wait_until("it serves", || at.join("shop.plan").exists());
-    signal("TERM", service.id());
-    assert!(service.wait().expect("it is ours").success());
-    let _ = std::fs::remove_dir_all(at);
-    data
+    shared("rollout-data", |data| {
+        let _ = std::fs::remove_dir_all(data);
+        let mut service = harness::Service::stopped();
+        let at = service.folder.at("at");
+        service.start(&mut FIRST.command(&["run", "--as-written", "--serve", &at, "--data", path_of(data)]));
+        assert!(service.stop(Signal::TERM).success());
+    })
 });
 
-fn signal(name: &str, process: u32) {
-    assert!(
-        Command::new("kill").args([format!("-{name}"), process.to_string()]).status().expect("kill starts").success()
-    );
-}
-
-fn deploying(cluster: &StandIn, version: &Version, args: &[&str]) -> Command {
-    let all = ["deploy", path_of(&version.0), "--without-tls", "--http"];
+fn deploying(cluster: &StandIn, version: &Compiled, args: &[&str]) -> Command {
+    let all = ["deploy", path_of(&version.executable), "--without-tls", "--http"];
     let load: &[&str] = if args.contains(&"--load") { &[] } else { &["--load", "true"] };
     let mut command = cluster.command(&[&all, load, args].concat());
-    command.env("SUKI_PLAN", &version.1);
+    command.env("SUKI_PLAN", &version.plan);
     command
 }
 
 #[track_caller]
-fn deploy(cluster: &StandIn, version: &Version, args: &[&str]) -> Run {
-    let run = run(&mut deploying(cluster, version, args));
-    assert_eq!(run.code, 0, "{run:?}");
-    run
+fn deploy(cluster: &StandIn, version: &Compiled, args: &[&str]) -> Run {
+    run(&mut deploying(cluster, version, args)).succeeds()
 }
 
 /// Deploys with a short timeout, and checks that it fails with these `words`.
 #[track_caller]
-fn fails(cluster: &StandIn, version: &Version, args: &[&str], words: &[&str]) {
+fn fails(cluster: &StandIn, version: &Compiled, args: &[&str], words: &[&str]) {
     let run = run(&mut deploying(cluster, version, &[args, &["--timeout", "2"]].concat()));
     assert_eq!(run.code, 2, "{run:?}");
     words.iter().for_each(|word| assert!(run.stderr.contains(word), "{word:?} is missing in\n{}", run.stderr));
@@ -214,12 +206,11 @@ fn an_image_that_cannot_be_pulled_stops_nothing() {
 fn a_failed_pull_is_retried() {
     let cluster = StandIn::new("pull");
     cluster.cluster().status = Box::new(|name, _| (name == STORE).then(|| waiting("ErrImagePull", 0)));
-    let mut deploy =
-        deploying(&cluster, &FIRST, &[]).stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("it starts");
+    let mut deploy = Child::start(deploying(&cluster, &FIRST, &[]).stdout(Stdio::null()).stderr(Stdio::null()));
     wait_until("the pod exists", || cluster.cluster().find("pod", STORE).is_some());
     std::thread::sleep(std::time::Duration::from_secs(2));
     cluster.cluster().find("pod", STORE).expect("it exists")["status"] = ready();
-    assert!(deploy.wait().expect("it is ours").success());
+    assert!(deploy.wait().success());
 }
 
 #[test]
@@ -281,11 +272,11 @@ fn a_failed_rolling_upgrade_is_undone() {
 fn a_crash_of_the_previous_version_is_not_blamed_on_the_new_one() {
     let cluster = running("previous");
     break_new_pods(&cluster, waiting("ContainerCreating", 0), |name, _| name == FRONT);
-    let deploy = deploying(&cluster, &COMPATIBLE, &[]).stderr(Stdio::piped()).spawn().expect("it starts");
+    let deploy = Child::start(deploying(&cluster, &COMPATIBLE, &[]).stderr(Stdio::piped()));
     wait_until("it waits", || cluster.cluster().find("pod", FRONT).is_some_and(|pod| pod["status"] != ready()));
     cluster.cluster().find("pod", STORE).expect("it exists")["status"] = waiting("CrashLoopBackOff", 3);
     cluster.cluster().find("pod", FRONT).expect("it exists")["status"] = ready();
-    let said = String::from_utf8(deploy.wait_with_output().expect("it ends").stderr).expect("it is UTF-8");
+    let said = deploy.finish().stderr;
     assert!(said.contains(&format!("pod {STORE} of the previous version failed before the upgrade")), "{said}");
 }
 
@@ -329,18 +320,18 @@ fn an_interrupted_migration_is_undone() {
     let cluster = running("interrupted");
     let before = Service::of(&cluster);
     // The state is committed, and the new store is starting.
-    let interrupt = |name: &str| {
+    let interrupt = |signal| {
         break_new_pods(&cluster, waiting("ContainerCreating", 0), |name, pod| name == STORE && runs_process(pod));
-        let deploy = deploying(&cluster, &PLANNED, &[]).stderr(Stdio::piped()).spawn().expect("it starts");
+        let mut deploy = Child::start(deploying(&cluster, &PLANNED, &[]).stderr(Stdio::piped()));
         wait_for_new_store(&cluster);
-        signal(name, deploy.id());
-        String::from_utf8(deploy.wait_with_output().expect("it ends").stderr).expect("it is UTF-8")
+        deploy.signal(signal);
+        deploy.finish().stderr
     };
-    let said = interrupt("INT");
+    let said = interrupt(Signal::INT);
     assert!(said.contains("interrupted") && said.contains("the previous version is running again"), "{said}");
     assert_eq!(Service::of(&cluster), before);
 
-    interrupt("KILL");
+    interrupt(Signal::KILL);
     cluster.shorten_lease();
     assert!(cluster.volume(STORE).join("store-0-0/closed").exists());
     let status = run(&mut cluster.command(&["status", "shop"]));
@@ -447,6 +438,5 @@ fn the_trial_fails_if_an_executable_cannot_start() {
     let dir = super::path_with("trial", None);
     let mut broken = Command::new("sh");
     assert_eq!(run(broken.args(["-c", "head -c 2000 /bin/sh > server && chmod +x server"]).current_dir(&dir)).code, 0);
-    let tried = run(&mut command(&["pod", "try", path_of(&dir)]));
-    assert!(tried.code == 2 && tried.stderr.contains("path-trial/server"), "{tried:?}");
+    run(&mut command(&["pod", "try", path_of(&dir)])).exits(2, "path-trial/server");
 }

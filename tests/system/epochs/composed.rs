@@ -1,10 +1,8 @@
 //! Scopes that feed each other publish what a naive evaluation of every window computes, also if their state is migrated on the way.
 
-use super::{
-    BackEnd, Generated, PlannedGenerated, PlannedRust, Rust, Supervisor, folder, process_ids, published, signal,
-};
-use crate::support::runs::{left, remaining, runs, wait_until};
+use super::{BackEnd, Generated, PlannedGenerated, PlannedRust, Rust, folder, published};
 use crate::support::{in_rust, run};
+use harness::{Service, Signal, wait_until};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -16,11 +14,9 @@ const OUTPUTS: [&str; 10] =
 const FEED: &[u8] = b"tail -n +$((SUKI_TAKEN + 2)) times; while [ -e more ] && echo; do sleep 0.1; done";
 
 /// Returns increasing times with gaps of various lengths.
-fn times(mut seed: u64, count: usize) -> Vec<u64> {
-    let next = |time: &u64| {
-        seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        Some(time + [1, 101, 302, 700, 1_000, 1_001, 3_000, 20_000][(seed >> 61) as usize])
-    };
+fn times(seed: u64, count: usize) -> Vec<u64> {
+    let mut random = fastrand::Rng::with_seed(seed);
+    let next = |time: &u64| Some(time + random.choice([1, 101, 302, 700, 1_000, 1_001, 3_000, 20_000])?);
     std::iter::successors(Some(100), next).take(count).collect()
 }
 
@@ -106,33 +102,29 @@ fn generated_code_composes_windows() {
 #[test]
 fn an_element_that_is_deferred_beyond_the_limit_fails_the_job() {
     let folder = inputs(Rust, "deferred", &[100, 0]);
-    let finished = Rust.finish("composed", &folder);
-    assert!(finished.code == 2 && finished.stderr.contains("incomplete: a cycle still defers"), "{finished:?}");
+    Rust.finish("composed", &folder).exits(2, "incomplete: a cycle still defers");
     assert_eq!(published(&folder, &["due"]), BTreeMap::from([("due/8000.csv".into(), "100".into())]));
 }
 
 /// Starts a durable run, and kills all of its processes when `file` appears.
-fn kill_once_published(command: &mut Command, file: &Path, runs: &Path) {
-    let mut supervisor = Supervisor::start(command.args(["--data", "state"]));
-    wait_until("the last complete window", || file.exists() || supervisor.has_exited());
-    assert!(!supervisor.has_exited());
-    let ids = process_ids(runs, "");
-    drop(supervisor);
-    signal("KILL", ids);
-    assert_eq!(remaining(runs), Vec::<String>::new());
+fn kill_once_published(command: &mut Command, file: &Path) {
+    let mut job = Service::of(command.args(["--data", "state"]));
+    wait_until("the last complete window", || file.exists() || job.has_exited());
+    assert!(!job.has_exited());
+    job.crash();
 }
 
 /// Runs each command on a further part of the input, and kills all but the last while a window is open.
-fn check_migrations(back_end: BackEnd, name: &str, commands: impl Fn(&Path, &Path) -> Vec<Command>) {
-    let (times, folder, runs) = (times(5, 60), inputs(back_end, name, &[]), runs(name));
-    let (mut commands, expected) = (commands(&folder, &runs), expected(&times));
+fn check_migrations(back_end: BackEnd, name: &str, commands: impl Fn(&Path) -> Vec<Command>) {
+    let (times, folder) = (times(5, 60), inputs(back_end, name, &[]));
+    let (mut commands, expected) = (commands(&folder), expected(&times));
     let mut last = commands.pop().expect("there are several");
     fs::write(folder.join("more"), "").expect("it can be written");
     for (mut command, part) in commands.into_iter().zip([&times[..20], &times[..40]]) {
         feed(&folder, part);
         let closed = part.iter().map(|time| time / 1_000).rfind(|second| *second < part[part.len() - 1] / 1_000);
         let file = folder.join(format!("recent/{}000.csv", closed.expect("there are several windows")));
-        kill_once_published(&mut command, &file, &runs);
+        kill_once_published(&mut command, &file);
     }
     feed(&folder, &times);
     fs::remove_file(folder.join("more")).expect("it exists");
@@ -142,20 +134,19 @@ fn check_migrations(back_end: BackEnd, name: &str, commands: impl Fn(&Path, &Pat
     assert!(!finished.stderr.contains("files of an earlier run"), "{finished:?}");
     assert_eq!(finished.stderr.contains("another executable has begun"), name == "rebuilt", "{finished:?}");
     assert_eq!(published(&folder, &OUTPUTS), expected);
-    left(&runs);
 }
 
 #[test]
 fn open_windows_survive_changes_of_the_plan() {
-    check_migrations(Rust, "replanned", |folder, runs| {
-        [Rust, PlannedRust, Rust].map(|it| it.example("composed", folder, runs)).into()
+    check_migrations(Rust, "replanned", |folder| {
+        [Rust, PlannedRust, Rust].map(|it| it.example("composed", folder)).into()
     });
 }
 
 /// The program stops each run within a window, while the file is ahead. Padding makes the file longer than the blocks in flight.
 #[test]
 fn a_file_changes_between_partitions_and_one_reader() {
-    let (pace, runs) = ([0, 2_500, 7_500, 28_500, 33_500], runs("resplit"));
+    let pace = [0, 2_500, 7_500, 28_500, 33_500];
     let events = (0..40_000_u64).map(|row| if row > 2_000 && row % 7 == 0 { row - 2_000 } else { row });
     let events: String = events.map(|time| format!("{time:<400}\n")).collect();
     let [straight, migrated] = ["unsplit", "resplit"].map(|name| {
@@ -168,41 +159,38 @@ fn a_file_changes_between_partitions_and_one_reader() {
     for (last, back_end) in (1..).zip([Rust, PlannedRust, Rust, PlannedRust]) {
         feed(&migrated, &pace[..=last]);
         let file = migrated.join(format!("digits/{}.csv", pace[last] - 1_500));
-        kill_once_published(&mut back_end.example("paced", &migrated, &runs), &file, &runs);
+        kill_once_published(&mut back_end.example("paced", &migrated), &file);
     }
     assert!(
         fs::read_to_string(migrated.with_extension("paced.plan"))
             .is_ok_and(|plan| plan.contains("#[split] json_lines"))
     );
     fs::remove_file(migrated.join("more")).expect("it exists");
-    let finished = run(Rust.example("paced", &migrated, &runs).args(["--data", "state"]));
-    assert_eq!(finished.code, 0, "{finished:?}");
+    run(Rust.example("paced", &migrated).args(["--data", "state"])).succeeds();
     assert_eq!(published(&migrated, &["digits"]), published(&straight, &["digits"]));
     // A crash may repeat rows outside epochs.
     let late = |folder| BTreeSet::from_iter(published(folder, &["late.csv"])["late.csv"].split(' ').map(String::from));
     assert!(late(&migrated) == late(&straight));
-    left(&runs);
 }
 
 #[test]
 fn open_windows_survive_another_executable() {
-    check_migrations(Rust, "rebuilt", |folder, runs| {
+    check_migrations(Rust, "rebuilt", |folder| {
         // The shell writes the copy, because a file that this process has had open for writing may be busy.
         let mut rebuilt = Command::new("sh");
         rebuilt
             .args(["-c", "cp \"$0\" rebuilt && echo >> rebuilt && exec ./rebuilt run \"$@\""])
             .arg(in_rust("suki-epochs"));
-        rebuilt.env("EXAMPLE", "composed").env("TMPDIR", runs).current_dir(folder);
-        vec![Rust.example("composed", folder, runs), rebuilt]
+        rebuilt.env("EXAMPLE", "composed").current_dir(folder);
+        vec![Rust.example("composed", folder), rebuilt]
     });
 }
 
 #[test]
 #[ignore = "campaign: builds a program and its plan"]
 fn long_campaign_of_migrations_in_generated_code() {
-    check_migrations(Generated("dev"), "regenerated", |folder, runs| {
-        let mut all =
-            [Generated("dev"), PlannedGenerated, Generated("dev")].map(|it| it.example("composed", folder, runs));
+    check_migrations(Generated("dev"), "regenerated", |folder| {
+        let mut all = [Generated("dev"), PlannedGenerated, Generated("dev")].map(|it| it.example("composed", folder));
         all[2].args(["--plan", "source"]);
         all.into()
     });
@@ -212,22 +200,20 @@ fn long_campaign_of_migrations_in_generated_code() {
 fn a_partly_computed_epoch_is_not_migrated() {
     // The last line is malformed, so the first attempt stops within the epoch.
     let lines = "to be\n".repeat(300_000);
-    let (folder, runs) = (folder("partly", &[("book.txt", &[lines.as_bytes(), b"\xff\n"].concat())]), runs("partly"));
-    let attempt = |back_end: BackEnd| run(back_end.example("word_count", &folder, &runs).args(["--data", "state"]));
+    let folder = folder("partly", &[("book.txt", &[lines.as_bytes(), b"\xff\n"].concat())]);
+    let attempt = |back_end: BackEnd| run(back_end.example("word_count", &folder).args(["--data", "state"]));
     assert_eq!(attempt(Rust).code, 2);
     fs::write(folder.join("book.txt"), lines).expect("it can be written");
-    let refused = attempt(PlannedRust);
-    assert!(refused.code == 2 && refused.stderr.contains("an epoch of `job` is partly computed"), "{refused:?}");
+    attempt(PlannedRust).exits(2, "an epoch of `job` is partly computed");
     assert_eq!(attempt(Rust).stdout, "be\t300000\nto\t300000\n");
-    left(&runs);
 }
 
 #[test]
 fn an_interrupted_run_with_open_windows_fails() {
-    let (folder, runs) = (inputs(Rust, "interrupted", &[100, 1_100]), runs("open-windows"));
+    let folder = inputs(Rust, "interrupted", &[100, 1_100]);
     fs::write(folder.join("more"), "").expect("it can be written");
-    let mut supervisor = Supervisor::start(&mut Rust.example("composed", &folder, &runs));
+    let mut job = Service::of(&mut Rust.example("composed", &folder));
     wait_until("the first window", || folder.join("counts/0.csv").exists());
-    signal("INT", vec![supervisor.0.id().to_string().into()]);
-    assert_eq!((supervisor.code(), left(&runs)), (Some(2), Vec::new()));
+    assert_eq!(job.stop(Signal::INT).code(), Some(2));
+    job.assert_clean();
 }

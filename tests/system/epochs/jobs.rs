@@ -1,8 +1,9 @@
 //! A job whose partitions parse and format its files, as generated code.
 
-use super::{Supervisor, folder, process_ids, signal};
-use crate::support::runs::{cache, left, runs, wait_until};
+use super::folder;
+use crate::support::runs::{cache, wait_until};
 use crate::support::{command, suki_opt};
+use harness::{Service, Signal};
 use std::fs;
 use std::process::Command;
 
@@ -27,10 +28,8 @@ fn split_files_keep_their_rows_and_their_order_across_kills() {
     // Each window is in descending order, and ends with an element of the previous one.
     let mut times = (1..150).flat_map(|window| (window * 1_000 - 1..(window + 1) * 1_000).rev());
     let folder = folder("split", &[("job.ir", PROGRAM.as_bytes()), ("notes.csv", table(&mut times).as_bytes())]);
-    let runs = runs("epochs-split");
-    fs::create_dir_all(&runs).expect("the folder can be created");
     let mut run = command(&["run", "job.ir", "--build", "dev"]);
-    run.env("SUKI_CACHE", cache()).env("TMPDIR", &runs).current_dir(&folder);
+    run.env("SUKI_CACHE", cache()).current_dir(&folder);
     let read = |path: &str| fs::read_to_string(folder.join(path)).unwrap_or_default();
     let check_and_remove_windows = || {
         for start in (1_000..150_000).step_by(1_000) {
@@ -43,15 +42,15 @@ fn split_files_keep_their_rows_and_their_order_across_kills() {
     assert_eq!(read("late.csv"), table(&mut (999..149_000).step_by(1_000)));
 
     fs::remove_dir_all(folder.join("state")).expect("it exists");
-    let mut supervisor = Supervisor::start(&mut run);
+    let mut job = Service::of(&mut run);
     for (start, victims) in [(2_000, 0..1), (30_000, 1..3), (60_000, 0..4)] {
         wait_until("another window", || !read(&format!("sorted/{start}.csv")).is_empty());
-        let ids = process_ids(&runs, "");
-        signal("KILL", ids.get(victims).expect("the job is still running").to_vec());
+        for process in job.processes("").get(victims).expect("the job is still running") {
+            process.signal(Signal::KILL);
+        }
     }
-    assert_eq!(supervisor.code(), Some(0));
+    assert_eq!(job.wait().code(), Some(0));
     check_and_remove_windows();
-    left(&runs);
 }
 
 #[test]

@@ -8,8 +8,7 @@ use std::path::Path;
 fn one_time_far_in_the_future_makes_no_event_late() {
     let events = [5, 9_000_000, 6, 7].map(|time| bid(time, 1, 1)).concat();
     let folder = folder("outlier", &[("events.jsonl", events.as_bytes())]);
-    let finished = Rust.finish("nexmark", &folder);
-    assert!(finished.code == 0 && finished.stderr.contains("has the time 9000000, but the next has 6"), "{finished:?}");
+    Rust.finish("nexmark", &folder).exits(0, "has the time 9000000, but the next has 6");
     let files = ["q5/0.csv", "q5/9000000.csv"].map(|path| fs::read_to_string(folder.join(path)).expect("it exists"));
     assert_eq!(files.each_ref().map(|rows| rows.trim()), ["1,3", "1,1"]);
 }
@@ -30,8 +29,7 @@ fn a_jump_in_time_gets_a_warning_even_if_few_elements_follow() {
         ([9_000, 5, 6], "2 of 2 elements are late, after one with the time 9000"),
     ] {
         let events = times.map(|time| bid(time, 1, 1)).concat();
-        let finished = Rust.finish("nexmark", &folder("jump", &[("events.jsonl", events.as_bytes())]));
-        assert!(finished.code == 0 && finished.stderr.contains(warning), "{finished:?}");
+        Rust.finish("nexmark", &folder("jump", &[("events.jsonl", events.as_bytes())])).exits(0, warning);
     }
 }
 
@@ -49,8 +47,7 @@ fn lookup(folder: &Path, table: &str, events: &str) -> (String, bool) {
     for (name, script) in [("table.sh", table), ("events.sh", events)] {
         fs::write(folder.join(name), script).expect("it can be written");
     }
-    let finished = Rust.finish("lookup", folder);
-    assert_eq!(finished.code, 0, "{finished:?}");
+    let finished = Rust.finish("lookup", folder).succeeds();
     let rows = Vec::from_iter(published(folder, &["joined"]).into_values());
     (rows.join(" "), finished.stderr.contains("files of an earlier run"))
 }

@@ -1,13 +1,11 @@
 //! The time and memory of a job on large files.
 
-use super::{Generated, Supervisor, process_ids};
+use super::Generated;
 use crate::support::run;
-use crate::support::runs::{left, runs};
+use harness::{Process, Service};
 use std::collections::BTreeMap;
-use std::ffi::OsString;
 use std::fs;
 use std::io::Write;
-use std::path::Path;
 use std::time::Duration;
 
 /// Counts the words of 125, 250, 500 and 1,000 MB with 50,000 distinct words, and prints the time and the memory of each run.
@@ -17,10 +15,10 @@ fn long_campaign_of_word_count_in_bounded_memory() {
     const WORDS: u64 = 50_000;
     let word = |n: u64| format!("w{:05}{}", n * 7_919 % WORDS, if n % 10 == 9 { '\n' } else { ' ' });
     let (block, back_end) = ((0..WORDS).map(word).collect::<String>(), Generated("release"));
-    let (folder, runs) = (back_end.folder("large", &[("book.txt", b"")]), runs("epochs-large"));
+    let folder = back_end.folder("large", &[("book.txt", b"")]);
     // As written, the program sends every word, so only backpressure bounds its memory.
     let as_written = ["--plan", "source"];
-    assert_eq!(run(back_end.example("word_count", &folder, &runs).args(as_written)).code, 0);
+    assert_eq!(run(back_end.example("word_count", &folder).args(as_written)).code, 0);
     let mut book = fs::File::options().append(true).open(folder.join("book.txt")).expect("it exists");
     let (mut blocks, mut ticks_per_mb) = (0, Vec::new());
     for mb in [125, 250, 500, 1_000] {
@@ -29,16 +27,15 @@ fn long_campaign_of_word_count_in_bounded_memory() {
             blocks += 1;
         }
         let totals = fs::File::create(folder.join("totals")).expect("the folder can be written");
-        let mut supervisor =
-            Supervisor::start(back_end.example("word_count", &folder, &runs).args(as_written).stdout(totals));
+        let mut job = Service::of(back_end.example("word_count", &folder).args(as_written).stdout(totals));
         let mut usages = BTreeMap::new();
-        while !supervisor.has_exited() {
-            usages.extend(process_ids(&runs, "").into_iter().filter_map(|id| Some((id.clone(), usage(&id)?))));
+        while !job.has_exited() {
+            usages.extend(job.processes("").iter().filter_map(|process| Some((process.id, usage(process)?))));
             std::thread::sleep(Duration::from_millis(20));
         }
         let expected: String = (0..WORDS).map(|n| format!("w{n:05}\t{blocks}\n")).collect();
         assert!(
-            supervisor.code() == Some(0) && fs::read_to_string(folder.join("totals")).is_ok_and(|it| it == expected)
+            job.wait().code() == Some(0) && fs::read_to_string(folder.join("totals")).is_ok_and(|it| it == expected)
         );
         let (peak_kib, ticks) = usages.values().fold((0, 0), |sum, one| (sum.0 + one.0, sum.1 + one.1));
         println!("{mb} MB: {} ms of CPU time, {} MiB in {} processes", 10 * ticks, peak_kib >> 10, usages.len());
@@ -47,14 +44,11 @@ fn long_campaign_of_word_count_in_bounded_memory() {
     }
     assert!(ticks_per_mb[3] < 1.5 * ticks_per_mb[0], "{ticks_per_mb:?}");
     fs::remove_dir_all(folder).expect("it is ours");
-    left(&runs);
 }
 
 /// Returns the peak resident memory of a process in KiB, and its CPU time in ticks of 10 ms.
-fn usage(id: &OsString) -> Option<(u64, u64)> {
-    let read = |name: &str| fs::read_to_string(Path::new("/proc").join(id).join(name)).ok();
-    let peak_kib = read("status")?.split_once("VmHWM:")?.1.split_whitespace().next()?.parse().ok()?;
-    let stat = read("stat")?;
+fn usage(process: &Process) -> Option<(u64, u64)> {
+    let (peak_kib, stat) = (process.memory_kib("VmHWM")?, process.read("stat")?);
     let times = stat.rsplit_once(')')?.1.split_whitespace().skip(11).take(2);
     Some((peak_kib, times.filter_map(|ticks| ticks.parse::<u64>().ok()).sum()))
 }

@@ -4,14 +4,11 @@
 //! search, a copy or an allocation, but not its share of the time. Only functions that handle messages are counted, so that waiting
 //! on a busy machine adds little.
 
-use crate::support::runs::{runner, runs};
-use crate::upgrade::service::Service;
-use rustix::process::{Pid, Signal, kill_process};
-use serde_json::Value;
-use std::io::{BufRead, BufReader, Write};
-use std::net::TcpStream;
+use crate::support::run;
+use crate::support::runs::runner;
+use harness::{Child, Gateway, Service, Signal};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 
 /// The last measured instructions for each request: of both proposers, one acceptor, one replica and the gateway.
 const MEASURED: [(&str, u64); 4] =
@@ -34,25 +31,16 @@ impl Process {
             command.args(functions.iter().map(|function| format!("--toggle-collect={function}"))).arg(program);
         }
         let command = command.args(args).current_dir(folder).stdout(Stdio::piped()).stderr(Stdio::null());
-        let child = command.spawn().expect("it can be started");
+        let child = Child::start(command);
         let count = folder.join(format!("count.{}", child.id()));
         Process(child, count)
     }
 
     /// Stops the process, and returns its count.
     fn instructions(mut self) -> u64 {
-        kill_process(Pid::from_child(&self.0), Signal::TERM).expect("it is a child");
-        self.0.wait().expect("it ends");
+        self.0.stop(Signal::TERM);
         let text = std::fs::read_to_string(&self.1).expect("Callgrind writes its file");
         text.lines().find_map(|line| line.strip_prefix("summary: ")?.parse().ok()).expect("the file has a summary")
-    }
-}
-
-impl Drop for Process {
-    fn drop(&mut self) {
-        // It may have ended already.
-        let _ = self.0.kill();
-        let _ = self.0.wait();
     }
 }
 
@@ -68,9 +56,7 @@ fn count_processes(bin: &Path, folder: &Path) -> [u64; 3] {
     let _others = ["acceptors", "replicas"].map(|name| ["1", "2"].map(|member| start(name, member, &[])));
     let mut client = Command::new(bin.join("client"));
     client.args(["--membership", "counted", "--outstanding", "50", "--settle", "120", "--json", "no"]);
-    let ended = client.args(["--requests", &REQUESTS.to_string()]).current_dir(folder).output().expect("it is built");
-    assert!(ended.status.success(), "{ended:?}");
-    let report: Value = serde_json::from_slice(&ended.stdout).expect("it prints its report");
+    let report = run(client.args(["--requests", &REQUESTS.to_string()]).current_dir(folder)).succeeds().json();
     let attempts = REQUESTS + report["retried"].as_u64().unwrap_or_else(|| panic!("{report}"));
     let [one, other, acceptor, replica] = counted.map(Process::instructions);
     [one + other, acceptor, replica].map(|count| count / attempts)
@@ -80,17 +66,10 @@ fn count_processes(bin: &Path, folder: &Path) -> [u64; 3] {
 fn count_gateway(bin: &Path, folder: &Path) -> u64 {
     let args = ["--membership", "at", "--listen", "127.0.0.1:0", "--timeout", "120"];
     let mut gateway = Process::start(&bin.join("paxos-http"), &args, &GATEWAY_FUNCTIONS, folder);
-    let mut url = String::new();
-    BufReader::new(gateway.0.stdout.as_mut().expect("it is piped")).read_line(&mut url).expect("it prints its address");
-    let mut stream = BufReader::new(TcpStream::connect(url.trim().trim_start_matches("http://")).expect("it listens"));
+    let client = Gateway::new(&gateway.0.lines().next().expect("it prints its address")).with_one_connection();
     for key in 0..HTTP_REQUESTS {
-        let body = format!(r#"{{"op":{{"Put":[{key},7]}}}}"#);
-        let request =
-            format!("POST /requests HTTP/1.1\r\nHost: localhost\r\nContent-Length: {}\r\n\r\n{body}", body.len());
-        stream.get_mut().write_all(request.as_bytes()).expect("it reads");
-        let mut response = Vec::new();
-        stream.read_until(b'}', &mut response).expect("it responds");
-        assert!(response.starts_with(b"HTTP/1.1 200"), "{}", String::from_utf8_lossy(&response));
+        let response = client.send("POST /requests", &[], &format!(r#"{{"op":{{"Put":[{key},7]}}}}"#));
+        assert_eq!(response.status, 200, "{response:?}");
     }
     gateway.instructions() / HTTP_REQUESTS
 }
@@ -99,13 +78,11 @@ fn count_gateway(bin: &Path, folder: &Path) -> u64 {
 #[ignore = "slow: runs Paxos and its gateway under Valgrind"]
 fn the_instructions_per_request_do_not_regress() {
     Command::new("valgrind").arg("--version").output().expect("this test needs Valgrind");
-    let folder = runs("instructions");
-    let service =
-        Service::of(runner(&["examples/paxos.ir", "--plan", "source", "--http", "0"], &folder), folder.clone());
-    let bin = service.folder().join("bin");
-    let gateway = count_gateway(&bin, &service.folder());
-    let [proposers, acceptor, replica] = count_processes(&bin, &folder);
-    service.end("-INT");
+    let mut service = Service::of(&mut runner(&["examples/paxos.ir", "--plan", "source", "--http", "0"]));
+    let bin = service.run_path("bin");
+    let gateway = count_gateway(&bin, &service.run_path(""));
+    let [proposers, acceptor, replica] = count_processes(&bin, &service.folder);
+    service.stop(Signal::INT);
     let found = [proposers, acceptor, replica, gateway];
     println!("instructions for each request: {found:?}");
     for ((name, measured), count) in MEASURED.into_iter().zip(found) {

@@ -4,9 +4,9 @@
 //! returns the number before it, and each read returns a number that is at least the last one acknowledged or read before it began,
 //! and at most the last one sent before it ended.
 
-use crate::upgrade::service::{OnDrop, post};
+use harness::{Gateway, under_load, wait_within};
 use serde_json::{Value, json};
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst};
+use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
 use std::time::{Duration, Instant};
 
 const KEYS: usize = 4;
@@ -23,18 +23,19 @@ pub struct Load {
 }
 
 impl Load {
-    /// Calls the service at `address` while `scenario` runs, and for one more write of each key. Returns the longest latency.
-    pub fn during(&self, address: &str, scenario: impl FnOnce()) -> Duration {
-        let is_over = &AtomicBool::new(false);
-        self.longest_us.store(0, SeqCst);
-        std::thread::scope(|scope| {
-            let _end = OnDrop(|| is_over.store(true, SeqCst));
-            for key in 0..KEYS {
-                let rounds =
-                    || std::iter::repeat_with(|| std::thread::sleep(PAUSE)).take_while(|()| !is_over.load(SeqCst));
-                scope.spawn(move || rounds().for_each(|()| self.write(address, key)));
-                scope.spawn(move || rounds().fold(0, |seen, ()| self.read(address, key, seen)));
+    /// Calls the service behind `gateway` while `scenario` runs, and for one more write of each key. Returns the longest latency.
+    pub fn during(&self, gateway: &Gateway, scenario: impl FnOnce()) -> Duration {
+        let client = |number: u64, is_over: &dyn Fn() -> bool| {
+            let (key, mut seen) = (number as usize / 2, 0);
+            while !is_over() {
+                match number % 2 {
+                    0 => self.write(gateway, key),
+                    _ => seen = self.read(gateway, key, seen),
+                }
+                std::thread::sleep(PAUSE);
             }
+        };
+        under_load(2 * KEYS as u64, client, || {
             self.progress();
             // The first requests wait for the first election.
             self.longest_us.store(0, SeqCst);
@@ -47,33 +48,30 @@ impl Load {
     /// Waits until every key has acknowledged a write that was sent after this call.
     #[track_caller]
     pub fn progress(&self) {
-        let (began, before) = (Instant::now(), self.sent.each_ref().map(|sent| sent.load(SeqCst)));
-        while (0..KEYS).any(|key| self.acknowledged[key].load(SeqCst) <= before[key]) {
-            assert!(began.elapsed() < PROGRESS_MAX, "the service does not answer");
-            std::thread::sleep(PAUSE);
-        }
+        let before = self.sent.each_ref().map(|sent| sent.load(SeqCst));
+        wait_within(PROGRESS_MAX, "a write", || (0..KEYS).all(|key| self.acknowledged[key].load(SeqCst) > before[key]));
     }
 
-    fn write(&self, address: &str, key: usize) {
+    fn write(&self, gateway: &Gateway, key: usize) {
         let number = self.sent[key].fetch_add(1, SeqCst) + 1;
         assert_eq!(
-            self.call(address, key, &json!({ "Write": number.to_string() })),
+            self.call(gateway, key, &json!({ "Write": number.to_string() })),
             number - 1,
             "a write to key {key}"
         );
         self.acknowledged[key].store(number, SeqCst);
     }
 
-    fn read(&self, address: &str, key: usize, seen: u64) -> u64 {
+    fn read(&self, gateway: &Gateway, key: usize, seen: u64) -> u64 {
         let least = self.acknowledged[key].load(SeqCst).max(seen);
-        let number = self.call(address, key, &json!("Read"));
+        let number = self.call(gateway, key, &json!("Read"));
         assert!((least..=self.sent[key].load(SeqCst)).contains(&number), "key {key} has {number} after {least}");
         number
     }
 
-    fn call(&self, address: &str, key: usize, op: &Value) -> u64 {
+    fn call(&self, gateway: &Gateway, key: usize, op: &Value) -> u64 {
         let began = Instant::now();
-        let reply = post(address, &json!({ "key": key.to_string(), "op": op })).expect("every request is answered");
+        let reply = gateway.call(&json!({ "key": key.to_string(), "op": op }));
         self.longest_us.fetch_max(began.elapsed().as_micros() as u64, SeqCst);
         reply["value"].as_str().map_or(0, |text| text.parse().expect("it is a number"))
     }

@@ -2,9 +2,8 @@
 //!
 //! The release has written `released/data` for `accounts.ir` without the attributes, under a plan with helpers.
 
-use super::service::{Program, Service};
+use super::cluster::{Cluster, Program};
 use crate::support::{root, scratch};
-use crate::upgrade::service::post;
 use serde_json::json;
 use std::process::Command;
 
@@ -15,15 +14,14 @@ fn a_directory_of_the_release_is_resized_and_outlives_its_founders() {
     let text = std::fs::read_to_string(stored.join("accounts.ir")).expect("it is there");
     // The upgrade also shows that `redirect` compiles without `drive`.
     let file = scratch("released_accounts.ir", text.replace("drive(", "// drive("));
-    let mut service = Service::new("released", Program::Ir(file.clone()));
+    let mut service = Cluster::new(Program::Ir(file.clone()));
     assert!(Command::new("cp").arg("-r").arg(stored.join("data")).arg(&service.data).status().expect("a cp").success());
     service.ok(&format!("upgrade DIR {} --plan source --build dev", file.display()));
-    service.ok(&format!("backup DIR {}", service.path("backup").display()));
+    service.ok(&format!("backup DIR {}", service.folder.join("backup").display()));
     std::fs::write(file, text).expect("it is ours");
     service.start();
-    let history = |account: &str, add: Option<i64>| {
-        post(&service.address, &json!({ "account": account, "add": add })).expect("it is answered")["value"].take()
-    };
+    let history =
+        |account: &str, add: Option<i64>| service.call(&json!({ "account": account, "add": add }))["value"].take();
     let mut added = vec![2];
     let mut change = |line: String| {
         service.ok(&format!("member {line}"));

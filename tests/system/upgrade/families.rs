@@ -6,15 +6,15 @@
 //! SUKI_CHANGES=10 cargo test --workspace --test system long_campaign_of_plan_changes -- --ignored --nocapture
 //! ```
 
-use super::service::{OnDrop, Service, post};
-use super::{asked, path, states};
-use crate::campaign::faults::Dice;
-use crate::support::runs::wait_until;
-use crate::support::{Run, command, root, run, scratch};
+use super::{migrated, states};
+use crate::program::serve;
+use crate::support::runs::{assert_all_answered, wait_until};
+use crate::support::{command, root, run, scratch};
+use fastrand::Rng;
+use harness::{Child, Service, Signal, under_load};
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 /// An example as it is written, and as it is planned for so many machines.
@@ -25,15 +25,10 @@ fn plans(example: &str, machines: &str) -> [PathBuf; 2] {
     [root().join(file), scratch(&format!("{example}{machines}.ir"), plan)]
 }
 
-fn migrate(data: &Path, to: &Path) -> Run {
-    asked(&["migrate", path(data), "--to", path(to), "--plan", "source", "--build", "dev", "--live"])
-}
-
 /// The load driver of the service's first plan.
 fn driver(service: &Service, seconds: &str) -> Command {
-    let folder = service.folder();
-    let mut driver = Command::new(folder.join("bin/client"));
-    driver.arg("--membership").arg(folder.join("at"));
+    let mut driver = Command::new(service.run_path("bin/client"));
+    driver.arg("--membership").arg(service.run_path("at"));
     driver.args(["--connections", "3", "--outstanding", "8", "--warm-up", "0", "--settle", "60", "--seconds", seconds]);
     driver
 }
@@ -57,28 +52,27 @@ fn drive(service: &Service, seconds: &str, store: Store) -> Value {
         driver.args(["--identity", "1"]);
     }
     let driven = run(&mut driver);
-    let report: Value = serde_json::from_str(driven.stdout.lines().last().unwrap_or_default()).unwrap_or_default();
+    let report = driven.report();
     let rejects_history = report["linearizable"]["verdict"].as_str().is_some_and(|verdict| verdict != "holds");
     let code = i32::from(store == Store::Used && rejects_history);
-    assert!(driven.code == code && report["replies"].as_u64() > Some(0), "{driven:?}");
-    assert_eq!(["lost", "duplicated", "wrong"].map(|count| report[count].as_u64()), [Some(0); 3], "{report}");
+    assert_all_answered(&report, &driven.stderr);
+    driven.exits(code, "");
     report
 }
 
 /// Changes a new service over under load, while one of its processes is killed now and then. Returns the report of the first driver, which
 /// runs for `seconds`, and how many were killed.
-fn change(service: &Service, data: &Path, to: &Path, seconds: &str, dice: &mut Dice) -> (Value, u64) {
+fn change(service: &Service, data: &Path, to: &Path, seconds: &str, dice: &mut Rng) -> (Value, u64) {
     let (report, kills, changed) = std::thread::scope(|scope| {
-        let changing = scope.spawn(|| migrate(data, to));
+        let changing = scope.spawn(|| migrated(data, to, &["--live"]));
         let is_changing = || data.join("stage").exists();
         wait_until("the first stage", || is_changing() || changing.is_finished());
         let killer = scope.spawn(move || {
             let mut kills = 0;
             while is_changing() && kills < KILLS_MAX {
-                std::thread::sleep(Duration::from_millis(dice.below(1_000)));
-                let children = service.children();
-                let Some(id) = children.get(dice.below(children.len().max(1) as u64) as usize) else { continue };
-                kills += u64::from(run(Command::new("kill").args(["-KILL", id])).code == 0);
+                std::thread::sleep(Duration::from_millis(dice.u64(..1_000)));
+                let victim = dice.choice(service.processes("--admin"));
+                kills += u64::from(victim.is_some_and(|victim| victim.signal(Signal::KILL)));
             }
             kills
         });
@@ -97,10 +91,10 @@ fn change(service: &Service, data: &Path, to: &Path, seconds: &str, dice: &mut D
 /// In one change.
 const KILLS_MAX: u64 = 20;
 
-fn dice(default_seed: u64) -> Dice {
+fn dice(default_seed: u64) -> Rng {
     let seed = std::env::var("SUKI_SEED").map_or(default_seed, |seed| seed.parse().expect("it is a number"));
     println!("SUKI_SEED={seed}");
-    Dice::new(seed)
+    Rng::with_seed(seed)
 }
 
 /// The plan has parts at both locations, and makes votes of requests before it sends them: so participants change first.
@@ -111,34 +105,30 @@ fn a_service_changes_one_family_at_a_time() {
     let [source, plan] = plans("voting", "12");
     let text = std::fs::read_to_string(&plan).expect("it was written");
     assert!(text.find("Vote { id: request.id }") < text.find(".broadcast("), "{text}");
-    let service = Service::start("families", &source, &data);
-    let is_over = AtomicBool::new(false);
-    std::thread::scope(|scope| {
-        let _end = OnDrop(|| is_over.store(true, Ordering::Relaxed));
-        scope.spawn(|| {
-            while !is_over.load(Ordering::Relaxed) {
-                assert!(post(&service.address, &json!({ "payload": vec![0; 16] })).is_some(), "no caller is refused");
-                std::thread::sleep(Duration::from_millis(20));
-            }
-        });
-        let (_, kills) = change(&service, &data, &plan, "3", &mut dice(1));
-        assert!(kills > 0);
-    });
+    let mut service = serve(&source, &data);
+    let caller = |_, is_over: &dyn Fn() -> bool| {
+        while !is_over() {
+            service.call(&json!({ "payload": vec![0; 16] }));
+            std::thread::sleep(Duration::from_millis(20));
+        }
+    };
+    let (_, (_, kills)) = under_load(1, caller, || change(&service, &data, &plan, "3", &mut dice(1)));
+    assert!(kills > 0);
     assert!(data.join("leader_part-0-1").exists());
     // On the way back the leader comes first. The run is killed after it, so the folder has states of both plans.
     std::thread::scope(|scope| {
-        let changing = scope.spawn(|| migrate(&data, &source));
+        let changing = scope.spawn(|| migrated(&data, &source, &["--live"]));
         wait_until("the first stage", || data.join("stage").exists() || changing.is_finished());
-        let mut load = driver(&service, "60").stdout(Stdio::null()).spawn().expect("it is built");
+        let load = Child::start(driver(&service, "60").stdout(Stdio::null()));
         wait_until("the leader", || !data.join("leader_part-0-1").exists() || changing.is_finished());
-        load.kill().and_then(|()| load.wait()).expect("it is ours");
-        service.end("-KILL");
+        drop(load);
+        service.stop(Signal::KILL);
     });
     assert!(data.join("stage").exists(), "the change was interrupted");
-    let service = Service::start("families", &source, &data);
+    let mut service = serve(&source, &data);
     drive(&service, "0.2", Store::Used);
     assert!(!data.join("stage").exists() && !data.join("leader_part-0-1").exists());
-    service.end("-INT");
+    service.stop(Signal::INT);
 }
 
 #[test]
@@ -158,11 +148,11 @@ fn a_long_campaign_of_plan_changes() {
         for number in 0..count {
             // Only the first driver of a service can check its history.
             let data = states("changes");
-            let service = Service::start("changes", &plans[number % 2], &data);
+            let mut service = serve(&plans[number % 2], &data);
             let (report, kills) = change(&service, &data, &plans[1 - number % 2], "20", &mut dice);
             assert_eq!(report["linearizable"]["verdict"].as_str(), verdict, "{report}");
             println!("{example}: {} answers, {kills} kills", report["replies"]);
-            service.end("-INT");
+            service.stop(Signal::INT);
         }
     }
 }

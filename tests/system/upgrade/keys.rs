@@ -1,15 +1,14 @@
 //! Unique IDs and locked keys survive kills and changes of the plan.
 
-use super::service::{OnDrop, Service, post};
 use super::{path, played, states};
-use crate::support::runs::wait_until;
+use crate::program::serve;
 use crate::support::{command, run, scratch};
+use harness::{Signal, under_load, wait_until};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::process::Command;
 use std::sync::Mutex;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 
 const ACCOUNTS: u64 = 8;
 const WRITERS: u64 = 4;
@@ -57,20 +56,21 @@ fn money_is_conserved_while_partitions_are_killed_and_migrated() {
     // The cost makes small plans worthwhile.
     let text = text.replace("|ledger, event, out|", "#[cost_ns(20_000)] |ledger, event, out|");
     let [one, three, four] = versions("transfers", &text, ["3", "4"], "KeyLocks");
-    let (data, address) = (states("transfers"), Mutex::new(String::new()));
-    let (answered, is_over) = (AtomicU64::new(0), AtomicBool::new(false));
+    let (data, answered) = (states("transfers"), AtomicU64::new(0));
+    let mut service = serve(&three, &data);
+    let gateway = Mutex::new(service.gateway().clone());
     // Repeats each transfer until it is answered, and returns the debits and credits of all.
-    let write = |writer: u64| {
+    let write = |writer: u64, is_over: &dyn Fn() -> bool| {
         let mut books = [[0; 2]; ACCOUNTS as usize];
-        for id in (writer..).step_by(WRITERS as usize).take_while(|_| !is_over.load(Ordering::Relaxed)) {
+        for id in (writer..).step_by(WRITERS as usize).take_while(|_| !is_over()) {
             let (debit, credit, amount) = (id * 7 / 3 % ACCOUNTS, id * 5 / 2 % ACCOUNTS, 1 + id % 9);
             let transfer = json!({"id": id, "debit": debit, "credit": credit, "amount": amount});
             let send = || {
-                let current = address.lock().expect("no thread panics").clone();
-                post(&current, &transfer)
+                let current = gateway.lock().expect("no thread panics").clone();
+                current.try_call(&transfer)
             };
             let mut reply = None;
-            while reply.is_none() && !is_over.load(Ordering::Relaxed) {
+            while reply.is_none() && !is_over() {
                 reply = send();
             }
             assert_ne!(reply.or_else(send).expect("the last service answers")["Receipt"]["outcome"], "ExceedsCredits");
@@ -84,32 +84,21 @@ fn money_is_conserved_while_partitions_are_killed_and_migrated() {
         let goal = answered.load(Ordering::Relaxed) + 100;
         wait_until("further receipts", || answered.load(Ordering::Relaxed) > goal);
     };
-    let start = |file: &PathBuf| {
-        let service = Service::start("transfers", file, &data);
-        *address.lock().expect("no thread panics") = service.address.clone();
-        service
-    };
-    let books = std::thread::scope(|scope| {
-        let _stop = OnDrop(|| is_over.store(true, Ordering::Relaxed));
-        let mut service = start(&three);
-        let writers = Vec::from_iter((0..WRITERS).map(|writer| scope.spawn(move || write(writer))));
+    let (books, ()) = under_load(WRITERS, write, || {
         for file in [&four, &one, &three] {
             for round in 0..4 {
                 progress();
-                let children = service.children();
-                let status = Command::new("kill").args(["-KILL", &children[round % children.len()]]).status();
-                assert!(status.expect("there is a kill").success());
+                let children = service.processes("--admin");
+                assert!(children[round % children.len()].signal(Signal::KILL));
             }
             progress();
-            service.end("-KILL");
-            service = start(file);
+            service.stop(Signal::KILL);
+            service = serve(file, &data);
+            *gateway.lock().expect("no thread panics") = service.gateway().clone();
         }
         progress();
-        is_over.store(true, Ordering::Relaxed);
-        let books = Vec::from_iter(writers.into_iter().map(|writer| writer.join().expect("no writer panics")));
-        service.end("-INT");
-        books
     });
+    service.stop(Signal::INT);
     let lookup = |account| json!({"port": "lookups", "value": {"seq": account, "account": account}, "wait": true});
     let balances = played(&three, &data, &Vec::from_iter((0..ACCOUNTS).map(lookup))).remove("replies");
     let expected = (0..ACCOUNTS as usize).map(|account| {

@@ -1,14 +1,12 @@
 //! A durable service outlives kills and poison requests, and a fixed version takes over from one that a message crashes.
 
 use super::path;
-use super::service::{Service, post};
-use crate::support::runs::wait_until;
+use crate::program::serve;
 use crate::support::{command, fresh, run, scratch};
-use serde_json::{Value, json};
-use std::io::{Read, Write};
-use std::net::TcpStream;
+use harness::raw::Pending;
+use harness::{Service, Signal, wait_until};
+use serde_json::json;
 use std::path::Path;
-use std::process::Command;
 
 /// Adds `100 / by` to a guarded or to a plain sum, after a change that a rollback must undo. Requests reach the store as messages
 /// of another process, so they are never skipped automatically.
@@ -45,23 +43,18 @@ workload {
 ";
 
 fn add(service: &Service, by: u64, is_guarded: bool) -> Option<u64> {
-    post(&service.address, &json!({ "by": by, "is_guarded": is_guarded }))?["sum"].as_u64()
+    service.gateway().try_call(&json!({ "by": by, "is_guarded": is_guarded }))?["sum"].as_u64()
 }
 
-/// Sends a division by zero, and returns the connection on which the response will come.
-fn poison(service: &Service, is_guarded: bool) -> TcpStream {
-    let body = json!({ "by": 0, "is_guarded": is_guarded }).to_string();
-    let head = "POST /requests HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Length:";
-    let mut stream = TcpStream::connect(&service.address).expect("it listens");
-    write!(stream, "{head} {}\r\n\r\n{body}", body.len()).expect("it reads");
-    stream
+/// Sends a division by zero, without waiting for its response.
+fn poison(service: &Service, is_guarded: bool) -> Pending {
+    Pending::send(service.gateway(), "requests", &json!({ "by": 0, "is_guarded": is_guarded }).to_string())
 }
 
 /// Waits until a message is held, and returns its ID.
 fn held(data: &Path) -> String {
     let find = || {
-        let listed = run(&mut command(&["quarantine", "list", path(data), "--message-format", "json"]));
-        let listed: Value = serde_json::from_str(&listed.stdout).expect("it is JSON");
+        let listed = run(&mut command(&["quarantine", "list", path(data), "--message-format", "json"])).json();
         listed["messages"].as_array()?.iter().find(|message| message["status"] == "held").cloned()
     };
     wait_until("a held message", || find().is_some());
@@ -74,17 +67,20 @@ fn held(data: &Path) -> String {
 #[ignore = "slow: builds its own program"]
 fn poison_requests_and_kills_do_not_stop_a_service() {
     let (file, data) = (scratch("sums.ir", SUMS), fresh("poisoned-sums"));
-    let service = Service::start("poisoned", &file, &data);
+    let mut service = serve(&file, &data);
     assert_eq!((add(&service, 4, true), add(&service, 4, false)), (Some(1025), Some(1025)));
 
-    let (before, mut response) = (service.children(), String::new());
-    poison(&service, true).read_to_string(&mut response).expect("it answers");
-    assert!(response.starts_with("HTTP/1.1 500") && response.contains("had no effect"), "{response}");
-    assert_eq!((add(&service, 4, true), service.children()), (Some(2050), before), "no process has restarted");
+    let before = service.processes("--admin");
+    let response = poison(&service, true).response().expect("it answers");
+    assert!(response.status == 500 && response.body.contains("had no effect"), "{response:?}");
+    assert_eq!(
+        (add(&service, 4, true), service.processes("--admin")),
+        (Some(2050), before),
+        "no process has restarted"
+    );
 
     for _ in 0..10 {
-        // A process may have ended since it was listed.
-        let _ = Command::new("kill").arg("-KILL").args(service.children()).output();
+        service.signal(Signal::KILL, "--admin");
         std::thread::sleep(std::time::Duration::from_millis(40));
     }
     assert_eq!(add(&service, 4, true), Some(3075));
@@ -96,14 +92,14 @@ fn poison_requests_and_kills_do_not_stop_a_service() {
 
     let _fixed = poison(&service, false);
     held(&data);
-    service.end("-KILL");
-    let service = Service::start("poisoned", &scratch("sums.ir", SUMS.replace("100 / by", "100 / by.max(1)")), &data);
+    service.stop(Signal::KILL);
+    let mut service = serve(scratch("sums.ir", SUMS.replace("100 / by", "100 / by.max(1)")), &data);
     assert_eq!(add(&service, 4, false), Some(2050 + 1100 + 1025), "the fixed version handles the held message once");
     assert_eq!(add(&service, 4, true), Some(4100));
 
     // A process that is down when the run stops gets its snapshot all the same.
-    assert!(Command::new("kill").arg("-KILL").args(service.children()).status().expect("there is a kill").success());
-    assert!(service.end("-INT").success());
+    assert!(service.signal(Signal::KILL, "--admin") > 0);
+    assert!(service.stop(Signal::INT).success());
     for process in ["front-0-0", "store-0-0"] {
         let files = std::fs::read_dir(data.join(process)).expect("it is there").flatten();
         let logs: Vec<_> = files.filter(|file| file.file_name().to_string_lossy().starts_with("turns.")).collect();

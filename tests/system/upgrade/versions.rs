@@ -2,10 +2,10 @@
 //!
 //! A wrapper around cargo stands in for that version: it edits the generated sources before it builds them.
 
-use super::service::{Service, post};
 use super::{path, states};
-use crate::support::runs::{cache, left, runner, runs};
+use crate::support::runs::{cache, runner};
 use crate::support::{Run, command, run, scratch};
+use harness::{Service, Signal, run_cleanly};
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -54,7 +54,7 @@ impl Counters {
         let (text, cargo) = (scratch(&format!("{}-cargo.txt", self.name), script), self.file.with_extension("cargo"));
         crate::support::copy_executable(&text, &cargo);
         let args = [path(&self.file), "--plan", "source", "--http", "0", "--data", path(&self.data)];
-        let mut command = runner(&[&args, flags].concat(), &runs(self.name));
+        let mut command = runner(&[&args, flags].concat());
         if !edit.is_empty() {
             // The cache tells builds apart by the variables of cargo.
             command.env("CARGO", cargo).env("CARGO_EDIT", edit);
@@ -64,13 +64,13 @@ impl Counters {
 
     /// Serves with that version, checks the count and the mark of every key, and ends the service with `signal`.
     #[track_caller]
-    fn check(&self, edit: &str, flags: &[&str], [count, mark]: [u64; 2], signal: &str) {
-        let service = Service::of(self.command(edit, flags), runs(self.name));
+    fn check(&self, edit: &str, flags: &[&str], [count, mark]: [u64; 2], signal: Signal) {
+        let mut service = Service::of(&mut self.command(edit, flags));
         for key in 0..KEYS {
-            let reply = post(&service.address, &json!({ "key": key })).expect("it is answered");
+            let reply = service.call(&json!({ "key": key }));
             assert_eq!([&reply["count"], &reply["mark"]], [count, mark], "key {key}");
         }
-        service.end(signal);
+        service.stop(signal);
     }
 
     /// Checks that the current version refuses a folder without executables, and changes none of its states.
@@ -79,9 +79,8 @@ impl Counters {
         let (programs, aside) = (self.data.join("programs"), self.data.join("aside"));
         std::fs::rename(&programs, &aside).expect("the executables are kept");
         let before = files(&self.data);
-        let refused = run(&mut self.command("", &[]));
-        assert!(refused.code == 2 && refused.stderr.contains("programs from a backup"), "{refused:?}");
-        assert!(left(&runs(self.name)).is_empty() && files(&self.data) == before, "the folder has changed");
+        let refused = run_cleanly(&mut self.command("", &[])).exits(2, "programs from a backup");
+        assert!(files(&self.data) == before, "the folder has changed");
         std::fs::rename(aside, programs).expect("it is there");
         refused
     }
@@ -99,17 +98,17 @@ fn files(data: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
 fn code_with_other_output_or_channel_names_is_migrated() {
     let (other_bytes, other_names) = ("s/mark: 4711/mark: 7/", r#"s/name: "asked"/name: "send_1"/"#);
     let counters = Counters::new("versions");
-    counters.check(other_bytes, &[], [1, 7], "-KILL");
+    counters.check(other_bytes, &[], [1, 7], Signal::KILL);
     let refused = counters.check_refused_without_executables();
     assert!(refused.stderr.contains("produced different output"), "{refused:?}");
-    counters.check("", &[], [2, 4711], "-KILL");
+    counters.check("", &[], [2, 4711], Signal::KILL);
     // The executable is another one, but it sends the same bytes.
     std::fs::remove_dir_all(counters.data.join("programs")).expect("the executables are kept");
-    counters.check("s/mark: 4711/mark: 4710 + 1/", &[], [3, 4711], "-TERM");
-    counters.check(other_names, &[], [4, 4711], "-KILL");
+    counters.check("s/mark: 4711/mark: 4710 + 1/", &[], [3, 4711], Signal::TERM);
+    counters.check(other_names, &[], [4, 4711], Signal::KILL);
     let refused = counters.check_refused_without_executables();
     assert!(refused.stderr.contains("different channel or timer names"), "{refused:?}");
-    counters.check("", &[], [5, 4711], "-TERM");
+    counters.check("", &[], [5, 4711], Signal::TERM);
 }
 
 #[test]
@@ -118,8 +117,8 @@ fn keys_are_redistributed_for_another_partition_hash() {
     let counters = Counters::new("hashes");
     // Only a workspace outside the cache has its own copy of the runtime.
     let out = states("hashes-code");
-    counters.check("s/^const SEED: u64 = .*/const SEED: u64 = 1;/", &["--out", path(&out)], [1, 4711], "-TERM");
-    counters.check("", &[], [2, 4711], "-TERM");
+    counters.check("s/^const SEED: u64 = .*/const SEED: u64 = 1;/", &["--out", path(&out)], [1, 4711], Signal::TERM);
+    counters.check("", &[], [2, 4711], Signal::TERM);
     assert!(counters.data.join("before").is_dir());
 }
 

@@ -1,9 +1,10 @@
 //! State that a wrong plan has written is not merged, and the state of a right one is.
 
-use super::service::{Service, post};
-use super::{asked, changed, outcomes, path, played, states};
-use crate::support::runs::{runner, runs};
+use super::{changed, outcomes, path, played, states, upgraded};
+use crate::program::serve;
+use crate::support::runs::runner;
 use crate::support::{Run, root, run, scratch};
+use harness::{Service, Signal};
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 
@@ -22,11 +23,8 @@ fn a_split_counter_is_refused_until_it_is_dropped() {
     let script = scratch("asks.jsonl", (0..5).map(|name| format!("{}\n", ask(name))).collect::<String>());
     let args = [path(&plan), "--plan", "source", "--data", path(&data), "--script", path(&script)];
     // With its guards suspended, the plan writes what an earlier release wrote.
-    let written = run(runner(&args, &runs("wrong-plan")).env("SUKI_DRAINING", "1"));
-    assert_eq!(written.code, 0, "{written:?}");
-    let upgrade = |flags: &[&str]| {
-        asked(&[&["upgrade", path(&data), path(&whole), "--plan", "source", "--build", "dev"], flags].concat())
-    };
+    run(runner(&args).env("SUKI_DRAINING", "1")).succeeds();
+    let upgrade = |flags: &[&str]| upgraded(&data, &whole, flags);
 
     let refused = upgrade(&[]);
     let (outcome, why) = &outcomes(&refused)["ids"];
@@ -49,21 +47,20 @@ fn a_plan_that_syncs_too_little_is_replaced_with_its_data() {
     let read = |file: &Path| std::fs::read_to_string(file).expect("it is there");
     let is_found = |service: &Service, item: u64, is_write: bool| {
         let request = json!({"order": item + 100, "item": item, "is_write": is_write});
-        post(&service.address, &request).expect("it answers")["found"] == true
+        service.call(&request)["found"] == true
     };
-    let service = Service::start("unsynced", &plan, &data);
+    let mut service = serve(&plan, &data);
     assert!((0..20).all(|item| is_found(&service, item, true)));
-    service.end("-INT");
+    service.stop(Signal::INT);
     let hash = suki_ir::hash_text(suki_ir::HASH_START, &suki_ir::parse(&read(&source)).0.to_string());
     let certificate: Value = serde_json::from_str(&read(&certificate)).expect("it is JSON");
     let origin = json!({"program": format!("{hash:016x}"), "flags": {"max_machines": 6}, "certificate": certificate});
     std::fs::write(data.join("plan.ir"), format!("{}\n// ---- Origin, format 1: {origin}\n", read(&plan)))
         .expect("it can be written");
 
-    let (runs, args) = (runs("synced"), [path(&source), "--http", "0", "--data", path(&data)]);
-    let service = Service::of(runner(&args, &runs), runs);
+    let mut service = Service::of(&mut runner(&[path(&source), "--http", "0", "--data", path(&data)]));
     assert!((0..21).all(|item| is_found(&service, item, false) == (item < 20)));
-    service.end("-INT");
+    service.stop(Signal::INT);
     assert!(read(&plan).contains("of stores") && !read(&data.join("plan.ir")).contains("of stores"));
 }
 
@@ -113,15 +110,14 @@ fn resumed(source: &Path, data: &Path) -> Run {
     let name = source.file_stem().expect("it has a name").to_string_lossy();
     let script = scratch(&format!("{name}.jsonl"), format!("{}\n{}\n", enter(0), enter(100)));
     let args = [path(source), "--max-machines", "3", "--data", path(data), "--script", path(&script)];
-    run(&mut runner(&args, &runs(&name)))
+    run(&mut runner(&args))
 }
 
 #[test]
 #[ignore = "slow: builds its own programs"]
 fn a_refused_barrier_is_replaced_with_its_data() {
     let (data, source) = after_a_wrong_close("room_full", 30);
-    let resumed = resumed(&source, &data);
-    assert_eq!(resumed.code, 0, "{resumed:?}");
+    let resumed = resumed(&source, &data).succeeds();
     assert!(resumed.stderr.contains("is replaced: the current checker refuses it: "), "{resumed:?}");
     assert!(!std::fs::read_to_string(data.join("plan.ir")).expect("it is there").contains(".barrier_hold("));
     let again = played(&source, &data, &Vec::from_iter((0..30).chain([100, 101]).map(enter)));

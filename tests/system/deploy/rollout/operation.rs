@@ -2,8 +2,7 @@
 
 use super::super::assert_fails;
 use super::*;
-use crate::support::{in_rust, numbered};
-use std::process::Child;
+use crate::support::numbered;
 use std::sync::mpsc::channel;
 
 #[test]
@@ -35,16 +34,16 @@ fn a_pod_that_an_undo_has_paused_is_not_ready_and_is_replaced_first() {
 /// Starts a migration to [`PLANNED`], and returns once the state is committed. The new store does not become ready.
 fn stuck_migration(cluster: &StandIn) -> Child {
     break_new_pods(cluster, waiting("ContainerCreating", 0), |name, pod| name == STORE && runs_process(pod));
-    let child = deploying(cluster, &PLANNED, &[]).stdout(Stdio::null()).stderr(Stdio::piped()).spawn();
+    let child = Child::start(deploying(cluster, &PLANNED, &[]).stdout(Stdio::null()).stderr(Stdio::piped()));
     wait_for_new_store(cluster);
-    child.expect("it starts")
+    child
 }
 
 /// Returns a cluster in which a migration was killed, and the state of its service before that.
 fn killed_migration(name: &str) -> (StandIn, Service) {
     let cluster = running(name);
     let (before, mut child) = (Service::of(&cluster), stuck_migration(&cluster));
-    child.kill().and_then(|()| child.wait()).expect("it is ours");
+    child.stop(Signal::KILL);
     cluster.shorten_lease();
     (cluster, before)
 }
@@ -57,7 +56,7 @@ fn a_second_writer_is_refused_with_the_name_of_the_first() {
     let refused = [run(&mut deploying(&cluster, &FIRST, &[])), run(&mut cluster.command(&["undeploy", "shop"]))];
     let is_undisturbed = replaced(&cluster) == restarts;
     cluster.cluster().find("pod", STORE).expect("it exists")["status"] = ready();
-    assert!(first.wait().expect("it is ours").success() && is_undisturbed);
+    assert!(first.wait().success() && is_undisturbed);
     for run in &refused {
         assert_fails(run, 2, &["shop: it is being changed by `suki-opt deploy` of", &holder]);
     }
@@ -67,7 +66,7 @@ fn a_second_writer_is_refused_with_the_name_of_the_first() {
 #[test]
 fn a_writer_that_has_lost_its_lease_undoes_nothing() {
     let cluster = running("deposed");
-    let first = stuck_migration(&cluster);
+    let mut first = stuck_migration(&cluster);
     let taken = {
         let mut cluster = cluster.cluster();
         let lease = cluster.find("lease", "shop.suki-opt").expect("it is held");
@@ -76,8 +75,8 @@ fn a_writer_that_has_lost_its_lease_undoes_nothing() {
     };
     let has_noticed = || cluster.cluster().calls[taken..].iter().any(|call| call.starts_with("get lease"));
     wait_until("it tries to renew the Lease", has_noticed);
-    signal("INT", first.id());
-    let said = String::from_utf8(first.wait_with_output().expect("it ends").stderr).expect("it is UTF-8");
+    first.signal(Signal::INT);
+    let said = first.finish().stderr;
     assert!(said.contains("another command has changed shop"), "{said}");
     let is_change = |call: &String| ["apply", "delete", "exec"].iter().any(|verb| call.starts_with(verb));
     assert!(!cluster.cluster().calls[taken..].iter().any(is_change));
@@ -119,8 +118,8 @@ fn omitted_flags_remove_nothing_until_they_are_unset() {
     let cluster = StandIn::new("flags");
     deploy(&cluster, &FIRST, &["--env", "REGION=north", "--env", "COLOR=teal"]);
     let bare = |args: &[&str]| {
-        let mut command = cluster.command(&[&["deploy", path_of(&FIRST.0), "--load", "true"], args].concat());
-        run(command.env("SUKI_PLAN", &FIRST.1))
+        let mut command = cluster.command(&[&["deploy", path_of(&FIRST.executable), "--load", "true"], args].concat());
+        run(command.env("SUKI_PLAN", &FIRST.plan))
     };
     let before = Service::of(&cluster);
     let again = bare(&[]);
@@ -141,8 +140,12 @@ fn gateways_and_variables_of_a_release_without_stored_flags_remain() {
     let before = Service::of(&cluster);
     let forget = |record: &mut Value| record["metadata"]["annotations"]["suki-opt/flags-v1"].take();
     assert!(cluster.cluster().find("configmap", "shop").map(forget).is_some_and(|flags| flags.is_string()));
-    let mut bare = cluster.command(&["deploy", path_of(&FIRST.0), "--load", "true", "--without-tls"]);
-    assert_fails(&run(bare.env("SUKI_PLAN", &FIRST.1)), 0, &["shop remembers: --env=EMPTY=.. --env=PRICE=.. --http"]);
+    let mut bare = cluster.command(&["deploy", path_of(&FIRST.executable), "--load", "true", "--without-tls"]);
+    assert_fails(
+        &run(bare.env("SUKI_PLAN", &FIRST.plan)),
+        0,
+        &["shop remembers: --env=EMPTY=.. --env=PRICE=.. --http"],
+    );
     assert_eq!(Service::of(&cluster), before);
 }
 
@@ -178,11 +181,7 @@ fn a_stop_is_predicted_and_can_be_refused() {
 #[test]
 fn adding_and_removing_a_filter_rolls_although_it_renames_a_channel() {
     let cluster = running("filtered");
-    assert_fails(
-        &deploy(&cluster, &Version::new(8, false), &["--no-stop"]),
-        0,
-        &["channel names `orders`, `orders_send`"],
-    );
+    assert_fails(&deploy(&cluster, &shop(8, false), &["--no-stop"]), 0, &["channel names `orders`, `orders_send`"]);
     assert!(!deploy(&cluster, &FIRST, &["--no-stop"]).stderr.contains("channel names"));
 }
 

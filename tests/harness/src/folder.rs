@@ -1,0 +1,71 @@
+//! Temporary directories, and files that several tests share.
+
+use crate::Process;
+use crate::wait::holds_within;
+use std::fs::File;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+/// The time within which a killed process exits, also with much memory and on a busy machine.
+const EXIT_MAX: Duration = Duration::from_secs(10);
+
+/// A new directory whose path is short enough for Unix sockets. It is removed on drop, unless the test has failed.
+pub struct Folder(PathBuf);
+
+impl Folder {
+    /// Creates the directory.
+    #[allow(clippy::new_without_default, reason = "it changes the file system")]
+    pub fn new() -> Folder {
+        Folder(tempfile::TempDir::with_prefix("suki-").expect("a temporary directory").keep())
+    }
+
+    /// Returns a path in the directory as text, for a command line.
+    pub fn at(&self, name: &str) -> String {
+        self.0.join(name).display().to_string()
+    }
+
+    /// Gives the processes that mention the directory time to exit, and returns those that stay.
+    pub(crate) fn remaining(&self) -> Vec<Process> {
+        holds_within(EXIT_MAX, || Process::mentioning(self).is_empty());
+        Process::mentioning(self)
+    }
+
+    /// Checks that no process uses the directory, and that it is empty.
+    #[track_caller]
+    pub fn assert_unused(&self) {
+        let files = std::fs::read_dir(&self.0).expect("it exists").flatten().map(|entry| entry.path()).collect();
+        assert_eq!((files, self.remaining()), (Vec::<PathBuf>::new(), Vec::new()), "something is left behind");
+    }
+}
+
+impl std::ops::Deref for Folder {
+    type Target = Path;
+
+    fn deref(&self) -> &Path {
+        &self.0
+    }
+}
+
+impl Drop for Folder {
+    fn drop(&mut self) {
+        if !std::thread::panicking() {
+            let _ = std::fs::remove_dir_all(&self.0);
+        }
+    }
+}
+
+/// Calls `build` for files that several tests read, unless it has completed since the test or one of its `inputs` was last built.
+///
+/// The file `stamp` records that. Its lock makes the other tests wait, whether they are threads or processes.
+pub fn build_once(stamp: &Path, inputs: &[&Path], build: impl FnOnce()) {
+    let modified = |path: &Path| path.metadata().and_then(|it| it.modified()).expect("the input exists");
+    let test = modified(&std::env::current_exe().expect("the test has a path"));
+    let times = format!("{test:?} {:?}", Vec::from_iter(inputs.iter().copied().map(modified)));
+    let lock = File::options().create(true).append(true).open(stamp).expect("the stamp can be written");
+    lock.lock().expect("it can be locked");
+    if std::fs::read_to_string(stamp).is_ok_and(|stamped| stamped != times) {
+        lock.set_len(0).expect("the stamp can be written");
+        build();
+        std::fs::write(stamp, times).expect("the stamp can be written");
+    }
+}
