@@ -1,6 +1,7 @@
 //! Durable processes are replaced by another version of their program, or by another plan of it, and go on with their state.
 
 mod compiled;
+mod examples;
 mod families;
 mod keys;
 pub mod poison;
@@ -344,58 +345,4 @@ fn a_service_grows_and_shrinks_under_load() {
     let names: Vec<_> =
         std::fs::read_dir(&data).expect("it is there").flatten().map(|entry| entry.file_name()).collect();
     assert!(names.contains(&"server_part-0-3".into()) && names.contains(&"before".into()), "{names:?}");
-}
-
-/// The states in a generated workspace: location, name and part, with what they mean and the types of their entries. Which part of a
-/// location has an entry must be known of all.
-fn kept(workspace: &Path) -> BTreeMap<[String; 3], [String; 2]> {
-    let mut found = BTreeMap::new();
-    for krate in std::fs::read_dir(workspace).expect("it was written").flatten() {
-        let text = std::fs::read_to_string(krate.path().join("src/lib.rs")).unwrap_or_default();
-        for stream in text.split("suki_runtime::keep::Stream {").skip(1) {
-            let (stream, kept) = stream.split_once("},").expect("it has an end");
-            let field = |name: &str| {
-                let (_, value) = stream.split_once(&format!("{name}: \"")).expect("it has this field");
-                value.split_once("\",\n").expect("it is a text").0.to_string()
-            };
-            let share = kept.split(");\n        parts").next().unwrap_or_default();
-            assert!(!share.contains("Share::Unknown"), "{}: {stream}{share}", krate.path().display());
-            let (_, meaning) = stream.split_once("meaning: ").expect("it has one");
-            let meaning = meaning.split(',').next().unwrap_or_default().to_string();
-            let of = format!("{} {}", field("op"), field("entry"));
-            found.insert(["location", "name", "part"].map(field), [meaning, of]);
-        }
-    }
-    found
-}
-
-#[test]
-#[ignore = "slow: plans and generates every example"]
-fn every_example_can_change_to_its_plan_and_back() {
-    let folder = states("examples");
-    let mut count = 0;
-    let examples = std::fs::read_dir(root().join("examples")).expect("they are there").flatten();
-    // Its plan divides a map that is the state of one `scan`.
-    let programs = examples.map(|entry| entry.path()).filter(|path| path.extension().is_some_and(|it| it == "ir"));
-    let files = programs.chain([root().join("optimizer/tests/programs/auction.ir")]);
-    for file in files {
-        let name = file.file_stem().expect("it has a name").to_string_lossy().into_owned();
-        let [source, plan] = ["source", "plan"].map(|which| folder.join(format!("{name}-{which}")));
-        run(command(&[path(&file), "--emit", &format!("rust={}", path(&plan))]).env("SUKI_CACHE", cache())).succeeds();
-        // It is generated, and then there is nobody to build it.
-        let args = [path(&file), "--plan", "source", "--out", path(&source)];
-        let run = run(runner(&args).env("CARGO", "/bin/false"));
-        assert!(run.stderr.contains("cargo could not build"), "{run:?}");
-        let found = kept(&source);
-        count += found.len();
-        let planned = kept(&plan);
-        // A plan may compute a stream in several places, whose states are one.
-        for (states, others) in [(&found, &planned), (&planned, &found)] {
-            for (state, of) in states {
-                let is_there = others.get(state).is_some_and(|it| it[1] == of[1]) || others.values().any(|it| it == of);
-                assert!(is_there, "{name}: {state:?} {of:?}, but {others:?}");
-            }
-        }
-    }
-    assert!(count > 30, "{count} states");
 }

@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
 const ACCOUNTS: u64 = 8;
 const WRITERS: u64 = 4;
@@ -69,8 +70,10 @@ fn money_is_conserved_while_partitions_are_killed_and_migrated() {
                 let current = gateway.lock().expect("no thread panics").clone();
                 current.try_call(&transfer)
             };
-            let mut reply = None;
+            let mut reply = send();
             while reply.is_none() && !is_over() {
+                // Without a pause, the writers would take the CPU from the build of the next version.
+                std::thread::sleep(Duration::from_millis(10));
                 reply = send();
             }
             assert_ne!(reply.or_else(send).expect("the last service answers")["Receipt"]["outcome"], "ExceedsCredits");
