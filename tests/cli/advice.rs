@@ -170,7 +170,7 @@ fn an_order_is_blamed_on_the_operator_that_observes_it() {
     check("sent", &text, ["replies.unordered()", "replies"], "let archived", words);
 }
 
-/// No rule lets partitions send the misses: see `verification/semantics/tests/mutants/round_trip.rs`.
+/// No rule lets partitions send the misses: see `verification/semantics/tests/generated/round_trip.rs`.
 #[test]
 fn the_order_of_a_round_trip_is_blamed_on_its_send() {
     let text = r#"use std::collections::BTreeSet;

@@ -1,5 +1,5 @@
-//! The mutation gate: each rule has a wrong variant. The driver takes it beside the table; every plan with a choice that
-//! only the wrong variant offers is refused by the checker.
+//! Unsound variants of rules. The driver takes one beside the table, and the checker must refuse every plan with a choice that only
+//! this variant offers. A rule needs no variant if its file of cases has a forged plan.
 
 mod algebra;
 mod programs;
@@ -32,7 +32,7 @@ use suki_optimizer::volume::Volumes;
 use suki_rewrites::analyses::Encoded;
 use suki_rewrites::decode::{Layout, certify, decode};
 use suki_rewrites::language::{
-    Demand, Derived, GATHER_TOGETHER, Head, Implementation, Need, Node, Offer, PARTITION_TOGETHER, SEND_BY_KEY,
+    Demand, Derived, GATHER_TOGETHER, Head, Implementation, Need, Node, Offer, PARTITION_TOGETHER,
 };
 use suki_rewrites::limits::NODES_MAX;
 use suki_rewrites::rules::{Apply, Rule};
@@ -66,8 +66,7 @@ const fn derived(
     Mutant { rule, wrong, apply: Apply::Algebra(apply), text }
 }
 
-/// The wrong variants, in the order of the table. `combine-before-send` and `fuse` apply to whole programs, so
-/// the driver cannot take theirs; see `verification/tests/refused/combiners.rs` and the last test here.
+/// The wrong variants, in the order of the table.
 const MUTANTS: &[Mutant] = &[
     derived("fuse-stateless", "the stages the other way round", swapped, STAGES),
     derived("push-down", "any stage crosses", crossing, STAGES),
@@ -443,21 +442,34 @@ fn plans(mutant: &Mutant) -> (usize, Vec<String>) {
     (made, accepted)
 }
 
+/// The rules whose wrong plans are made in Rust: in `verification/tests/refused/{channels,siblings}.rs`, and in
+/// `optimizer/tests/plans/{epochs,handlers}.rs`.
+const FORGED_IN_RUST: [&str; 7] = [
+    GATHER_TOGETHER,
+    PARTITION_TOGETHER,
+    "split-epoch",
+    "split-file",
+    "split-handler",
+    "split-counter",
+    "split-with-copies",
+];
+
 #[test]
-fn every_rule_has_a_mutant_and_every_mutant_is_killed() {
-    // The mutants of the rules that add operators are in `verification/tests/refused/{barriers,channels}.rs`, and those of
-    // the rules for keys and handlers are in `optimizer/tests/plans/{locks,key_orders,handlers}.rs`.
-    let barrier = suki_rewrites::analyses::barrier::NAME;
-    let elsewhere = [barrier, SEND_BY_KEY, GATHER_TOGETHER, PARTITION_TOGETHER, "order-by-key", "lock-keys"];
-    let elsewhere = [&elsewhere[..], &suki_ir::handler_part::SplitRule::ALL.map(|rule| rule.name())].concat();
-    let of_table: Vec<&str> = rules().iter().map(|rule| rule.name).filter(|name| !elsewhere.contains(name)).collect();
-    let mut with_mutant: Vec<&str> = MUTANTS
-        .iter()
-        .map(|mutant| mutant.rule)
-        .chain(["combine-before-send", "split-epoch", "split-file", "fuse"])
-        .collect();
-    with_mutant.dedup();
-    assert_eq!(with_mutant, of_table, "each rule has a mutant, in the order of the table");
+fn the_checker_refuses_a_wrong_plan_of_every_rule() {
+    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../../verification/semantics/tests/generated/rules");
+    for Rule { name, .. } in rules() {
+        let cases = std::fs::read_to_string(format!("{folder}/{name}.toml")).expect("every rule has a file of cases");
+        let has_mutant = MUTANTS.iter().any(|mutant| mutant.rule == *name);
+        let is_covered = cases.contains(" refusal = ")
+            || cases.contains("\nrefusal = ")
+            || has_mutant
+            || FORGED_IN_RUST.contains(name);
+        assert!(is_covered, "{name}.toml needs a case with a `refusal`");
+    }
+}
+
+#[test]
+fn every_mutant_is_killed() {
     let mut faults = Vec::new();
     for mutant in MUTANTS {
         let (made, accepted) = plans(mutant);

@@ -1,6 +1,6 @@
 //! Plans that change the operators before, behind and beside epochs.
 
-use crate::composition::{assert_gains, forged};
+use crate::composition::assert_gains;
 use crate::sequences::{planned, program};
 use crate::support::plan::{gain, named};
 use crate::support::{example, read};
@@ -22,24 +22,6 @@ fn an_unrelated_epoch_costs_no_throughput() {
     for text in [example("kvs"), program("peak")] {
         assert_gains(&format!("{text} {job}"), 0.9 * gain(&planned(&text, false)));
     }
-}
-
-#[test]
-fn work_before_and_behind_an_epoch_is_partitioned() {
-    assert_gains(BATCHES, 10.0);
-    assert_gains(&BATCHES.replace("left);", "left.map(#[cost_ns(50_000)] |x| x));"), 10.0);
-}
-
-#[test]
-fn streams_whose_timing_decides_their_epoch_stay_at_the_root() {
-    let windows = BATCHES.replace("batches(2ms)", "windows(2s)").replace("batch(e)", "window(e, |x| x.1)");
-    let forked = BATCHES.replace("entered.unique()", "entered.join(checked.filter(|x| x.1 > 0).batch(e))");
-    let siblings = BATCHES.replace("send(p)", "send(p).flat_map(|x| [x, x])");
-    for text in [windows, forked, siblings] {
-        assert!(gain(&planned(&text, false)) < 1.1, "{text}");
-    }
-    let unused = BATCHES.replace("external clients;", "external clients; epoch w at p: windows(2s);");
-    forged(&unused, [".batch(e)", ".window(w, |x| x.1)"], "another epoch");
 }
 
 #[test]

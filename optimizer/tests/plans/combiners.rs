@@ -1,9 +1,8 @@
-//! Partial aggregation: which programs get combiners, what they gain, and which must stay as written.
+//! Partial aggregation: plans with combiners, compared with other plans.
 
-use crate::sequences::{checked, planned, program};
-use crate::support::plan::{Ask, gain};
+use crate::sequences::{planned, program};
+use crate::support::plan::gain;
 use crate::support::read;
-use suki_cost_model::Flush;
 use suki_ir::Op;
 use suki_ir::delivery::Delivery;
 use suki_optimizer::Outcome;
@@ -26,11 +25,6 @@ fn reporting(statements: &str, value: &str) -> String {
 
 fn combines(outcome: &Outcome) -> bool {
     outcome.rules.iter().any(|rule| rule.name == "combine-before-send")
-}
-
-fn is_offered(text: &str, keeps_closures: bool) -> bool {
-    let (program, streams) = read(text);
-    !find(&program, &streams, Scope { keeps_closures, with_keys: true, is_busy: &|_| true }).is_empty()
 }
 
 #[test]
@@ -70,50 +64,6 @@ fn peak_matches_its_version_by_hand() {
     }
 }
 
-#[test]
-fn aggregates_scale_with_the_partitions() {
-    let both = [
-        ("", "events.count().snapshot(t)"),
-        ("", "events.map(|event| event.value).min().snapshot(t)"),
-        ("", "events.filter(|event| event.value > 9).count().snapshot(t)"),
-        ("", "events.fold(|| 0u64, #[commutative] |sum, event| *sum += event.value).snapshot(t)"),
-        ("", "events.reduce(#[commutative] |best, other| if other.value > best.value { *best = other }).snapshot(t)"),
-        ("", "events.batch(t).map(|event| event.value).persist().max()"),
-        ("", "events.batch(t).persist().count()"),
-        ("", "events.key_by(|event| event.user).count().snapshot(t).values().max()"),
-        ("", "events.map(|event| (event.user, event.value)).key_by(|pair| pair.0).max().snapshot(t).values().max()"),
-        ("", "events.batch(t).persist().key_by(|event| event.user).count().values().max()"),
-        (
-            "clients.output(\"acks\", arrived.map(|(client, event)| (client, event.user)));",
-            "events.count().snapshot(t)",
-        ),
-        (
-            "",
-            "events.fold(|| Stats { count: 0, sum: 0, high: 0 }, #[commutative] |stats, event| {
-            stats.count += 1; stats.sum += event.value; if event.value > stats.high { stats.high = event.value; }
-        }).snapshot(t)",
-        ),
-    ];
-    let needs_closures = [
-        "events.key_by(|event| event.user).fold(|| 0i64, #[commutative] |sum, event| *sum -= event.delta)
-            .snapshot(t).values().min()",
-        "events.count().snapshot(t).cross_singleton(arrived.map(|(_, event)| event.value).max().snapshot(t))
-            .map(|(count, high)| (count, *high))",
-        "events.batch(t).filter(|event| event.value > 9).persist().count()",
-    ];
-    let both = both.iter().flat_map(|(statements, value)| [false, true].map(|rust| (*statements, *value, rust)));
-    for (statements, value, keeps_closures) in both.chain(needs_closures.map(|value| ("", value, false))) {
-        let outcome = planned(&reporting(statements, value), keeps_closures);
-        println!("{:>6.2}x {value}", gain(&outcome));
-        assert!(combines(&outcome) && gain(&outcome) > 10.0, "{value}: {}x\n{}", gain(&outcome), outcome.plan);
-    }
-    for value in needs_closures {
-        assert!(!is_offered(&reporting("", value), true), "{value}");
-    }
-    let outcome = planned(&program("statistics"), false);
-    assert!(gain(&outcome) > 10.0, "{}x\n{}", gain(&outcome), outcome.plan);
-}
-
 /// These combiners consist of the program's own closures, so a program in Rust gets them too.
 #[test]
 fn combiners_pass_a_union_without_new_closures() {
@@ -125,89 +75,5 @@ fn combiners_pass_a_union_without_new_closures() {
         let [free, compiled] = [false, true].map(|rust| planned(&reporting(statements, value), rust));
         assert!(combines(&compiled) && gain(&compiled) > 8.0, "{value}: {}x\n{}", gain(&compiled), compiled.plan);
         assert_eq!(compiled.plan, free.plan);
-    }
-}
-
-/// Returns a join that forgets old keys. Its data passes through `order`.
-fn windowed(order: &str) -> String {
-    format!(
-        r#"process p; external clients;
-        let events = clients.input::<(u64, u64)>("events").send(p);
-        let data = events{order};
-        let views = data.map(|(client, (time, ad))| ((time, ad), client));
-        let clicks = clients.input::<(u64, u64)>("clicks").send(p).map(|(_, key)| (key, ()));
-        let low: u64 = events.map(|(_, (time, _))| time.saturating_sub(10));
-        let pairs = views.join(clicks).until(low, |(time, _)| *time);
-        clients.output("pairs", pairs.map(|(key, (client, ()))| (client, key)));"#
-    )
-}
-
-#[test]
-fn watermarks_are_combined_unless_they_must_stay_behind_their_data() {
-    for keeps_closures in [false, true] {
-        let outcome = planned(&windowed(".unordered()"), keeps_closures);
-        assert!(combines(&outcome) && gain(&outcome) > 8.0, "{}x\n{}", gain(&outcome), outcome.plan);
-    }
-    assert!(!is_offered(&windowed(".filter(|_| true)"), false));
-}
-
-#[test]
-fn traps_get_no_combiner() {
-    let pairs = "events.map(|event| (1u64, event.value))";
-    let traps = [
-        // The tick confirms each element, so a later report must include it.
-        ("let all = arrived.batch(t); clients.output(\"acks\", all.all_ticks());", "all.persist().count()".into()),
-        (
-            "let all = arrived.batch(t).all_ticks_atomic(); clients.output(\"acks\", all.end_atomic());",
-            "all.count().snapshot(t)".into(),
-        ),
-        // A client's query must see its earlier events.
-        ("clients.output(\"asked\", arrived.batch(t).all_ticks());", "events.count().snapshot(t)".into()),
-        ("", "events.arrival_order().count().snapshot(t)".into()),
-        ("", "events.map(|event| event.value).union(p.source_iter(|| vec![7u64])).max().snapshot(t)".into()),
-        ("", format!("{pairs}.reduce(#[commutative] |a, b| {{ a.0 += 1; a.1 += b.1; }}).snapshot(t)")),
-        (
-            "",
-            format!(
-                "{pairs}.key_by(|pair| pair.0).reduce(#[commutative] |a, b| a.0 += b.0).snapshot(t).keys().sort().last()"
-            ),
-        ),
-        ("", format!("{pairs}.fold(|| 100u64, #[commutative] |sum, (_, n)| *sum += n).snapshot(t)")),
-        ("", format!("{pairs}.fold(|| 0u64, #[commutative] |sum, _| *sum += *sum / 2 + 1).snapshot(t)")),
-        ("", format!("{pairs}.fold(|| 0u64, #[commutative] |sum, _| if *sum < 9 {{ *sum += 1 }}).snapshot(t)")),
-        ("", format!("{pairs}.fold(|| (0u64, 0u64), #[commutative] |(a, b), _| {{ *a += 1; *b += *a; }}).snapshot(t)")),
-        ("", format!("{pairs}.fold(|| 0u64, #[commutative] |all, (a, b)| {{ *all += a; *all |= b; }}).snapshot(t)")),
-    ];
-    for (statements, value) in traps {
-        assert!(!is_offered(&reporting(statements, &value), false), "{statements} {value}");
-    }
-    // A partial sum of signed numbers may overflow where no prefix does, and a program in Rust may check for that.
-    let signed = reporting("", "events.map(|event| event.delta).reduce(#[commutative] |a, b| *a += b).snapshot(t)");
-    assert!(is_offered(&signed, false) && !is_offered(&signed, true));
-}
-
-#[test]
-fn a_combiner_that_sends_nothing_is_not_used() {
-    let outcome = checked(&Ask { flush: Flush::Turn, ..Ask::machines(1) }, &program("peak"));
-    assert!(!combines(&outcome) && outcome.plan.ticks.len() == 1, "{}", outcome.plan);
-}
-
-#[test]
-fn equal_aggregates_get_their_own_partial_results() {
-    for count in ["events.count().snapshot(t)", "all.count()"] {
-        let all = if count.starts_with("all") { "let all = events.batch(t).persist();" } else { "" };
-        let outcome =
-            planned(&reporting(all, &format!("{count}.cross_singleton({count}).map(|(a, b)| a + *b)")), false);
-        assert!(gain(&outcome) > 10.0, "{count}: {}x\n{}", gain(&outcome), outcome.plan);
-    }
-}
-
-#[test]
-fn a_barrier_shares_partial_results() {
-    for value in ["events.count().snapshot(t)", "events.batch(t).filter(|event| event.value > 9).persist().count()"] {
-        let text =
-            reporting("", value).replace("p.interval(1s)", r#"clients.input::<u64>("queries").send(p).unordered()"#);
-        let outcome = planned(&text, false);
-        assert!(combines(&outcome) && gain(&outcome) > 8.0, "{value}: {}x\n{}", gain(&outcome), outcome.plan);
     }
 }

@@ -56,38 +56,6 @@ fn batching_pays_where_messages_are_expensive() {
     assert!(gain(&cheap) < 1.1, "{}", gain(&cheap));
 }
 
-/// Shards spread the work of all locations, that of the replicas as well, since each key has a state of its own.
-#[test]
-fn a_replicated_store_grows_with_its_machines() {
-    for (machines, least) in [(20, 2.7), (40, 3.9)] {
-        let found = plan(&example("paxos"), &cluster(), &Goal { flush: Flush::Turn, ..goal(machines) });
-        assert!(gain(&found) >= least, "{machines} machines: {}", gain(&found));
-    }
-}
-
-/// With one write for each turn two copies of a decision would pay. One of them may be lost, and what is sent closes a cycle.
-#[test]
-fn a_message_that_closes_a_cycle_is_sent_once() {
-    let goal = Goal { flush: Flush::Turn, ..goal(10) };
-    let outcome = plan(&example("two_pc"), &Target::shipped("gcp-n2-standard-4").expect("it is shipped"), &goal);
-    assert!(gain(&outcome) > 2.8, "{}", gain(&outcome));
-}
-
-/// A client that speaks to one part has one connection.
-#[test]
-fn each_client_uses_one_partition() {
-    let found = plan(&example("echo"), &cluster(), &Goal { flush: Flush::Turn, ..goal(6) });
-    assert!(gain(&found) > 5.0, "{}\n{}", gain(&found), found.plan);
-    assert!(found.plan.to_string().contains("|x| x.0.clone()"), "{}", found.plan);
-}
-
-/// Each part has as much to do in a turn as the server had, so parts share what it costs to speak to clients.
-#[test]
-fn a_store_grows_with_its_machines() {
-    let found = plan(&example("kvs"), &cluster(), &Goal { flush: Flush::Turn, ..goal(12) });
-    assert!(gain(&found) > 11.9, "{}\n{}", gain(&found), found.plan);
-}
-
 /// A helper that would gain one percent is not worth its machine.
 #[test]
 fn every_machine_adds_throughput() {

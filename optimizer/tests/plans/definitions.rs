@@ -1,11 +1,9 @@
 //! The network operator that defines a feedback variable appears exactly once in a plan.
 
-use crate::support::plan::Ask;
+use crate::support::example;
 use crate::support::search::Search;
-use crate::support::{example, read};
 use suki_ir::Kind;
 use suki_optimizer::extract::{Task, extract};
-use suki_verification::check;
 
 /// `forth`, on a cycle, and `other`, on none, are the same stream: half of what is sent, or what is sent of the half.
 const SAME: &str = r#"
@@ -20,14 +18,6 @@ const SAME: &str = r#"
     clients.output("out", forth);
     clients.output("other", other.filter(|(_, n)| *n > 3));
 "#;
-
-#[test]
-fn a_definition_stays_a_hop() {
-    for machines in [2, 3, 4, 8] {
-        let outcome = Ask::machines(machines).of(SAME);
-        assert!(check(&read(SAME).0, &outcome.plan, &outcome.certificate).is_ok(), "{}", outcome.plan);
-    }
-}
 
 /// A definition that arrives at another place than where it is read is sent once all the same.
 #[test]

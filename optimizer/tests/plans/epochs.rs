@@ -52,14 +52,6 @@ fn nexmark_is_limited_by_its_source_unless_its_queries_are_expensive() {
 const GRAPH: &str = include_str!("../../../benches/jobs/graph.ir");
 
 #[test]
-fn jobs_with_loops_joins_and_sessions_gain_from_20_machines() {
-    for text in [GRAPH, include_str!("../../../benches/jobs/log.ir"), include_str!("../../../benches/jobs/orders.ir")] {
-        let outcome = checked(&Ask { flush: Flush::Turn, ..Ask::machines(20) }, text);
-        assert!(gain(&outcome) >= 5.0, "{}x\n{}", gain(&outcome), outcome.plan);
-    }
-}
-
-#[test]
 fn rates_in_a_loop_grow_with_its_rounds() {
     let rate = |text: &str, name: &str| {
         let (program, streams) = read(text);
@@ -178,26 +170,4 @@ fn inputs_that_are_partitioned_by_another_key_are_rejected() {
         let refusals = check(&read(&program(&statements)).0, &plan, &certificate).expect_err("the keys differ");
         assert!(refusals.iter().any(|it| it.to_string().contains("on one side")), "{refusals:#?}");
     }
-}
-
-#[test]
-fn a_merge_keeps_the_type_that_only_the_step_states() {
-    for (key, entries) in [("", ""), (".key_by(|size| *size % 4)", ".entries()")] {
-        let text = format!(
-            r#"process reader; epoch job at reader: whole;
-            let lines = reader.read_from::<String>(lines("book.txt")).batch(job);
-            let sizes = lines.map(#[cost_ns(20_000)] |line| line.len() as i64){key};
-            let _sums = sizes.fold(|| 0, #[commutative] |sum: &mut i64, size| *sum += size){entries}.write_to(stdout());"#
-        );
-        assert!(gain(&planned(&text, false)) > 10.0, "{text}");
-    }
-}
-
-#[test]
-fn a_merge_escapes_a_field_that_is_a_keyword() {
-    let text = r#"struct Sum { r#type: u64 } process reader; epoch job at reader: whole;
-        let sizes = reader.read_from::<u64>(json_lines("in.jsonl")).batch(job);
-        let sum = sizes.fold(|| Sum { r#type: 0 }, #[commutative] #[cost_ns(20_000)] |sum, size| sum.r#type += size);
-        let _sum = sum.write_to(stdout());"#;
-    assert!(gain(&planned(text, false)) > 10.0);
 }

@@ -2,7 +2,6 @@
 
 use crate::sequences::planned;
 use crate::support::read;
-use suki_ir::barrier::has_barrier;
 use suki_ir::locks::{LockedScan, Wiring, are_used, closure};
 use suki_optimizer::Outcome;
 use suki_rewrites::analyses::lineage::Memo;
@@ -11,11 +10,8 @@ use suki_verification::{Permissions, check, check_with_layouts};
 
 const TOTALS: &str = include_str!("../layouts/locks_then_totals.ir");
 const LEASES: &str = include_str!("../layouts/expiring_leases.ir");
-const GENERIC: &str = include_str!("../layouts/generic_entry.ir");
 const BOXED: &str = include_str!("../layouts/boxed_payment.ir");
 const TICKETS: &str = include_str!("../layouts/ticket_order.ir");
-const SIGNED: &str = include_str!("../layouts/signed_transfer.ir");
-
 fn at(position: &[&str]) -> FieldLayout {
     FieldLayout::Partitioned(position.iter().map(ToString::to_string).collect())
 }
@@ -74,16 +70,6 @@ fn an_index_is_partitioned_at_the_position_that_its_sweep_uses() {
 }
 
 #[test]
-fn a_sweep_that_needs_two_positions_of_an_index_gets_no_barrier() {
-    let text = LEASES
-        .replace("ids: UniqueIds,", "ids: UniqueIds, used: BTreeSet<u64>,")
-        .replace("let id =", "leases.used.insert(deadline); let id =");
-    let both =
-        text.replace("leases.deadlines.remove(&id);", "leases.deadlines.remove(&id); leases.used.remove(&deadline);");
-    assert_eq!([text, both].map(|text| has_barrier(&planned(&text, false).plan)), [true, false]);
-}
-
-#[test]
 fn a_table_is_not_copied_if_a_step_with_ids_reads_it() {
     check_layouts(TICKETS, &[("closed", at(&[])), ("tickets", FieldLayout::Ids)]);
     check_refusal(
@@ -91,42 +77,6 @@ fn a_table_is_not_copied_if_a_step_with_ids_reads_it() {
         ("77_u64", "desk.tickets.next()"),
         "descending IDs",
     );
-}
-
-#[test]
-fn a_field_of_an_unknown_type_is_not_copied() {
-    let boxed = LEASES
-        .replace("struct Leases {", "struct Held<T>(T);\n#[derive(Default)] struct Leases { held: Vec<Held<u8>>,");
-    assert!(!has_barrier(&planned(&boxed.replace("Vec<Held", "Option<Held"), false).plan));
-    check_refusal(&boxed, ("Vec<Held", "Option<Held"), "unknown type");
-}
-
-#[test]
-fn the_type_arguments_of_locked_entries_must_be_transparent() {
-    let stored = GENERIC.replace("#[serde(skip)]", "#[serde(default)]");
-    let stated = |text: &str| {
-        let untyped = text.replace("::<u64, Versioned<Account>>", "");
-        untyped.replace("|accounts,", "|accounts: &mut BTreeMap<u64, Versioned<Account>>,")
-    };
-    let hashed = stored.replace("balance: i64,", "balance: i64, seen: std::collections::HashSet<u64>,");
-    assert_eq!(
-        [&stored, &stated(&stored), GENERIC, &stated(GENERIC), &hashed].map(has_locks),
-        [true, true, false, false, false]
-    );
-    check_refusal(&stored, ("serde(default)", "serde(skip)"), "`Account` has `#[serde(skip)]`");
-}
-
-#[test]
-fn locks_send_no_long_array_outside_a_struct() {
-    let digests = SIGNED
-        .replace("[u8; 64])", "[u8; 8])")
-        .replace("from: u64, to: u64 }", "from: [u8; 64], to: [u8; 64] } struct Digest([u8; 64]);")
-        .replace("<u64, i64>", "<Digest, i64>")
-        .replace("(transfer.from)", "(Digest(transfer.from))")
-        .replace("(transfer.to)", "(Digest(transfer.to))");
-    for text in [SIGNED, &digests] {
-        assert_eq!([text, &text.replace("; 64]", "; 32]")].map(has_locks), [false, true], "{text}");
-    }
 }
 
 #[test]

@@ -52,32 +52,6 @@ fn unread_fields_are_dropped_before_a_join() {
     assert!(uses(&outcome, "project-before-join") > 0, "{}", outcome.plan);
 }
 
-/// A filter behind messages from members, a union and a join drops elements before all of them.
-#[test]
-fn filtered_elements_are_not_sent() {
-    let outcome = plan(&program("ballots"), 8);
-    for rule in ["stateless-before-union", "push-down-tagged"] {
-        assert!(uses(&outcome, rule) > 0, "{rule}\n{}", outcome.plan);
-    }
-    assert!(gain(&outcome) > 1.2, "{}\n{}", gain(&outcome), outcome.plan);
-}
-
-#[test]
-fn duplicates_are_removed_once_before_sending() {
-    let outcome = plan(&program("echoes"), 2);
-    for rule in ["unique-early", "unique-elimination"] {
-        assert!(uses(&outcome, rule) > 0, "{rule}\n{}", outcome.plan);
-    }
-}
-
-/// A later version may need the elements that a redundant `unique` has seen.
-#[test]
-fn durable_plans_remove_no_unique() {
-    let (ask, source) = (Ask::machines(2), crate::support::read(&program("echoes")).0);
-    let outcome = optimize(&source, &Default::default(), &ask.target().durable(), &ask.goal()).unwrap();
-    assert_eq!(uses(&outcome, "unique-elimination"), 0, "{}", outcome.plan);
-}
-
 /// After an edit, the state at a sender could withhold elements that the receiver has never had.
 #[test]
 fn durable_plans_do_not_combine_early() {
@@ -100,23 +74,6 @@ fn members_combine_what_they_send() {
     let combined: Vec<bool> = sent.map(|id| combines(&outcome.plan.operator(id).op)).collect();
     assert_eq!(combined, [true, true], "{}", outcome.plan);
     assert!(gain(&outcome) > 1.5, "{}\n{}", gain(&outcome), outcome.plan);
-}
-
-/// A merge of what has been made of points is not that of their join, and who recovers must be told again.
-#[test]
-fn members_combine_only_what_may_be_combined() {
-    let bids = program("bids");
-    let halved = bids.replace("|(_, price)| price)", "|(_, price)| Max::new(*price.get() / 2))");
-    let recovering = r#"
-        let kept = items.persist_to("items").union(hall.recover::<u64>("items"));
-        clients.output("kept", kept.map(|item| (ClientId::new(0), item)));
-        workload { observe("kept", set);"#;
-    let recovering = bids.replace("workload {", recovering);
-    for (text, times) in [(halved, 1), (recovering, 0)] {
-        assert_ne!(text, bids);
-        let outcome = plan(&text, 5);
-        assert_eq!(uses(&outcome, "combine-early"), times, "{}", outcome.plan);
-    }
 }
 
 #[test]

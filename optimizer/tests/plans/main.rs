@@ -1,4 +1,6 @@
 //! Plans of the examples: their gains, their structure, and the invariants of all plans.
+//!
+//! A test that only plans a program and counts rules, operators or gain is a `[[plan]]` case of the target `rules` instead.
 #![allow(missing_docs)]
 
 #[path = "../support/mod.rs"]
@@ -31,15 +33,14 @@ mod locks;
 mod members;
 mod one_search;
 mod oracles;
-mod orders;
 mod paxos;
-mod pipelines;
 mod places;
 mod prices;
 mod refused;
 mod relays;
 mod renaming;
 mod roots;
+mod search_space;
 mod sequences;
 mod services;
 mod siblings;
@@ -54,5 +55,4 @@ mod ticks;
 mod turns;
 mod twice;
 mod untuned;
-mod variants;
 mod watermarks;

@@ -70,18 +70,3 @@ fn sources_keep_their_number_of_members() {
         assert_eq!(outcome.plan.members(outcome.plan.location_named(name).unwrap()), members);
     }
 }
-
-/// Clients route by shard, and no stream on the path of a request passes through a root process.
-///
-/// The gain is below 4, because a partition encodes the messages to itself, which the source hands over unless it is lazy.
-#[test]
-fn the_store_without_a_disk_is_partitioned_by_shard() {
-    let text = crate::support::example("store").replace("#[durable(lazy)]", "");
-    let target = crate::support::target("emulated-cluster");
-    let goal =
-        suki_optimizer::Goal { flush: suki_cost_model::Flush::Turn, machines_max: Some(12), ..Default::default() };
-    let outcome =
-        suki_optimizer::optimize(&crate::support::read(&text).0, &Default::default(), &target, &goal).unwrap();
-    let gain = outcome.after.throughput_per_s / outcome.before.throughput_per_s;
-    assert!(gain > 3.3, "{gain}\n{}", outcome.plan);
-}

@@ -38,24 +38,6 @@ fn the_timer_still_fires_once_for_each_member() {
 }
 
 #[test]
-fn a_root_process_that_is_the_bottleneck_keeps_its_machine() {
-    let text = r#"process server; external clients;
-        #[fixed_address] let asked = clients.input::<u64>("in").send(server);
-        clients.output("out", asked.map(#[cost_ns(200)] |x| x));
-        workload { observe("out", bag); }"#;
-    let outcome = planned(text, 20);
-    assert!(gain(&outcome) > 5.0 && !shares(&outcome), "{}\n{}", gain(&outcome), outcome.plan);
-}
-
-#[test]
-fn processes_with_resource_requests_keep_their_machines() {
-    for request in ["#[cpu(3.0)]", "#[memory_mib(8192)]"] {
-        let outcome = planned(&IDLE.replace("cluster zones", &format!("{request} cluster zones")), 20);
-        assert!(!shares(&outcome) && outcome.after.machines == 20, "{}", outcome.plan);
-    }
-}
-
-#[test]
 fn the_loads_of_one_machine_add_up() {
     let apart = r#"process server; external clients; helper parts of server[3];
         let moved = clients.input::<u64>("in").send(server).exchange(parts, |x| x.1.clone());
@@ -96,19 +78,4 @@ fn a_root_process_that_wakes_often_gets_its_own_machine() {
         shares(&outcome)
     };
     assert_eq!(["1s", "5ms"].map(shares_with), [true, false]);
-}
-
-#[test]
-fn helpers_must_gain_more_than_the_error_of_the_model() {
-    let machines = |other_ns: u32| {
-        let text = format!(
-            r#"process server; external clients;
-            let asked = clients.input::<u64>("in").send(server).arrival_order();
-            let counted = asked.scan(|| 0, #[cost_ns(10_000)] |seen, next, out| {{ *seen += 1; out.push(next) }});
-            clients.output("out", counted.unordered().map(#[cost_ns({other_ns})] |x| x));
-            workload {{ observe("out", bag); }}"#
-        );
-        planned(&text, 20).after.machines
-    };
-    assert_eq!([1_000, 2_000].map(machines), [1, 2]);
 }

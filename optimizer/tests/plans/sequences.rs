@@ -111,13 +111,6 @@ fn entries_that_arms_name() {
     assert!(gain(&outcome) > 5.0, "{}\n{}", gain(&outcome), outcome.plan);
 }
 
-/// An order that nobody can see hinders nothing.
-#[test]
-fn an_order_that_ends_at_a_channel_allows_partitioning() {
-    let outcome = plan(&program("workers"), 20);
-    assert!(gain(&outcome) > 1.9, "{}\n{}", gain(&outcome), outcome.plan);
-}
-
 #[test]
 fn monotonic_decoupling() {
     let outcome = checked(&Ask::whole_cores(3), &program("monotonic"));

@@ -41,21 +41,6 @@ fn programs_gain_without_advice() {
     }
 }
 
-#[test]
-fn state_behind_logs_and_slots_is_split_by_key() {
-    let check = |file: &str, least: f64| {
-        let text = std::fs::read_to_string(format!("{}/../../optimizer/{file}.ir", env!("CARGO_MANIFEST_DIR")))
-            .expect("it is there");
-        let outcome = checked(&Ask { flush: Flush::Turn, ..Ask::machines(20) }, &text);
-        assert!(gain(&outcome) > least, "{}\n{}", gain(&outcome), outcome.plan);
-    };
-    check("tests/services/ledger", 18.0);
-    check("tests/services/write_ahead_log", 18.0);
-    check("tests/services/stored_links", 18.0);
-    check("../tests/simulation/programs/links", 18.0);
-    check("../tests/simulation/programs/slots", 10.0);
-}
-
 /// Compiled operators choose parts by fields only: the key is computed first, and the keyed stream is spread.
 #[test]
 fn programs_in_rust_are_not_spread_by_closures() {
@@ -65,42 +50,6 @@ fn programs_in_rust_are_not_spread_by_closures() {
         clients.output("out", counts.values());"#;
     let outcome = checked(&Ask { flush: Flush::Turn, keeps_closures: true, ..Ask::machines(8) }, text);
     assert!(outcome.plan.to_string().matches("% 1_000").count() == 1 && gain(&outcome) > 5.0, "{}", outcome.plan);
-}
-
-/// Serde cannot serialize an array of more than 32 items, and a channel changes the iteration order of a hash table.
-#[test]
-fn long_arrays_and_hash_tables_restrict_only_their_own_uses() {
-    let is_partitioned = |items: &str| {
-        let text = format!(
-            r#"{items} process server; external clients;
-            let _seen = clients.input::<Event>("in").send(server).key_by(|(_, event)| event.key.clone()).arrival_order()
-                .scan(|| 0u64, #[cost_ns(20_000)] |n, (client, _), out| {{ *n += 1; out.push((client, *n)); }});
-            clients.output("out", _seen.values());"#
-        );
-        crate::support::plan::gain(&crate::sequences::planned(&text, false)) > 10.0
-    };
-    assert!(is_partitioned("const N: usize = 32; struct Event { key: [u8; N] }"));
-    assert!(is_partitioned("struct Digest([u8; 64]); struct Event { key: Digest }"));
-    assert!(is_partitioned("struct Event { key: u64, tags: std::collections::HashSet<u64> }"));
-    assert!(!is_partitioned("const N: usize = 33; struct Event { key: Option<[u8; N]> }"));
-}
-
-/// One partition would suffice for the last tick, which must get all matches of a join together unless it is partitioned.
-#[test]
-fn siblings_do_not_move_to_a_single_partition() {
-    let outcome = checked(&Ask { flush: Flush::Each, ..Ask::machines(6) }, include_str!("single_partition.ir"));
-    assert!(gain(&outcome) > 1.5, "{}", outcome.plan);
-}
-
-/// The pages are far larger than assumed, so one process that passed them on would limit the gain to 1.4.
-#[test]
-fn no_process_relays_for_a_tiny_gain() {
-    let text = include_str!("../../../benches/services/channels.ir")
-        .replace("|channels,", "#[cost_ns(390)] |channels,")
-        .replace("|messages,", "#[cost_ns(1993)] |messages,");
-    let outcome = checked(&Ask { flush: Flush::Turn, ..Ask::machines(20) }, &text);
-    let plan = outcome.plan.to_string();
-    assert!(gain(&outcome) > 10.0 && !plan.contains(".gather(") && !plan.contains(".exchange("), "{plan}");
 }
 
 /// A revoked token would otherwise be valid again after a restart.
@@ -120,21 +69,6 @@ fn two_logs_are_replayed_in_the_order_of_the_source() {
     );
     let logs = Vec::from_iter(outcome.plan.operators.iter().filter_map(|it| Some(it.op.recovers()?.0)));
     assert!(gain(&outcome) > 4.0 && logs == ["grants", "revokes"], "{}", outcome.plan);
-}
-
-/// The `fold` that packs siblings accepts no retries.
-#[test]
-fn retried_siblings_are_not_packed() {
-    let outcome = checked(
-        &Ask::machines(8),
-        r#"process shop; external clients;
-        #[at_least_once] let carts = clients.input::<(u64, u64)>("carts").send(shop);
-        let lines: (ClientId, u64) = carts.flat_map(#[cost_ns(50_000)] |(client, (a, b))| [(client, a), (client, b)]);
-        let highest: (ClientId, u64) = lines.arrival_order()
-            .scan(|| 0u64, #[idempotent] |highest, (client, id), out| { *highest = id.max(*highest); out.push((client, *highest)); });
-        clients.output("highest", highest);"#,
-    );
-    assert!(!outcome.plan.to_string().contains(".fold("), "{}", outcome.plan);
 }
 
 /// A fee saturates at zero, so a restart or a migration would otherwise change the balances.

@@ -1,44 +1,11 @@
-//! Scans over tables: keys that their results copy, and the division of their state behind a barrier.
+//! Scans over tables: the division of their state behind a barrier.
 
 use crate::sequences::{planned, program};
 use crate::support::plan::gain;
 use suki_ir::{Closure, Op, Span};
 
-/// Returns a scan over a table of `key` that runs `emit`.
-fn scan(key: &str, emit: &str) -> String {
-    format!(
-        ".scan(|| std::collections::BTreeMap::new(), #[cost_ns(5_000)] |table, (client, id): (ClientId, u64), out| {{
-            let count = table.entry({key}).or_insert(0u64); *count += 1; {emit} }})"
-    )
-}
-
-fn pipeline(stages: &str) -> String {
-    format!(
-        r#"process p; external clients;
-        clients.output("out", clients.input::<u64>("in").send(p).arrival_order(){stages});"#
-    )
-}
-
-const COPY: &str = "out.push((client, id));";
-
 fn scales(text: &str) -> bool {
     gain(&planned(text, false)) > 10.0
-}
-
-#[test]
-fn ordered_results_stay_with_a_key_that_they_copy() {
-    assert!(scales(&pipeline(&scan("client", COPY))));
-    assert!(!scales(&pipeline(&scan("id", COPY))));
-    let twice = |emit: &str| scales(&pipeline(&format!("{}{}.unordered()", scan("id", emit), scan("id", COPY))));
-    assert!(twice(COPY));
-    assert!(!twice("out.push((client, id)); out.push((client, id + 1));"));
-    assert!(!twice("out.push((client, id)); out[0].1 = *count;"));
-}
-
-#[test]
-fn unread_orders_pass_filters_and_logs() {
-    let first = scan("id", &COPY.repeat(2));
-    assert!(scales(&pipeline(&format!(r#"{first}.filter(|x| x.1 > 0).persist_to("log").unordered()"#))));
 }
 
 /// Plans `text`, replaces `old` by `new` in the closures of source and plan, and expects the checker to refuse that for `reason`.
@@ -52,12 +19,6 @@ fn assert_refused(text: &str, (old, new): (&str, &str), reason: &str) {
     }
     let refusals = suki_verification::check(&source, &outcome.plan, &outcome.certificate).expect_err(reason);
     assert!(refusals.iter().any(|refusal| refusal.to_string().contains(reason)), "{refusals:#?}");
-}
-
-#[test]
-fn the_checker_refuses_a_key_that_a_result_changes() {
-    let other = "out.push((client, id)); out.push((ClientId::new(0), id));";
-    assert_refused(&pipeline(&scan("client", COPY)), (COPY, other), "of a result may differ");
 }
 
 #[test]

@@ -44,24 +44,6 @@ fn cases_come_close_to_their_tuned_versions() {
 }
 
 #[test]
-fn three_members_that_address_each_other_scale_with_their_partitions() {
-    for name in ["variants", "self_demux"] {
-        let outcome = planned(&case(name));
-        assert!(gain(&outcome) >= 5.3, "{name}: {}\n{}", gain(&outcome), outcome.plan);
-    }
-}
-
-/// Clients could shard their keys over groups of three nodes by hand, and get that multiple of one group's throughput.
-#[test]
-fn the_store_is_as_fast_as_independent_groups() {
-    let store = crate::support::example("store");
-    for groups in [2, 4] {
-        let outcome = checked(&Ask { flush: Flush::Turn, ..Ask::machines(3 * groups) }, &store);
-        assert!(gain(&outcome) >= 0.99 * f64::from(groups), "{} with {groups} groups", gain(&outcome));
-    }
-}
-
-#[test]
 #[ignore = "slow: plans many or large programs"]
 fn the_colocated_roles_of_the_store_are_as_fast_as_independent_groups() {
     let store = include_str!("../../../benches/programs/store.ir")
@@ -69,17 +51,6 @@ fn the_colocated_roles_of_the_store_are_as_fast_as_independent_groups() {
     let [group, four] = [3, 12].map(|machines| checked(&Ask { flush: Flush::Turn, ..Ask::machines(machines) }, &store));
     let found = four.after.throughput_per_s / group.after.throughput_per_s;
     assert!(found >= 0.99 * 4.0, "{found}\n{}", four.plan);
-}
-
-#[test]
-fn traps_keep_their_state_on_one_instance() {
-    let twice = changed(&case("dead_order"), "*total += 1;", "*total += 1; out.push((client, (0, 0)));");
-    let read =
-        changed(&case("dead_order"), "totals.send(front)", "totals.send(front).enumerate().map(|(n, x)| (x.0, n))");
-    for text in [case("depots_trap"), case("tags_trap"), twice, read] {
-        let outcome = planned(&text);
-        assert!(!splits_state(&outcome), "{}", outcome.plan);
-    }
 }
 
 #[test]

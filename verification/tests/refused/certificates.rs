@@ -1,7 +1,7 @@
 //! Certificates that break the format or their own bookkeeping.
 
-use crate::plans::voting;
-use crate::support::Case;
+use crate::plans::{tick, voting};
+use crate::support::{Case, example};
 use crate::{all_refused, changed};
 use suki_ir::OperatorId;
 use suki_rewrites::{Distribution, Key, Logical, Origin};
@@ -45,7 +45,7 @@ fn malformed_certificates() {
         ),
         (
             "an operator unlike its origin",
-            changed(crate::plans::tick(), |case| {
+            changed(tick(), |case| {
                 let at = origin_of(case, "now");
                 case.certificate.origins[at].source = OperatorId(0);
             }),
@@ -95,20 +95,36 @@ fn malformed_certificates() {
             "KEY_PARTS_MAX",
         ),
         (
-            "a key with code of its own",
-            voting().spread(
-                "ready",
-                Distribution::Hash(Key::Closure(suki_ir::Quoted::from_canonical("|id| evil(id)", suki_ir::Span::NONE))),
-            ),
-            "`evil(..)` is not a listed operation",
-        ),
-        (
-            "another rule",
-            changed(voting(), |case| {
-                let index = case.named("ready");
-                case.certificate.placements[index].rule = "implement-join".into();
-            }),
-            "the rule must be implement-quorum",
+            "an operator with an input that does not exist",
+            changed(voting(), |case| case.plan.operators[0].inputs.push(OperatorId(40_000))),
+            "wrong number of inputs",
         ),
     ]);
+}
+
+#[test]
+fn two_lists_of_items_keep_their_order() {
+    let text = |[first, second]: [u64; 2], reader: &str| {
+        format!(
+            r#"process p; external clients;
+            let x{first}: u64 = p.source_iter(|| [{first}]); let x{second}: u64 = p.source_iter(|| [{second}]);
+            clients.output("out", x1.union(x2){reader}.map(|x| (ClientId::new(0), x)));"#
+        )
+    };
+    let swapped = |reader| {
+        let mut case = Case::new(&text([1, 2], reader), &text([2, 1], reader), &[]);
+        let origins = &mut case.certificate.origins;
+        (origins[0].source, origins[1].source) = (origins[1].source, origins[0].source);
+        case
+    };
+    swapped("").accepted();
+    all_refused(vec![("swapped", swapped(".arrival_order()"), "in the opposite order")]);
+}
+
+#[test]
+fn the_checker_counts_the_placement_of_each_operator() {
+    for name in ["voting", "two_pc", "kvs", "paxos"] {
+        let case = Case::new(&example(name), &example(name), &[]);
+        assert_eq!(case.check().map(|checked| checked.placements), Ok(case.plan.operators.len()), "{name}");
+    }
 }

@@ -1,71 +1,9 @@
-//! Channels that keep more than their elements: the order of each key, or the results of one element together.
+//! Channels that keep the results of one element together.
 
 use crate::support::{Case, by};
 use crate::{all_refused, changed};
 use suki_ir::{Op, Operator, OperatorId, Tick, TickId};
 use suki_rewrites::{Distribution, Placement};
-
-const STAGES: &str = r#"
-use std::collections::BTreeMap;
-process gate; process ledger; external clients;
-let taps = clients.input::<u64>("taps").send(gate);
-let ordered = taps.arrival_order();
-let trips: (ClientId, u64, u64) = ordered.scan(|| BTreeMap::<u64, u64>::new(), |last, (client, pass), out| {
-    let count = last.entry(pass).or_insert(0);
-    *count += 1;
-    out.push((client, pass, *count));
-});
-let got = trips.send(ledger);
-let fares: (ClientId, u64) = got.scan(|| BTreeMap::<u64, u64>::new(), |paid, trip, out| {
-    out.push((trip.0, paid.insert(trip.1, trip.2).unwrap_or(0)));
-});
-let shown = fares.unordered();
-clients.output("fares", shown);
-"#;
-
-/// Returns `STAGES` with a change, and its plan, in which the receiver is partitioned by the field `key`.
-fn stages((from, to): (&str, &str), key: &str) -> Case {
-    assert!(STAGES.contains(from), "{from}");
-    let source = STAGES.replace(from, to);
-    let moved = "helper first of gate[2]; helper second of ledger[2];
-        let moved = taps.exchange(first, |x| x.1.clone()); let ordered = moved.";
-    let sent = format!("let sent = trips.send(second, |x| x.{key}.clone()); let got = sent.arrival_order();");
-    let plan = source.replace("let ordered = taps.", moved).replace("let got = trips.send(ledger);", &sent);
-    let first = ["moved", "ordered", "trips"].map(|name| (name, by("1")));
-    let second = ["sent", "got"].map(|name| (name, by(key)));
-    let any = ["fares", "shown", "acks"].map(|name| (name, Distribution::Any));
-    let mut case = Case::new(&source, &plan, &[first.as_slice(), &second, &any].concat());
-    for id in ["sent", "got"].map(|name| case.named(name)) {
-        case.certificate.placements[id].rule = "send-by-key".into();
-    }
-    case
-}
-
-#[test]
-fn a_sequence_is_sent_only_by_the_key_of_both_ends() {
-    let unchanged = || stages(("", ""), "1");
-    unchanged().accepted();
-    let acks = r#"let acks = trips.map(|trip| (trip.0, ())); workload { observe("acks", bag); }
-        clients.output("acks", acks); let shown"#;
-    let ruled = |name: &'static str, rule: &'static str| {
-        changed(unchanged(), |case| {
-            let id = case.named(name);
-            case.certificate.placements[id].rule = rule.into();
-        })
-    };
-    all_refused(vec![
-        ("another key", stages(("insert(trip.1, trip.2)", "insert(trip.2, trip.1)"), "2"), "have the same key"),
-        (
-            "a state by another key",
-            stages(("insert(trip.1, trip.2)", "insert(trip.2, trip.1)"), "1"),
-            "does not determine",
-        ),
-        ("two results", stages(("*count += 1;", "*count += 1; out.push((client, pass, 0));"), "1"), "several elements"),
-        ("a second reader", stages(("let shown", acks), "1"), "read elsewhere"),
-        ("an ordinary channel", ruled("sent", "partition"), "not sent by key"),
-        ("a choice without an origin", ruled("got", "implement-arrival-order"), "has no origin"),
-    ]);
-}
 
 /// Returns a program that counts `results` in each tick, and a plan that makes them at partitions and gathers them where `GATHER` is.
 fn counted(results: &str, spread: &[(&str, Distribution)]) -> Case {

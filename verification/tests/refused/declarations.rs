@@ -1,10 +1,11 @@
 //! Declarations that a plan must not change.
 
-use crate::plans::{STAGES, TICK, voting, voting_with};
+use crate::plans::voting;
 use crate::support::Case;
 use crate::{all_refused, changed};
 
-/// Declarations that a plan must not change.
+const STAGES: &str = include_str!("../programs/stages.ir");
+
 #[test]
 fn declarations() {
     let with = |declaration: &str, source: &str| {
@@ -12,18 +13,6 @@ fn declarations() {
         let plan = source.replace("\nlet asks", &format!(" {declaration}\nlet asks"));
         Case::new(&source, &plan, &[])
     };
-    let fused = |members: &str| {
-        let source = STAGES.replace(
-            "external clients;",
-            &format!("external clients; cluster copies[{members}]; colocate(members, copies);"),
-        );
-        Case::new(
-            &source,
-            &source.replace("colocate(members, copies);", "colocate(members, copies); fuse(members, copies);"),
-            &[],
-        )
-    };
-    fused("3").accepted();
     let granted = changed(with("fuse(leader, other);", ""), |case| {
         let at = |name: &str| case.source.location_named(name).expect("a location");
         case.permissions.colocate = vec![vec![at("leader"), at("other")]];
@@ -38,17 +27,19 @@ fn declarations() {
     };
     placed(None, "eu").accepted();
     all_refused(vec![
-        ("items", voting_with("struct Vote { id: u64 }", "struct Vote { id: u64, more: u64 }"), "items"),
         ("moved elsewhere", placed(Some("us"), "eu"), "has no counterpart"),
-        (
-            "the size of a cluster",
-            voting_with("cluster participants[N]", "cluster participants[4]"),
-            "has no counterpart",
-        ),
         ("striped root", changed(voting(), |case| case.plan.locations[0].wishes.striped = true), "S0007"),
         ("root with a root", changed(voting(), |case| case.plan.locations[0].wishes.with_root = true), "S0007"),
+        (
+            "a send into a helper of a cluster",
+            changed(voting(), |case| {
+                let [of, counters] =
+                    ["participants", "counters"].map(|name| case.plan.location_named(name).expect("a location"));
+                case.plan.locations[counters.index()].kind = suki_ir::LocationKind::Helper { of, parts: 3 };
+            }),
+            "wrong kind of location",
+        ),
         ("workload", changed(voting(), |case| case.plan.workload = None), "workloads"),
-        ("fused without a word", with("fuse(leader, other);", ""), "without `colocate`"),
         (
             "fused against the word",
             changed(with("", "separate(leader, other);"), |case| {
@@ -59,11 +50,6 @@ fn declarations() {
                 case.plan.affinities.push(suki_ir::Affinity { kind, locations, span });
             }),
             "S0018",
-        ),
-        (
-            "a wish is dropped",
-            changed(with("", "separate(leader, other);"), |case| case.plan.affinities.clear()),
-            "Separate constraints",
         ),
         (
             "clients fused",
@@ -80,30 +66,5 @@ fn declarations() {
             changed(voting(), |case| case.source = case.plan.clone()),
             "the source is itself a plan",
         ),
-        (
-            "a tick of another family",
-            Case::new(TICK, &TICK.replace("process leader;", "process leader; process other;"), &[]),
-            "other has no counterpart",
-        ),
-    ]);
-}
-
-/// A `let` of the plan has the type that the source gives the same stream.
-#[test]
-fn types() {
-    let (plain, map) = ("let plain =", "asks.map(|(_, ask)| ask);");
-    let typed = |source: &str, plan: &str| {
-        let text = |ty: &str| {
-            STAGES
-                .replace(plain, &format!("let plain{ty} ="))
-                .replace(map, "asks.map(|(_, ask)| narrow(ask));")
-                .replace("process leader;", "fn narrow<T>(ask: T) -> T { ask }\nprocess leader;")
-        };
-        Case::new(&text(source), &text(plan), &[])
-    };
-    typed(": Ask", ": Ask").accepted();
-    all_refused(vec![
-        ("another type", typed(": Ask", ": Vote"), "another type than the source gives"),
-        ("no type", typed(": Ask", ""), "yields `_`, but `Ask` in the source"),
     ]);
 }

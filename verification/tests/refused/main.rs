@@ -1,4 +1,6 @@
 //! Wrong plans and wrong certificates, each refused for the right reason.
+//!
+//! These tests edit programs and certificates in ways that the `[[forged]]` cases of the target `rules` cannot express.
 #![allow(missing_docs)]
 
 #[path = "../plans/mod.rs"]
@@ -6,25 +8,11 @@ mod plans;
 #[path = "../support/mod.rs"]
 mod support;
 
-mod algebra;
-mod atomicity;
 mod barriers;
 mod certificates;
 mod channels;
-mod choices;
 mod combiners;
 mod declarations;
-mod delivery;
-mod dependencies;
-mod edges;
-mod instances;
-mod meaning;
-mod members;
-mod order_and_keys;
-mod rows;
-mod shares;
 mod siblings;
-mod ticks;
-mod wholes;
 
-use support::{Row, all_refused, changed};
+use support::{all_refused, changed};

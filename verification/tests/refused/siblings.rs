@@ -1,4 +1,4 @@
-//! Plans that separate the results of one element on their way to partitioned state, or that send a request twice.
+//! Plans that separate the results of one element on their way to partitioned state.
 
 use crate::all_refused;
 use crate::support::{Case, by, changed};
@@ -36,23 +36,6 @@ fn exchanged(halves: &str) -> Case {
 }
 
 #[test]
-fn siblings_with_one_key_travel_together() {
-    let total = |filter: &str| {
-        format!(
-            "pairs.batch(t){filter}.fold(|| 0u64, #[commutative] |sum, it| *sum += it.1).map(|n| (0u64, n)).all_ticks()"
-        )
-    };
-    exchanged("pairs.map(|it| (it.1, it.0))").accepted();
-    exchanged("pairs.flat_map(|it| [it, it]).unordered()").accepted();
-    exchanged(&total(".flat_map(|it| [it, it])")).accepted();
-    all_refused(vec![
-        ("of a flat_map", exchanged("pairs.flat_map(|it| [it, it])"), TORN),
-        ("of a fork", exchanged("pairs.map(|it| (it.1, it.0)).union(pairs)"), TORN),
-        ("of a fork with an aggregate", exchanged(&format!("{}.union(pairs.batch(t).all_ticks())", total(""))), TORN),
-    ]);
-}
-
-#[test]
 fn only_a_released_certificate_may_separate_the_siblings_of_a_library_step() {
     let case = |version| {
         changed(exchanged("pairs.flat_map(|it| [it, it])"), |case| {
@@ -66,25 +49,6 @@ fn only_a_released_certificate_may_separate_the_siblings_of_a_library_step() {
     };
     case(1).accepted();
     all_refused(vec![("the current format", case(suki_rewrites::FORMAT_VERSION), TORN)]);
-}
-
-#[test]
-fn a_regrouped_union_forks_at_its_operands() {
-    let text = |helper: &str, got: &str| {
-        let others = r#"let others: (u64, u64) = clients.input::<(u64, u64)>("more").send(store).map(|(_, it)| it);"#;
-        program(helper, &format!("{others} {got}"))
-    };
-    let swapped = "let both = pairs.union(others); let swapped = both.map(|it| (it.1, it.0));";
-    let regrouped = |got: &str| {
-        let source = text("", &format!("{swapped} let got = swapped.union(both);"));
-        Case::new(&source, &text("helper aside of store[1];", &format!("{swapped} let got = {got};")), &[])
-    };
-    regrouped("swapped.union(pairs).union(others)").accepted();
-    regrouped("swapped.union(pairs.union(others))").accepted();
-    let twice = text("", "let both = pairs.union(others); let got = both.union(both);");
-    Case::new(&twice, &text("", "let got = pairs.union(pairs).union(others).union(others);"), &[]).accepted();
-    let detour = regrouped("swapped.union(pairs.gather(aside).gather(store)).union(others)");
-    all_refused(vec![("one operand takes a detour", detour, TORN)]);
 }
 
 #[test]
@@ -108,44 +72,4 @@ fn the_lists_of_each_key_are_wired_as_expected() {
         ("another route", with("exchange", "|(_, packed)| packed.len()"), "no valid part"),
         ("another fold", with("fold", "|packed, partial| packed.insert(0, partial)"), "no valid part"),
     ]);
-}
-
-#[test]
-fn a_client_sends_copies_only_if_a_lone_one_is_harmless() {
-    let copied = |one: &str, other: &str, reader: &str| {
-        let text = |second: &str| {
-            format!(
-                r#"process store; external clients; helper aside of store[1];
-                let input = clients.input::<u64>("in"); let first = input.send(store);
-                let both = first.map(|it| it.1){one}.union({second}.map(|it| it.1){other}).unordered();
-                clients.output("out", both{reader}.map(|n| (ClientId::new(0), n)));"#
-            )
-        };
-        let source = text("first").replace("helper aside of store[1];", "");
-        let plan = text("input.send(aside, |x| ())").replace(").unordered();", ".gather(store)).unordered();");
-        Case::new(&source, &plan, &[])
-    };
-    let (low, high) = (".filter(|n| *n < 5)", ".filter(|n| *n >= 5)");
-    copied(low, high, ".unique()").accepted();
-    copied(low, low, "").accepted();
-    all_refused(vec![(
-        "both copies reach a state",
-        copied(low, ".filter(|n| *n >= 4)", ".unique()"),
-        "one may be lost",
-    )]);
-}
-
-#[test]
-fn siblings_travel_together_at_a_cluster() {
-    let at_cluster = |halves| {
-        let Case { source, plan, certificate, .. } = exchanged(halves);
-        let [source, plan] = [source, plan].map(|it| {
-            crate::support::program(
-                &it.to_string().replace("process store", "cluster store[2]").replace("send(", "broadcast("),
-            )
-        });
-        changed(exchanged(halves), |case| (case.source, case.plan, case.certificate) = (source, plan, certificate))
-    };
-    at_cluster("pairs.flat_map(|it| [it, it]).unordered()").accepted();
-    all_refused(vec![("of a flat_map", at_cluster("pairs.flat_map(|it| [it, it])"), TORN)]);
 }

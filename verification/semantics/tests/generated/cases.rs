@@ -1,9 +1,13 @@
-//! The format of the files in `rules/`, each of which has the test cases of one rule.
+//! The format of the files in `rules/`, each of which has the test cases of one rule or mechanism. `README.md` explains it.
+
+pub mod expand;
+pub mod forged;
+pub mod planned;
+pub mod space;
 
 use crate::observable::Observable;
 use crate::property::input_type;
 use serde::Deserialize;
-use std::path::{Path, PathBuf};
 use suki_ir::Program;
 use suki_meaning::{Bounds, Value};
 use suki_rewrites::language::condition::Condition;
@@ -27,6 +31,15 @@ pub struct Cases {
     pub conditions: Vec<Counterexample>,
     #[serde(default, rename = "mutant")]
     pub mutants: Vec<Mutant>,
+    /// The texts for the placeholders of the next three kinds of cases, which [`expand::variants`] reads.
+    #[serde(default)]
+    pub text: expand::Texts,
+    #[serde(default)]
+    pub space: Vec<toml::Table>,
+    #[serde(default)]
+    pub plan: Vec<toml::Table>,
+    #[serde(default)]
+    pub forged: Vec<toml::Table>,
 }
 
 /// A program for which the rule yields a wrong plan if a named condition is disabled.
@@ -87,18 +100,6 @@ impl Inputs {
             crashes_max: self.crash.is_some().into(),
             ..Bounds::default()
         }
-    }
-}
-
-impl Cases {
-    pub fn folder() -> PathBuf {
-        Path::new(env!("CARGO_MANIFEST_DIR")).join("../../verification/semantics/tests/generated/rules")
-    }
-
-    pub fn of(rule: &str) -> Self {
-        let path = Self::folder().join(format!("{rule}.toml"));
-        let text = std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
-        toml::from_str(&text).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
     }
 }
 

@@ -1,6 +1,7 @@
 //! Shows that each condition of a rule is necessary, by refuting a plan that violates it.
 
 use crate::cases::{Counterexample, Mutant, condition};
+use crate::note;
 use crate::observable::{Observable, without_order_claims};
 use crate::place::{Plan, Plans};
 use crate::program::{LOCATIONS, around, error, parse, read};
@@ -42,10 +43,10 @@ pub fn check_counterexample(rule: &str, case: &Counterexample) {
     let mut compared = plans.filter_map(compare).peekable();
     assert!(compared.peek().is_some(), "without {name}, `{rule}` yields no further valid plan of\n{source}");
     match (compared.find_map(|(difference, plan)| Some((difference?, plan))), observable) {
-        (None, Observable::Nothing) => println!("== without {name}: no plan is refuted\n"),
+        (None, Observable::Nothing) => note(format!("without {name}: no plan is refuted")),
         (None, _) => panic!("without {name}, no plan is refuted of\n{source}"),
         (Some((difference, plan)), _) => {
-            println!("== without {name}: {difference}\n{}", plan.program);
+            note(format!("without {name}: {difference}\n{}", plan.program));
             assert_ne!(*observable, Observable::Nothing, "{name} has an observable effect");
             assert!(!plan.is_accepted, "the checker accepts the wrong plan without {name}");
         }
@@ -78,5 +79,5 @@ pub fn check_mutant(mutant: &Mutant) {
         panic!("{mistake}: the right plan is refuted: {difference}");
     }
     let difference = observable.difference(&source, &wrong, &bounds);
-    println!("== if {mistake}: {}\n", difference.unwrap_or_else(|| panic!("{mistake}: the wrong plan is not refuted")));
+    note(format!("if {mistake}: {}", difference.unwrap_or_else(|| panic!("{mistake}: the wrong plan is not refuted"))));
 }

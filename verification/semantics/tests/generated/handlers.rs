@@ -154,7 +154,7 @@ pub fn check(name: &str) {
         Ok(())
     });
     assert!(counts.plans > 0);
-    println!("== {counts}\n");
+    crate::note(counts);
     check_violation(rule);
     check_readers(rule);
 }
@@ -203,8 +203,7 @@ fn is_refuted(source: &Program, split: &Program) -> bool {
     Observable::Traces.difference(source, split, &bounds).is_some()
 }
 
-#[test]
-fn results_must_wait_for_the_copies_before_them() {
+pub fn results_must_wait_for_the_copies_before_them() {
     let source = program([ASKS[6], SETS[0], VOTES[2], "x.1"]);
     let (mut split, is_accepted) = divided(&source, SplitRule::Copies, &CASES[2..]).expect("it can be written");
     assert!(is_accepted && !is_refuted(&source, &split));
@@ -219,8 +218,7 @@ fn results_must_wait_for_the_copies_before_them() {
 }
 
 /// A client closes an entry after it has seen it. The data and the watermark come from one stream, but from different parts.
-#[test]
-fn a_watermark_must_not_lose_the_stream_that_it_shares_with_its_data() {
+pub fn a_watermark_must_not_lose_the_stream_that_it_shares_with_its_data() {
     let source = read(&format!(
         r#"{LOCATIONS}
         enum Message {{ Ask(u64), Set(u64) }}

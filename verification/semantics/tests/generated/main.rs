@@ -1,22 +1,20 @@
 //! Property tests of the rewrite rules, on generated programs. `README.md` describes them.
 //!
-//! This file tests all rules together: every plan that the checker accepts must refine its source. [`rules`] tests each rule by itself.
+//! This file tests all rules together: every plan that the checker accepts must refine its source. The target in `rules.rs` tests
+//! each rule by itself.
+#![allow(dead_code, reason = "`rules.rs` uses other parts of these modules")]
 
-mod cases;
 mod closures;
-mod conditions;
 mod expression;
-mod handlers;
 mod locks;
 mod migrations;
-mod observable;
 mod opaque;
 mod pipelines;
 mod place;
 mod program;
 mod property;
+mod round_trip;
 mod rows;
-mod rules;
 mod scopes;
 mod select;
 
@@ -26,7 +24,7 @@ use property::{Counts, Environment, for_all, setting};
 use proptest::prelude::*;
 use rows::ROWS;
 use std::collections::BTreeSet;
-use suki_meaning::Recorded;
+use suki_meaning::{Bounds, Budget, EvalContext, Recorded, Value, Verdict, refines};
 
 /// Plans drawn for each program.
 const PLANS: usize = 6;
@@ -58,6 +56,23 @@ fn accepted_plans_refine_their_sources() {
 #[ignore = "campaign: runs as long as SUKI_PROGRAMS specifies"]
 fn a_long_campaign_finds_that_accepted_plans_refine_their_sources() {
     campaign(setting("SUKI_PROGRAMS", 5_000));
+}
+
+#[test]
+fn partitions_may_merge_their_shares() {
+    for order in ["", ".arrival_order()"] {
+        let [source, plan] = ["let y = x.map(|x| x);", "helper h of a[2]; let y = x.unordered().exchange(h, |x| x);"].map(|moved| {
+            program::parse(&format!(
+                r#"process a; external clients; let x = clients.input::<u64>("in").send(a).map(|x| x.1){order}; {moved}
+                let s: SetUnion<u64> = y.map(|x| SetUnion::from_one(x));
+                clients.output("out", s.merge().map(#[monotone] |all| (0, all))); workload {{ observe("out", lattice); }}"#
+            ))
+        });
+        let inputs = vec![[1, 2].map(|n| (String::from("in"), Value::number(n))).to_vec()];
+        let (bounds, mut closures) = (Bounds { inputs, ..Bounds::default() }, closures::Evaluated::default());
+        let verdict = refines(&source, &plan, &bounds, &Budget::default(), &mut EvalContext::new(&mut closures));
+        assert!(matches!(verdict, Ok(Verdict::Proven { .. })), "{order}: {verdict:?}");
+    }
 }
 
 /// Operators that occur only in plans, those that belong to other rows, and those that reach outside.

@@ -2,6 +2,7 @@
 
 use crate::closures::{Evaluated, PANICKED};
 use crate::program::error;
+use crate::replay::check_source_run;
 use crate::{opaque, scopes};
 use serde::Deserialize;
 use std::collections::BTreeSet;
@@ -67,9 +68,14 @@ pub fn without_order_claims(mut plan: Program) -> Program {
 fn violation(source: &Program, plan: &Program, bounds: &Bounds) -> Option<String> {
     let [source, plan] = [source, plan].map(opaque::with_effects);
     let budget = Budget { schedules: 4, ..Budget::default() };
-    match refines(&source, &plan, bounds, &budget, &mut EvalContext::new(&mut Evaluated::default())) {
+    let mut closures = Evaluated::default();
+    let context = &mut EvalContext::new(&mut closures);
+    match refines(&source, &plan, bounds, &budget, context) {
         Ok(Verdict::Proven { .. }) => None,
-        Ok(Verdict::Violated(violation)) => Some(violation.to_string()),
+        Ok(Verdict::Violated(violation)) => {
+            assert_eq!(check_source_run(&violation, &source, bounds, context), Ok(()), "{violation}");
+            Some(violation.to_string())
+        }
         other => panic!("the plan is neither proven nor refuted: {other:?}\n{plan}"),
     }
 }

@@ -1,18 +1,51 @@
-//! One property test for each rule, with the name of the rule.
+//! Runs the cases in `rules/`, each as a test of its own. `README.md` describes them.
+//!
+//! The tests are found at run time, so `#[test]` has no effect in this target. `main.rs` runs those of the shared modules.
+#![allow(dead_code, reason = "`main.rs` and other targets use other parts of these modules")]
 
-use crate::cases::{Cases, all_conditions, condition};
-use crate::conditions::{check_counterexample, check_mutant};
-use crate::observable::Observable;
-use crate::place::{Plan, Plans};
-use crate::program::{around, error, parse, read, steps};
-use crate::property::{Environment, for_all, setting};
-use crate::scopes;
+mod cases;
+mod closures;
+mod conditions;
+mod expression;
+mod handlers;
+mod locks;
+mod observable;
+mod opaque;
+#[path = "../../../../optimizer/tests/support/mod.rs"]
+mod optimizer;
+mod place;
+mod program;
+mod property;
+mod replay;
+mod rows;
+#[allow(unused_imports, reason = "its own test runs in `main.rs`")]
+mod scopes;
+mod select;
+#[path = "../../../tests/support/mod.rs"]
+mod support;
+
+use cases::expand::{Texts, folder, load, variants};
+use cases::forged::Forged;
+use cases::planned::Planned;
+use cases::space::Space;
+use cases::{Cases, all_conditions, condition};
+use conditions::{check_counterexample, check_mutant};
+use libtest_mimic::{Arguments, Trial};
+use observable::Observable;
+use place::{Plan, Plans};
+use program::{around, error, parse, read, steps};
+use property::{Environment, for_all, setting};
 use proptest::prelude::*;
+use serde::de::DeserializeOwned;
 use std::collections::BTreeSet;
+use std::fmt::Display;
+use std::panic::{RefUnwindSafe, catch_unwind};
+use std::sync::atomic::{AtomicBool, Ordering};
 use suki_ir::Program;
 use suki_meaning::Seeded;
 use suki_rewrites::language::condition::Conditions;
 use suki_rewrites::rules;
+use toml::Table;
 
 /// The programs for each rule, unless `SUKI_PROGRAMS` is set.
 const PROGRAMS: u32 = 8;
@@ -20,88 +53,115 @@ const PROGRAMS: u32 = 8;
 const PLANS: usize = 2;
 const DRAWS: usize = 10;
 
-macro_rules! tests {
-    ($($rule:ident,)*) => {
-        const TESTED: &[&str] = &[$(stringify!($rule)),*];
-        $(
-            #[test]
-            fn $rule() {
-                check(&stringify!($rule).replace('_', "-"));
-            }
-        )*
-    };
+/// Whether `--nocapture` is given. This harness cannot capture output, so its tests print only then.
+static IS_VERBOSE: AtomicBool = AtomicBool::new(false);
+
+fn note(text: impl Display) {
+    if IS_VERBOSE.load(Ordering::Relaxed) {
+        println!("== {text}\n");
+    }
 }
 
-tests! {
-    combine_before_send,
-    combine_early,
-    decouple,
-    enter,
-    filter_across_batch,
-    filter_before_join,
-    filter_before_map,
-    forget_before_hop,
-    forget_early,
-    fuse,
-    fuse_stateless,
-    gather,
-    gather_together,
-    implement_arrival_order,
-    implement_cross_replicated,
-    implement_inspect,
-    implement_join,
-    implement_join_replicated,
-    implement_persist,
-    implement_quorum,
-    implement_region,
-    implement_running,
-    implement_scan,
-    implement_sink,
-    implement_source,
-    implement_stateless,
-    implement_union,
-    implement_unique,
-    implement_whole,
-    lock_keys,
-    map_across_batch,
-    order_by_key,
-    partition,
-    partition_together,
-    project_before_join,
-    project_early,
-    push_down,
-    push_down_tagged,
-    refer,
-    reorder_joins,
-    replicate,
-    send_by_key,
-    split_behind_barrier,
-    split_by_key,
-    split_counter,
-    split_epoch,
-    split_file,
-    split_handler,
-    split_log,
-    split_merge,
-    split_stateless_tick,
-    split_with_copies,
-    stateless_across_all_ticks,
-    stateless_before_union,
-    unique_early,
-    unique_elimination,
-    widen,
+fn main() {
+    // This harness does not know libtest's unstable flag for the time of each test.
+    let arguments = Arguments::from_iter(std::env::args().filter(|argument| argument != "--report-time"));
+    IS_VERBOSE.store(arguments.nocapture, Ordering::Relaxed);
+    let mut tests = vec![
+        test("every_rule_has_a_fragment_and_a_mutant", every_rule_has_a_fragment_and_a_mutant),
+        test("every_condition_has_a_counterexample", every_condition_has_a_counterexample),
+        test(
+            "the_readme_lists_the_conditions_that_no_trace_refutes",
+            the_readme_lists_the_conditions_that_no_trace_refutes,
+        ),
+        test("handlers::results_wait_for_earlier_copies", handlers::results_must_wait_for_the_copies_before_them),
+        test(
+            "handlers::a_watermark_keeps_its_shared_stream",
+            handlers::a_watermark_must_not_lose_the_stream_that_it_shares_with_its_data,
+        ),
+    ];
+    for entry in std::fs::read_dir(folder()).expect("the folder exists") {
+        let name = entry.expect("the folder can be listed").file_name();
+        let file = name.to_str().and_then(|name| name.strip_suffix(".toml")).expect("all its files end in `.toml`");
+        // A runner that starts one process for each test needs only one file in each.
+        let exact = arguments.filter.as_ref().filter(|_| arguments.exact);
+        if exact.is_none_or(|name| name.starts_with(&identifier(file))) {
+            tests.extend(tests_of(file));
+        }
+    }
+    tests.sort_by(|one, other| one.name().cmp(other.name()));
+    if let Some(twins) = tests.windows(2).find(|pair| pair[0].name() == pair[1].name()) {
+        panic!("two cases are called {}", twins[0].name());
+    }
+    libtest_mimic::run(&arguments, tests).exit();
 }
 
-fn check(rule: &str) {
-    let cases = Cases::of(rule);
-    cases.conditions.iter().for_each(|case| check_counterexample(rule, case));
-    cases.mutants.iter().for_each(check_mutant);
-    cases.fragments.iter().for_each(|fragment| check_fragment(rule, fragment, &cases));
+fn test(name: &str, check: impl FnOnce() + Send + 'static) -> Trial {
+    Trial::test(name, move || {
+        check();
+        Ok(())
+    })
+}
+
+/// Joins the words of a text with underscores.
+fn identifier(text: &str) -> String {
+    let text = text.replace('\'', "");
+    Vec::from_iter(text.split(|letter: char| !letter.is_alphanumeric()).filter(|word| !word.is_empty())).join("_")
+}
+
+/// Returns one test for each case of a file, called `FILE::KIND::NAME`.
+fn tests_of(file: &str) -> Vec<Trial> {
+    let mut cases: Cases = load(file);
+    let name = |kind: &str, name: &str| format!("{}::{kind}::{}", identifier(file), identifier(name));
+    let mut tests = Vec::new();
+    for case in std::mem::take(&mut cases.mutants) {
+        tests.push(test(&name("mutant", &case.mistake), move || check_mutant(&case)));
+    }
+    let kinds: [(&str, &[Table], CheckCase); 3] = [
+        ("space", &cases.space, |case, texts| check_variants(case, texts, Space::check)),
+        ("plan", &cases.plan, |case, texts| check_variants(case, texts, Planned::check)),
+        ("forged", &cases.forged, |case, texts| check_variants(case, texts, Forged::check)),
+    ];
+    for (kind, all, check) in kinds {
+        for case in all {
+            let title = case.get("name").and_then(toml::Value::as_str);
+            let title = title.unwrap_or_else(|| panic!("rules/{file}.toml: a [[{kind}]] has no name"));
+            let (case, texts) = (case.clone(), cases.text.clone());
+            tests.push(test(&name(kind, title), move || check(&case, &texts)));
+        }
+    }
+    let has_programs = cases.handlers || cases.epochs || !cases.fragments.is_empty();
+    if has_programs || !cases.conditions.is_empty() {
+        let rule = rules().iter().find(|rule| rule.name == file);
+        let rule = rule
+            .unwrap_or_else(|| panic!("rules/{file}.toml has fragments or conditions, but is named for no rule"))
+            .name;
+        for case in std::mem::take(&mut cases.conditions) {
+            tests.push(test(&name("condition", &case.name), move || check_counterexample(rule, &case)));
+        }
+        tests.extend(
+            has_programs.then(|| test(&name("random", "programs"), move || check_random_programs(rule, &cases))),
+        );
+    }
+    tests
+}
+
+type CheckCase = fn(&Table, &Texts);
+
+/// Checks all variants of a case, and names those that fail. Their own messages have been printed by then.
+fn check_variants<T: DeserializeOwned + RefUnwindSafe>(case: &Table, texts: &Texts, check: fn(&T)) {
+    let mut failed = variants::<T>(case, texts);
+    failed.retain(|(_, variant)| catch_unwind(|| check(variant)).is_err());
+    let labels: Vec<_> = failed.into_iter().map(|(label, _)| label).collect();
+    assert!(labels.is_empty(), "{} fails in: {}", case["name"], labels.join("; "));
+}
+
+fn check_random_programs(rule: &str, cases: &Cases) {
+    cases.fragments.iter().for_each(|fragment| check_fragment(rule, fragment, cases));
     if cases.handlers {
-        crate::handlers::check(rule);
+        handlers::check(rule);
     }
     if cases.epochs {
-        println!("== {} plans have the results of their programs\n", scopes::check_plans_with(rule));
+        note(format!("{} plans have the results of their programs", scopes::check_plans_with(rule)));
     }
 }
 
@@ -123,7 +183,7 @@ fn check_fragment(rule: &str, fragment: &str, cases: &Cases) {
         prop_assume!(plans.iter().any(|plan| plan.is_accepted), "the checker rejects the plans");
         Ok(())
     });
-    println!("== {counts}: {fragment}\n");
+    note(format!("{counts}: {fragment}"));
 }
 
 /// Draws plans of `source` that use `rule`.
@@ -137,23 +197,18 @@ fn plans_with(rule: &str, source: &Program, cases: &Cases, seed: u64) -> impl It
     (0..DRAWS).filter_map(move |_| plans.draw_with(&targets, &mut random).filter(|plan| plan.rules.contains(rule)))
 }
 
-#[test]
-fn every_rule_has_a_test() {
+fn every_rule_has_a_fragment_and_a_mutant() {
     for rule in rules() {
-        assert!(TESTED.contains(&rule.name.replace('-', "_").as_str()), "add `{}` to {}", rule.name, file!());
-        let cases = Cases::of(rule.name);
+        let cases: Cases = load(rule.name);
         assert!(cases.epochs || cases.handlers || !cases.fragments.is_empty(), "`{}` has no fragment", rule.name);
         assert!(cases.handlers || !cases.mutants.is_empty(), "`{}` has no mutant", rule.name);
     }
-    let files = std::fs::read_dir(Cases::folder()).expect("it exists").count();
-    assert_eq!([TESTED.len(), files], [rules().len(); 2], "a test or a file belongs to no rule");
 }
 
-#[test]
 fn every_condition_has_a_counterexample() {
     let mut untested: BTreeSet<_> = all_conditions().collect();
     for rule in rules() {
-        let tested: Vec<_> = Cases::of(rule.name).conditions.iter().map(|case| condition(&case.name)).collect();
+        let tested: Vec<_> = load::<Cases>(rule.name).conditions.iter().map(|case| condition(&case.name)).collect();
         for condition in rule.conditions {
             assert!(tested.contains(condition), "`{}` has no counterexample for {condition:?}", rule.name);
         }
@@ -162,14 +217,14 @@ fn every_condition_has_a_counterexample() {
     assert!(untested.is_empty(), "no rule has a counterexample for {untested:?}");
 }
 
-#[test]
 fn the_readme_lists_the_conditions_that_no_trace_refutes() {
     let mut expected = BTreeSet::new();
     for rule in rules() {
-        let cases = Cases::of(rule.name).conditions.into_iter().filter(|case| case.observable != Observable::Traces);
+        let cases =
+            load::<Cases>(rule.name).conditions.into_iter().filter(|case| case.observable != Observable::Traces);
         expected.extend(cases.map(|case| [format!("{:?}", case.observable), case.name, rule.name.into()]));
     }
-    let readme = std::fs::read_to_string(Cases::folder().with_file_name("README.md")).expect("it exists");
+    let readme = std::fs::read_to_string(folder().with_file_name("README.md")).expect("it exists");
     let table = readme.lines().skip_while(|line| !line.starts_with("| observable |")).skip(2);
     let mut listed = BTreeSet::new();
     for row in table.take_while(|line| line.starts_with('|')) {

@@ -3,7 +3,7 @@
 //! A crash of the cache hides every gap, but one of the authority does not: it has answered a prefix of the misses. Whether clients can
 //! tell depends on an invariant of the cache's state, which the checker cannot establish. These tests show both outcomes.
 
-use super::program;
+use crate::program::{LOCATIONS, parse};
 use suki_meaning::refine::ViolationKind;
 use suki_meaning::{Bounds, Budget, EvalContext, NativeClosures, Value, Verdict, known, refines};
 
@@ -35,8 +35,9 @@ fn verdict(shown: &str, crashing: &str) -> Verdict {
             let events: u64 = queries.union(records.send(a)){moved};"#
         )
     };
-    let source = program(&text("", ""), &common);
-    let plan = program(&format!("helper h of a[2]; {}", text(".exchange(h, |x| x % 10)", ".unordered()")), &common);
+    let program = |rest: &str| parse(&format!("{LOCATIONS}{common}\n{rest}"));
+    let source = program(&text("", ""));
+    let plan = program(&format!("helper h of a[2]; {}", text(".exchange(h, |x| x % 10)", ".unordered()")));
     let mut closures = NativeClosures::of([
         step,
         known!(|| Vec::<u64>::new()),

@@ -1,0 +1,221 @@
+//! `[[plan]]` cases: the plan that the optimizer finds for a program, and the checker's refusal after someone tampers with it.
+
+use super::expand::{Edit, edited, replaced};
+use crate::optimizer::plan::{assert_accepted, gain, helpers, named, runs_at};
+use crate::optimizer::{read, target};
+use crate::support::said;
+use serde::Deserialize;
+use std::cell::OnceCell;
+use suki_cost_model::{Flush, Profile};
+use suki_ir::barrier::{Gathered, has_barrier};
+use suki_ir::{Kind, Op};
+use suki_optimizer::{Goal, Outcome, Stop, optimize};
+use suki_rewrites::analyses::combiner::{self, Scope};
+
+#[derive(Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Planned {
+    program: String,
+    edits: Vec<Edit>,
+    /// The budget, 20 by default.
+    machines: Option<u32>,
+    /// A built-in target, `emulated-cluster` by default.
+    target: Option<String>,
+    durable: bool,
+    /// Whether each message needs a write of its own. By default, each turn needs one.
+    flush_each: bool,
+    fixed_addresses: bool,
+    checks_overflow: bool,
+    front_end: FrontEnd,
+    /// Claims about the plan: `QUANTITY OPERATOR NUMBER`, or `QUANTITY` for `> 0`, or `!QUANTITY` for `== 0`.
+    expect: Vec<String>,
+    /// Texts that the printed plan has, and texts that it does not have.
+    contains: Vec<String>,
+    lacks: Vec<String>,
+    /// An edit after planning, which the checker must refuse.
+    tamper: Option<Edit>,
+    /// Which of `source plan certificate` get that edit. By default, all do.
+    tampered: Option<String>,
+    /// A part of some refusal.
+    refusal: Option<String>,
+    /// Claims about the plan that the optimizer finds for the source with that edit.
+    replanned: Option<Vec<String>>,
+}
+
+/// The language of the program. The plan of a Rust program gets no new closures.
+#[derive(Clone, Copy, Default, Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum FrontEnd {
+    #[default]
+    Text,
+    Rust,
+    Both,
+}
+
+impl Planned {
+    pub fn check(&self) {
+        let text = edited(&self.program, &self.edits);
+        let keeps_closures: &[bool] = match self.front_end {
+            FrontEnd::Text => &[false],
+            FrontEnd::Rust => &[true],
+            FrontEnd::Both => &[false, true],
+        };
+        for &keeps_closures in keeps_closures {
+            let run = Run { case: self, text: &text, keeps_closures, outcome: OnceCell::new() };
+            run.check_claims(&self.expect);
+            for (parts, is_expected) in [(&self.contains, true), (&self.lacks, false)] {
+                for part in parts {
+                    let plan = run.outcome().plan.to_string();
+                    assert_eq!(plan.contains(part), is_expected, "whether the plan has `{part}`:\n{plan}");
+                }
+            }
+            match &self.tamper {
+                Some(edit) => run.check_tampered(edit),
+                None => assert!(self.refusal.is_none() && self.replanned.is_none(), "the case lacks `tamper`"),
+            }
+        }
+    }
+}
+
+/// One program of a case. It is planned when a claim first needs its plan.
+struct Run<'a> {
+    case: &'a Planned,
+    text: &'a str,
+    keeps_closures: bool,
+    outcome: OnceCell<Outcome>,
+}
+
+impl Run<'_> {
+    /// Returns the plan. It must pass the checker, survive printing, and stay within its bound.
+    fn outcome(&self) -> &Outcome {
+        self.outcome.get_or_init(|| {
+            let case = self.case;
+            let target = target(case.target.as_deref().unwrap_or("emulated-cluster"));
+            let target = if case.durable { target.durable() } else { target };
+            let goal = Goal {
+                machines_max: case.machines.or(Some(20)),
+                flush: if case.flush_each { Flush::Each } else { Flush::Turn },
+                fixed_addresses: case.fixed_addresses,
+                checks_overflow: case.checks_overflow,
+                keeps_closures: self.keeps_closures,
+                ..Goal::default()
+            };
+            let outcome = optimize(&read(self.text).0, &Profile::default(), &target, &goal);
+            let outcome = outcome.unwrap_or_else(|failure| panic!("there is no plan: {failure}"));
+            assert_accepted(self.text, &outcome);
+            assert!(read(&outcome.plan.to_string()).0 == outcome.plan, "printing changes the plan:\n{}", outcome.plan);
+            let (per_s, bound) = (outcome.after.throughput_per_s, outcome.extraction.bound_throughput_per_s);
+            assert!(per_s <= bound, "{per_s}/s exceeds the bound {bound}/s:\n{}", outcome.plan);
+            outcome
+        })
+    }
+
+    fn check_claims(&self, claims: &[String]) {
+        if claims.is_empty() {
+            self.outcome();
+        }
+        for claim in claims {
+            let (quantity, operator, limit) = match claim.split(' ').collect::<Vec<_>>()[..] {
+                [word] => word.strip_prefix('!').map_or((word, ">", 0.0), |quantity| (quantity, "==", 0.0)),
+                [quantity, operator, limit] => (quantity, operator, limit.parse().expect("the limit is a number")),
+                _ => panic!("`{claim}` is not a claim"),
+            };
+            let found = self.measure(quantity);
+            let holds = match operator {
+                "<" => found < limit,
+                "<=" => found <= limit,
+                "==" => found == limit,
+                ">=" => found >= limit,
+                ">" => found > limit,
+                _ => panic!("`{operator}` is not a comparison"),
+            };
+            let shown = || self.outcome.get().map_or(self.text.to_string(), |outcome| outcome.plan.to_string());
+            let front_end = if self.keeps_closures { " in Rust" } else { "" };
+            assert!(holds, "expected `{claim}`{front_end}, but found {found}:\n{}", shown());
+        }
+    }
+
+    fn measure(&self, quantity: &str) -> f64 {
+        let call = quantity.strip_suffix(')').and_then(|call| call.split_once('('));
+        match call.unwrap_or((quantity, "")) {
+            ("gain", "") => gain(self.outcome()),
+            ("gap", "") => self.outcome().extraction.gap,
+            ("possible_barrier", rare) => {
+                let (program, streams) = read(self.text);
+                let rare = named(&program, rare);
+                let rate = |id| if id == rare { 0.0 } else { 1.0 };
+                f64::from(!suki_rewrites::encode(&program, &streams).find_barriers(&rate).is_empty())
+            }
+            ("possible_combiner", "") => {
+                let (program, streams) = read(self.text);
+                let scope = Scope { keeps_closures: self.keeps_closures, with_keys: true, is_busy: &|_| true };
+                combiner::find(&program, &streams, scope).len() as f64
+            }
+            (name, argument) => count(self.outcome(), name, argument) as f64,
+        }
+    }
+
+    fn check_tampered(&self, edit: &Edit) {
+        let Outcome { plan, certificate, .. } = self.outcome();
+        let mut texts =
+            [self.text.to_string(), plan.to_string(), serde_json::to_string(certificate).expect("it is data")];
+        match &self.case.tampered {
+            None => {
+                texts = [
+                    edited(&texts[0], std::slice::from_ref(edit)),
+                    replaced(&texts[1], edit),
+                    replaced(&texts[2], edit),
+                ]
+            }
+            Some(names) => {
+                for name in names.split(' ') {
+                    let index = ["source", "plan", "certificate"].iter().position(|it| *it == name);
+                    let text = &mut texts[index.unwrap_or_else(|| panic!("`tampered` cannot name `{name}`"))];
+                    *text = edited(text, std::slice::from_ref(edit));
+                }
+            }
+        }
+        let [source, plan, certificate] = &texts;
+        let certificate = serde_json::from_str(certificate).expect("the edit leaves a certificate");
+        let refusals = suki_verification::check(&read(source).0, &read(plan).0, &certificate).err();
+        let all = said(&refusals.unwrap_or_else(|| panic!("the checker accepts the tampered plan:\n{plan}")));
+        let part = self.case.refusal.as_ref().expect("`tamper` needs a `refusal`");
+        assert!(all.contains(part), "no refusal has `{part}`:\n{all}\n{plan}");
+        if let Some(claims) = &self.case.replanned {
+            Run { text: source, outcome: OnceCell::new(), ..*self }.check_claims(claims);
+        }
+    }
+}
+
+/// Counts the uses of a rule in a plan, or one of its parts.
+fn count(outcome: &Outcome, name: &str, argument: &str) -> usize {
+    let Outcome { plan, streams, .. } = outcome;
+    let operators = || {
+        assert!(suki_ir::text::operator_names().any(|name| name == argument), "`{argument}` is not an operator");
+        plan.operator_ids().filter(|id| plan.operator(*id).op.name() == argument)
+    };
+    let partitions = |id| plan.parts(runs_at(plan, streams, id)) as usize;
+    let ops = || plan.operators.iter().map(|operator| &operator.op);
+    match (name, argument) {
+        ("machines", "") => outcome.after.machines as usize,
+        ("optimal", "") => (outcome.extraction.stop == Stop::Optimal).into(),
+        ("most_partitions", "") => plan.location_ids().map(|at| plan.parts(at) as usize).max().unwrap_or(0),
+        ("helpers", "") => helpers(plan).len(),
+        ("barrier", "") => has_barrier(plan).into(),
+        ("gathering", "") => Gathered::all(plan).count(),
+        ("locks", "") => suki_ir::locks::are_used(plan).into(),
+        ("hops", "") => ops().filter(|op| op.kind() == Kind::Hop).count(),
+        ("routed_sends", "") => ops().filter(|op| matches!(op, Op::Send { key: Some(_), .. })).count(),
+        ("ticks", "") => plan.ticks.len(),
+        ("ticks", location) => {
+            let location = plan.location_named(location).expect("it is a location");
+            plan.ticks.iter().filter(|tick| plan.family(tick.at) == location).count()
+        }
+        ("operators", _) => operators().count(),
+        ("partitioned", _) => operators().filter(|id| partitions(*id) > 1).count(),
+        (rule, "") if suki_rewrites::rules().iter().any(|it| it.name == rule) => {
+            outcome.rules.iter().filter(|used| used.name == rule).map(|used| used.times).sum()
+        }
+        _ => panic!("`{name}` is neither a rule nor a quantity"),
+    }
+}
