@@ -1,6 +1,7 @@
 //! Wrong plans, run as programs, stop at a guard before they answer wrongly. All but `keyed` were printed by an earlier release.
 
-use super::*;
+use crate::{UNCHANGED, files, violation};
+use std::path::PathBuf;
 
 const CHANGED_NUMBER: &str = "a step changed";
 const FOREIGN_KEY: &str = "which belongs to part";
@@ -18,21 +19,22 @@ const WRONG: [(&str, &str, &str); 9] = [
     ("keyed", "counted", FOREIGN_KEY),
 ];
 
+/// Returns the files of the wrong plans.
+pub fn wrong_plans() -> Vec<PathBuf> {
+    files("tests/simulation/programs/wrong", &WRONG.map(|(name, ..)| name))
+}
+
 #[test]
-#[ignore = "slow: builds and simulates many programs"]
 fn wrong_splits_stop_at_a_guard() {
-    let files = WRONG.map(|(name, ..)| root().join(format!("tests/simulation/programs/wrong/{name}.ir")));
-    let simulations = built_ending_with(1, "source", &[], &files, "wrong");
-    for (simulation, (name, stream, cause)) in simulations.iter().zip(WRONG) {
-        let shown = shown(simulation, &["--seeds", "50", "--faults", "none"]);
-        let why = shown["violations"][0]["why"].as_str().unwrap_or_default();
+    for (name, stream, cause) in WRONG {
+        let report = UNCHANGED.source(name).run(&["--seeds", "50", "--faults", "none"]);
+        let why = report["violations"][0]["why"].as_str().unwrap_or_default();
         let expected = [&format!("wrong plan: `{stream}` (scan, {name}.ir:"), cause, "`--plan source` is safe"];
-        assert!(expected.iter().all(|part| why.contains(part)), "{name}: {:?}", violation(&shown));
+        assert!(expected.iter().all(|part| why.contains(part)), "{name}: {:?}", violation(&report));
     }
 }
 
 #[test]
 fn repeated_votes_emit_a_key_once() {
-    let simulations = built(&[root().join("tests/simulation/programs/votes_again.ir")], "votes-again");
-    assert_eq!(violation(&shown(&simulations[0], &["--seeds", "50"])), None);
+    UNCHANGED.source("votes_again").passes(&["--seeds", "50"]);
 }

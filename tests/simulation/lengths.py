@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """Prints the length of the counterexample for each seeded bug, before and after shrinking.
 
-Usage: tests/simulation/lengths.py target/tmp/bugs-simulation
+Usage: tests/simulation/lengths.py target/tmp/simulation-bugs/simulation
 
-The test `seeded_bugs_are_found` builds that executable. Each bug runs at the seed that README.md states.
+Any test in `mutants::programs` builds that executable. Each bug runs at the seed that README.md states.
 """
 
 import json

@@ -1,51 +1,90 @@
-//! Every example, as written and as planned, under seeds and faults; and seeded bugs, which must be found.
-//!
-//! Simulations are built once, in the cache that all tests of generated code share. `SUKI_BLESS=1` writes the table of the
-//! book anew. A long campaign: `SUKI_SEEDS=1000000 cargo test --release --test simulation long_campaign -- --ignored`.
+//! Simulates every example and its plan under faults, and checks that seeded bugs are found. `README.md` explains the tests.
+
+/// Declares modules with one test for each name. The test passes its name to a function, and `NAMES` lists all of them.
+macro_rules! cases {
+    ($($module:ident => $check:ident),+: $names:tt) => {
+        $(cases!(@module $module, $check, $names);)+
+    };
+    (@module $module:ident, $check:ident, [$($name:ident),+ $(,)?]) => {
+        mod $module {
+            #[allow(dead_code, reason = "only some lists are needed elsewhere")]
+            pub const NAMES: &[&str] = &[$(stringify!($name)),+];
+            $(
+                #[test]
+                fn $name() {
+                    super::$check(stringify!($name));
+                }
+            )+
+        }
+    };
+}
 
 mod audit;
+mod batch;
 mod examples;
+mod generated;
 mod guards;
+mod history;
 mod mutants;
 mod open_orders;
 mod soundness;
 #[path = "../support/mod.rs"]
 mod support;
 mod traces;
+mod workspace;
 
+use batch::{Batch, RELEASE};
 use serde_json::Value;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::{Mutex, PoisonError};
 use support::runs::cache;
-use support::{command, copy_executable, root, run};
+use support::{command, root};
 
-/// What builds write into is shared: one at a time.
-static BUILDS: Mutex<()> = Mutex::new(());
+/// Small programs that are simulated as written. Their batch is separate from the examples, because `generated.rs` links it again.
+const UNCHANGED: Batch = Batch {
+    name: "unchanged",
+    flags: "--plan source",
+    files: || {
+        let names = ["incarnations", "jobs", "open_orders", "operators", "votes_again", "voting.plan"];
+        [programs(&names), guards::wrong_plans(), vec![examples::strict_two_pc()]].concat()
+    },
+};
 
-/// The flag for an optimized build, which pays off only in long campaigns.
-const RELEASE: &str = "--build=release";
-
-/// One of the programs that were built together.
+/// One program of a [`Batch`].
 struct Simulation {
     /// The file of the program.
     program: String,
     binary: PathBuf,
-    /// What the binary calls it.
+    /// The value of `--plan` that selects the program in the binary.
     plan: String,
 }
 
-/// Rare things happen soon.
-fn options(files: &[PathBuf]) -> &'static [&'static str] {
-    // `multipaxos` has none of these constants.
-    let names = || files.iter().map(|file| file.display().to_string()).filter(|file| !file.contains("multipaxos"));
-    let any = |name: &str| names().any(|file| file.contains(name));
-    match (any("bugs-paxos"), any("paxos") || any("audited-")) {
-        // All requests meet in one log, where bugs are found soon.
-        (true, _) => &["--set", "SHARDS=1", "--set", "CHECKPOINT_SLOTS=4", "--set", "PIECE_BYTES=64"],
-        (_, true) => &["--set", "SHARDS=2", "--set", "CHECKPOINT_SLOTS=4", "--set", "PIECE_BYTES=64"],
-        _ => &[],
-    }
+fn read(path: &Path) -> String {
+    std::fs::read_to_string(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
+}
+
+/// Returns the paths of the programs `names` in a directory of the repository.
+fn files(directory: &str, names: &[&str]) -> Vec<PathBuf> {
+    names.iter().map(|name| root().join(format!("{directory}/{name}.ir"))).collect()
+}
+
+/// Returns the paths of these programs of the tests.
+fn programs(names: &[&str]) -> Vec<PathBuf> {
+    files("tests/simulation/programs", names)
+}
+
+/// Returns the name by which tests refer to a program: `kvs_plan` for `tests/golden/kvs.plan.ir`.
+fn name_of(path: &str) -> String {
+    path.rsplit('/').next().unwrap_or(path).trim_end_matches(".ir").replace('.', "_")
+}
+
+/// Returns the sorted names of the files with this extension in a directory of the repository.
+fn names_in(directory: &str, extension: &str) -> Vec<String> {
+    let entries = std::fs::read_dir(root().join(directory)).expect("the directory exists").flatten();
+    let name = |entry: std::fs::DirEntry| Some(entry.file_name().to_str()?.strip_suffix(extension)?.to_string());
+    let mut names: Vec<String> = entries.filter_map(name).collect();
+    names.sort();
+    names
 }
 
 /// Keeps audited programs at the level of elements, because their ghost state follows the order in which that starts nodes.
@@ -53,7 +92,7 @@ fn level(program: &str) -> &'static [&'static str] {
     if program.contains("audited-") || program.contains("bugs-") { &["--level", "elements"] } else { &[] }
 }
 
-/// Who may crash.
+/// Returns the flags that declare which members of a program may crash.
 fn survives(program: &str) -> &'static [&'static str] {
     if program.contains("bugs-paxos.plan") {
         // This plan has a simpler Paxos than the library, whose leader stays even if it is cut off.
@@ -75,62 +114,50 @@ fn is_store(program: &str) -> bool {
     ["examples/store.", "golden/store.", "bugs-store.", "audited-store."].iter().any(|name| program.contains(name))
 }
 
-/// The command with this cache.
-fn simulate(files: &[PathBuf], more: &[&str]) -> Command {
-    let mut args = vec!["simulate"];
-    args.extend(files.iter().map(|file| file.to_str().expect("it is UTF-8")));
-    if !more.contains(&RELEASE) {
-        args.extend(["--build", "dev"]);
+/// Returns the command `suki-opt simulate`, with the shared build cache.
+fn simulate(files: &[PathBuf], flags: &[&str]) -> Command {
+    let mut command = command(&["simulate"]);
+    command.args(files).args(flags).args(level(&format!("{files:?}"))).env("SUKI_CACHE", cache());
+    if !flags.contains(&RELEASE) {
+        command.args(["--build", "dev"]);
     }
-    args.extend(more);
-    args.extend(options(files));
-    args.extend(level(&format!("{files:?}")));
-    let mut command = command(&args);
-    command.env("SUKI_CACHE", cache());
     command
 }
 
-/// Builds the simulations of programs as they are written; the binary that has them all is kept as `name`.
-fn built(files: &[PathBuf], name: &str) -> Vec<Simulation> {
-    built_as("source", &[], files, name)
+impl Simulation {
+    /// Returns the command that runs the simulation.
+    fn command(&self, flags: &[&str]) -> Command {
+        let mut command = Command::new(&self.binary);
+        command.args(["--plan", &self.plan]).args(flags).args(survives(&self.program)).args(level(&self.program));
+        command
+    }
+
+    /// Runs the simulation, and returns its report.
+    fn run(&self, flags: &[&str]) -> Value {
+        report(&mut self.command(flags))
+    }
+
+    /// Runs the simulation, which must find no violation, and returns its report.
+    #[track_caller]
+    fn passes(&self, flags: &[&str]) -> Value {
+        let report = self.run(flags);
+        if let Some(violation) = violation(&report) {
+            panic!("{}, {}: {violation}", self.program, self.plan);
+        }
+        report
+    }
 }
 
-/// The same of the plans that are found with the flags `more`.
-fn built_as(plan: &str, more: &[&str], files: &[PathBuf], name: &str) -> Vec<Simulation> {
-    built_ending_with(0, plan, more, files, name)
+/// Runs a simulation, and parses its report.
+fn report(command: &mut Command) -> Value {
+    let ended = support::run(command);
+    serde_json::from_str(&ended.stdout).unwrap_or_else(|error| panic!("{command:?}: {error}: {ended:?}"))
 }
 
-/// Builds simulations whose first seed ends with this exit `code`.
-fn built_ending_with(code: i32, plan: &str, more: &[&str], files: &[PathBuf], name: &str) -> Vec<Simulation> {
-    let _turn = BUILDS.lock().unwrap_or_else(PoisonError::into_inner);
-    let built = run(&mut simulate(files, &[&["--plan", plan, "--seeds", "1", "--faults", "none"], more].concat()));
-    assert_eq!(built.code, code, "{name}: {built:?}");
-    let binary = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("{name}-simulation"));
-    let _ = std::fs::remove_file(&binary);
-    let profile = if more.contains(&RELEASE) { "release" } else { "debug" };
-    copy_executable(&cache().join("target").join(profile).join("simulation"), &binary);
-    let simulation = |(number, file): (usize, &PathBuf)| Simulation {
-        program: file.display().to_string(),
-        binary: binary.clone(),
-        plan: if number == 0 { plan.to_string() } else { format!("{plan}_{number}") },
-    };
-    files.iter().enumerate().map(simulation).collect()
-}
-
-/// What a simulation says.
-fn shown(simulation: &Simulation, args: &[&str]) -> Value {
-    let Simulation { program, binary, plan } = simulation;
-    let output =
-        Command::new(binary).args(["--plan", plan]).args(args).args(survives(program)).args(level(program)).output();
-    let output = output.expect("it has been built");
-    let text = String::from_utf8_lossy(&output.stdout);
-    serde_json::from_str(&text).unwrap_or_else(|error| panic!("{program}: {error}: {text}"))
-}
-
-/// What was wrong first, in a line; none: nothing.
-fn violation(shown: &Value) -> Option<String> {
-    let first = shown["violations"].as_array()?.first()?;
-    let trace: Vec<&str> = first["trace"].as_array()?.iter().filter_map(Value::as_str).collect();
+/// Describes the first violation in a report, with the end of its trace.
+fn violation(report: &Value) -> Option<String> {
+    let first = report["violations"].as_array().expect("a report lists its violations").first()?;
+    let trace: Vec<&str> = first["trace"].as_array().into_iter().flatten().filter_map(Value::as_str).collect();
     let last = trace[trace.len().saturating_sub(40)..].join("\n");
     Some(format!("seed {}: {}: {}\n{last}", first["seed"], first["oracle"], first["why"]))
 }

@@ -1,13 +1,15 @@
-//! Seeded bugs are found, each within so many seeds; the book says after how many.
+//! The simulator finds each seeded bug in a program, at the seed that the README states.
 //!
-//! Bugs of plans are in plans that are kept in `programs`, since the planner finds others as it learns.
+//! Bugs of plans patch the plans in `programs`, because the golden plans change with the planner.
 
 use crate::audit::{audited, with_library};
-use crate::support::scratch;
-use crate::{built, is_store, root, shown, simulate, survives, violation};
+use crate::batch::Batch;
+use crate::support::{root, scratch};
+use crate::{is_store, name_of, read, report, simulate, survives, violation};
 use serde::Deserialize;
 use serde_json::Value;
 use std::fmt::Write;
+use std::path::{Path, PathBuf};
 
 /// Seeds that a bug may take until it is found.
 const SEEDS_MAX: u64 = 400;
@@ -18,11 +20,21 @@ const BUGS_MIN: usize = 30;
 /// Where the table is.
 const PAGE: &str = "tests/simulation/README.md";
 /// What writes it.
-const BLESS: &str = "SUKI_BLESS=1 cargo test --test simulation -- --ignored rare_bugs";
+const BLESS: &str = "SUKI_BLESS=1 cargo test --workspace --test simulation -- --ignored rare_bugs";
 const HEAD: &str = "| program | bug | found by | at seed |\n| --- | --- | --- | --- |\n";
 
 /// What asks whether a bug is switched on. Simulations have it answer; everywhere else no bug is.
 const SWITCH: &str = "fn mutant(number: u64) -> bool {\n    number == 0\n}\n\n";
+
+/// With one shard, all requests meet in one log, where bugs are found soon.
+const FLAGS: &str = "--plan source --set SHARDS=1 --set CHECKPOINT_SLOTS=4 --set PIECE_BYTES=64";
+
+/// Each program with all of its bugs, in the order of the table, on which `lengths.py` relies.
+const BUGS: Batch = Batch {
+    name: "bugs",
+    flags: FLAGS,
+    files: || programs::NAMES.iter().map(|name| write_with_bugs("bugs", &bugs_of(name))).collect(),
+};
 
 #[derive(Deserialize)]
 struct Table {
@@ -43,8 +55,19 @@ struct Mutant {
     bounded: Option<String>,
 }
 
-/// The program with all of its bugs, switched off.
-fn with_bugs(program: &str, mutants: &[&Mutant]) -> String {
+fn all() -> Vec<Mutant> {
+    let table: Table =
+        toml::from_str(&read(&root().join("tests/simulation/mutants.toml"))).expect("the table is valid");
+    table.mutant
+}
+
+fn bugs_of(name: &str) -> Vec<Mutant> {
+    all().into_iter().filter(|mutant| name_of(&mutant.program) == name).collect()
+}
+
+/// Writes a copy of a program with these bugs, which are switched off. The name of the copy begins with `prefix`.
+fn write_with_bugs(prefix: &str, mutants: &[Mutant]) -> PathBuf {
+    let program = &mutants[0].program;
     // Bugs may be in the protocols that it uses.
     let mut text = with_library(program);
     for (number, mutant) in mutants.iter().enumerate() {
@@ -54,86 +77,80 @@ fn with_bugs(program: &str, mutants: &[&Mutant]) -> String {
     }
     // Nothing is said of clients in lines before them.
     text.insert_str(text.find("\nexternal ").expect("it has clients") + 1, SWITCH);
-    if is_store(program) { audited(text) } else { text }
+    scratch(&format!("{prefix}-{}.ir", stem(program)), if is_store(program) { audited(text) } else { text })
 }
 
-#[test]
-#[ignore = "slow: builds and simulates many programs"]
-fn seeded_bugs_are_found() {
-    let rows = find(|mutant| !mutant.rare, SEEDS_MAX);
-    let page = std::fs::read_to_string(root().join(PAGE)).expect("the README exists");
+fn stem(program: &str) -> &str {
+    Path::new(program).file_stem().and_then(|stem| stem.to_str()).expect("a program is a file")
+}
+
+fn check_common_bugs(name: &str) {
+    let rows = find(name, |mutant| !mutant.rare, SEEDS_MAX);
+    let page = read(&root().join(PAGE));
     let changed: Vec<&str> = rows.lines().filter(|row| !page.contains(row)).collect();
     assert!(changed.is_empty(), "{PAGE} lacks these rows; run {BLESS}\n{}", changed.join("\n"));
 }
 
-/// `SUKI_BLESS=1` writes the table of the README anew.
+cases!(programs => check_common_bugs: [
+    paxos, multipaxos, store, kvs, primary_backup, two_pc, lock_service, token_ring, total_order, word_count,
+    transitive_closure, feed, ledger, kvs_plan, paxos_plan, two_pc_plan, word_count_plan, sets, registers, who_leads,
+    shop, settings, locks,
+]);
+
+#[test]
+fn all_programs_with_bugs_are_simulated() {
+    let mut names: Vec<String> = all().iter().map(|mutant| name_of(&mutant.program)).collect();
+    assert!(names.len() >= BUGS_MIN, "{} bugs", names.len());
+    names.dedup();
+    assert_eq!(names, programs::NAMES);
+}
+
+/// `SUKI_BLESS=1` regenerates the table of the README.
 #[test]
 #[ignore = "campaign: simulates up to 20,000 seeds for each bug"]
 fn a_long_campaign_finds_rare_bugs_too() {
-    check_page(&find(|_| true, RARE_SEEDS_MAX));
+    let rows = String::from_iter(programs::NAMES.iter().map(|name| find(name, |_| true, RARE_SEEDS_MAX)));
+    check_page(&format!("{HEAD}{rows}"));
 }
 
-/// The row of the README for each bug that is looked for.
-fn find(is_wanted: impl Fn(&Mutant) -> bool, seeds_max: u64) -> String {
-    let table = std::fs::read_to_string(root().join("tests/simulation/mutants.toml")).expect("it is there");
-    let table: Table = toml::from_str(&table).expect("it is a table of mutants");
-    let count = table.mutant.len();
-    assert!(count >= BUGS_MIN, "{count} bugs");
-    let mut programs: Vec<&str> = table.mutant.iter().map(|mutant| mutant.program.as_str()).collect();
-    programs.dedup();
-    let (mut rows, mut missed) = (String::from(HEAD), Vec::new());
-    let bugs_of =
-        |program: &str| -> Vec<&Mutant> { table.mutant.iter().filter(|mutant| mutant.program == program).collect() };
-    let file = |program: &&str| scratch(&format!("bugs-{}", name_of(program)), with_bugs(program, &bugs_of(program)));
-    let simulations = built(&programs.iter().map(file).collect::<Vec<_>>(), "bugs");
-    for (program, simulation) in programs.into_iter().zip(simulations) {
-        let (name, mutants) = (name_of(program), bugs_of(program));
-        let run = |number: usize, seeds: u64| {
-            let (seeds, mutant) = (seeds.to_string(), number.to_string());
-            shown(&simulation, &["--seeds", &seeds, "--jobs", "2", "--mutant", &mutant, "--shrink", "no"])
+/// Checks that the program `name` passes without bugs and fails with each wanted one. Returns their rows for the README.
+fn find(name: &str, is_wanted: impl Fn(&Mutant) -> bool, seeds_max: u64) -> String {
+    let simulation = BUGS.source(&format!("bugs-{name}"));
+    simulation.passes(&["--seeds", "200", "--jobs", "2", "--shrink", "no"]);
+    let (mut rows, mut missed) = (String::new(), Vec::new());
+    for (index, mutant) in bugs_of(name).iter().enumerate().filter(|(_, mutant)| is_wanted(mutant)) {
+        let (seeds, number) = (seeds_max.to_string(), (index + 1).to_string());
+        let found = match &mutant.bounded {
+            Some(location) => run_bounded(mutant, location),
+            None => simulation.run(&["--seeds", &seeds, "--jobs", "2", "--mutant", &number, "--shrink", "no"]),
         };
-        assert_eq!(run(0, 200)["violations"].as_array().map(Vec::len), Some(0), "{program} without bugs");
-        for (number, mutant) in mutants.iter().enumerate().filter(|(_, mutant)| is_wanted(mutant)) {
-            let found = match &mutant.bounded {
-                Some(location) => {
-                    // Another bug uses the order of a hash map, which rules out the snapshots that this check reads.
-                    let file = scratch(&format!("bounded-bugs-{name}"), with_bugs(program, &[mutant]));
-                    let run = |number| run_bounded(&file.display().to_string(), location, number);
-                    assert_eq!(violation(&run(0)), None, "{program} without bugs");
-                    run(1)
-                }
-                None => run(number + 1, seeds_max),
-            };
-            let Some(first) = found["violations"].as_array().and_then(|all| all.first()) else {
-                missed.push(format!("{program}: {}", mutant.bug));
-                continue;
-            };
-            let (oracle, seed) = (first["oracle"].as_str().unwrap_or("?"), &first["seed"]);
-            let _ = writeln!(rows, "| `{}` | {} | {oracle} | {seed} |", name.trim_end_matches(".ir"), mutant.bug);
-        }
+        let first = &found["violations"][0];
+        let Some(oracle) = first["oracle"].as_str() else {
+            missed.push(mutant.bug.clone());
+            continue;
+        };
+        let _ = writeln!(rows, "| `{}` | {} | {oracle} | {} |", stem(&mutant.program), mutant.bug, first["seed"]);
     }
-    assert!(missed.is_empty(), "not found in {seeds_max} seeds:\n{}", missed.join("\n"));
+    assert!(missed.is_empty(), "{name}: not found in {seeds_max} seeds:\n{}", missed.join("\n"));
     rows
 }
 
-/// Simulates `file` with seeded bug `number`, and requires that the state of `location` is bounded.
-fn run_bounded(file: &str, location: &str, number: usize) -> Value {
-    let _turn = crate::BUILDS.lock();
-    let (mutant, seeds) = (number.to_string(), SEEDS_MAX.to_string());
-    let flags = ["--plan", "source", "--bounded", location, "--mutant", &mutant, "--seeds", &seeds];
-    let flags = [&flags[..], &["--message-format", "json"], survives(file)].concat();
-    let ended = crate::support::run(&mut simulate(&[file.into()], &flags));
-    serde_json::from_str(&ended.stdout).unwrap_or_else(|error| panic!("{error}: {ended:?}"))
+/// Requires that the state of `location` is bounded without the bug, and returns the report of that check with the bug.
+fn run_bounded(mutant: &Mutant, location: &str) -> Value {
+    // Another bug uses the order of a hash map, which rules out the snapshots that this check reads.
+    let files = [write_with_bugs("bounded-bugs", std::slice::from_ref(mutant))];
+    let run = |number: &str| {
+        let mut command = simulate(&files, &["--bounded", location, "--mutant", number, "--message-format", "json"]);
+        report(command.args(FLAGS.split(' ')).args(["--seeds", &SEEDS_MAX.to_string()]).args(survives(&mutant.program)))
+    };
+    assert_eq!(violation(&run("0")), None, "{} without bugs", mutant.program);
+    run("1")
 }
 
-fn name_of(program: &str) -> &str {
-    program.rsplit('/').next().unwrap_or(program)
-}
-
-/// The table of the README is this one.
+/// Compares `rows` with the table of the README.
 fn check_page(rows: &str) {
     let path = root().join(PAGE);
-    let page = std::fs::read_to_string(&path).expect("the README exists");
+    let page = read(&path);
     let start = page.find(HEAD).expect("the page has the table");
     let end = page[start..].find("\n\n").map_or(page.len(), |end| start + end + 1);
     if std::env::var_os("SUKI_BLESS").is_some() {

@@ -3,44 +3,54 @@
 //! Each is simulated as written and as planned. `soundness/certified` holds the wrong plans and the certificates that an earlier
 //! checker accepted for them: they show that the checker refuses such a plan by itself, whatever the optimizer offers.
 
-use crate::support::{root, run, suki_opt};
-use crate::{BUILDS, simulate};
-use std::path::{Path, PathBuf};
-use std::sync::PoisonError;
+use crate::batch::Batch;
+use crate::support::suki_opt;
+use crate::{files, names_in};
 
-fn files(folder: &Path, extension: &str) -> Vec<PathBuf> {
-    let entries =
-        std::fs::read_dir(folder).expect("the folder exists").map(|entry| entry.expect("it is readable").path());
-    let mut files: Vec<PathBuf> = entries.filter(|path| path.extension().is_some_and(|own| own == extension)).collect();
-    files.sort();
-    assert!(files.len() > 20, "{files:?}");
-    files
+const DIRECTORY: &str = "tests/simulation/soundness";
+
+const PROGRAMS: Batch =
+    Batch { name: "soundness", flags: "--max-machines 4", files: || files(DIRECTORY, programs::NAMES) };
+const LAZY: Batch =
+    Batch { name: "soundness-lazy", flags: "--max-machines 6", files: || files(DIRECTORY, lazy::NAMES) };
+
+fn check(name: &str) {
+    for simulation in [PROGRAMS.source(name), PROGRAMS.plan(name)] {
+        simulation.passes(&["--seeds", "100"]);
+    }
 }
 
-#[test]
-#[ignore = "slow: builds and simulates many programs"]
-fn plans_pass_where_their_programs_pass() {
-    let programs = files(&root().join("tests/simulation/soundness"), "ir");
-    let _turn = BUILDS.lock().unwrap_or_else(PoisonError::into_inner);
-    // These have a single member, whose acknowledged writes cannot survive the loss of its disk.
-    let (lazy, others): (Vec<_>, Vec<_>) = programs
-        .into_iter()
-        .partition(|path| path.file_name().is_some_and(|name| name.to_string_lossy().starts_with("synced_")));
-    let restarts = ["--max-machines", "6", "--seeds", "1000", "--faults", "restart,delay,pause"];
-    for (programs, flags) in [(others, &["--max-machines", "4", "--seeds", "100"][..]), (lazy, &restarts)] {
-        let simulated = run(&mut simulate(&programs, flags));
-        assert_eq!(simulated.code, 0, "{simulated:?}");
-        assert!(!simulated.stderr.contains("could not prove"), "{}", simulated.stderr);
+cases!(programs => check: [
+    array_key, barrier_order, borrow_counter, cfg_let, clearing, client_key, close_if_idle, combine_grows,
+    combiner_type, const_generic, counter_helper, fifo_client, filter_div, filter_type, frozen_bank, hash_order,
+    join_leak, key_div, listing, mut_self, pair_assign, panic_moves, parse_error, ref_mut, same_key, secret_skip,
+    seeded, serde_skip, static_key, static_str, torn_join, torn_transfer, twin_collect, two_maps, typed_mask,
+    union_literal, unique_until, unsendable, watermark, wide_tuple,
+]);
+
+/// Checks a program with a single lazy member, whose acknowledged writes cannot survive the loss of its disk.
+fn check_restarts(name: &str) {
+    for simulation in [LAZY.source(name), LAZY.plan(name)] {
+        simulation.passes(&["--seeds", "1000", "--jobs", "2", "--faults", "restart,delay,pause"]);
     }
+}
+
+cases!(lazy => check_restarts: [synced_index, synced_receipt]);
+
+#[test]
+fn all_programs_are_simulated() {
+    let mut names = [programs::NAMES, lazy::NAMES].concat();
+    names.sort_unstable();
+    assert_eq!(names_in(DIRECTORY, ".ir"), names);
 }
 
 #[test]
 fn certificates_of_wrong_plans_are_refused() {
-    let folder = root().join("tests/simulation/soundness");
-    let accepted = files(&folder.join("certified"), "json").into_iter().filter_map(|certificate| {
-        let plan = certificate.with_extension("ir");
-        let source = folder.join(plan.file_name().expect("it is a file"));
-        let [certificate, source, plan] = [certificate, source, plan].map(|path| path.display().to_string());
+    let names = names_in(&format!("{DIRECTORY}/certified"), ".json");
+    assert!(names.len() > 20, "{names:?}");
+    let accepted = names.iter().filter_map(|name| {
+        let [certificate, plan] = ["json", "ir"].map(|extension| format!("{DIRECTORY}/certified/{name}.{extension}"));
+        let source = format!("{DIRECTORY}/{name}.ir");
         let verdict = suki_opt(&["verify", &certificate, "--source", &source, "--plan", &plan]);
         let is_refused = verdict.code == 1 && verdict.stderr.contains("is not valid for this plan");
         (!is_refused).then(|| format!("{certificate}: {verdict:?}"))

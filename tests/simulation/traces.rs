@@ -6,7 +6,6 @@ use serde_json::Value;
 
 #[test]
 fn a_seed_has_one_trace() {
-    let _turn = crate::BUILDS.lock();
     let voting = root().join("examples/voting.ir");
     let trace = || {
         let run = run(&mut simulate(std::slice::from_ref(&voting), &["--plan", "source", "--seed", "7", "--trace"]));
@@ -25,7 +24,6 @@ fn a_seed_has_one_trace() {
 /// Closures may list a `HashMap`.
 #[test]
 fn maps_have_one_order() {
-    let _turn = crate::BUILDS.lock();
     let text = "use std::collections::HashMap;\nprocess server;\nexternal clients;\n\
         let asked = clients.input::<u64>(\"in\").send(server);\n\
         clients.output(\"out\", asked.map(|(client, id)| {\n\
@@ -42,7 +40,6 @@ fn maps_have_one_order() {
 
 #[test]
 fn what_fails_is_shrunk_and_said() {
-    let _turn = crate::BUILDS.lock();
     let text = std::fs::read_to_string(root().join("examples/voting.ir")).expect("it is there");
     let lossy = text.replace(
         "clients.output(\"replies\", replies);",

@@ -1,6 +1,6 @@
 //! The work of a tick after a short and a long history: it depends on the new elements, not on all past ones.
 //!
-//! The program and what it may do in a tick are those of generated code, see `codegen/tests/simulation/history.rs`.
+//! The program and what it may do in a tick are those of generated code, see `tests/simulation/history.rs`.
 
 use super::programs::{of_client, sends};
 use super::reference::same;
@@ -19,7 +19,7 @@ type Counted = ((Pair, Ref<u64>), Ref<u64>);
 const MAY_READ_ALL: [&str; 7] = ["all", "beside", "busiest", "gone_through", "rows", "sorted", "total"];
 
 pub fn program() -> (String, Program) {
-    let text = super::read("codegen/tests/simulation/programs/history.ir");
+    let text = super::read("tests/simulation/programs/history.ir");
     let program = suki_ir::parse(&text).0;
     (text, program)
 }

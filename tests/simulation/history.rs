@@ -1,10 +1,10 @@
 //! Counts the work of a tick after a short and a long history: it must depend on the new elements, not on all past
 //! ones.
 
-use super::{adapted, folder, parsed, read, root, types, write};
+use crate::batch::Target;
+use crate::programs;
+use crate::workspace::Workspace;
 use std::collections::BTreeMap;
-use suki_codegen::{Options, Source, counting};
-use suki_ir::Program;
 
 /// Number of elements that operators handle, by statement: in a tick with one new `put`, and in a tick with a query
 /// too. None: a query reads the whole history.
@@ -51,7 +51,7 @@ pub fn begin(operator: usize) {
 }
 ";
 
-/// Prints the work of each operator in the two ticks, after as many ticks as the argument says.
+/// Prints the work of each operator in the two ticks, after the number of ticks in its argument.
 const MAIN: &str = "
 use messages::{ClientId, MemberId, TURNS};
 use std::sync::atomic::Ordering::Relaxed;
@@ -75,41 +75,20 @@ fn main() {
 }
 ";
 
-pub const NAME: &str = "history";
-
-/// Writes the program and its counters into the workspace; returns their packages.
-pub fn packages() -> Vec<String> {
-    let (text, program) = program();
-    let types = types(&program, NAME);
-    let options = Options { source: Source { name: "history.ir", text: &text }, library: true };
-    let files = counting(&program, &types, &options);
-    let mut packages = Vec::new();
-    for name in ["messages", "closures", "keeper"] {
-        let (manifest, code) = (&files[&format!("{name}/Cargo.toml")], &files[&format!("{name}/src/lib.rs")]);
-        let counters = if name == "messages" { COUNTERS } else { "" };
-        let base = folder().join(NAME).join(name);
-        write(&base.join("Cargo.toml"), &adapted(NAME, name, manifest, true));
-        write(&base.join("src/lib.rs"), &(code.replace(BEGIN[0], BEGIN[1]) + counters));
-        packages.push(format!("{NAME}/{name}"));
-    }
-    let dependency = |name: &str| format!("{name} = {{ package = \"{NAME}_{name}\", path = \"../{name}\" }}\n");
-    let head =
-        format!("[package]\nname = \"{NAME}_turns\"\nversion = \"0.0.0\"\nedition = \"2024\"\n\n[dependencies]\n");
-    write(&folder().join(NAME).join("turns/Cargo.toml"), &(head + &dependency("messages") + &dependency("keeper")));
-    write(&folder().join(NAME).join("turns/src/main.rs"), MAIN);
-    packages.push(format!("{NAME}/turns"));
-    packages
+/// Generates the library of `history.ir` with counters, and with [`MAIN`] as its executable.
+fn counting_workspace() -> Workspace {
+    let workspace = Workspace::new(&programs(&["history"])[0]);
+    let mut files = workspace.generate(suki_codegen::counting, true);
+    files.values_mut().for_each(|text| *text = text.replace(BEGIN[0], BEGIN[1]));
+    files.get_mut("messages/src/lib.rs").expect("every workspace has messages").push_str(COUNTERS);
+    files.insert("keeper/src/main.rs".into(), MAIN.into());
+    workspace.write(&files);
+    workspace
 }
 
-fn program() -> (String, Program) {
-    let text = read(&root().join("codegen/tests/simulation/programs/history.ir"));
-    let program = parsed(&text);
-    (text, program)
-}
-
-/// Compares the output of the program with [`TURNS`]; `run` runs it for a number of ticks.
-pub fn check(run: impl Fn(&str) -> String) {
-    let (text, program) = program();
+#[test]
+fn the_work_of_a_tick_depends_only_on_its_new_elements() {
+    let Workspace { directory, text, program, .. } = counting_workspace();
     // The name of the statement that an operator stands in.
     let statement = |operator: usize| {
         let before = &text[..program.operators[operator].span.start as usize];
@@ -118,7 +97,7 @@ pub fn check(run: impl Fn(&str) -> String) {
     };
     let turns = |ticks: &str| {
         let mut turns: BTreeMap<String, [u64; 2]> = BTreeMap::new();
-        for line in run(ticks).lines() {
+        for line in Target::lock().cargo(&directory, &["run", "--", ticks]).lines() {
             let numbers: Vec<usize> = line.split(' ').map(|word| word.parse().expect("a number")).collect();
             let [tick, operator, count] = numbers[..] else { panic!("{line}") };
             if operator < program.operators.len() {
@@ -132,7 +111,7 @@ pub fn check(run: impl Fn(&str) -> String) {
         .iter()
         .map(|(name, [put, asked])| {
             let after_long = long[name];
-            assert_eq!(*put, after_long[0], "{name} does more in a later tick, and nobody asks");
+            assert_eq!(*put, after_long[0], "{name} does more in a later tick without a query");
             (name.as_str(), *put, (*asked == after_long[1]).then_some(*asked))
         })
         .collect();
