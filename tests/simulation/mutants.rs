@@ -84,6 +84,10 @@ fn stem(program: &str) -> &str {
     Path::new(program).file_stem().and_then(|stem| stem.to_str()).expect("a program is a file")
 }
 
+fn check_without_bugs(name: &str) {
+    BUGS.source(&format!("bugs-{name}")).passes(&["--seeds", "200", "--jobs", "2", "--shrink", "no"]);
+}
+
 fn check_common_bugs(name: &str) {
     let rows = find(name, |mutant| !mutant.rare, SEEDS_MAX);
     let page = read(&root().join(PAGE));
@@ -91,7 +95,7 @@ fn check_common_bugs(name: &str) {
     assert!(changed.is_empty(), "{PAGE} lacks these rows; run {BLESS}\n{}", changed.join("\n"));
 }
 
-cases!(programs => check_common_bugs: [
+cases!(switched_off => check_without_bugs, programs => check_common_bugs: [
     paxos, multipaxos, store, kvs, primary_backup, two_pc, lock_service, token_ring, total_order, word_count,
     transitive_closure, feed, ledger, kvs_plan, paxos_plan, two_pc_plan, word_count_plan, sets, registers, who_leads,
     shop, settings, locks,
@@ -109,14 +113,14 @@ fn all_programs_with_bugs_are_simulated() {
 #[test]
 #[ignore = "campaign: simulates up to 20,000 seeds for each bug"]
 fn a_long_campaign_finds_rare_bugs_too() {
+    programs::NAMES.iter().for_each(|name| check_without_bugs(name));
     let rows = String::from_iter(programs::NAMES.iter().map(|name| find(name, |_| true, RARE_SEEDS_MAX)));
     check_page(&format!("{HEAD}{rows}"));
 }
 
-/// Checks that the program `name` passes without bugs and fails with each wanted one. Returns their rows for the README.
+/// Checks that the program `name` fails with each wanted bug. Returns their rows for the README.
 fn find(name: &str, is_wanted: impl Fn(&Mutant) -> bool, seeds_max: u64) -> String {
     let simulation = BUGS.source(&format!("bugs-{name}"));
-    simulation.passes(&["--seeds", "200", "--jobs", "2", "--shrink", "no"]);
     let (mut rows, mut missed) = (String::new(), Vec::new());
     for (index, mutant) in bugs_of(name).iter().enumerate().filter(|(_, mutant)| is_wanted(mutant)) {
         let (seeds, number) = (seeds_max.to_string(), (index + 1).to_string());
