@@ -113,7 +113,7 @@ const SOUND_DEFAULTS: [(&str, &[&str]); 3] = [
             "ir/src/check/type_error.rs::two_types",
             "verification/src/operators.rs::decides_type",
             "verification/src/promises/encoding.rs::check_encoding",
-            "verification/src/promises/memory.rs::may_free",
+            "verification/src/promises/memory.rs::freed_inputs",
             "verification/src/promises/types.rs::check_types",
             "verification/src/promises/types.rs::context",
         ],

@@ -11,8 +11,13 @@ use suki_ir::Op;
 use suki_ir::check::operators_that_free;
 use suki_rewrites::{Distribution, Logical};
 
-fn may_free(op: &Op) -> bool {
-    matches!(op, Op::Join { .. } | Op::Quorum { .. })
+/// Returns the number of inputs whose elements an operator retains and may free. A further input is a watermark.
+fn freed_inputs(op: &Op) -> usize {
+    match op {
+        Op::Join { .. } => 2,
+        Op::Quorum { .. } => 1,
+        _ => 0,
+    }
 }
 
 impl Compared<'_> {
@@ -43,9 +48,10 @@ impl Compared<'_> {
                 let claim = self.certificate.placements.get(input.index()).map(|placed| &placed.distribution);
                 claim == Some(&Distribution::Replicated)
             };
-            if !may_free(&operator.op) {
+            let data = freed_inputs(&operator.op);
+            if data == 0 {
                 continue;
-            } else if operator.inputs.iter().take(2).any(is_replicated) {
+            } else if operator.inputs.iter().take(data).any(is_replicated) {
                 refusals.push(self.misplaced(id, "partitions would retain replicas that the source frees".into()));
             } else if !frees[id.index()] {
                 refusals.push(self.plan.refusal(id, "lacks the facts that let the source free its state"));
@@ -57,7 +63,7 @@ impl Compared<'_> {
     /// Returns the classes of the source's operators that free their state, and of the projections of these joins.
     fn freeing(&self) -> FxHashSet<TermId> {
         let source = self.source.view.program;
-        if !source.operators.iter().any(|operator| may_free(&operator.op)) {
+        if !source.operators.iter().any(|operator| freed_inputs(&operator.op) > 0) {
             return FxHashSet::default();
         }
         let mut related: FxHashMap<TermId, Vec<TermId>> = FxHashMap::default();
