@@ -101,6 +101,6 @@ pub use reading::{Reading, read, read_with_earlier_flows};
 pub use source::{SourceFile, Sources};
 pub use span::Span;
 pub use stream::{Order, Retries, Shape, Stream, Ty};
-pub use suggest::closest;
+pub use suggest::{closest, unused_name};
 pub use text::{canonicalize, parse};
 pub use workload::{Clause, View, Workload};

@@ -100,6 +100,13 @@ impl<'a> Writer<'a> {
         }
     }
 
+    /// Returns whether the location of an operator leads to a watermark that is fed back without `in_order`.
+    fn shares_location_with_watermark(&self, id: OperatorId) -> bool {
+        let (source, streams) = (self.plan.source(), suki_ir::infer(self.plan.source()).0);
+        let location = |id: &OperatorId| source.family(streams[id.index()].at);
+        unordered_watermarks(source).iter().any(|other| location(other) == location(&id))
+    }
+
     fn at(&self, id: Option<OperatorId>, cause: String, fix: impl Into<String>) -> Limit {
         let place = self
             .sources
@@ -170,10 +177,10 @@ impl<'a> Writer<'a> {
             }
             Cause::Rejected(Rejection::OpaqueType) => return self.opaque(operator),
             Cause::Rejected(Rejection::Promise(Condition::WatermarkBehindData))
-                if unordered_watermarks(self.plan.source()).contains(&operator) =>
+                if self.shares_location_with_watermark(operator) =>
             {
                 (
-                    "stays in one process, because it leads to an `until` whose watermark comes from that operator's own results, and is not known to wait for earlier keys",
+                    "stays in one process, because its location leads to an `until` whose watermark comes from that operator's own results, and is not known to wait for earlier keys",
                     "pass those results through `.in_order(|result| slot)` on every path to the watermark; no other code is known to restore their order",
                 )
             }

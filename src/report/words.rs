@@ -104,7 +104,7 @@ pub fn condition(condition: Condition) -> (&'static str, &'static str) {
         ),
         Condition::WatermarkBehindData => (
             "a watermark does not overtake its data",
-            "in_order() before a watermark that comes from the operator's own results, or else unordered() on the data, if late elements may be dropped",
+            "in_order() before a watermark that comes from the operator's own results; for any other watermark, unordered() on the data, if late elements may be dropped",
         ),
         Condition::SiblingsTogether => (
             "a tick or scan sees all results of one element or none",

@@ -16,16 +16,17 @@ use std::collections::HashSet;
 
 /// Lists the operators whose results reach their own watermark on some path without `in_order`, and all operators before them.
 ///
-/// A new plan partitions none of these. Such a program may work as written only because of an order that it does not
-/// promise, and that partitions anywhere before the watermark would change.
+/// A new plan gives the locations of these operators no partitions. Such a program may work as written only because of an order that it
+/// does not promise, and that partitions anywhere before the watermark would change, even if they only forward elements.
 pub fn unordered_watermarks(program: &Program) -> Vec<OperatorId> {
     let graph = Graph::of(program);
     reached(unordered(&graph), |id| graph.inputs(id)).into_iter().collect()
 }
 
-/// Lists the operators whose results reach their own watermark on some path without `in_order`. The program may have errors.
+/// Lists the operators whose results reach their own watermark on some path without `in_order`. The path may lead through
+/// other watermarks. The program may have errors.
 pub(super) fn unordered(graph: &Graph) -> Vec<OperatorId> {
-    let before = |id: OperatorId| data(graph, id).filter(move |_| !is_in_order(&graph.op(id).op));
+    let before = |id: OperatorId| graph.inputs(id).filter(move |_| !is_in_order(&graph.op(id).op));
     graph.program.operator_ids().filter(|id| reached(watermark(graph, *id), before).contains(id)).collect()
 }
 
@@ -147,7 +148,7 @@ fn unused_name(program: &Program, name: &str) -> String {
     let locations = program.location_ids().map(|id| &program.location(id).name);
     let used = streams.chain(locations).chain(program.ticks.iter().map(|tick| &tick.name));
     let used: HashSet<&str> = used.map(String::as_str).collect();
-    crate::state::unused_name(name, "_", |name| used.contains(name))
+    crate::unused_name(name, "_", |name| used.contains(name))
 }
 
 fn is_slot(key: &Ty) -> bool {

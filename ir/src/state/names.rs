@@ -1,6 +1,6 @@
 //! A name for each operator.
 
-use crate::{Op, Program};
+use crate::{Op, Program, unused_name};
 use std::collections::BTreeSet;
 
 /// The prefix of the name that a plan gives a join whose inputs it filters or projects.
@@ -29,12 +29,6 @@ pub fn names(program: &Program, reserved: &[&str], of_port: fn(&str) -> String) 
         }
     }
     names
-}
-
-/// Returns `wanted` if it is not taken, and otherwise appends `separator` and the smallest number from 2 that gives a new name.
-pub fn unused_name(wanted: &str, separator: &str, is_taken: impl Fn(&str) -> bool) -> String {
-    let numbered = (2..).map(|number| format!("{wanted}{separator}{number}"));
-    std::iter::once(wanted.to_string()).chain(numbered).find(|name| !is_taken(name)).expect("the numbers do not end")
 }
 
 /// Returns an unused name, and adds it to `taken`.

@@ -113,25 +113,78 @@ fn results_that_wait_for_earlier_ones_are_partitioned() {
     check(r#"clients.input::<u64>("done").send(leader).map(|(_, slot)| slot)"#, Verdict::Safe);
 }
 
+fn has_partitions(text: &str) -> bool {
+    let plan = checked(text, 12).plan;
+    plan.location_ids().any(|at| plan.parts(at) > 1)
+}
+
 /// Partitions of an acceptor would let its votes overtake each other.
 #[test]
-fn the_data_keeps_its_order_unless_the_watermark_is_safe() {
+fn no_location_before_the_watermark_has_partitions_unless_it_is_safe() {
+    let slow = ".map(#[cost_ns(500_000)] |slot| slot)";
     let quorum = "_accepts.send(leader).quorum(|slot| *slot, 3).broadcast(acceptors)";
     let movable = "numbered.map(|(slot, _)| slot).unordered().broadcast(acceptors)";
     for before in ["_accepts", "_accepts.union(_accepts)", quorum, movable] {
         let is_partitioned = |watermark: &str| {
-            let slow =
-                format!("let slow = {before}.map(#[cost_ns(500_000)] |slot| slot); let votes = slow.send(leader);");
-            let outcome = checked(&with_watermark(watermark).replace("let votes = _accepts.send(leader);", &slow), 12);
-            // The plan may move the closure out of its statement.
-            let is_slow = |it: &suki_ir::Operator| it.op.closures().iter().any(|it| it.text().contains("500_000"));
-            let slow = outcome.plan.operators.iter().position(is_slow).expect("the plan has the closure");
-            outcome.plan.parts(outcome.streams[slow].at) > 1
+            let text = with_watermark(watermark).replace("#[cost_ns(20_000)]", "");
+            has_partitions(&text.replace("let votes = _accepts.", &format!("let votes = {before}{slow}.")))
         };
         assert!(!is_partitioned("chosen.send(leader)"), "{before}");
         assert!(!is_partitioned("chosen.map(|slot| slot.saturating_sub(10)).send(leader)"), "{before}");
         assert!(is_partitioned("chosen.in_order(|slot| *slot).send(leader)"), "{before}");
     }
+}
+
+#[test]
+fn no_partitions_forward_the_data_before_the_watermark() {
+    let text = |order: &str| {
+        format!(
+            r#"process leader; cluster acceptors[7]; external clients;
+            #[bytes(4000)] let requests = clients.input::<Vec<u8>>("requests").send(leader);
+            #[bytes(4000)] let accepts = requests.arrival_order().enumerate().unordered().broadcast(acceptors);
+            let votes = accepts.map(|(slot, (_, bytes))| slot + (bytes.len() as u64) / (1 + self_id().index() as u64));
+            let chosen: u64 = votes.send(leader).quorum(|slot| *slot, 4).until(done, |slot| *slot);
+            let done = chosen{order}.send(leader);
+            clients.output("replies", chosen.map(|slot| (ClientId::new(0), slot)));"#
+        )
+    };
+    assert_eq!(["", ".in_order(|slot| *slot)"].map(|order| has_partitions(&text(order))), [false, true]);
+}
+
+#[test]
+fn a_watermark_may_be_fed_back_through_another_one() {
+    let text = |order: &str| {
+        program(&format!(
+            "let chosen: u64 = votes.quorum(#[cost_ns(200_000)] |slot| *slot, 2).until(after_stored, |slot| *slot);
+            let acks = numbered.map(|(slot, _)| slot + 1).broadcast(acceptors).send(leader);
+            let stored: u64 = acks.quorum(|slot| *slot, 2).until(after_chosen, |slot| *slot);
+            #[rate(0.01)] let after_stored: u64 = stored{order}.send(leader);
+            #[rate(0.01)] let after_chosen: u64 = chosen{order}.send(leader);"
+        ))
+    };
+    assert_eq!(["", ".in_order(|slot| *slot)"].map(|order| has_partitions(&text(order))), [false, true]);
+}
+
+#[test]
+fn an_epoch_before_the_watermark_has_no_partitions() {
+    let text = |order: &str| {
+        format!(
+            r#"process leader; process worker; cluster acceptors[3]; external clients; epoch e at leader: windows(1s);
+            let rows = leader.read_from::<(u64, u64)>(csv("rows.csv")).window(e, |row| row.0).send(worker);
+            let slots = rows.key_by(#[cost_ns(200_000)] |row| row.0).max().entries().map(|(slot, _)| slot).all_ticks();
+            let chosen: u64 = slots.broadcast(acceptors).send(leader).quorum(|slot| *slot, 2).until(done, |slot| *slot);
+            let done = chosen{order}.send(leader);
+            clients.output("replies", chosen.map(|slot| (ClientId::new(0), slot)));"#
+        )
+    };
+    assert_eq!(["", ".in_order(|slot| *slot)"].map(|order| has_partitions(&text(order))), [false, true]);
+}
+
+/// Such a quorum frees each key by itself, and its replicated watermark is no retained element.
+#[test]
+fn a_quorum_of_all_members_with_a_safe_watermark_is_partitioned() {
+    let text = with_watermark("chosen.in_order(|slot| *slot).map(|slot| slot + 1).send(leader)");
+    assert!(partitions(&text.replace("*slot, 2)", "*slot, 3)"), "chosen") > 1);
 }
 
 #[test]

@@ -48,8 +48,6 @@ impl Frozen {
 pub(crate) struct Restricted {
     /// The streams that only the root process may compute, each with the guarantee that requires it.
     at_root: FxHashMap<Id, Condition>,
-    /// The streams that no partitioned helper may compute, because a watermark may depend on their order.
-    unpartitioned: FxHashSet<Id>,
     /// The streams that must be read in the process that computes them, each with the guarantee that requires it.
     unmoved: FxHashMap<Id, Condition>,
     /// The streams on the paths of siblings, which may be exchanged only in one message.
@@ -91,18 +89,6 @@ impl Restricted {
         }
     }
 
-    /// Forbids partitions for `operators`, and for every stream that the algebraic rules can compute them from.
-    pub(super) fn add_unordered_watermarks(&mut self, view: View<'_>, operators: &[OperatorId]) {
-        let inputs = |class: Id| {
-            let nodes = view.graph[class].nodes.iter().filter(|node| view.logical(node).is_some());
-            nodes
-                .flat_map(|node| &node.children)
-                .flat_map(|child| view.with_forgotten(view.graph.find(*child)))
-                .collect()
-        };
-        self.unpartitioned.extend(reached(view.bags_of(operators), inputs));
-    }
-
     /// Restricts the partial results of a combiner like their `classes` in `written`, the program with only that combiner.
     ///
     /// `is_merged` returns whether the combiner has merged the siblings of each key.
@@ -126,7 +112,6 @@ impl Restricted {
     pub(crate) fn promise_against_computing(&self, demand: &Demand) -> Option<Condition> {
         match demand.place.role {
             Role::Home(_) => None,
-            Role::Split(..) if self.unpartitioned.contains(&demand.stream) => Some(Condition::WatermarkBehindData),
             Role::Solo(..) | Role::Split(..) => self.at_root.get(&demand.stream).copied(),
         }
     }

@@ -28,7 +28,7 @@ use suki_ir::blocks::Positions;
 use suki_ir::check::Vocabulary;
 use suki_ir::delivery::{Delivery, keys_in_order};
 use suki_ir::guarantees::Guarantees;
-use suki_ir::{Fact, OperatorId, TickId};
+use suki_ir::{Fact, LocationId, OperatorId, TickId};
 
 /// The results of the analyses that read no e-class, so that saturation does not change them.
 pub(crate) struct SourceFacts {
@@ -43,8 +43,8 @@ pub(crate) struct SourceFacts {
     pub types: TypeFacts,
     /// The streams that an `ordered_by` restricts.
     pub ordered_by_key: Vec<OperatorId>,
-    /// The operators whose results reach their own watermark without `in_order`, and those before them.
-    pub unordered_watermarks: Vec<OperatorId>,
+    /// The locations that get no partitions, because they lead to a watermark that is fed back without `in_order`.
+    pub unpartitioned: FxHashSet<LocationId>,
     /// For each operator, the readers that some output needs.
     pub readers: Vec<Vec<OperatorId>>,
 }
@@ -61,6 +61,7 @@ impl SourceFacts {
         let (Source { program, streams, .. }, mut readers) = (source, source.program.consumers());
         readers.iter_mut().for_each(|readers| readers.retain(|reader| source.is_needed(*reader)));
         let keys_in_order = keys_in_order(program, streams);
+        let before_watermarks = source.conditions.unordered_watermarks(program);
         Self {
             guarantees: Guarantees::of(program, streams, &|op| source.has_one_result(op)),
             delivery,
@@ -71,7 +72,7 @@ impl SourceFacts {
             motion: Motion::of(program, streams, vocabulary, variables),
             positions: Positions::of(program, streams, &|op, ty, path| source.subset.over(ty).copied_field(op, path)),
             types,
-            unordered_watermarks: source.conditions.unordered_watermarks(program),
+            unpartitioned: before_watermarks.iter().map(|id| program.family(streams[id.index()].at)).collect(),
             readers,
         }
     }
@@ -119,7 +120,6 @@ impl PlacementIndex {
         let mut restricted = Restricted::of(view, delivery, siblings, commits);
         encoded.combiners().iter().for_each(|combiner| combiner.restrict_partials(&mut restricted));
         restricted.add_key_orders(&key_orders);
-        restricted.add_unordered_watermarks(view, &encoded.source_facts.unordered_watermarks);
         let is_unmoved =
             |class| logs.stays_with_log(class) || gaps.is_sent_in_place(class) || restricted.is_unmoved(class);
         let packing = Packing::of(view, types, siblings, &is_unmoved);

@@ -68,6 +68,10 @@ pub(crate) fn with_replicated_right(encoded: &Encoded, demand: &Demand, is: fn(&
 
 /// Returns whether the stream's fault domain, timers, tick and order allow it to be at the demanded place.
 pub fn admissible(encoded: &Encoded, demand: &Demand) -> bool {
+    if demand.place.role.is_split() && encoded.source_facts.unpartitioned.contains(&demand.place.role.domain()) {
+        encoded.reject(demand, Rejection::Promise(Condition::WatermarkBehindData));
+        return false;
+    }
     if encoded.is_within_scope(demand) {
         return true;
     }
