@@ -4,7 +4,7 @@
 //! [`Types`] of elements come from the checks of `suki-ir`, or from rustc through a [`TypeProbe`]. Simulations for
 //! `suki-simulator`: [`simulation`].
 //! **Out of scope**: checks and optimization, which come before; the libraries of generated code (`suki-runtime`
-//! and `suki-simulator`); files and processes (`src/cmd`).
+//! and `suki-simulator`); files and processes (`src/build`).
 
 mod arrays;
 mod client;

@@ -8,6 +8,7 @@ mod versions;
 
 use super::*;
 use crate::block_file::{BlockFile, FILE_HEADER_BYTES};
+use crate::client::rng::Rng;
 use crate::disk::File;
 use crate::journal::Journal;
 use crate::keep::{KeepError, Parts, first_form};
@@ -206,22 +207,16 @@ impl<N: Node + Default> Running<N> {
     }
 }
 
-/// Numbers from 0 up to `below`.
-fn draw(state: &mut u64, below: u64) -> u64 {
-    *state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-    (*state >> 33) % below
-}
-
 #[test]
 fn whoever_crashes_goes_on_as_if_nothing_had_happened() {
     let mut snapshots = 0;
     for seed in 0..5_u64 {
         let (calm, struck) = (Folder::new(&format!("calm-{seed}")), Folder::new(&format!("struck-{seed}")));
-        let mut random = seed;
+        let mut random = Rng::new(seed, 0, 0);
         let mut expect = Running::start(&calm).expect("it is new");
         let mut running = Running::start(&struck).expect("it is new");
         for _ in 0..30 {
-            match draw(&mut random, 5) {
+            match random.below(5) {
                 0 => {
                     running.rest();
                     struck.settle();
@@ -238,7 +233,7 @@ fn whoever_crashes_goes_on_as_if_nothing_had_happened() {
                     assert_eq!(running.state(), expect.state(), "seed {seed}");
                 }
                 _ => {
-                    let (client, number) = (draw(&mut random, 3), draw(&mut random, 1_000));
+                    let (client, number) = (random.below(3), random.below(1_000));
                     running.add(client, number);
                     expect.add(client, number);
                 }

@@ -55,9 +55,10 @@ fn a_process_that_saves_itself_recovers_its_state_and_messages() {
         let start = || {
             Running::<Adder>::with(&PLAN, &Options { settle: None, ..struck.options() }).expect("the folder is intact")
         };
-        let (mut expect, mut running, mut random) = (Running::start(&calm).expect("it is new"), start(), seed);
+        let (mut expect, mut running) = (Running::start(&calm).expect("it is new"), start());
+        let mut random = Rng::new(seed, 0, 0);
         for _ in 0..60 {
-            let (client, number) = (draw(&mut random, 3), draw(&mut random, 1_000));
+            let (client, number) = (random.below(3), random.below(1_000));
             expect.add(client, number);
             expect.add(client, 1);
             running.add(client, number);
@@ -66,7 +67,7 @@ fn a_process_that_saves_itself_recovers_its_state_and_messages() {
             running.net.clients.queue(at).expect("it has a session").outbox.append_control(frame::ACKNOWLEDGE, &[0; 8]);
             let is_saved = save_if_pending(&mut running.node, &mut running.net);
             snapshots += u32::from(is_saved);
-            if is_saved && draw(&mut random, 2) == 0 {
+            if is_saved && random.below(2) == 0 {
                 drop(running);
                 running = start();
             }
