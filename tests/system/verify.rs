@@ -115,7 +115,7 @@ fn a_program_without_requests_fails_before_it_is_planned() {
         let beats = q.interval(100ms).map(|_| (ClientId::new(0), 0u64)).send(p);
         clients.output(\"out\", clients.input::<u64>(\"in\").send(p).union(beats));";
     for workload in ["", "workload { observe(\"out\", bag); }"] {
-        let file = scratch("undriven.ir", format!("{program} {workload}")).display().to_string();
+        let file = scratch("verify-undriven.ir", format!("{program} {workload}")).display().to_string();
         let run = run(&mut without_compiler("undriven", &["verify", "--max-machines", "1", &file]));
         assert!(run.code == 1 && run.stderr.contains("it has no workload") && run.stdout.is_empty(), "{run:?}");
     }
