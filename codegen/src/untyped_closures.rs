@@ -53,8 +53,11 @@ fn wrapper(function: &Function, forms: &Forms) -> TokenStream {
             reads.push(quote!(let _partition = #partition.map(|it| it.enter_for(&#variable));));
         }
         passed.push(lent(ty, &quote!(#variable)));
-        if matches!(ty, Type::Reference(reference) if reference.mutability.is_some()) {
-            let written = forms.written(&held, &quote!(#variable));
+        if let Type::Reference(syn::TypeReference { mutability: Some(_), elem: changed, .. }) = ty {
+            // The accumulator of a `reduce` has the references of its elements.
+            let with_references = has_references(changed).then(|| lent(changed, &quote!(#variable)));
+            reads.extend(with_references.map(|value| quote!(let mut #variable = #value;)));
+            let written = forms.written(changed, &quote!(#variable));
             kept.push(quote!(arguments[#number] = #to_value(#written)?;));
         }
     }
