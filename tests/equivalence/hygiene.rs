@@ -4,7 +4,7 @@
 //! compile the result. `pairs` also runs such programs.
 
 use crate::build::Build;
-use crate::{with_large_stack, workspace};
+use crate::workspace;
 use std::collections::BTreeSet;
 use suki_codegen::{Files, Options, Source, Types};
 use suki_ir::{Op, Program};
@@ -159,19 +159,27 @@ fn program_of(names: &[&str]) -> String {
     format!("{text}workload {{ {clauses} }}")
 }
 
-#[test]
-#[ignore = "slow: compiles generated workspaces"]
-fn types_and_ports_may_have_the_names_of_generated_code() {
-    with_large_stack(|| {
-        let names = all_identifiers(&program_of(&["Type_0"]));
-        let is_free = |name: &&str| !name.contains('0') && !is_built_in(name);
-        let mut names = Vec::from_iter(names.iter().map(String::as_str).filter(is_free));
-        assert_compiles(&program_of(&names), workspace::probed_types);
-        // Inference leaves a `Result` without arguments to the probe.
-        names.retain(|name| *name != "Result");
-        let text = program_of(&names);
-        assert_compiles(&text, |program| Types::inferred(program).expect("the program states its types"));
-    });
+/// Types and ports may have the names of generated code. Each test takes an equal share of those names.
+mod types_and_ports {
+    use super::{all_identifiers, assert_compiles, is_built_in, program_of};
+    use crate::{with_large_stack, workspace};
+    use suki_codegen::Types;
+
+    cases!(check: share_0 share_1 share_2 share_3 share_4 share_5);
+
+    fn check(name: &str) {
+        let share = NAMES.iter().position(|other| *other == name).expect("it is listed");
+        with_large_stack(move || {
+            let names = all_identifiers(&program_of(&["Type_0"]));
+            let free = names.iter().map(String::as_str).filter(|name| !name.contains('0') && !is_built_in(name));
+            let mut names = Vec::from_iter(free.skip(share).step_by(NAMES.len()));
+            assert_compiles(&program_of(&names), workspace::probed_types);
+            // Inference leaves a `Result` without arguments to the probe.
+            names.retain(|name| *name != "Result");
+            let text = program_of(&names);
+            assert_compiles(&text, |program| Types::inferred(program).expect("the program states its types"));
+        });
+    }
 }
 
 #[test]

@@ -3,6 +3,7 @@
 
 use crate::build::Build;
 use crate::campaign::Trial;
+use std::path::Path;
 use std::process::Command;
 
 /// One of this many seeds is verified.
@@ -38,6 +39,9 @@ pub fn check(trial: &Trial) -> Result<(), String> {
         "--seeds",
         "0",
     ]);
+    // With the cache and the settings of the other tests, the runtime is compiled only once.
+    verify.env("SUKI_CACHE", Path::new(env!("CARGO_TARGET_TMPDIR")).join("cache"));
+    verify.env("CARGO_PROFILE_DEV_DEBUG", "0").env("CARGO_INCREMENTAL", "0");
     let ended = verify.output().expect("suki-opt starts");
     let printed = String::from_utf8_lossy(&ended.stderr) + String::from_utf8_lossy(&ended.stdout);
     if ended.status.success() { Ok(()) } else { Err(format!("not verified: {printed}")) }

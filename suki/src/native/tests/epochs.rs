@@ -159,10 +159,6 @@ fn all_plans_publish_what_the_program_means() {
     }
 }
 
-fn crashes(seeds: &str) {
-    executables().iter().for_each(|executable| assert_survives_crashes(executable, seeds));
-}
-
 pub fn assert_survives_crashes(executable: &Executable, seeds: &str) {
     for (level, kinds) in [("elements", ["pause", "delay"]), ("processes", ["power", "reset"])] {
         let flags = ["--seeds", seeds, "--level", level].map(String::from);
@@ -174,15 +170,35 @@ pub fn assert_survives_crashes(executable: &Executable, seeds: &str) {
     }
 }
 
-#[test]
-fn no_epoch_is_early_lost_or_repeated_under_crashes() {
-    crashes("40");
+/// Under crashes, no epoch is early, lost or repeated.
+mod crashes {
+    use super::{assert_survives_crashes, executables};
+
+    #[test]
+    fn as_written() {
+        assert_survives_crashes(&executables()[0], "40");
+    }
+
+    #[test]
+    fn with_handwritten_helpers() {
+        assert_survives_crashes(&executables()[1], "40");
+    }
+
+    #[test]
+    fn under_the_first_plan() {
+        assert_survives_crashes(&executables()[2], "40");
+    }
+
+    #[test]
+    fn under_the_second_plan() {
+        assert_survives_crashes(&executables()[3], "40");
+    }
 }
 
 #[test]
 #[ignore = "campaign: many seeds"]
 fn long_campaign_of_epochs_under_crashes() {
-    crashes("3000");
+    executables().iter().for_each(|executable| assert_survives_crashes(executable, "3000"));
 }
 
 #[suki::flow]
