@@ -56,7 +56,9 @@ fn certificate(proof: &mut Proof, random: &mut Random) -> Option<String> {
     let operators = placements.len();
     Some(match random.below(13) {
         0 => {
-            *version = random.below(9) as u32;
+            // The checker accepts the formats of all releases, so one of those would be no corruption.
+            let drawn = random.below(9) as u32;
+            *version = if drawn == 0 { 0 } else { suki_rewrites::FORMAT_VERSION + drawn };
             format!("version {version}")
         }
         1 => {
