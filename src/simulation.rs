@@ -85,9 +85,9 @@ pub struct Plan<'a> {
     pub file: &'a Path,
     /// `source` or `optimised`.
     pub name: &'static str,
-    /// What the plan is called among all that are compiled together.
+    /// The name of the plan among those that are compiled together.
     pub key: String,
-    /// What is checked.
+    /// The properties that the simulation checks.
     pub checks: Checks,
     pub program: Program,
     /// The text whose lines generated code speaks of.

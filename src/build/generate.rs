@@ -41,7 +41,7 @@ pub fn with(program: &Program, source: &Text, cache: &Path, ui: &Ui, emit: Emit)
     Ok(dependencies::placed(files, program, source))
 }
 
-/// The same for a simulation.
+/// Generates the workspace that simulates a program.
 pub fn simulated(program: &Program, source: &Text, cache: &Path, ui: &Ui) -> Result<Files, Problem> {
     let types = types(program, source, cache, ui)?;
     let files = simulation(program, &types, named(source)).map(|files| dependencies::placed(files, program, source));
@@ -53,13 +53,13 @@ pub fn no_clients(source: &Text) -> Problem {
     Problem::failed(format!("{} has no clients, so there are no requests to send and no replies to check", source.name))
 }
 
-/// The same for an interpreter, which calls closures on request.
+/// Generates the workspace of the closure server, which runs closures for the interpreter.
 pub fn closures(program: &Program, source: &Text, cache: &Path, ui: &Ui) -> Result<Files, Problem> {
     let types = types(program, source, cache, ui)?;
     Ok(dependencies::placed(suki_codegen::closures(program, &types, named(source)), program, source))
 }
 
-/// What the closures of each operator are called in that code.
+/// Returns the names of each operator's closures in the closure server.
 pub fn closure_names(
     program: &Program,
     source: &Text,
@@ -70,13 +70,13 @@ pub fn closure_names(
     Ok(suki_codegen::closure_names(program, &types, named(source)))
 }
 
-/// What each stream with a name means, wherever it is computed.
+/// Returns the semantic hash of each named stream, which does not depend on its placement.
 pub fn meanings(program: &Program, source: &Text, cache: &Path, ui: &Ui) -> Result<BTreeMap<String, u64>, Problem> {
     let types = types(program, source, cache, ui)?;
     Ok(suki_codegen::meanings(program, &types, named(source)))
 }
 
-/// What generated processes call operators by number: channels with the logs behind them, and timers.
+/// Returns two lists of operators in the order of their run-time numbers: channels followed by logs, and timers.
 pub fn numbers(
     program: &Program,
     source: &Text,
@@ -87,7 +87,7 @@ pub fn numbers(
     Ok(suki_codegen::numbers(program, &types, named(source)))
 }
 
-/// What generated processes call the program of that file.
+/// Returns the name that generated processes use for the program in `source`.
 pub fn program_name(source: &Text) -> &str {
     named(source).stem()
 }
@@ -98,7 +98,7 @@ fn named(source: &Text) -> Source<'_> {
 
 /// Why the types of a program are not known.
 enum Untyped {
-    /// What rustc says is wrong in its closures.
+    /// The errors that rustc reports in the program's closures.
     Wrong(Vec<Diagnostic>),
     /// Rustc could not be asked.
     Unasked(Problem),
@@ -197,7 +197,7 @@ fn mirrored(program: &Program, source: &Text, cache: &Path, ui: &Ui) -> Result<T
     probe.read(program, &printed).map_err(Untyped::Wrong)
 }
 
-/// What the probe prints when it runs.
+/// Compiles and runs the type probe, and returns its output.
 fn compiled(probe: &TypeProbe, crates: &[String], source: &Text, cache: &Path, ui: &Ui) -> Result<String, Untyped> {
     if !crates.is_empty() {
         return run_with_crates(probe, crates, source, cache, ui);
@@ -247,7 +247,7 @@ fn failed_tool(name: &str, output: &Output) -> Untyped {
     )
 }
 
-/// The same for a program that uses other crates, which only cargo finds.
+/// Builds and runs the type probe with Cargo, for a program that uses other crates.
 fn run_with_crates(
     probe: &TypeProbe,
     crates: &[String],

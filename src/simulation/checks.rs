@@ -10,9 +10,9 @@ const NAMED_MAX: usize = 3;
 /// Both in a few words each.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Checks {
-    /// What is checked.
+    /// The properties that are checked.
     pub checked: Vec<String>,
-    /// What is not, though clients see it.
+    /// The behavior that clients can observe, but that is not checked.
     pub not_checked: Vec<String>,
 }
 

@@ -4,14 +4,14 @@ use super::Checks;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// What a simulation has shown; tools rely on its fields.
+/// The report of a simulation. Tools rely on its fields.
 #[derive(Clone, Debug, Serialize)]
 pub struct Report {
     /// The program's name.
     pub program: String,
     /// `source` or `optimised`.
     pub plan: &'static str,
-    /// What is checked, and what is not.
+    /// The checked and the unchecked properties.
     #[serde(flatten)]
     pub checks: Checks,
     /// All that the simulation says.
@@ -22,7 +22,7 @@ pub struct Report {
     pub fails_like_source: bool,
 }
 
-/// What the simulation says.
+/// The output of the simulation executable.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Shown {
     /// Seeds that were simulated.
@@ -37,9 +37,9 @@ pub struct Shown {
     /// The replies that clients have received at the level of elements.
     #[serde(default)]
     pub replies: Option<Replies>,
-    /// What was wrong.
+    /// The violations that were found.
     pub violations: Vec<Violated>,
-    /// What happened in the first seed, where that was asked for.
+    /// The events of the first seed, if a trace was requested.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub trace: Vec<String>,
 }

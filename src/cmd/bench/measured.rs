@@ -19,7 +19,7 @@ pub struct Details {
     pub lighter_loads: Vec<Outcome>,
 }
 
-/// What one cell has shown under one load.
+/// The measurements of one benchmark configuration under one load.
 #[derive(Clone)]
 pub struct Measured<'a> {
     /// The plan.
@@ -30,7 +30,7 @@ pub struct Measured<'a> {
     pub plan_clients: Clients,
     /// Requests per second that were asked for; none: as many as were answered.
     pub rate_per_s: Option<f64>,
-    /// What each process may use.
+    /// The CPU quota of each process.
     pub quota: Option<Quota>,
     /// The pairs.
     pub comparison: Comparison,

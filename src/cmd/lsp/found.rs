@@ -18,7 +18,7 @@ pub struct Found {
     pub declared: Option<(usize, Name)>,
 }
 
-/// What stands at a position of an open text.
+/// Returns the item at a position in an open document.
 pub fn find(documents: &Documents, uri: &Uri, position: Position) -> Option<Found> {
     let reading = documents.read(uri)?;
     let text = reading.sources.files().first()?.text.clone();
