@@ -8,7 +8,7 @@ use suki_cost_model::Bound;
 use suki_driver::explain::{self, Cause, NewClosure};
 use suki_driver::reliance::Reliance;
 use suki_driver::{CheckedPlan, CostedProgram};
-use suki_ir::check::unordered_watermarks;
+use suki_ir::check::unpartitioned_locations;
 use suki_ir::compare::twins;
 use suki_ir::connectors::written_name;
 use suki_ir::view::Picture;
@@ -103,8 +103,7 @@ impl<'a> Writer<'a> {
     /// Returns whether the location of an operator leads to a watermark that is fed back without `in_order`.
     fn shares_location_with_watermark(&self, id: OperatorId) -> bool {
         let (source, streams) = (self.plan.source(), suki_ir::infer(self.plan.source()).0);
-        let location = |id: &OperatorId| source.family(streams[id.index()].at);
-        unordered_watermarks(source).iter().any(|other| location(other) == location(&id))
+        unpartitioned_locations(source, &streams).contains(&source.family(streams[id.index()].at))
     }
 
     fn at(&self, id: Option<OperatorId>, cause: String, fix: impl Into<String>) -> Limit {

@@ -10,11 +10,16 @@ mod support;
 mod workspace;
 
 use libtest_mimic::{Arguments, Trial};
-use std::fs::File;
-use std::path::Path;
 
 fn main() {
-    libtest_mimic::run(&Arguments::from_args(), crates::tests().chain(plans::tests()).collect()).exit();
+    let arguments = Arguments::from_args();
+    let mut tests = crates::tests().chain(std::iter::once_with(plans::tests).flatten());
+    // Drawing the mutants of plans takes time, so a process that runs one test stops when it has found that.
+    let tests = match &arguments.filter {
+        Some(name) if arguments.exact => Vec::from_iter(tests.find(|test| test.name() == name)),
+        _ => tests.collect(),
+    };
+    libtest_mimic::run(&arguments, tests).exit();
 }
 
 /// Returns a test whose name is `module`, followed by the words of `description`.
@@ -26,12 +31,4 @@ fn test(module: &str, description: &str, check: impl FnOnce() + Send + 'static) 
         Ok(())
     });
     trial.with_ignored_flag(true)
-}
-
-/// Waits until no other thread or process holds the lock with this name, and holds it until the result is dropped.
-fn lock(name: &str) -> File {
-    let file =
-        File::create(Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("{name}.lock"))).expect("it is writable");
-    file.lock().expect("it can be locked");
-    file
 }

@@ -7,6 +7,7 @@ use crate::support::{command, root, run, scratch};
 use libtest_mimic::Trial;
 use serde_json::Value;
 use std::collections::BTreeSet;
+use std::path::Path;
 use suki_ir::{Closure, Kind, Op, Operator, OperatorId, Program, Span};
 use suki_meaning::{Choices, Seeded};
 
@@ -138,24 +139,23 @@ fn mutate(example: &'static str, kinds: &mut [Vec<Mutant>; 5]) {
 }
 
 /// Draws valid mutants from each kind in turn.
-fn sample() -> Vec<Mutant> {
-    let (mut kinds, mut random, mut drawn) = (Default::default(), Seeded::new(1), Vec::new());
+fn sample() -> impl Iterator<Item = Mutant> {
+    let (mut kinds, mut random) = (Default::default(), Seeded::new(1));
     EXAMPLES.into_iter().for_each(|example| mutate(example, &mut kinds));
-    for kind in (0..kinds.len()).cycle().take(10 * MUTANTS) {
+    let drawn = (0..kinds.len()).cycle().take(10 * MUTANTS).filter_map(move |kind| {
         let left: &mut Vec<Mutant> = &mut kinds[kind];
-        if drawn.len() < MUTANTS && !left.is_empty() {
-            let mutant = left.swap_remove(random.choose(left.len()));
-            let (plan, diagnostics) = suki_ir::parse(&mutant.text);
-            drawn.extend((!diagnostics.iter().chain(&suki_ir::check(&plan)).any(|it| it.is_error())).then_some(mutant));
-        }
-    }
-    assert_eq!(drawn.len(), MUTANTS);
-    drawn
+        (!left.is_empty()).then(|| left.swap_remove(random.choose(left.len())))
+    });
+    let mut valid = drawn.filter(|mutant| {
+        let (plan, diagnostics) = suki_ir::parse(&mutant.text);
+        !diagnostics.iter().chain(&suki_ir::check(&plan)).any(|it| it.is_error())
+    });
+    (0..MUTANTS).map(move |_| valid.next().expect("the plans have enough valid mutants"))
 }
 
 /// Returns a test for each mutant of the sample.
 pub fn tests() -> impl Iterator<Item = Trial> {
-    sample().into_iter().enumerate().map(|(number, mutant)| {
+    sample().enumerate().map(|(number, mutant)| {
         let module = format!("{}plans::{}", if number < ROUTINE { "" } else { "release::" }, mutant.example);
         crate::test(&module, &format!("{number} {}", mutant.what), move || check(&mutant))
     })
@@ -164,7 +164,8 @@ pub fn tests() -> impl Iterator<Item = Trial> {
 fn check(Mutant { example, what, text }: &Mutant) {
     // The mutants of one example share a file, so that each build compiles only the crates that differ.
     let file = format!("mutant-of-{example}.ir");
-    let (_lock, plan) = (crate::lock(&file), scratch(&file, text).display().to_string());
+    let _lock = harness::lock(&Path::new(env!("CARGO_TARGET_TMPDIR")).join(&file).with_extension("lock"));
+    let plan = scratch(&file, text).display().to_string();
     let args = ["verify", "--message-format=json", "--seeds=100", "--plan", &plan, &format!("examples/{example}.ir")];
     let run = run(command(&args).env("SUKI_CACHE", cache()));
     // A mutant without a report, such as one that does not compile, is not refuted.

@@ -32,7 +32,7 @@ pub struct Workspace(BTreeMap<(String, String), PathBuf>);
 impl Workspace {
     /// Brings the copy up to date, and builds what has changed.
     pub fn build() -> Self {
-        let (_lock, mutants) = (crate::lock("seeded-bugs"), all(root()));
+        let (_lock, mutants) = (harness::lock(&workspace().with_extension("lock")), all(root()));
         copy(&mutants);
         Self(build(&mutants))
     }

@@ -6,6 +6,7 @@
 use crate::support::runs::cache;
 use crate::support::{fresh, root, run};
 use crate::{Simulation, name_of, read, simulate};
+use harness::lock;
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -86,13 +87,6 @@ fn once(name: &str, build: impl FnOnce(&Path)) -> PathBuf {
     directory
 }
 
-/// Locks the file at `path` until the result is dropped.
-fn lock(path: &Path) -> File {
-    let file = File::options().append(true).create(true).open(path).expect("the directory is writable");
-    file.lock().expect("the file can be locked");
-    file
-}
-
 /// Exclusive use of the target directory of the build cache, under the lock that `suki-opt` takes for it.
 pub struct Target {
     /// The directory.
@@ -104,7 +98,6 @@ impl Target {
     /// Waits until no other build uses the directory.
     pub fn lock() -> Self {
         let path = cache().join("target");
-        fs::create_dir_all(&path).expect("the cache is writable");
         Self { _lock: lock(&path.join("suki.lock")), path }
     }
 

@@ -1,23 +1,8 @@
 //! Simulates every example and its plan under faults, and checks that seeded bugs are found. `README.md` explains the tests.
 
-/// Declares modules with one test for each name. The test passes its name to a function, and `NAMES` lists all of them.
-macro_rules! cases {
-    ($($module:ident => $check:ident),+: $names:tt) => {
-        $(cases!(@module $module, $check, $names);)+
-    };
-    (@module $module:ident, $check:ident, [$($name:ident),+ $(,)?]) => {
-        mod $module {
-            #[allow(dead_code, reason = "only some lists are needed elsewhere")]
-            pub const NAMES: &[&str] = &[$(stringify!($name)),+];
-            $(
-                #[test]
-                fn $name() {
-                    super::$check(stringify!($name));
-                }
-            )+
-        }
-    };
-}
+#[macro_use]
+#[path = "../support/cases.rs"]
+mod cases;
 
 mod audit;
 mod batch;

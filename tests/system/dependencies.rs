@@ -72,10 +72,8 @@ fn program_with_crate(name: &str) -> PathBuf {
 #[ignore = "slow: builds its own program"]
 fn types_are_asked_for_one_program_at_a_time() {
     let (folder, probe) = (program_with_crate("dependency-types"), cache().join("probe"));
-    std::fs::create_dir_all(&probe).expect("a folder");
     let text = probe.join("probe.rs");
-    let lock = std::fs::File::create(probe.join("suki.lock")).expect("a file");
-    lock.lock().expect("it can be locked");
+    let lock = harness::lock(&probe.join("suki.lock"));
     let _ = std::fs::remove_file(&text);
     let emit = format!("rust={}", folder.join("code").display());
     let file = folder.join("rate.ir").display().to_string();

@@ -186,8 +186,7 @@ fn a_full_standard_output_is_an_error() {
 #[test]
 fn two_writers_of_one_path_are_refused() {
     let folder = folder("writers", &[("edges.csv", EDGES), (".distances.csv.part", b"")]);
-    let other_run = fs::File::open(folder.join(".distances.csv.part")).expect("it exists");
-    other_run.lock().expect("it is free");
+    let _other_run = harness::lock(&folder.join(".distances.csv.part"));
     run(&mut Rust.example("bfs", &folder)).exits(2, "another run writes it");
 }
 

@@ -3,7 +3,6 @@
 use crate::support::command;
 use crate::support::runs::start_until_locked;
 use harness::{Signal, wait_within};
-use std::fs::{File, create_dir_all};
 use std::os::unix::process::ExitStatusExt;
 use std::path::Path;
 use std::time::Duration;
@@ -12,9 +11,7 @@ use std::time::Duration;
 #[test]
 fn a_signal_ends_what_looks_at_none() {
     let cache = Path::new(env!("CARGO_TARGET_TMPDIR")).join("interrupt-cache");
-    create_dir_all(cache.join("target")).expect("folders can be made");
-    let lock = File::create(cache.join("target/suki.lock")).expect("files can be written");
-    lock.lock().expect("nobody else has it");
+    let _lock = harness::lock(&cache.join("target/suki.lock"));
     let mut run = command(&["run", "examples/echo.ir", "--plan", "source"]);
     let mut child = start_until_locked(run.env("SUKI_CACHE", &cache), &cache.join("target"), "interrupt.log");
     child.signal(Signal::TERM);

@@ -74,7 +74,7 @@ pub use retries::retried_streams;
 pub use transparency::Transparency;
 pub use vocabulary::{Vocabulary, items, parsed_items};
 #[doc(hidden)]
-pub use watermark::unordered_watermarks;
+pub use watermark::{unordered_watermarks, unpartitioned_locations};
 
 /// Everything that is wrong or doubtful about `program`, in textual order.
 pub fn check(program: &Program) -> Vec<Diagnostic> {

@@ -11,7 +11,7 @@ use super::graph::Graph;
 use super::place::Place;
 use crate::reach::reached;
 use crate::slots::is_in_order;
-use crate::{Code, Diagnostic, Kind, LocationKind, Op, OperatorId, Order, Program, Ty};
+use crate::{Code, Diagnostic, Kind, LocationId, LocationKind, Op, OperatorId, Order, Program, Stream, Ty};
 use std::collections::HashSet;
 
 /// Lists the operators whose results reach their own watermark on some path without `in_order`, and all operators before them.
@@ -21,6 +21,11 @@ use std::collections::HashSet;
 pub fn unordered_watermarks(program: &Program) -> Vec<OperatorId> {
     let graph = Graph::of(program);
     reached(unordered(&graph), |id| graph.inputs(id)).into_iter().collect()
+}
+
+/// Returns the locations of the [`unordered_watermarks`], with each helper counted as its root. `streams` describes the program.
+pub fn unpartitioned_locations(program: &Program, streams: &[Stream]) -> HashSet<LocationId> {
+    unordered_watermarks(program).iter().map(|id| program.family(streams[id.index()].at)).collect()
 }
 
 /// Lists the operators whose results reach their own watermark on some path without `in_order`. The path may lead through

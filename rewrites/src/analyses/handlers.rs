@@ -8,6 +8,7 @@ use super::source::Source;
 use crate::language::condition::Conditions;
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
+use suki_ir::check::unordered_watermarks;
 use suki_ir::delivery::{Bundle, Delivery};
 use suki_ir::guarantees::{Disturbance, Guarantees, restarting};
 use suki_ir::handler_part::{HandlerSplit, SplitRule, pattern};
@@ -47,7 +48,7 @@ pub fn stream_checker(
 ) -> impl Fn(OperatorId) -> Result<(), StreamObstacle> {
     let guarantees = LazyCell::new(|| Guarantees::of(program, streams, &|_| false));
     let delivery = LazyCell::new(|| Delivery::of(program, streams));
-    let confined = LazyCell::new(move || conditions.unordered_watermarks(program));
+    let confined = LazyCell::new(|| unordered_watermarks(program));
     let siblings = LazyCell::new(|| {
         // Every operator counts as needed.
         let (subset, classes) = (&Subset::of(program), &vec![Some(egg::Id::from(0)); streams.len()]);
@@ -66,7 +67,8 @@ pub fn stream_checker(
             bundle.local.contains(&scan) && inputs.any(|input| results.contains(input))
         };
         let is_ordered = results.iter().any(|id| delivery.by_sender[id.index()]);
-        if confined.contains(&scan) || is_ordered || delivery.bundles.iter().any(is_in_step) {
+        let is_confined = conditions.protects_watermarks() && confined.contains(&scan);
+        if is_confined || is_ordered || delivery.bundles.iter().any(is_in_step) {
             return Err(StreamObstacle::Results);
         }
         if siblings.is_observer(program.operator(scan).inputs[0]) { Err(StreamObstacle::Events) } else { Ok(()) }

@@ -26,6 +26,7 @@ use rustc_hash::FxHashSet;
 use std::cell::LazyCell;
 use suki_ir::blocks::Positions;
 use suki_ir::check::Vocabulary;
+use suki_ir::check::unpartitioned_locations;
 use suki_ir::delivery::{Delivery, keys_in_order};
 use suki_ir::guarantees::Guarantees;
 use suki_ir::{Fact, LocationId, OperatorId, TickId};
@@ -61,7 +62,7 @@ impl SourceFacts {
         let (Source { program, streams, .. }, mut readers) = (source, source.program.consumers());
         readers.iter_mut().for_each(|readers| readers.retain(|reader| source.is_needed(*reader)));
         let keys_in_order = keys_in_order(program, streams);
-        let before_watermarks = source.conditions.unordered_watermarks(program);
+        let unpartitioned = source.conditions.protects_watermarks().then(|| unpartitioned_locations(program, streams));
         Self {
             guarantees: Guarantees::of(program, streams, &|op| source.has_one_result(op)),
             delivery,
@@ -72,7 +73,7 @@ impl SourceFacts {
             motion: Motion::of(program, streams, vocabulary, variables),
             positions: Positions::of(program, streams, &|op, ty, path| source.subset.over(ty).copied_field(op, path)),
             types,
-            unpartitioned: before_watermarks.iter().map(|id| program.family(streams[id.index()].at)).collect(),
+            unpartitioned: unpartitioned.into_iter().flatten().collect(),
             readers,
         }
     }

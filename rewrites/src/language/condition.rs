@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 use suki_ir::delivery::Bundle;
-use suki_ir::{Kind, OperatorId, Program};
+use suki_ir::{Kind, Program};
 
 /// A side condition of a rule. Each has a counterexample: a program whose semantics change without it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize)]
@@ -140,10 +140,9 @@ impl Conditions {
         Self(self.0 & !Self::UNORDERED_WATERMARKS)
     }
 
-    /// Lists the operators that get no partitions, because a watermark may depend on the order of their results.
-    pub(crate) fn unordered_watermarks(self, program: &Program) -> Vec<OperatorId> {
-        let is_enforced = self.hold(Condition::WatermarkBehindData) && self.0 & Self::UNORDERED_WATERMARKS != 0;
-        if is_enforced { suki_ir::check::unordered_watermarks(program) } else { Vec::new() }
+    /// Returns whether the operators before a watermark get no partitions if it may depend on the order of their results.
+    pub(crate) fn protects_watermarks(self) -> bool {
+        self.hold(Condition::WatermarkBehindData) && self.0 & Self::UNORDERED_WATERMARKS != 0
     }
 
     /// Returns whether `condition` is enforced.

@@ -54,6 +54,16 @@ impl Drop for Folder {
     }
 }
 
+/// Waits until no other thread or process holds the lock on the file at `path`, and holds it until the result is dropped.
+///
+/// Creates the file and its directory if they are missing, and keeps its contents otherwise.
+pub fn lock(path: &Path) -> File {
+    std::fs::create_dir_all(path.parent().expect("a file has a directory")).expect("the directory can be created");
+    let file = File::options().create(true).append(true).open(path).expect("the file can be written");
+    file.lock().expect("the file can be locked");
+    file
+}
+
 /// Calls `build` for files that several tests read, unless it has completed since the test or one of its `inputs` was last built.
 ///
 /// The file `stamp` records that. Its lock makes the other tests wait, whether they are threads or processes.
@@ -61,8 +71,7 @@ pub fn build_once(stamp: &Path, inputs: &[&Path], build: impl FnOnce()) {
     let modified = |path: &Path| path.metadata().and_then(|it| it.modified()).expect("the input exists");
     let test = modified(&std::env::current_exe().expect("the test has a path"));
     let times = format!("{test:?} {:?}", Vec::from_iter(inputs.iter().copied().map(modified)));
-    let lock = File::options().create(true).append(true).open(stamp).expect("the stamp can be written");
-    lock.lock().expect("it can be locked");
+    let lock = lock(stamp);
     if std::fs::read_to_string(stamp).is_ok_and(|stamped| stamped != times) {
         lock.set_len(0).expect("the stamp can be written");
         build();

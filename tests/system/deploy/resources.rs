@@ -131,8 +131,7 @@ fn the_private_directory_of_a_killed_deploy_is_deleted_by_the_next() {
     // No process has these IDs. One command runs in another container, and an earlier release has left the other directory.
     let (running, earlier) = (dir(5_000_000), dir(5_000_001));
     [&running, &earlier].into_iter().try_for_each(fs::create_dir).expect("the cache exists");
-    let lock = fs::File::create(running.join("deploy.lock")).expect("a file");
-    lock.lock().expect("it is free");
+    let _lock = harness::lock(&running.join("deploy.lock"));
     cluster.cluster().objects.retain(|object| object["kind"] != "Pod");
     cluster.cluster().status = Box::new(|_, _| None);
     deploy(&cluster, &[]);
