@@ -103,14 +103,16 @@ pub fn compile(trials: &mut [Trial], build: &Build, name: &str, head: &str) {
     advance(trials, |number, _| errors.remove(&number).map_or(Ok(()), Err));
 }
 
-/// Gives each trial its verdict. This is the property.
-fn decide(trials: &mut [Trial]) {
+/// Gives each trial its verdict. This is the property, with or without the oracle of refinement.
+fn decide(trials: &mut [Trial], checks_refinement: bool) {
     trials.sort_by_key(|trial| trial.case.has("native"));
     for trials in trials.chunk_by_mut(|one, other| one.case.has("native") == other.case.has("native")) {
         let build = if trials[0].case.has("native") { native::build(trials) } else { generated::build(trials) };
         advance(trials, |number, trial| {
             let results: usize = build.run(number, &trial.case)?.parse().expect("the harness prints a number");
-            refinement::check(trial)?;
+            if checks_refinement && refinement::applies(trial) {
+                refinement::check(trial)?;
+            }
             trial.verdict = if results == 0 { Verdict::Silent } else { Verdict::Equivalent };
             Ok(())
         });
@@ -118,7 +120,7 @@ fn decide(trials: &mut [Trial]) {
 }
 
 /// Returns the simplest program that proptest finds with the same kind of failure.
-fn shrink(mut smallest: Trial) -> Trial {
+fn shrink(mut smallest: Trial, checks_refinement: bool) -> Trial {
     let mut tree = recipe(smallest.case.seed);
     let mut fails = true;
     while if fails { tree.simplify() } else { tree.complicate() } {
@@ -126,7 +128,7 @@ fn shrink(mut smallest: Trial) -> Trial {
         fails = case == smallest.case;
         if !fails {
             let mut trial = Trial::new(case);
-            decide(std::slice::from_mut(&mut trial));
+            decide(std::slice::from_mut(&mut trial), checks_refinement);
             fails = trial.kind_of_failure() == smallest.kind_of_failure();
             if fails {
                 smallest = trial;
@@ -147,12 +149,18 @@ pub struct Campaign {
     pub features: BTreeMap<String, usize>,
     seeds: usize,
     failed: Vec<Trial>,
+    checks_refinement: bool,
 }
 
 impl Campaign {
+    /// Creates a campaign that also has the oracle of refinement.
+    pub fn with_refinement() -> Self {
+        Self { checks_refinement: true, ..Self::default() }
+    }
+
     /// Checks one batch, and prints the progress.
     pub fn run(&mut self, mut trials: Vec<Trial>) {
-        decide(&mut trials);
+        decide(&mut trials, self.checks_refinement);
         self.seeds += trials.len();
         for trial in trials {
             if trial.failure().is_some() {
@@ -209,8 +217,8 @@ impl Campaign {
     pub fn assert_no_failure(&mut self) {
         let (count, mut kinds) = (self.failed.len(), BTreeSet::new());
         let firsts = self.failed.drain(..).filter(|trial| kinds.insert(trial.kind_of_failure().map(String::from)));
-        let reports =
-            Vec::from_iter(firsts.map(shrink).map(|trial| format!("{}\n{}", trial.save(), trial.case.text())));
+        let shrunk = firsts.map(|trial| shrink(trial, self.checks_refinement));
+        let reports = Vec::from_iter(shrunk.map(|trial| format!("{}\n{}", trial.save(), trial.case.text())));
         assert!(count == 0, "{count} programs have failed. Shrunk, one of each kind:\n\n{}", reports.join("\n"));
     }
 }

@@ -76,7 +76,7 @@ fn fixed_seeds_are_equivalent_and_execute_every_feature() {
 fn long_campaign_of_equivalence() {
     with_large_stack(|| {
         let (count, mut next) = count_and_first_seed();
-        let mut campaign = Campaign::default();
+        let mut campaign = Campaign::with_refinement();
         while let left @ 1.. = count.saturating_sub(campaign.decided() as u64) {
             // Some plans equal their sources, and do not count.
             let seeds = next..next + BATCH.min(left + left / 2);
@@ -99,7 +99,7 @@ fn long_campaign_of_equivalence() {
 #[ignore = "campaign: SUKI_PROGRAMS programs for each combination in SUKI_FRAGMENTS"]
 fn long_campaign_of_fragments() {
     with_large_stack(|| {
-        let ((count, first), mut campaign) = (count_and_first_seed(), Campaign::default());
+        let ((count, first), mut campaign) = (count_and_first_seed(), Campaign::with_refinement());
         let wanted = std::env::var("SUKI_FRAGMENTS").expect("SUKI_FRAGMENTS names fragments and edits");
         let mut trials = wanted.split(' ').flat_map(|names| {
             let seeds = (first..first + count * SEARCHED_SEEDS).filter(move |seed| generator::uses(*seed, names));

@@ -4,7 +4,7 @@
 //! The next run calls `suki-opt` again, so no batch is stale, and Cargo compiles only what has changed.
 
 use crate::support::runs::cache;
-use crate::support::{fresh, root, run};
+use crate::support::{fresh, root, run, with_quick_builds};
 use crate::{Simulation, name_of, read, simulate};
 use harness::lock;
 use std::fs::{self, File};
@@ -105,9 +105,7 @@ impl Target {
     pub fn cargo(&self, workspace: &Path, arguments: &[&str]) -> String {
         let mut cargo = Command::new(env!("CARGO"));
         cargo.current_dir(workspace).args(["--offline", "--quiet"]).args(arguments).env("CARGO_TARGET_DIR", &self.path);
-        // With other settings than those of `support::command`, Cargo would compile all dependencies again.
-        cargo.env("CARGO_PROFILE_DEV_DEBUG", "0").env("CARGO_INCREMENTAL", "0");
-        let ended = run(cargo.env_remove("RUSTFLAGS").env_remove("RUSTC_BOOTSTRAP"));
+        let ended = run(with_quick_builds(&mut cargo).env_remove("RUSTFLAGS"));
         assert_eq!(ended.code, 0, "cargo {arguments:?}:\n{}\n{}", ended.stderr, ended.stdout);
         ended.stdout
     }

@@ -1,4 +1,6 @@
-//! Finds the libraries and executables of the workspace in Cargo's JSON messages, because their paths differ between versions of Cargo.
+//! Locates what Cargo builds for tests: the libraries and executables of the workspace, and the cache of generated code.
+//!
+//! The paths of the former come from Cargo's JSON messages, because they differ between versions of Cargo.
 
 #![allow(dead_code, reason = "each test target uses only some of the functions")]
 
@@ -63,6 +65,18 @@ pub fn executable(name: &str) -> PathBuf {
         PathBuf::from(path.expect("cargo names the executable"))
     };
     FOUND.lock().unwrap_or_else(PoisonError::into_inner).entry(name.into()).or_insert_with(build).clone()
+}
+
+/// Returns the build cache of `suki-opt` that all tests share.
+pub fn cache() -> PathBuf {
+    Path::new(env!("CARGO_TARGET_TMPDIR")).join("cache")
+}
+
+/// Makes `command` build generated code quickly. All users of the [`cache`] need these settings, or else Cargo compiles its
+/// dependencies again.
+pub fn with_quick_builds(command: &mut Command) -> &mut Command {
+    // `.ci/run` sets the last variable to time the tests.
+    command.env("CARGO_PROFILE_DEV_DEBUG", "0").env("CARGO_INCREMENTAL", "0").env_remove("RUSTC_BOOTSTRAP")
 }
 
 /// Returns the path of a library that this test links, and that no macro uses.

@@ -5,6 +5,7 @@
 mod artifacts;
 pub mod runs;
 
+pub use artifacts::with_quick_builds;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -26,9 +27,7 @@ pub fn suki_opt(args: &[&str]) -> Run {
 pub fn command(args: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_suki-opt"));
     command.args(args).current_dir(root()).env_remove("NO_COLOR").env("TERM", "xterm").stdin(Stdio::null());
-    command.env("CARGO_PROFILE_DEV_DEBUG", "0").env("CARGO_INCREMENTAL", "0");
-    // `.ci/run` sets it to time the tests. Cargo would compile the cached dependencies again whenever it changes.
-    command.env_remove("RUSTC_BOOTSTRAP");
+    with_quick_builds(&mut command);
     command
 }
 

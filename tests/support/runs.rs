@@ -3,15 +3,11 @@
 use super::{Run, WAITING, command, scratch};
 use harness::{Child, run_cleanly};
 use serde_json::Value;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 
+pub use super::artifacts::cache;
 pub use harness::wait_until;
-
-/// Returns the build cache that all tests share.
-pub fn cache() -> PathBuf {
-    Path::new(env!("CARGO_TARGET_TMPDIR")).join("cache")
-}
 
 /// Returns the command `suki-opt run` with a fixed seed, the quickest build and the shared cache.
 pub fn runner(args: &[&str]) -> Command {

@@ -74,7 +74,7 @@ pub fn build_with(folder: &Path, flags: &[&str]) -> PathBuf {
     let mut cargo = Command::new(env!("CARGO"));
     cargo.current_dir(folder).args(["build", "--workspace", "--offline", "--message-format", "json", "--target-dir"]);
     // With other settings than those of `support::command`, all dependencies would be compiled again.
-    cargo.env("CARGO_PROFILE_DEV_DEBUG", "0").env("CARGO_INCREMENTAL", "0");
+    crate::support::with_quick_builds(&mut cargo);
     let ended = cargo.arg(&target).args(flags).env_remove("RUSTFLAGS").output().expect("cargo can be started");
     let said = String::from_utf8_lossy(&ended.stderr);
     assert!(ended.status.success() && !said.contains("warning:"), "{said}");

@@ -69,6 +69,6 @@ impl Transducer<'_> {
 
     /// Returns whether a field of `State` belongs to a barrier.
     pub(super) fn is_barrier_field(&self, field: &Ident) -> bool {
-        self.plan.order().any(|id| self.field_name(id) == *field && self.plan.belongs_to_barrier(id))
+        self.plan.order().any(|id| self.plan.belongs_to_barrier(id) && self.field_name(id) == *field)
     }
 }

@@ -11,7 +11,7 @@ mod harness;
 mod native;
 mod program;
 
-use crate::build::Build;
+use crate::build::{Build, directory};
 use crate::hygiene::checked;
 use crate::{coverage, with_large_stack, workspace};
 use enumerate::Case;
@@ -29,13 +29,23 @@ fn cases() -> Vec<Case> {
     enumerate::cases(&coverage::operators())
 }
 
-/// Returns the program of one batch, and a description of each of its outputs.
-fn batch(cases: &[Case], number: usize) -> (String, Vec<String>) {
-    let cases = &cases[number * cases.len() / BATCHES..(number + 1) * cases.len() / BATCHES];
-    let mut text = Text::default();
-    text.add_alone(cases);
-    text.add_shared(cases);
-    (text.program(), text.outputs)
+/// Returns the program of each batch, and a description of each of its outputs.
+///
+/// Listing the cases takes longer than testing one batch, so the first test saves the result for the others.
+fn batches() -> Vec<(String, Vec<String>)> {
+    let file = directory().join("pairs.json");
+    ::harness::build_once(&file.with_extension("stamp"), &[], || {
+        let cases = cases();
+        let batches = Vec::from_iter((0..BATCHES).map(|number| {
+            let cases = &cases[number * cases.len() / BATCHES..(number + 1) * cases.len() / BATCHES];
+            let mut text = Text::default();
+            text.add_alone(cases);
+            text.add_shared(cases);
+            (text.program(), text.outputs)
+        }));
+        std::fs::write(&file, serde_json::json!(batches).to_string()).expect("the directory is writable");
+    });
+    serde_json::from_slice(&std::fs::read(file).expect("it has been saved")).expect("it is JSON")
 }
 
 /// The results of the batches of one test.
@@ -93,9 +103,9 @@ fn generate(text: &str) -> Files {
 
 /// Builds and runs the batch with this `name`, after `edit` has changed its text.
 fn compare_generated(name: &str, edit: fn(usize, &str) -> String) {
-    let number = name.trim_start_matches("batch_").parse().expect("a batch has a number");
+    let number: usize = name.trim_start_matches("batch_").parse().expect("a batch has a number");
     with_large_stack(move || {
-        let ((text, outputs), build, mut findings) = (batch(&cases(), number), Build::new(), Findings::default());
+        let ((text, outputs), build, mut findings) = (batches().swap_remove(number), Build::new(), Findings::default());
         workspace::compile(&build, &generate(&edit(number, &text)), &[]);
         findings.add(build.run_with(0, &[]), &outputs);
         findings.assert_equal();
@@ -140,9 +150,8 @@ mod renamed {
 #[ignore = "slow: builds a program in Rust"]
 fn native_pairs_equal_the_interpreter() {
     with_large_stack(|| {
-        let cases = cases();
-        let (build, mut findings) = (native::build(&cases), Findings::default());
-        for (text, outputs) in (0..BATCHES).map(|number| batch(&cases, number)) {
+        let (build, mut findings) = (native::build(&cases()), Findings::default());
+        for (text, outputs) in batches() {
             build.write("case.ir", &text);
             findings.add(build.run_with(0, &[]), &outputs);
         }
