@@ -267,6 +267,18 @@ mod tests {
     }
 
     #[test]
+    fn a_build_that_is_slower_than_predicted_gets_a_lower_load() {
+        let quota = Quota::for_locations(1);
+        let predicted = Clients::of_throughput(200_000.0, When::Turn, quota);
+        let found = settle(predicted, When::Turn, quota, |_| {
+            Ok::<_, ()>(Trial { per_s: 10_000.0, core_speed: 1.0, is_idle: false })
+        });
+        let found = found.expect("no trial fails");
+        assert!(found.outstanding < predicted.outstanding, "{found:?}");
+        assert!(in_flight_s(found, 10_000.0) <= DIRECT_IN_FLIGHT_S_MAX, "{found:?}");
+    }
+
+    #[test]
     fn a_busy_process_gets_larger_batches_until_they_cost_throughput() {
         let quota = Quota::for_locations(1);
         let relative = |it: Clients| f64::from(it.outstanding) / 1_200.0;
