@@ -13,7 +13,8 @@ use crate::input::{connectors, read};
 use crate::problem::{Problem, reason};
 use crate::text::Text;
 use crate::ui::Ui;
-pub use checks::Checks;
+use checks::Checks;
+pub use checks::expects_answers;
 pub use count::count;
 use report::Shown;
 pub use report::{Report, Violated};
@@ -61,13 +62,12 @@ pub fn of_both(
     build: Profile,
     ui: &Ui,
 ) -> Result<Vec<Report>, Problem> {
-    let (asked, checks) = (StopSignal::listen()?, Checks::of(&source.0));
+    let asked = StopSignal::listen()?;
     let both = [("source", source), ("optimised", plan)];
     let plans = both.map(|(name, (program, text))| Plan {
         file,
         name,
         key: name.into(),
-        checks: checks.clone(),
         program,
         text,
     });
@@ -87,8 +87,6 @@ pub struct Plan<'a> {
     pub name: &'static str,
     /// The name of the plan among those that are compiled together.
     pub key: String,
-    /// The properties that the simulation checks.
-    pub checks: Checks,
     pub program: Program,
     /// The text whose lines generated code speaks of.
     pub text: Text,
@@ -143,7 +141,8 @@ pub fn each(
         let failed = shown.violations.first().map(|violated| (plan.file, violated.oracle.clone()));
         let fails_like_source = failed.is_some() && failed == previous;
         previous = failed;
-        then(&Report { program, plan: plan.name, checks: plan.checks.clone(), shown, fails_like_source })?;
+        let (checks, expects_answers) = (Checks::of(&plan.program, &shown.evidence), expects_answers(&plan.program));
+        then(&Report { program, plan: plan.name, checks, shown, fails_like_source, expects_answers })?;
     }
     Ok(())
 }

@@ -11,6 +11,7 @@ use proc_macro2::TokenStream;
 use quote::quote;
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
+use suki_ir::check::Constraint;
 use suki_ir::{LocationId, Op, Operator, OperatorId, Program};
 use suki_physical::{OpenOrder, PhysicalPlan, StateLayout, fingerprint};
 
@@ -38,6 +39,8 @@ pub(crate) struct Plan<'a> {
     pub reports_elements: bool,
     /// The operators whose input is reordered. Only a simulation has any.
     pub reordered: BTreeMap<OperatorId, OpenOrder>,
+    /// The declared facts that processes check. Only a simulation has any.
+    pub constraints: Vec<Constraint>,
     layout: OnceCell<StateLayout>,
     lineages: OnceCell<Vec<String>>,
     layouts: OnceCell<suki_rewrites::Layouts>,
@@ -97,6 +100,7 @@ impl<'a> Plan<'a> {
             counts: false,
             reports_elements: false,
             reordered: BTreeMap::new(),
+            constraints: Vec::new(),
             layout: OnceCell::new(),
             lineages: OnceCell::new(),
             layouts: OnceCell::new(),
@@ -125,10 +129,19 @@ impl<'a> Plan<'a> {
         Self { counts: true, ..self }
     }
 
-    /// Makes the processes vary the orders that the program leaves open. Those of a source program also report their elements.
+    /// Makes the processes vary the orders that the program leaves open, and check its facts. Those of a source program also report
+    /// their elements.
     pub fn simulated(self) -> Self {
         let reports_elements = !self.program.is_placed() && !self.program.has_scopes();
-        Self { reordered: self.open_orders(), reports_elements, ..self }
+        let mut constraints = self.physical.constraints(|vocabulary, id| vocabulary.ty(self.types.element(id)));
+        constraints.retain(|constraint| !constraint.has_unknown_field);
+        Self { reordered: self.open_orders(), reports_elements, constraints, ..self }
+    }
+
+    /// Returns whether the code of a location calls the simulator.
+    pub fn calls_simulator(&self, at: LocationId) -> bool {
+        let mut instrumented = self.reordered.keys().chain(self.constraints.iter().map(|it| &it.stream));
+        self.reports_elements || instrumented.any(|id| self.at(*id) == at)
     }
 
     pub fn layout(&self) -> &StateLayout {

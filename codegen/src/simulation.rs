@@ -2,13 +2,11 @@
 //! crates of several plans can be combined to one simulation.
 
 use crate::plan::Plan;
-use crate::program_items::items;
 use crate::workspace::{CLOSURES, Files, durable, package};
 use crate::{embedded_processes, print, process_main};
 use proc_macro2::{Literal, TokenStream};
 use quote::{format_ident, quote};
 use std::path::Path;
-use suki_physical::Claim;
 
 /// The crate of one plan.
 pub(crate) const NAME: &str = "simulated";
@@ -88,8 +86,7 @@ fn main(plan: &Plan) -> TokenStream {
         .chain(controls.map(
             |index| quote!(#index => suki_runtime::staged::describe_frame(payload, suki_simulator::hexadecimal),),
         ));
-    let (mut claimed, claims) = claims(plan);
-    claimed.resize(ordered.len(), false);
+    let count = ordered.len();
     let (imports, constant) = (crate::program_scope::imports(), plan.constant());
     let simulate = match plan.is_finite() {
         true => quote!(let _ = callees; suki_simulator::epochs::main(&program())),
@@ -101,7 +98,7 @@ fn main(plan: &Plan) -> TokenStream {
 
         #imports
         use std::process::ExitCode;
-        use suki_simulator::{Claim, SimulatedProgram};
+        use suki_simulator::SimulatedProgram;
 
         pub use suki_runtime::host::arguments;
 
@@ -111,19 +108,15 @@ fn main(plan: &Plan) -> TokenStream {
             match channel { #(#shown)* _ => suki_simulator::hexadecimal(payload) }
         }
 
-        fn claims(channel: u16, payload: &[u8]) -> Vec<Claim> {
-            match channel { #(#claims)* _ => Vec::new() }
-        }
-
         #[doc = " Returns all processes."]
         pub fn program() -> SimulatedProgram {
             SimulatedProgram {
                 plan: &#constant,
                 ordered: &[#(#ordered),*],
-                claimed: &[#(#claimed),*],
+                claimed: &[false; #count],
                 node: Box::new(node),
                 show: Box::new(show),
-                claims: Box::new(claims),
+                claims: Box::new(|_, _| Vec::new()),
             }
         }
 
@@ -137,65 +130,4 @@ fn main(plan: &Plan) -> TokenStream {
             #simulate
         }
     }
-}
-
-/// By channel: whether facts apply to its elements, and code that derives the claims of an element.
-///
-/// A fact of the hop applies to all elements that arrive, a fact of the sent stream to those of one member. Only facts
-/// about fields of structs that are sent unchanged are checked.
-fn claims(plan: &Plan) -> (Vec<bool>, Vec<TokenStream>) {
-    let (mut claimed, mut code) = (Vec::new(), Vec::new());
-    let retried = suki_ir::check::retried_streams(plan.program);
-    for (index, planned) in plan.topology.channels.iter().enumerate() {
-        let ty = plan.wire_type(planned.id);
-        let fields = fields(plan, &ty);
-        let made: Vec<TokenStream> = plan
-            .claims(planned)
-            .into_iter()
-            .filter(|claim| {
-                claim.determinant.iter().chain(claim.dependent.unwrap_or(&[])).all(|it| fields.contains(it))
-            })
-            .map(|Claim { text, determinant, dependent, of_all }| {
-                let determinant = determinant.iter().map(|name| print::ident(name));
-                let dependent = match dependent {
-                    // A retry repeats a unique key, but must be a copy.
-                    None if retried.contains(&planned.id) => quote!(Some(suki_simulator::encoded(&x))),
-                    None => quote!(None),
-                    Some(names) => {
-                        let names = names.iter().map(|name| print::ident(name));
-                        quote!(Some(suki_simulator::encoded(&(#(&x.#names,)*))))
-                    }
-                };
-                quote!(Claim {
-                    fact: #text,
-                    of_all: #of_all,
-                    determinant: suki_simulator::encoded(&(#(&x.#determinant,)*)),
-                    dependent: #dependent
-                })
-            })
-            .collect();
-        claimed.push(!made.is_empty());
-        if !made.is_empty() {
-            let index = Literal::usize_unsuffixed(index);
-            code.push(quote! {
-                #index => match suki_runtime::wire::decode::<#ty>(payload) {
-                    Ok(x) => vec![#(#made),*],
-                    Err(_) => Vec::new(),
-                },
-            });
-        }
-    }
-    (claimed, code)
-}
-
-/// The fields of a struct of the program; none for other types.
-fn fields(plan: &Plan, element: &syn::Type) -> Vec<String> {
-    let all = items(plan.program);
-    let name = if let syn::Type::Path(ty) = element { crate::types::own_name(&ty.path) } else { None };
-    let found = all.iter().find_map(|item| match item {
-        syn::Item::Struct(item) if Some(item.ident.to_string()) == name => Some(&item.fields),
-        _ => None,
-    });
-    let names = found.into_iter().flatten().filter_map(|field| field.ident.as_ref());
-    names.map(ToString::to_string).collect()
 }

@@ -74,8 +74,7 @@ pub(crate) fn files(plan: &Plan, form: Form) -> Files {
     for (index, process) in plan.topology.processes.iter().enumerate() {
         for at in &process.locations {
             let name = plan.crates.get(*at).to_string();
-            let calls_simulator = plan.reports_elements || plan.reordered.keys().any(|id| plan.at(*id) == *at);
-            let dependencies = format!("{code}{}", if calls_simulator { simulation::SIMULATOR } else { "" });
+            let dependencies = format!("{code}{}", if plan.calls_simulator(*at) { simulation::SIMULATOR } else { "" });
             add(format!("{name}/Cargo.toml"), format!("{}{}", package(&name, &dependencies), durable(&[])));
             add(format!("{name}/src/lib.rs"), transducer::file(plan, *at));
             members.push(name);

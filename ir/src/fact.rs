@@ -1,6 +1,10 @@
 //! What the author states about a stream for the optimizer's sake.
 
+use crate::Program;
 use serde::{Deserialize, Serialize};
+
+/// The first name in the determinant of an `#[agree]`. Since it is no field, no analysis of the optimizer relies on such a fact.
+const ALL_MEMBERS: &str = "*";
 
 /// A fact or estimate in an attribute on a `let`; it speaks of the `let`'s result.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -14,7 +18,9 @@ pub enum Fact {
     Bytes(u64),
     /// `#[in_flight(1)]`: at most so many elements are on their way around its cycle at a time. An estimate.
     InFlight(u64),
-    /// `#[fd((ballot, slot) -> command)]`: the fields on the left determine those on the right.
+    /// `#[fd((ballot, slot) -> command)]`: the fields on the left determine those on the right, at each member.
+    ///
+    /// `#[agree(slot -> value)]` states the same of all members together. Its `determinant` begins with `*`, which is no field.
     Fd {
         /// The determining fields, by name.
         determinant: Vec<String>,
@@ -44,4 +50,46 @@ pub enum Fact {
     Synced,
     /// `#[volatile]`: at a lazy location, the elements of this stream and the state of its operator need not survive a crash.
     Volatile,
+}
+
+/// The fields that a `#[unique]`, `#[fd]` or `#[agree]` names.
+pub(crate) struct Constrained<'a> {
+    pub attribute: &'static str,
+    pub determinant: &'a [String],
+    /// The determined fields; none if the determinant is unique.
+    pub dependent: Option<&'a [String]>,
+}
+
+impl Fact {
+    /// Creates an `#[agree]`.
+    pub(crate) fn agreement(mut determinant: Vec<String>, dependent: Vec<String>) -> Self {
+        determinant.insert(0, ALL_MEMBERS.into());
+        Fact::Fd { determinant, dependent }
+    }
+
+    /// Returns whether the fact is an `#[agree]`, which simulations check and plans do not depend on.
+    pub fn is_agreement(&self) -> bool {
+        matches!(self, Fact::Fd { determinant, .. } if determinant.first().is_some_and(|name| name == ALL_MEMBERS))
+    }
+
+    /// Returns the fields that the fact constrains, if it is about the values of elements.
+    pub(crate) fn constrained(&self) -> Option<Constrained<'_>> {
+        let (attribute, determinant, dependent) = match self {
+            Fact::Fd { determinant, dependent } if self.is_agreement() => ("agree", &determinant[1..], Some(dependent)),
+            Fact::Fd { determinant, dependent } => ("fd", &determinant[..], Some(dependent)),
+            Fact::Unique(fields) => ("unique", &fields[..], None),
+            _ => return None,
+        };
+        Some(Constrained { attribute, determinant, dependent: dependent.map(Vec::as_slice) })
+    }
+}
+
+impl Program {
+    /// Returns the program without its `#[agree]` facts. Programs that differ only in these have the same plans and stored state.
+    #[must_use]
+    pub fn without_agreement(&self) -> Program {
+        let mut program = self.clone();
+        program.operators.iter_mut().for_each(|operator| operator.facts.retain(|fact| !fact.is_agreement()));
+        program
+    }
 }

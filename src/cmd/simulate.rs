@@ -10,7 +10,7 @@ use crate::output::destination;
 use crate::planning::printed::as_text;
 use crate::planning::request::FileRequest;
 use crate::problem::Problem;
-use crate::simulation::{self, Checks, Plan, Report, Settings, diagram};
+use crate::simulation::{self, Plan, Report, Settings, diagram};
 use crate::text::Text;
 use crate::ui::Ui;
 use std::path::PathBuf;
@@ -168,11 +168,10 @@ fn plans<'a>(args: &'a Args, asked: &StopSignal, ui: &Ui) -> Result<Vec<Plan<'a>
     };
     let mut plans = Vec::new();
     for (number, ((file, source), program)) in args.files.iter().zip(&sources).zip(&programs).enumerate() {
-        let checks = Checks::of(program);
         for name in names {
             let (program, text) = asked.interruptible(|| plan(args, name, source, program, ui))?;
             let key = if number == 0 { name.to_string() } else { format!("{name}_{number}") };
-            plans.push(Plan { file, name, key, checks: checks.clone(), program, text });
+            plans.push(Plan { file, name, key, program, text });
         }
     }
     Ok(plans)

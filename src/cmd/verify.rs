@@ -170,7 +170,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
             ..Refinement::default()
         },
         has_timers: written.operators.iter().any(|it| matches!(it.op, Op::Interval { .. } | Op::Random { .. })),
-        expects_answers: simulation::Checks::of(&written).has("answers"),
+        expects_answers: simulation::expects_answers(&written),
         ..Report::default()
     };
     interpret(args, (program, &text), (plan.0.clone(), &plan.1), &mut report, ui)?;

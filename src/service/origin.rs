@@ -58,20 +58,20 @@ pub fn has_layouts(text: &str) -> bool {
 pub fn is_as_written(text: &str) -> bool {
     Origin::of(text)
         .zip(text.rsplit_once(BETWEEN))
-        .is_some_and(|(origin, (plan, _))| origin.program == hash_of_text(plan))
+        .is_some_and(|(origin, (plan, _))| origin.program == hash_of_text(plan) || origin.program == hash(&suki_ir::parse(plan).0))
 }
 
 /// Returns whether two stored plans are known to belong to the same version of a program.
 pub fn have_same_program(one: &str, other: &str) -> bool {
     match Origin::of(one).zip(Origin::of(other)) {
         Some((one, other)) => one.program == other.program,
-        None => suki_ir::parse(one).0 == suki_ir::parse(other).0,
+        None => suki_ir::parse(one).0.without_agreement() == suki_ir::parse(other).0.without_agreement(),
     }
 }
 
-/// Returns the hash that identifies a version of a program.
+/// Returns the hash that identifies a version of a program. An `#[agree]` only concerns simulations, so it makes no new version.
 pub fn hash(program: &Program) -> String {
-    hash_of_text(&program.to_string())
+    hash_of_text(&program.without_agreement().to_string())
 }
 
 /// Returns the hash that identifies a text.

@@ -81,7 +81,7 @@ impl Stored {
         }
         let plan = recheck::valid(text).filter(|plan| !plan.operators.is_empty());
         let plan = plan.ok_or_else(|| Replaced("`plan.ir` is not a valid program".into()))?;
-        if certificate.is_none() && plan == *program {
+        if certificate.is_none() && plan.without_agreement() == program.without_agreement() {
             return Ok(Some(Stored { plan, flags, certificate }));
         }
         match recheck::proof(program, &plan, certificate) {

@@ -1,50 +1,76 @@
 //! What a simulation checks of a program, and what its workload says nothing of.
 
+use super::report::Evidence;
 use serde::Serialize;
-use suki_ir::{Clause, Fact, Op, Program, View};
+use suki_ir::check::declared_constraints;
+use suki_ir::{Clause, Op, Program, View};
+use suki_physical::PhysicalPlan;
 use suki_supervisor::Ending;
 
 /// Outputs that the line names.
 const NAMED_MAX: usize = 3;
 
+/// The kinds of checks, in the order of the line.
+const KINDS: [&str; 9] =
+    ["answers", "deliveries", "linearizable", "invariants", "logs", "convergence", "agreement", "facts", "files"];
+
 /// Both in a few words each.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Checks {
-    /// The properties that are checked.
+    /// The checks that have seen elements.
     pub checked: Vec<String>,
-    /// The behavior that clients can observe, but that is not checked.
+    /// The facts and checks that have seen none, and the outputs that no check covers.
     pub not_checked: Vec<String>,
 }
 
+/// Returns whether the workload has an `answer` clause. Otherwise any output counts as an answer.
+pub fn expects_answers(program: &Program) -> bool {
+    clauses(program).any(|clause| matches!(clause, Clause::Answer { .. }))
+}
+
+fn clauses(program: &Program) -> impl Iterator<Item = &Clause> {
+    program.workload.iter().flat_map(|workload| &workload.clauses)
+}
+
 impl Checks {
-    /// Those of `program`.
-    pub fn of(program: &Program) -> Self {
-        let clauses = || program.workload.iter().flat_map(|workload| &workload.clauses);
-        let has = |is: fn(&Clause) -> bool| clauses().any(is);
-        let facts = program.operators.iter().flat_map(|operator| &operator.facts);
-        let states_facts = facts.into_iter().any(|fact| matches!(fact, Fact::Unique(_) | Fact::Fd { .. }));
-        let checks = [
-            ("answers", has(|clause| matches!(clause, Clause::Answer { .. }))),
-            ("deliveries", has(|clause| matches!(clause, Clause::Deliver { .. }))),
-            ("linearizable", has(|clause| matches!(clause, Clause::Linearizable { .. }))),
-            ("invariants", has(|clause| matches!(clause, Clause::Invariant { .. }))),
-            ("logs", has(|clause| matches!(clause, Clause::Atomic { .. }))),
-            ("convergence", has(|clause| matches!(clause, Clause::Observe { view: View::Lattice, .. }))),
-            ("facts", states_facts),
-            ("files", Ending::of(program) == Some(Ending::ByItself)),
-        ];
-        let checked = checks.into_iter().filter(|(_, is_there)| *is_there).map(|(name, _)| name.to_string()).collect();
-        let judged = has(|clause| matches!(clause, Clause::Linearizable { .. }));
-        let not_checked = program.operators.iter().filter_map(|operator| match &operator.op {
-            Op::Output { port, .. } => unchecked(port, judged, clauses()),
+    /// Sorts the checks that `program` declares by the `evidence` of its simulation.
+    pub fn of(program: &Program, evidence: &Evidence) -> Self {
+        let plan = PhysicalPlan::of(program);
+        let has_output = |name: &str| {
+            plan.topology.channels.iter().any(|channel| {
+                matches!(plan.op(channel.id), Op::Output { port, .. } if port == name)
+                    && evidence.outputs.contains_key(&channel.number)
+            })
+        };
+        let of_clauses = clauses(program).filter_map(|clause| match clause {
+            Clause::Answer { output, .. } => Some(("answers", evidence.answers > 0 && has_output(output))),
+            Clause::Deliver { output, .. } => Some(("deliveries", has_output(output))),
+            Clause::Linearizable { .. } => Some(("linearizable", evidence.answers > 0)),
+            Clause::Invariant { port, .. } => Some(("invariants", has_output(port))),
+            Clause::Atomic { .. } => Some(("logs", evidence.records > 0)),
+            Clause::Observe { view: View::Lattice, .. } => Some(("convergence", evidence.convergences > 0)),
             _ => None,
         });
-        Self { checked, not_checked: not_checked.collect() }
-    }
-
-    /// Returns whether the check with this name applies.
-    pub fn has(&self, check: &str) -> bool {
-        self.checked.iter().any(|name| name == check)
+        let (mut declared, mut not_checked) = (Vec::from_iter(of_clauses), Vec::new());
+        for (_, fact, name) in declared_constraints(program) {
+            match evidence.facts.contains_key(&name) {
+                true => declared.push((if fact.is_agreement() { "agreement" } else { "facts" }, true)),
+                false => not_checked.push(name),
+            }
+        }
+        declared.extend((Ending::of(program) == Some(Ending::ByItself)).then_some(("files", true)));
+        let checked = KINDS.into_iter().filter(|kind| declared.contains(&(kind, true))).map(String::from).collect();
+        let idle = KINDS.into_iter().filter(|kind| declared.contains(&(kind, false)));
+        not_checked.extend(idle.map(|kind| match declared.contains(&(kind, true)) {
+            true => format!("some {kind}"),
+            false => kind.into(),
+        }));
+        let judged = clauses(program).any(|clause| matches!(clause, Clause::Linearizable { .. }));
+        not_checked.extend(program.operators.iter().filter_map(|operator| match &operator.op {
+            Op::Output { port, .. } => unchecked(port, judged, clauses(program)),
+            _ => None,
+        }));
+        Self { checked, not_checked }
     }
 
     /// In one line.
@@ -82,29 +108,38 @@ fn unchecked<'a>(port: &str, judged: bool, clauses: impl Iterator<Item = &'a Cla
 mod tests {
     use super::*;
 
+    /// Returns the line for a program with one fact and two outputs, whose channels have the numbers 1 and 2.
+    fn line(clauses: &str, evidence: &Evidence) -> String {
+        let text = format!(
+            "process p; external clients; #[unique(0)] let x = clients.input::<(u64, u64)>(\"in\").send(p);
+             clients.output(\"out\", x); clients.output(\"more\", x); workload {{ {clauses} }}"
+        );
+        let (program, errors) = suki_ir::parse(&text);
+        assert_eq!(errors, []);
+        Checks::of(&program, evidence).line()
+    }
+
+    const ANSWER: &str = "answer(\"in\", \"out\", |a, b| a == b);";
+    const INVARIANT: &str = "invariant(\"more\", || 0, |state, x| true);";
+
     #[test]
     fn a_workload_decides_what_is_checked() {
-        let check = |clauses: &str, expect: &str| {
-            let text = format!(
-                "process p; external clients; #[unique(0)] let x = clients.input::<(u64, u64)>(\"in\").send(p);
-                 clients.output(\"out\", x); clients.output(\"more\", x); workload {{ {clauses} }}"
-            );
-            let (program, errors) = suki_ir::parse(&text);
-            assert_eq!((Checks::of(&program).line().as_str(), errors), (expect, Vec::new()), "{clauses}");
-        };
-        check("", "checked: facts; not checked: \"out\", \"more\"");
-        check(
-            "answer(\"in\", \"out\", |a, b| a == b);",
-            "checked: answers, facts; not checked: the values of \"out\", \"more\"",
-        );
-        check(
-            "answer(\"in\", \"out\", |a, b| a == b); deliver(\"in\", \"more\", |a, b| a == b);
-             linearizable(|| 0, |state, x| *state, |reply| reply.0);",
-            "checked: answers, deliveries, linearizable, facts",
-        );
-        check(
-            "answer(\"in\", \"out\", |a, b| a == b); invariant(\"out\", || 0, |state, x| true); observe(\"more\", lattice);",
-            "checked: answers, invariants, convergence, facts",
+        let (outputs, facts) = ([(1, 1), (2, 1)].into(), [("#[unique(0)] of `x`".into(), 1)].into());
+        let all = Evidence { answers: 1, outputs, facts, records: 1, convergences: 1 };
+        assert_eq!(line("", &all), "checked: facts; not checked: \"out\", \"more\"");
+        assert_eq!(line(ANSWER, &all), "checked: answers, facts; not checked: the values of \"out\", \"more\"");
+        let linearizable = "deliver(\"in\", \"more\", |a, b| a == b); linearizable(|| 0, |state, x| *state, |reply| reply.0);";
+        assert_eq!(line(&format!("{ANSWER} {linearizable}"), &all), "checked: answers, deliveries, linearizable, facts");
+        let lattice = "invariant(\"out\", || 0, |state, x| true); observe(\"more\", lattice);";
+        assert_eq!(line(&format!("{ANSWER} {lattice}"), &all), "checked: answers, invariants, convergence, facts");
+    }
+
+    #[test]
+    fn a_check_without_elements_is_not_checked() {
+        let answered = Evidence { answers: 1, outputs: [(1, 1)].into(), ..Evidence::default() };
+        assert_eq!(
+            line(&format!("{ANSWER} {INVARIANT}"), &answered),
+            "checked: answers; not checked: #[unique(0)] of `x`, invariants, the values of \"out\""
         );
     }
 }

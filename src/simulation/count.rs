@@ -1,6 +1,6 @@
 //! Counts the elements of a program's streams in one simulated run, for planning.
 
-use super::{Checks, Plan, SIMULATION, compile, report_of};
+use super::{Plan, SIMULATION, compile, report_of};
 use crate::build::cache;
 use crate::build::cargo::Profile;
 use crate::input::read;
@@ -18,7 +18,7 @@ use suki_supervisor::{RunDirectory, StopSignal};
 /// Fails if the program does not compile, panics or leaves a request unanswered.
 pub fn count(text: Text, build: Profile, asked: &StopSignal, ui: &Ui) -> Result<Counts, Problem> {
     let (file, program) = (&PathBuf::from(&text.name), read::program(&text).program);
-    let source = Plan { file, name: "source", key: "source".into(), checks: Checks::of(&program), program, text };
+    let source = Plan { file, name: "source", key: "source".into(), program, text };
     let folder = RunDirectory::new()?;
     compile(&[source], cache::folder(file, "counting", None), (build, false), &folder, asked, ui)?;
     let mut command = Command::new(folder.executable(SIMULATION));

@@ -27,7 +27,7 @@ impl Render for Report {
 
     fn lines(&self) -> String {
         match self.shown.violations.first() {
-            Some(violated) => format!("{}: {}\n", self.summary().trim_end(), violated.why),
+            Some(violated) => format!("{}: {}\n", self.summary().trim_end(), violated.why.replace("\n ", ";")),
             None => self.summary(),
         }
     }
@@ -42,8 +42,8 @@ impl Report {
     pub fn summary(&self) -> String {
         let Report { program, plan, shown: Shown { seeds, steps, undecided, violations, .. }, .. } = self;
         let shown = match violations.first() {
-            None if self.checks.checked.is_empty() => "nothing was checked".to_string(),
-            None if self.shown.replies.is_some() && !self.has_results() => {
+            None if self.checks.checked.is_empty() && !self.expects_answers => "nothing was checked".to_string(),
+            None if !self.has_results() => {
                 "inconclusive: no request was answered".to_string()
             }
             None if *undecided > 0 => format!("none failed, {} undecided after a burst", grouped(*undecided)),

@@ -20,6 +20,9 @@ pub struct Report {
     /// Whether the source of this plan has failed the same check, so that people need no second counterexample.
     #[serde(skip)]
     pub fails_like_source: bool,
+    /// Whether the workload has an `answer` clause.
+    #[serde(skip)]
+    pub expects_answers: bool,
 }
 
 /// The output of the simulation executable.
@@ -37,6 +40,9 @@ pub struct Shown {
     /// The replies that clients have received at the level of elements.
     #[serde(default)]
     pub replies: Option<Replies>,
+    /// The elements that the checks have seen. Tools get the resulting lists of checks instead.
+    #[serde(default, skip_serializing)]
+    pub evidence: Evidence,
     /// The violations that were found.
     pub violations: Vec<Violated>,
     /// The events of the first seed, if a trace was requested.
@@ -53,11 +59,27 @@ pub struct Replies {
     pub answers: u64,
 }
 
+/// The numbers of elements that the checks have seen in all seeds.
+#[derive(Clone, Debug, Default, Deserialize)]
+pub struct Evidence {
+    /// The replies that have answered a request.
+    pub answers: u64,
+    /// The elements that clients have received, by channel. Unused channels are missing.
+    pub outputs: BTreeMap<u16, u64>,
+    /// The elements of each fact, by its name. Facts without elements are missing.
+    pub facts: BTreeMap<String, u64>,
+    /// The records of logs that were compared.
+    pub records: u64,
+    /// The times that lattice values were compared.
+    pub convergences: u64,
+}
+
 impl Report {
     /// Returns whether a request was answered. Without an `answer` clause any output counts, and so do the files of a job.
     pub fn has_results(&self) -> bool {
-        let count = |replies: Replies| if self.checks.has("answers") { replies.answers } else { replies.outputs };
-        self.checks.has("files") || self.shown.replies.is_some_and(|replies| count(replies) > 0)
+        let Evidence { answers, outputs, .. } = &self.shown.evidence;
+        let has_replies = if self.expects_answers { *answers > 0 } else { !outputs.is_empty() };
+        has_replies || self.checks.checked.iter().any(|check| check == "files")
     }
 }
 

@@ -174,6 +174,7 @@ impl PhysicalPlan {
     /// Returns the claims about a channel: the facts of its operator, followed by those of the stream that it sends.
     ///
     /// Facts in a scope hold for each of its times, which a simulation does not check.
+    #[deprecated(since = "0.1.7", note = "use `PhysicalPlan::constraints`, which covers all streams")]
     pub fn claims(&self, channel: &Channel) -> Vec<Claim<'_>> {
         if channel.is_in_scope {
             return Vec::new();

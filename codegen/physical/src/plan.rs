@@ -3,10 +3,10 @@
 use crate::stages::Lowered;
 use crate::{BuildSideRule, Edge, Evaluation, Schedule, Stages, Storage, TickPlan, Topology, operators};
 use std::cell::LazyCell;
-use suki_ir::check::{Transparency, Vocabulary};
+use suki_ir::check::{Constraint, Transparency, Vocabulary, constraints};
 use suki_ir::dataflow::Dataflow;
 use suki_ir::durability::Durability;
-use suki_ir::{Kind, LocationId, LocationKind, Op, OperatorId, Program, Shape, Stream, TickId};
+use suki_ir::{Kind, LocationId, LocationKind, Op, OperatorId, Program, Shape, Stream, TickId, Ty};
 
 /// A checked program with the decisions about its execution.
 #[derive(Clone, Debug)]
@@ -88,6 +88,19 @@ impl PhysicalPlan {
     #[doc(hidden)]
     pub fn has_window(&self, id: OperatorId) -> bool {
         self.windows[id.index()]
+    }
+
+    /// Returns the declared facts that a simulation can check, given the type of each stream's `element`.
+    ///
+    /// It leaves out those of unused streams, of values that change, and of streams in scopes, whose facts hold for each of their times.
+    pub fn constraints(&self, element: impl Fn(&Vocabulary, OperatorId) -> Ty) -> Vec<Constraint> {
+        let repeats = |id| self.ticks[id].is_append_only || self.ticks[id].reads_history;
+        let mut constraints = constraints(&self.program, element, repeats);
+        constraints.retain(|Constraint { stream, .. }| {
+            let is_stream = matches!(self.shape(*stream), Shape::Collection | Shape::Keyed | Shape::Lattice) && !self.is_table(*stream);
+            is_stream && self.scope(*stream).is_none() && self.order().any(|id| id == *stream)
+        });
+        constraints
     }
 
     /// Returns an operator's kind and parameters.

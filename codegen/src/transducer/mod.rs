@@ -8,6 +8,7 @@ mod channel;
 mod count;
 mod demand;
 mod element;
+mod facts;
 mod freeing;
 mod guard;
 mod keep;

@@ -31,6 +31,7 @@ impl Transducer<'_> {
             self.readers(id).into_iter().partition(|edge| !self.is_cut(id, *edge));
         let mut code = self.count(id, &quote!(1));
         code.extend(self.report(id, element));
+        code.extend(self.check_facts(id, element));
         if later.is_empty() {
             code.extend(self.give(id, &now, element));
             return code;

@@ -48,6 +48,7 @@ impl Transducer<'_> {
         }
         if let [edge] = self.readers(id).as_slice()
             && self.is_plain_batch(edge.reader)
+            && self.plan.constraints.iter().all(|constraint| constraint.stream != id)
         {
             let batch = self.buffer(self.plan.names.get(edge.reader), self.element_type(id));
             let count = self.count(id, &quote!(#inputs.#field.len()));

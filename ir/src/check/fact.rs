@@ -3,6 +3,7 @@
 use super::Vocabulary;
 use super::field::FieldSearch;
 use super::graph::Graph;
+use crate::fact::Constrained;
 use crate::suggest::closest;
 use crate::{Code, Diagnostic, Fact, Kind, Op, OperatorId, Ty};
 
@@ -13,14 +14,11 @@ pub(super) fn check(graph: &Graph, vocabulary: &Vocabulary, types: &[Ty]) -> Vec
         diagnostics.extend(undeclared_retries(graph, id));
         for fact in &graph.op(id).facts {
             match fact {
-                Fact::Fd { determinant, dependent } => {
-                    let fields = determinant.iter().chain(dependent);
-                    diagnostics
-                        .extend(fields.filter_map(|name| field(graph, vocabulary, id, &types[id.index()], "fd", name)));
+                Fact::Fd { .. } | Fact::Unique(_) => {
+                    let Constrained { attribute, determinant, dependent } = fact.constrained().expect("it names fields");
+                    let (names, ty) = (determinant.iter().chain(dependent.unwrap_or_default()), &types[id.index()]);
+                    diagnostics.extend(names.filter_map(|name| field(graph, vocabulary, id, ty, attribute, name)));
                 }
-                Fact::Unique(names) => diagnostics.extend(
-                    names.iter().filter_map(|name| field(graph, vocabulary, id, &types[id.index()], "unique", name)),
-                ),
                 Fact::Routed | Fact::FixedAddress => diagnostics.extend(of_input(graph, id, fact)),
                 Fact::Balanced => diagnostics.extend(balanced(graph, id)),
                 Fact::AtLeastOnce => diagnostics.extend(at_least_once(graph, id)),

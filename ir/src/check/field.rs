@@ -90,6 +90,12 @@ impl Vocabulary {
         FieldSearch::Unknown
     }
 
+    /// Returns the type of the field at `path`, if the types on the way are known.
+    pub(super) fn field_type(&self, ty: &Ty, path: &[String]) -> Option<Ty> {
+        let field = |ty: Ty, name: &String| Some(self.fields_of(&ty)?.into_iter().find(|(field, _)| field == name)?.1);
+        path.iter().try_fold(ty.clone(), field)
+    }
+
     /// The fields of a tuple or a declared struct.
     pub(super) fn fields_of(&self, ty: &Ty) -> Option<Fields> {
         match ty.peeled() {

@@ -12,12 +12,13 @@ use crate::suggest::closest;
 use crate::{Code, Diagnostic, Fact, Span, Wishes};
 
 /// What may stand on a `let` or an output, with how it is written.
-const FACTS: [(&str, &str); 16] = [
+const FACTS: [(&str, &str); 17] = [
     ("rate", "#[rate(1.0)]"),
     ("selectivity", "#[selectivity(0.5)]"),
     ("bytes", "#[bytes(64)]"),
     ("in_flight", "#[in_flight(1)]"),
     ("fd", "#[fd((ballot, slot) -> command)]"),
+    ("agree", "#[agree(slot -> value)]"),
     ("unique", "#[unique(id)]"),
     ("routed", "#[routed]"),
     ("fixed_address", "#[fixed_address]"),
@@ -148,7 +149,8 @@ impl Reader {
             "in_flight" => self.constants.integer(&attribute.expression()?)?.map(Fact::InFlight),
             "keys" => self.constants.integer(&attribute.expression()?)?.map(Fact::Keys),
             "hot_key" => self.measure(&attribute)?.map(Fact::HotKey),
-            "fd" => Some(attribute.dependency()?),
+            "fd" => Some(attribute.dependency(|determinant, dependent| Fact::Fd { determinant, dependent })?),
+            "agree" => Some(attribute.dependency(Fact::agreement)?),
             "unique" => {
                 let mut cursor = attribute.arguments()?;
                 let fields = fields(&mut cursor).ok_or_else(|| attribute.malformed(cursor.span()))?;
@@ -199,8 +201,8 @@ impl<'a> Attribute<'a> {
         found.ok_or_else(|| self.malformed(cursor.end()))
     }
 
-    /// `(a, b) -> c`.
-    fn dependency(&self) -> Result<Fact, Diagnostic> {
+    /// Reads `(a, b) -> c`, and passes both sides to `fact`.
+    fn dependency(&self, fact: fn(Vec<String>, Vec<String>) -> Fact) -> Result<Fact, Diagnostic> {
         let mut cursor = self.arguments()?;
         let determinant = fields(&mut cursor).ok_or_else(|| self.malformed(cursor.span()))?;
         if !cursor.punct("->") {
@@ -208,7 +210,7 @@ impl<'a> Attribute<'a> {
         }
         let dependent = fields(&mut cursor).ok_or_else(|| self.malformed(cursor.span()))?;
         self.finished(&cursor)?;
-        Ok(Fact::Fd { determinant, dependent })
+        Ok(fact(determinant, dependent))
     }
 
     fn bare<T>(&self, stated: T) -> Result<T, Diagnostic> {

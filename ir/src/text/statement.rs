@@ -2,6 +2,7 @@
 
 use super::print::duration;
 use super::trees::{Trees, is_output};
+use crate::fact::Constrained;
 use crate::{Closure, Fact, Op, OperatorId, Program};
 
 /// Columns of a line.
@@ -231,8 +232,11 @@ pub(crate) fn fact(fact: &Fact) -> String {
         Fact::InFlight(most) => format!("#[in_flight({most})]"),
         Fact::Keys(count) => format!("#[keys({count})]"),
         Fact::HotKey(share) => format!("#[hot_key({share:?})]"),
-        Fact::Fd { determinant, dependent } => format!("#[fd({} -> {})]", fields(determinant), fields(dependent)),
-        Fact::Unique(unique) => format!("#[unique({})]", fields(unique)),
+        Fact::Fd { .. } | Fact::Unique(_) => {
+            let Constrained { attribute, determinant, dependent } = fact.constrained().expect("it names fields");
+            let dependent = dependent.map(|names| format!(" -> {}", fields(names))).unwrap_or_default();
+            format!("#[{attribute}({}{dependent})]", fields(determinant))
+        }
         Fact::Routed => "#[routed]".into(),
         Fact::FixedAddress => "#[fixed_address]".into(),
         Fact::Balanced => "#[balanced]".into(),

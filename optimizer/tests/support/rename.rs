@@ -62,6 +62,7 @@ const TAKEN: &[&str] = &[
     "selectivity",
     "bytes",
     "fd",
+    "agree",
     "unique",
     "routed",
     "fixed_address",

@@ -10,6 +10,7 @@ const FACTS: &[&str] = &[
     "bytes",
     "in_flight",
     "fd",
+    "agree",
     "unique",
     "routed",
     "fixed_address",

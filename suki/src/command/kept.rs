@@ -49,9 +49,10 @@ impl Kept {
         let Some((planned, kept)) = Self::parse_file(&path)? else { return Ok(None) };
         let stamp = kept.annex.as_ref().and_then(|annex| annex.stamp.as_ref());
         let is_stale = stamp.is_none_or(|stamp| stamp.checker < CHECKER_VERSION);
-        let is_respelled = planned != flow.program && differs_only_in_lowering(&planned, &flow.program);
+        let fits = is_planned_alike(&planned, &flow.program);
+        let is_respelled = !fits && differs_only_in_lowering(&planned, &flow.program);
         let needs_check =
-            is_respelled || if planned == flow.program { is_stale } else { may_differ_in_library(&planned, flow) };
+            is_respelled || if fits { is_stale } else { may_differ_in_library(&planned, flow) };
         let stored = || {
             let plan = if is_respelled { &respelled(&kept.plan, &planned, &flow.program) } else { &kept.plan };
             Self::text(flow, &plan.to_string())
@@ -125,7 +126,7 @@ impl Kept {
 
     /// Returns the plan if the `planned` program is that of `flow`.
     fn fitting(self, flow: &Flow, path: &Path, planned: &Program) -> Result<Self, Failure> {
-        if *planned == flow.program {
+        if is_planned_alike(planned, &flow.program) {
             return Ok(self);
         }
         let (name, differences) = (path.display(), differences(planned, &flow.program));
@@ -139,6 +140,11 @@ impl Kept {
         self.annex.iter().for_each(|annex| one.set_annex(annex));
         Ok(one)
     }
+}
+
+/// Returns whether two programs are equal except for their `#[agree]` facts, on which no plan depends.
+fn is_planned_alike(one: &Program, other: &Program) -> bool {
+    one == other || one.without_agreement() == other.without_agreement()
 }
 
 /// Whether `flow` uses a library protocol, and `planned` has all of its other operators. A new release may correct a protocol, and
@@ -158,7 +164,7 @@ fn may_differ_in_library(planned: &Program, flow: &Flow) -> bool {
 /// `#[distinct]` attributes and qualified names of types. Earlier releases lowered the same source in that way.
 pub(super) fn differs_only_in_lowering(planned: &Program, now: &Program) -> bool {
     let bare = |program: &Program| {
-        let mut bare = Program { items: Vec::new(), ..program.clone() };
+        let mut bare = Program { items: Vec::new(), ..program.without_agreement() };
         bare.operators.iter_mut().for_each(|operator| operator.op = unmarked(&operator.op));
         bare
     };

@@ -46,6 +46,7 @@ pub(super) type Queues = RefCell<HashMap<OperatorId, Rc<dyn Any>>>;
 
 /// One instance of a location under construction.
 pub(super) struct Builder<'g> {
+    pub shared: &'g Shared,
     pub plan: &'g PhysicalPlan,
     pub makes: &'g [Option<Make>],
     pub annex: Option<&'g Annex>,
@@ -94,6 +95,7 @@ impl Instance {
 impl<'g> Builder<'g> {
     pub fn new(shared: &'g Shared, at: LocationId, me: Place, queues: &'g Queues) -> Self {
         Builder {
+            shared,
             plan: &shared.plan,
             makes: &shared.makes,
             annex: shared.annex.get(),

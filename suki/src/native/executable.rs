@@ -58,6 +58,7 @@ impl Executable {
             hops,
             interface,
             open_orders: Default::default(),
+            checks: Default::default(),
             services,
         };
         Ok(Executable { shared: Arc::new(shared), operators })

@@ -14,6 +14,7 @@ mod code;
 mod data;
 mod entry;
 mod executable;
+mod facts;
 mod guard;
 mod hop;
 mod kept;

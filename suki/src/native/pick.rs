@@ -124,11 +124,6 @@ impl Picks {
         }
     }
 
-    /// Fields of a struct.
-    pub fn fields(names: &[String]) -> Picks {
-        Picks::Tuple(names.iter().map(|name| Picks::One(vec![name.clone()])).collect())
-    }
-
     /// The key of an element as the wire has it; none if it lacks a field.
     pub fn encoded<T: Serialize + ?Sized>(&self, element: &T) -> Option<Vec<u8>> {
         let mut key = Vec::new();

@@ -3,6 +3,7 @@
 use super::builder::{Builder, Instance, Queues};
 use super::data;
 use super::entry::Entry;
+use super::facts::Check;
 use super::hop;
 use super::kept::{Descriptors, Kept, Partitioner, RoutingMarker};
 use super::make::Make;
@@ -36,6 +37,8 @@ pub(super) struct Shared {
     pub interface: OnceLock<&'static str>,
     /// Created by the first simulation that reorders elements.
     pub open_orders: OnceLock<BTreeMap<OperatorId, OpenOrder>>,
+    /// The checks of the declared facts. The first simulation creates them.
+    pub checks: OnceLock<Vec<Arc<Check>>>,
     pub services: Option<crate::Services>,
 }
 

@@ -3,6 +3,7 @@
 use super::builder::{Builder, Mode, Published};
 use super::data::{Element, Key};
 use super::entry::{Entry, Queue};
+use super::facts::Checking;
 use super::kept::{Kept, Saved};
 use super::open_order::{BeginSiblings, Buffer, Collect};
 use super::push::{Outlet, Push};
@@ -58,7 +59,7 @@ impl Site<'_, '_> {
 
     /// Returns the selected readers outside ticks.
     pub fn readers_where<T: Element>(&self, is_selected: fn(&Op) -> bool) -> Outlet<T> {
-        let mut readers: Vec<Rc<dyn Push<T>>> = Vec::new();
+        let mut readers = self.checks();
         if self.builder.shuffles.as_ref().is_some_and(|shuffles| shuffles.is_entry(self.id)) {
             readers.push(Rc::new(BeginSiblings));
         }
@@ -70,20 +71,36 @@ impl Site<'_, '_> {
         Outlet::new(readers)
     }
 
+    /// Returns the readers that check the facts of the result. Only a simulation has any.
+    fn checks<T: Element>(&self) -> Vec<Rc<dyn Push<T>>> {
+        let mut readers: Vec<Rc<dyn Push<T>>> = Vec::new();
+        for checking in Checking::of(self.builder.shared, self.id) {
+            readers.push(Rc::new(checking));
+        }
+        readers
+    }
+
     /// Where the operator's elements go.
     pub fn outlet<T: Element>(&mut self) -> Outlet<T> {
         let Some((_, mode)) = self.inside else { return self.readers() };
+        let mut readers = self.checks();
+        readers.push(self.reader_in_tick(mode));
+        Outlet::new(readers)
+    }
+
+    /// Returns the operator or the buffer that takes the elements in a tick.
+    fn reader_in_tick<T: Element>(&mut self, mode: Mode) -> Rc<dyn Push<T>> {
         if let Some(reader) = self.take_reader(TypeId::of::<Rc<dyn Push<T>>>())
             && let Some(reader) = reader.downcast_ref::<Rc<dyn Push<T>>>()
         {
-            return Outlet::One(reader.clone());
+            return reader.clone();
         }
         if self.builder.plan.is_value(self.id) {
             let slot = Rc::new(Slot::new(None));
             self.node.held.push(slot.clone());
             self.publish::<T>(slot.clone());
             self.publish_special(slot.clone());
-            return Outlet::One(slot);
+            return slot;
         }
         let lasts = matches!(self.op(), Op::Persist) && mode == Mode::All;
         let batch = Rc::new(Batch::new(lasts));
@@ -93,7 +110,7 @@ impl Site<'_, '_> {
             self.node.held.push(batch.clone());
         }
         self.publish::<T>(batch.clone());
-        Outlet::One(batch)
+        batch
     }
 
     fn take_reader(&mut self, ty: TypeId) -> Option<Rc<dyn Any>> {

@@ -2,6 +2,7 @@
 
 use crate::choices::Choices;
 use crate::clients::allows_churn;
+use crate::evidence::{self, Evidence};
 use crate::faults::{FaultCounts, FaultKind};
 use crate::flags::{Flags, USAGE};
 use crate::limits::{PROCESS_STEP_COST, SEEDS_PER_PROCESS_SEED, SEEDS_PER_TURN};
@@ -202,18 +203,20 @@ pub(crate) fn run_levels(flags: &Flags, deployment: &Deployment<'_>, [elements, 
     let whole =
         |flags: &Flags| run_campaign(flags, PROCESS_STEP_COST, |kind| can_occur(kind, Level::Processes), processes);
     if deployment.level == Level::Processes {
-        return Findings { replies: None, ..whole(flags) };
+        return whole(flags);
     }
-    let Findings { mut report, undecided, replies } =
+    let Findings { mut report, undecided, mut evidence, .. } =
         run_campaign(flags, 1, |kind| can_occur(kind, Level::Elements), elements);
+    let replies = Some(Replies::of(&evidence));
     if deployment.level == Level::Both && report.violations.is_empty() {
-        let more =
-            whole(&Flags { seeds: flags.seeds.div_ceil(SEEDS_PER_PROCESS_SEED), trace: false, ..flags.clone() }).report;
+        let Findings { report: more, evidence: seen, .. } =
+            whole(&Flags { seeds: report.seeds.div_ceil(SEEDS_PER_PROCESS_SEED), trace: false, ..flags.clone() });
+        evidence.add(seen);
         more.faults.into_iter().for_each(|(kind, count)| *report.faults.entry(kind).or_default() += count);
         (report.steps, report.violations) = (report.steps + more.steps, more.violations);
         report.violations.iter_mut().for_each(|failed| failed.why.push_str(" (at the level of processes)"));
     }
-    Findings { report, undecided, replies }
+    Findings { report, undecided, replies, evidence }
 }
 
 /// Simulates one seed.
@@ -229,7 +232,7 @@ fn run_campaign(flags: &Flags, step_cost: u64, can_occur: impl Fn(FaultKind) -> 
             scope.spawn(|| run_seeds(run, flags.first_seed, &shared, &fault_counts));
         }
     });
-    let Progress { failed, findings: Findings { mut report, undecided, replies }, .. } =
+    let Progress { failed, findings: Findings { mut report, undecided, evidence, .. }, .. } =
         shared.into_inner().unwrap_or_else(|poisoned| poisoned.into_inner());
     let fault_counts = fault_counts.into_inner().unwrap_or_else(|poisoned| poisoned.into_inner());
     let kinds = FaultKind::ALL.into_iter().filter(|kind| can_occur(*kind));
@@ -243,7 +246,7 @@ fn run_campaign(flags: &Flags, step_cost: u64, can_occur: impl Fn(FaultKind) -> 
     };
     // The caller's thread may have an async runtime, within which no other can run.
     std::thread::scope(|scope| drop(scope.spawn(explain)));
-    Findings { report, undecided, replies }
+    Findings { report, undecided, replies: None, evidence }
 }
 
 /// Returns the message of the last panic in a simulated program on this thread.
@@ -284,7 +287,7 @@ struct FirstFailure {
 
 fn run_seeds(run: Run<'_>, first_seed: u64, shared: &Mutex<Progress>, fault_counts: &Mutex<FaultCounts>) {
     let (mut seeds, mut steps, mut undecided, mut all) = (0, 0, 0, FaultCounts::default());
-    let mut replies = Replies::default();
+    let mut evidence = Evidence::default();
     loop {
         let (from, to) = {
             let mut shared = lock(shared);
@@ -299,7 +302,7 @@ fn run_seeds(run: Run<'_>, first_seed: u64, shared: &Mutex<Progress>, fault_coun
             let done = attempt(run, RunRecord::new(Choices::of_seed(seed), Trace::default()));
             (seeds, steps) = (seeds + 1, steps + done.record.steps);
             undecided += u64::from(done.record.is_undecided);
-            replies.add(done.record.replies);
+            evidence.add(done.evidence);
             all.add(&done.record.fault_counts);
             if let Err(violation) = done.ended {
                 let failing = FailingRun { choices: done.record.choices.into_taken(), steps: done.record.steps };
@@ -317,7 +320,7 @@ fn run_seeds(run: Run<'_>, first_seed: u64, shared: &Mutex<Progress>, fault_coun
     shared.findings.report.seeds += seeds;
     shared.findings.report.steps += steps;
     shared.findings.undecided += undecided;
-    shared.findings.replies.get_or_insert_default().add(replies);
+    shared.findings.evidence.add(evidence);
     lock(fault_counts).add(&all);
 }
 
@@ -329,6 +332,7 @@ fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
 struct Attempt {
     ended: Result<(), Violation>,
     record: RunRecord,
+    evidence: Evidence,
 }
 
 impl Attempt {
@@ -347,7 +351,7 @@ impl Attempt {
 fn attempt(run: Run<'_>, mut record: RunRecord) -> Attempt {
     let ended = crate::probe::scope(|| catch_unwind(AssertUnwindSafe(|| run(&mut record))));
     let ended = ended.unwrap_or_else(|_| Err(Violation::new(Oracle::Panic, PANIC_MESSAGE.take())));
-    Attempt { ended, record }
+    Attempt { ended, record, evidence: evidence::take() }
 }
 
 /// Returns the smallest simulation found that fails with the same oracle. Without `shrinks`, that is the failed one itself.

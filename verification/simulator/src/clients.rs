@@ -1,6 +1,7 @@
 //! The simulated clients: they send requests and check replies, with the code of the load driver but without
 //! connections.
 
+use crate::evidence;
 use crate::history::History;
 use crate::limits::ABANDONED_MAX;
 use crate::oracle::{Oracle, Violation};
@@ -209,6 +210,10 @@ where
         let reply = read.map_err(|error| Violation::new(Oracle::Failed, format!("cannot decode a reply: {error}")))?;
         let Client { id, requests, releases, .. } = &mut self.all[client as usize];
         let outcome = requests.reply(self.program, &reply, payload, now_us * 1_000);
+        evidence::note(|evidence| {
+            *evidence.outputs.entry(channel).or_default() += 1;
+            evidence.answers += u64::from(matches!(outcome, Outcome::Answered(_)));
+        });
         if let Outcome::Answered(waiting) = &outcome {
             self.history.answer(waiting.invoked, waiting.request.clone(), channel, payload, now_us);
         }

@@ -3,8 +3,8 @@
 //!
 //! **Scope**: `choices` the stream of choices, drawn or replayed; `scenario` the parameters that a seed draws
 //! first; `simulation` processes, messages, clients and changes of members, event by event;
-//! `processes` whole processes of the runtime under faults of disks, connections and clocks; `facts` checks of what the program claims of
-//! its streams; `faults` counts of faults; `links` partial partitions; `oracle` kinds of violations; `convergence` values
+//! `processes` whole processes of the runtime under faults of disks, connections and clocks; [`facts`] checks of what the program claims of
+//! its streams; `evidence` the elements that the checks have seen; `faults` counts of faults; `links` partial partitions; `oracle` kinds of violations; `convergence` values
 //! that must become equal; [`epochs`] programs that end by themselves; `probe` the clock and checks of closures; `history` the operations of clients;
 //! `open_order` the order of elements within a process; `shrink` and `script` smaller failing runs; `campaign` many seeds;
 //! `count` the rates of streams, for planning; `limits`.
@@ -21,7 +21,8 @@ mod convergence;
 pub mod count;
 pub mod epochs;
 mod event_queue;
-mod facts;
+mod evidence;
+pub mod facts;
 mod faults;
 mod flags;
 mod history;

@@ -69,6 +69,7 @@ pub(crate) fn scope<T>(simulate: impl FnOnce() -> T) -> T {
     IS_ACTIVE.set(false);
     NOW_MS.set(None);
     crate::open_order::end_simulation();
+    crate::facts::end_simulation();
     drop((SHARED.take(), VIOLATION.take()));
     result
 }

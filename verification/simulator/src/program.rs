@@ -19,7 +19,7 @@ pub struct SimulatedProgram {
     pub plan: &'static Plan,
     /// By channel: whether elements between two instances keep their order.
     pub ordered: &'static [bool],
-    /// By channel: whether facts of the program speak of what it carries.
+    /// By channel: whether it has `claims`. Neither back end has any, because their operators call [`facts::check`](crate::facts::check).
     pub claimed: &'static [bool],
     /// Makes the node of a process.
     pub node: Box<dyn Fn(Place) -> Box<dyn Node> + Sync>,

@@ -1,5 +1,6 @@
 //! The result of a campaign, printed as JSON.
 
+use crate::evidence::Evidence;
 use serde::Serialize;
 use std::collections::BTreeMap;
 
@@ -28,6 +29,8 @@ pub(crate) struct Findings {
     pub undecided: u64,
     /// The replies at the level of elements, if that was simulated.
     pub replies: Option<Replies>,
+    /// The elements that the checks have seen, at both levels.
+    pub evidence: Evidence,
 }
 
 /// The numbers of elements that clients have received.
@@ -40,10 +43,9 @@ pub struct Replies {
 }
 
 impl Replies {
-    /// Adds the replies of other runs.
-    pub fn add(&mut self, other: Replies) {
-        self.outputs += other.outputs;
-        self.answers += other.answers;
+    /// Returns the replies that `evidence` has counted.
+    pub fn of(evidence: &Evidence) -> Self {
+        Replies { outputs: evidence.outputs.values().sum(), answers: evidence.answers }
     }
 }
 

@@ -18,7 +18,6 @@ use crate::choices::Choices;
 use crate::clients::{Clients, allows_churn};
 use crate::convergence::LatestValues;
 use crate::event_queue::{Event, EventQueue};
-use crate::facts::Facts;
 use crate::faults::{FaultCounts, FaultKind, FaultKinds};
 use crate::limits::{DRAIN_LOGS_STEPS_MAX, DRAIN_STEPS_MAX, SETTLE_CRASHED_US_MAX, SETTLE_US_MAX, STEPS_MAX};
 use crate::links::Cut;
@@ -102,8 +101,6 @@ pub struct RunRecord {
     pub fault_counts: FaultCounts,
     /// Whether a burst has left the linearizability of the history undecided.
     pub is_undecided: bool,
-    /// The replies at the level of elements.
-    pub replies: crate::report::Replies,
     /// The script that the run follows. Only the level of elements has scripts.
     pub replay: Option<Replay>,
     /// The actions so far, while they are recorded.
@@ -115,8 +112,8 @@ pub struct RunRecord {
 impl RunRecord {
     /// Creates the record of a run that has not begun.
     pub fn new(choices: Choices, trace: Trace) -> Self {
-        let (steps, fault_counts, is_undecided, replies, replay, recording, recorded) = Default::default();
-        RunRecord { choices, trace, steps, fault_counts, is_undecided, replies, replay, recording, recorded }
+        let (steps, fault_counts, is_undecided, replay, recording, recorded) = Default::default();
+        RunRecord { choices, trace, steps, fault_counts, is_undecided, replay, recording, recorded }
     }
 
     /// Creates the record of a run that follows a script.
@@ -188,7 +185,6 @@ struct Simulation<'a, P: Program, S: Spec> {
     /// By fault domain, then by client: its side of the last partition of a series.
     sides: Vec<u32>,
     members: Members,
-    facts: Facts,
     latest_values: LatestValues,
     now_us: u64,
     /// The time of the last answer.
@@ -256,7 +252,6 @@ where
             parked: Vec::new(),
             sides: Vec::new(),
             members: Members::default(),
-            facts: Facts::default(),
             latest_values: LatestValues::default(),
             now_us: 0,
             answered_us: 0,

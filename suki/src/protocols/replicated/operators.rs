@@ -172,7 +172,7 @@ where
     let accepts = offering.filter_map(|step| {
         if let Step::Offer(accept) = step { Some(accept) } else { None }
     });
-    #[rate(1.0 - READ_SHARE)]
+    #[rate(1.0 - READ_SHARE)] #[agree((0, 1) -> 2)]
     let chosen = writes.filter_map(|step| {
         if let Step::Chosen(shard, slot, command) = step { Some((shard, slot, command)) } else { None }
     });

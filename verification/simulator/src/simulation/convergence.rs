@@ -24,6 +24,7 @@ where
                 continue;
             }
             unchanged += 1;
+            crate::evidence::note(|evidence| evidence.convergences += 1);
             let Err(violation) = self.latest_values_agree() else { break };
             if unchanged == ROUNDS_UNCHANGED_MAX {
                 // The rounds without a change do not help to explain the violation.

@@ -30,6 +30,8 @@ where
                 }
             }
             let logs: Vec<(String, Vec<Vec<u8>>)> = logs.into_iter().collect();
+            let compared = logs.iter().filter(|_| is_whole).map(|(_, records)| records.len() as u64);
+            crate::evidence::note(|evidence| evidence.records += compared.sum::<u64>());
             if let Some(it) = agree(&logs).filter(|_| is_whole) {
                 let why = format!("{} has {:02x?}, but {} does not", it.has, it.entry, it.lacks);
                 return Err(Violation::new(Oracle::Atomic, why));

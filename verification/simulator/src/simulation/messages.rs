@@ -118,7 +118,7 @@ where
             // Claims of one sender apply to all clients together.
             let domain = self.setting.topology.domain_of.get(message.from as usize).copied();
             for claim in (self.setting.simulated.claims)(message.channel, &message.payload) {
-                self.facts.check(message.channel, domain, message.to, claim)?;
+                crate::facts::check_claim(message.channel, domain, message.to, claim)?;
             }
         }
         let is_lossy = self.setting.topology.plan.channels[channel].lossy;

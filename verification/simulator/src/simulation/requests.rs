@@ -81,8 +81,6 @@ where
     /// Delivers a message to a client.
     pub(super) fn reply(&mut self, client: u32, message: Message) -> Result<(), Violation> {
         let replied = self.clients.reply(client, message.channel, &message.payload, self.now_us, &mut self.outbox)?;
-        self.record.replies.outputs += 1;
-        self.record.replies.answers += u64::from(replied == ReplyEffect::Answered);
         self.network.recycle(message);
         self.send_requests(client)?;
         if replied != ReplyEffect::Answered {

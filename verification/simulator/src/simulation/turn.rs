@@ -4,6 +4,7 @@ use super::Simulation;
 
 use super::lazy::Output;
 use crate::event_queue::Event;
+use crate::facts;
 use crate::network::Message;
 use crate::open_order;
 use crate::oracle::{Oracle, Violation};
@@ -56,6 +57,10 @@ where
 
         let is_lazy = process.storage == Storage::Lazy;
         open_order::begin_turn((!is_lazy).then_some(self.now_us));
+        // A lazy process loses turns in a crash, and a member without a disk loses everything.
+        let forgets = is_lazy || topology.twin_of[place as usize] != place;
+        let name = self.record.trace.is_kept().then(|| topology.name(place));
+        facts::begin_turn(facts::Turn { life: (place, if forgets { epoch } else { 0 }), name });
         let again = host.turn(|receiver, frame| {
             let to = match receiver {
                 Receiver::Place(place) => topology.number(place),
@@ -65,6 +70,7 @@ where
             let payload = network.copy(frame.payload);
             outgoing.push(Message { channel: frame.channel, from: place, to, epoch: 0, sent_us: 0, payload });
         });
+        facts::end_turn()?;
         if let Some(ended) = host.ended() {
             return Err(Violation::new(Oracle::Failed, format!("{}: {ended}", topology.name(place))));
         }
