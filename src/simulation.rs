@@ -36,7 +36,7 @@ const SIMULATION: &str = "simulation";
 #[derive(Default)]
 pub struct Settings {
     pub first_seed: u64,
-    pub seeds: u64,
+    pub seeds: Option<u64>,
     pub trace: bool,
     pub faults: Option<String>,
     pub level: Option<String>,
@@ -212,8 +212,8 @@ fn simulate(
 ) -> Result<Shown, Problem> {
     let cores = std::thread::available_parallelism().map_or(1, |cores| cores.get() as u32);
     let mut command = Command::new(folder.executable(SIMULATION));
-    let Settings { first_seed, seeds, .. } = settings;
-    command.args(["--plan", &plan.key, "--first-seed", &first_seed.to_string(), "--seeds", &seeds.to_string()]);
+    command.args(["--plan", &plan.key, "--first-seed", &settings.first_seed.to_string()]);
+    command.args(settings.seeds.map(|seeds| format!("--seeds={seeds}")));
     command.args(["--jobs", &settings.jobs.unwrap_or(cores).to_string()]);
     command.args(["--trace", if settings.trace { "yes" } else { "no" }]);
     if let Some(level) = settings.level(&plan.program) {

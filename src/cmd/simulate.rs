@@ -33,9 +33,9 @@ pub struct Args {
     #[command(flatten)]
     search: Search,
 
-    /// Number of seeds
-    #[arg(long, value_name = "N", default_value_t = 1_000, value_parser = clap::value_parser!(u64).range(1..))]
-    seeds: u64,
+    /// Number of seeds [default: as many as take about ten seconds, counted in steps]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
+    seeds: Option<u64>,
 
     /// The first seed
     #[arg(long, value_name = "S", default_value_t = 0)]
@@ -91,7 +91,7 @@ pub struct Args {
 impl Args {
     /// Converts the flags that are passed on to the simulation.
     fn settings(&self) -> Settings {
-        let (first_seed, seeds) = self.seed.map_or((self.first_seed, self.seeds), |seed| (seed, 1));
+        let (first_seed, seeds) = self.seed.map_or((self.first_seed, self.seeds), |seed| (seed, Some(1)));
         Settings {
             first_seed,
             seeds,

@@ -96,9 +96,10 @@ pub struct Args {
     #[arg(long, value_name = "N", default_value_t = 20)]
     compare: u64,
 
-    /// Number of simulation seeds for the source and the plan; 0 skips simulation
-    #[arg(long, value_name = "N", default_value_t = 100)]
-    seeds: u64,
+    /// Number of simulation seeds for the source and the plan; 0 skips simulation [default: as many as take about ten seconds each, counted
+    /// in steps]
+    #[arg(long, value_name = "N")]
+    seeds: Option<u64>,
 
     /// The seed of all random choices; the same seed repeats a run
     #[arg(long, value_name = "S", default_value_t = 0)]
@@ -153,7 +154,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
             (as_text(&found, request.source(), "verify", ui)?, Certificate::Accepted { instances, placements })
         }
     };
-    if args.seeds > 0 {
+    if args.seeds != Some(0) {
         simulation::check_program(&written, &text, &name, ui)?;
     }
     let mut report = Report {
@@ -176,7 +177,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     interpret(args, (program, &text), (plan.0.clone(), &plan.1), &mut report, ui)?;
     if report.failure().is_some() {
         report.skip_remaining();
-    } else if args.seeds == 0 {
+    } else if args.seeds == Some(0) {
         report.simulation_skipped = Some("--seeds is 0");
     } else {
         let both = [(written, text), plan];

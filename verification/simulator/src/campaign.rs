@@ -225,13 +225,15 @@ type Run<'a> = &'a (dyn Fn(&mut RunRecord) -> Result<(), Violation> + Sync);
 /// Implements a campaign, given the faults that `can_occur` and the simulation of one seed.
 fn run_campaign(flags: &Flags, step_cost: u64, can_occur: impl Fn(FaultKind) -> bool, run: Run<'_>) -> Findings {
     keep_messages();
-    let shared = Mutex::new(Progress { next: 0, end: flags.seeds, failed: None, findings: Findings::default() });
+    let shared = Mutex::new(Progress { next: 0, end: 0, failed: None, findings: Findings::default() });
     let fault_counts = Mutex::new(FaultCounts::default());
-    std::thread::scope(|scope| {
-        for _ in 0..flags.jobs.max(1) {
-            scope.spawn(|| run_seeds(run, flags.first_seed, &shared, &fault_counts));
-        }
-    });
+    while lock(&shared).begin_round(flags, step_cost) {
+        std::thread::scope(|scope| {
+            for _ in 0..flags.jobs.max(1) {
+                scope.spawn(|| run_seeds(run, flags.first_seed, &shared, &fault_counts));
+            }
+        });
+    }
     let Progress { failed, findings: Findings { mut report, undecided, evidence, .. }, .. } =
         shared.into_inner().unwrap_or_else(|poisoned| poisoned.into_inner());
     let fault_counts = fault_counts.into_inner().unwrap_or_else(|poisoned| poisoned.into_inner());
@@ -277,6 +279,18 @@ struct Progress {
     /// The lowest seed that has failed so far.
     failed: Option<FirstFailure>,
     findings: Findings,
+}
+
+impl Progress {
+    /// Adds the seeds of the next round. Returns false if a seed has failed, or if the seeds or the budget are spent.
+    ///
+    /// The budget is tested only between rounds, so the number of threads does not affect which seeds run.
+    fn begin_round(&mut self, flags: &Flags, step_cost: u64) -> bool {
+        let is_spent = flags.budget.is_some_and(|budget| self.findings.report.steps * step_cost >= budget);
+        let more = flags.budget.map_or(flags.seeds, |_| (self.end / 8).max(SEEDS_PER_TURN));
+        self.end = flags.seeds.min(self.end.saturating_add(more));
+        self.failed.is_none() && !is_spent && self.next < self.end
+    }
 }
 
 struct FirstFailure {

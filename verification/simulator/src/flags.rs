@@ -1,13 +1,14 @@
 //! The command line of a simulation.
 
 use crate::faults::{FaultKind, FaultKinds};
+use crate::limits::{BUDGET_SEEDS_MAX, BUDGET_STEPS};
 use std::collections::BTreeMap;
 use suki_runtime::Plan;
 use suki_runtime::faults::Level;
 
 /// The help text that lists the flags of a simulation.
 pub const USAGE: &str = "\
---seeds N           number of seeds (1000)
+--seeds N           number of seeds (as many as take about ten seconds, counted in steps)
 --first-seed S      the first seed (0)
 --seed S            only this seed
 --jobs N            number of seeds to simulate in parallel (1)
@@ -25,8 +26,10 @@ pub const USAGE: &str = "\
 /// The parsed flags.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Flags {
-    /// Number of seeds.
+    /// The most seeds.
     pub seeds: u64,
+    /// The steps after which no further seeds begin, unless their number was given.
+    pub budget: Option<u64>,
     /// The first seed.
     pub first_seed: u64,
     /// The part of the runtime that runs. With `None`, the storage of the program and the faults decide.
@@ -56,7 +59,8 @@ impl Flags {
     /// Describes the first wrong flag.
     pub fn read(arguments: impl Iterator<Item = String>, plan: &Plan) -> Result<Flags, String> {
         let mut flags = Flags {
-            seeds: 1_000,
+            seeds: BUDGET_SEEDS_MAX,
+            budget: Some(BUDGET_STEPS),
             first_seed: 0,
             level: None,
             jobs: 1,
@@ -71,7 +75,7 @@ impl Flags {
         for (flag, value) in suki_runtime::flag_values(arguments)? {
             let wrong = |_| format!("invalid value `{value}` for {flag}");
             match flag.as_str() {
-                "--seeds" => flags.seeds = value.parse().map_err(wrong)?,
+                "--seeds" => (flags.seeds, flags.budget) = (value.parse().map_err(wrong)?, None),
                 "--first-seed" => flags.first_seed = value.parse().map_err(wrong)?,
                 "--seed" => (flags.first_seed, flags.seeds) = (value.parse().map_err(wrong)?, 1),
                 "--jobs" => flags.jobs = value.parse().map_err(wrong)?,

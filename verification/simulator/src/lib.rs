@@ -4,7 +4,7 @@
 //! **Scope**: `choices` the stream of choices, drawn or replayed; `scenario` the parameters that a seed draws
 //! first; `simulation` processes, messages, clients and changes of members, event by event;
 //! `processes` whole processes of the runtime under faults of disks, connections and clocks; [`facts`] checks of what the program claims of
-//! its streams; `evidence` the elements that the checks have seen; `faults` counts of faults; `links` partial partitions; `oracle` kinds of violations; `convergence` values
+//! its streams; `evidence` the elements that the checks have seen; `faults` counts of faults; `links` partial partitions; `storm` the links of long runs; `oracle` kinds of violations; `convergence` values
 //! that must become equal; [`epochs`] programs that end by themselves; `probe` the clock and checks of closures; `history` the operations of clients;
 //! `open_order` the order of elements within a process; `shrink` and `script` smaller failing runs; `campaign` many seeds;
 //! `count` the rates of streams, for planning; `limits`.
@@ -41,6 +41,7 @@ mod scenario;
 mod script;
 mod shrink;
 mod simulation;
+mod storm;
 #[cfg(test)]
 mod tests;
 mod topology;

@@ -17,6 +17,16 @@ pub const ROUNDS_UNCHANGED_MAX: u32 = 64;
 pub const DRAIN_STEPS_MAX: u64 = 1_000;
 /// The same if logs are compared, which needs a quiet program.
 pub const DRAIN_LOGS_STEPS_MAX: u64 = 200_000;
+/// The steps after which a campaign without a number of seeds ends. They take about ten seconds in either build.
+pub const BUDGET_STEPS: u64 = if cfg!(debug_assertions) { 4_000_000 } else { 20_000_000 };
+/// The most seeds of such a campaign, which only a program with very short runs reaches.
+pub const BUDGET_SEEDS_MAX: u64 = 10_000;
+/// The duration of a long run, in periods of the program's timers.
+pub const STORM_PERIODS: u64 = 200;
+/// The shortest such period, which is also that of a program without timers.
+pub const STORM_PERIOD_US_MIN: u64 = 1_000;
+/// The requests of each client in a long run.
+pub const STORM_REQUESTS: u32 = 20;
 /// Faults of most seeds.
 pub const FAULTS_MAX: u32 = 6;
 /// Faults of a seed with a burst of faults.
@@ -51,7 +61,7 @@ pub const OPERATIONS_SHOWN_MAX: usize = 10;
 /// Lines of a counterexample after its last fault or delay.
 pub const CALM_LINES_MAX: usize = 80;
 /// Characters of a message in a trace.
-pub const SHOWN_CHARS_MAX: usize = 160;
+pub const SHOWN_CHARS_MAX: usize = 1_000;
 /// Characters of the description of a violation, which may quote a large value.
 pub const WHY_CHARS_MAX: usize = 4_000;
 /// Lines in the trace of a failed seed: the last ones are kept.

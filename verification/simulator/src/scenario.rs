@@ -6,9 +6,10 @@
 use crate::choices::Choices;
 use crate::faults::{FaultKind, FaultKinds};
 use crate::limits::{
-    CHANGES_MAX, CLIENTS_MAX, FAULTS_BURST_MAX, FAULTS_MAX, OUTSTANDING_MAX, REPLACED_CLIENTS_MAX, VISITORS,
+    CHANGES_MAX, CLIENTS_MAX, FAULTS_BURST_MAX, FAULTS_MAX, OUTSTANDING_MAX, REPLACED_CLIENTS_MAX, STORM_REQUESTS, VISITORS,
 };
 use crate::links::Cut;
+use crate::storm::Storm;
 use crate::topology::Topology;
 
 /// The shortest delay of a message.
@@ -20,8 +21,8 @@ pub const BASE_JITTER_US: u32 = 100;
 pub struct Repertoire<'a> {
     /// The kinds that are enabled.
     pub kinds: &'a FaultKinds,
-    /// Clients send unanswered requests again.
-    pub retries: bool,
+    /// The time after which clients send unanswered requests again, if they do.
+    pub retry_us: Option<u64>,
     /// Every process can restart.
     pub durable: bool,
     /// The workload sends requests.
@@ -90,6 +91,8 @@ pub struct Scenario {
     pub faults: Vec<Fault>,
     /// The partition during which progress is checked.
     pub lasting_partition: Option<LastingPartition>,
+    /// The failures of links, if this is a long run.
+    pub storm: Option<Storm>,
     /// Whether short-lived clients come in the end, and retained state is measured.
     pub has_visitors: bool,
 }
@@ -107,15 +110,16 @@ pub struct Fault {
     pub domain: u32,
     /// A random number that decides details, such as the direction of a partition.
     pub selector: u32,
-    /// For a partition: most endpoints stay in their group of the previous partition.
-    pub regroups: bool,
 }
 
 impl Scenario {
-    /// Draws a scenario. Most have only network and process faults; some add one kind of stress.
+    /// Draws a scenario. Half are long runs. Most others have only network and process faults, and some add one kind of stress.
     pub fn draw(choices: &mut Choices, topology: &Topology, repertoire: &Repertoire) -> Scenario {
         let has = |kind| repertoire.drives && repertoire.kinds.has(kind);
-        // Drawn first, since shrinking keeps the first choices longest.
+        // These are drawn first, since shrinking keeps the first choices longest.
+        if has(FaultKind::Link) && topology.domains.len() > 1 && choices.chance(500) {
+            return Scenario::long(choices, topology, repertoire);
+        }
         let stress = choices.below(100);
         let checks_progress = has(FaultKind::Link) && !repertoire.expendable.is_empty();
         let lasting_partition =
@@ -165,7 +169,33 @@ impl Scenario {
             faults_end_us: 0,
             faults: Vec::new(),
             lasting_partition: None,
+            storm: None,
             has_visitors: false,
+        }
+    }
+
+    /// Draws a long run with few keys, whose requests are spread over a [`Storm`]. Some also have the faults of other runs.
+    fn long(choices: &mut Choices, topology: &Topology, repertoire: &Repertoire) -> Scenario {
+        let storm = Storm::draw(choices, topology, repertoire.retry_us);
+        let (period_us, span_us) = (storm.period_us as u32, storm.span_us());
+        let clients = 1 + choices.below(CLIENTS_MAX);
+        let delays = repertoire.kinds.has(FaultKind::Delay) && choices.chance(500);
+        let faults = if choices.chance(250) { faults(choices, topology, repertoire, span_us) } else { Vec::new() };
+        Scenario {
+            jitter_us: choices.pick(&[BASE_JITTER_US, period_us]),
+            tail_permille: if delays { 200 } else { 0 },
+            tail_us: 30 * period_us,
+            clients,
+            all_clients: clients,
+            outstanding: choices.pick(&[1, 2, OUTSTANDING_MAX]).min(OUTSTANDING_MAX / clients),
+            requests: STORM_REQUESTS,
+            think_us: (span_us / u64::from(STORM_REQUESTS)) as u32,
+            number_bound: 2,
+            workload_seed: choices.below(u32::MAX),
+            faults_end_us: faults.iter().map(|fault| fault.at_us + fault.duration_us).fold(span_us, u64::max),
+            faults,
+            storm: Some(storm),
+            ..Scenario::steady(topology)
         }
     }
 
@@ -173,7 +203,7 @@ impl Scenario {
     ///
     /// Other seeds are so short that most of their changes complete on an idle, calm network.
     fn add_changes(&mut self, choices: &mut Choices, topology: &Topology, repertoire: &Repertoire) {
-        let Repertoire { kinds, retries, .. } = *repertoire;
+        let kinds = repertoire.kinds;
         let mut steps = vec![FaultKind::Resize, FaultKind::Wipe, FaultKind::Zombie];
         steps.retain(|kind| kinds.has(*kind));
         if steps.is_empty() {
@@ -185,7 +215,7 @@ impl Scenario {
         }
         let (count, period_us) = (2 + choices.below(CHANGES_MAX - 1), choices.pick(&[300_000, 800_000]));
         let span_us = (count + 1) * period_us;
-        self.faults = faults(choices, topology, kinds, [retries, true], u64::from(span_us));
+        self.faults = faults(choices, topology, repertoire, u64::from(span_us));
         for number in 1..=count {
             self.faults.push(Fault {
                 kind: choices.pick(&steps),
@@ -194,7 +224,6 @@ impl Scenario {
                 domain: choices.below(topology.domains.len() as u32),
                 // With a multiple of 8, the step waits for the previous one.
                 selector: 8 * choices.below(1 << 13),
-                regroups: false,
             });
         }
         self.faults_end_us = self.faults.iter().map(|it| it.at_us + it.duration_us).fold(span_us.into(), u64::max);
@@ -212,7 +241,7 @@ impl Scenario {
         let active_us = self.requests * (self.think_us + self.jitter_us) / self.outstanding;
         let at_us = u64::from(choices.below(active_us / 2));
         let selector = choices.below(1 << 16);
-        self.faults.push(Fault { kind, at_us, duration_us, domain: 0, selector, regroups: false });
+        self.faults.push(Fault { kind, at_us, duration_us, domain: 0, selector });
     }
 
     fn add_churn(&mut self, choices: &mut Choices, has_visitors: bool) {
@@ -236,7 +265,7 @@ impl Scenario {
 
     /// Draws the network, the clocks, the clients, and faults of processes and the network.
     fn ordinary(choices: &mut Choices, topology: &Topology, repertoire: &Repertoire) -> Scenario {
-        let Repertoire { kinds, retries, durable, .. } = *repertoire;
+        let kinds = repertoire.kinds;
         let clients = 1 + choices.below(CLIENTS_MAX);
         let requests = 1 + if choices.chance(300) { choices.below(60) } else { choices.below(12) };
         let think_us = choices.pick(&[0, 500, 20_000, 100_000]);
@@ -250,18 +279,8 @@ impl Scenario {
         // Long enough for timeouts to expire.
         let span_us = active_us + choices.pick(&[0_u64, 4, 10]) * topology.period_us_max;
         let lags = kinds.has(FaultKind::Delay) && choices.chance(250);
-        let mut lags_us: Vec<u32> = topology.domains.iter().map(|_| if lags { lag_us(choices) } else { 0 }).collect();
-        let restartable = durable || topology.has_rejoin() || topology.domains.iter().any(|domain| domain.restartable);
-        let mut faults = faults(choices, topology, kinds, [retries, restartable], span_us);
-        if kinds.has(FaultKind::Partition) && choices.chance(250) {
-            faults.extend(repeated_partitions(choices, span_us));
-        }
-        if kinds.has(FaultKind::Delay) && choices.chance(150) {
-            let ahead = delay_all_but_one(choices, topology, &mut lags_us);
-            if kinds.has(FaultKind::Crash) && choices.chance(750) {
-                faults.extend(crash_pair(choices, topology, ahead, span_us));
-            }
-        }
+        let lags_us: Vec<u32> = topology.domains.iter().map(|_| if lags { lag_us(choices) } else { 0 }).collect();
+        let faults = faults(choices, topology, repertoire, span_us);
         let ends_us = faults.iter().map(|fault| fault.at_us + fault.duration_us).max().unwrap_or(0);
         Scenario {
             jitter_us,
@@ -285,6 +304,7 @@ impl Scenario {
             faults_end_us: span_us.max(ends_us),
             faults,
             lasting_partition: None,
+            storm: None,
             has_visitors: false,
         }
     }
@@ -307,17 +327,13 @@ fn lag_us(choices: &mut Choices) -> u32 {
     if choices.chance(250) { choices.pick(&[30_000, 300_000, 2_000_000]) } else { 0 }
 }
 
-fn faults(
-    choices: &mut Choices,
-    topology: &Topology,
-    kinds: &FaultKinds,
-    [retries, restartable]: [bool; 2],
-    span_us: u64,
-) -> Vec<Fault> {
+fn faults(choices: &mut Choices, topology: &Topology, repertoire: &Repertoire, span_us: u64) -> Vec<Fault> {
+    let Repertoire { kinds, retry_us, durable, .. } = *repertoire;
+    let restartable = durable || topology.has_rejoin() || topology.domains.iter().any(|domain| domain.restartable);
     let is_event = |kind: FaultKind| match kind {
         FaultKind::Crash | FaultKind::Pause | FaultKind::Partition => true,
         FaultKind::Restart => restartable,
-        FaultKind::Reset => retries,
+        FaultKind::Reset => retry_us.is_some(),
         FaultKind::Link => topology.domains.len() > 1,
         FaultKind::Drift | FaultKind::Delay | FaultKind::Loss => false,
         FaultKind::Burst | FaultKind::Churn | FaultKind::Extreme => false,
@@ -343,45 +359,7 @@ fn faults(
         let at_us = u64::from(choices.below(span_us.min(u64::from(u32::MAX)) as u32));
         let duration_us = choices.pick(&[2_000_u64, 50_000, 300_000, 1_500_000]);
         let domain = domains[choices.below(domains.len() as u32) as usize];
-        faults.push(Fault { kind, at_us, duration_us, domain, selector: choices.below(1 << 16), regroups: false });
+        faults.push(Fault { kind, at_us, duration_us, domain, selector: choices.below(1 << 16) });
     }
     faults
-}
-
-/// A series of partitions in which a few endpoints change sides each time. Leaders change while messages of earlier
-/// leaders are still under way.
-fn repeated_partitions(choices: &mut Choices, span_us: u64) -> Vec<Fault> {
-    let duration_us = choices.pick(&[100_000_u64, 250_000, 600_000]);
-    let first_us = u64::from(choices.below(span_us.min(u64::from(u32::MAX)) as u32));
-    let rounds = 2 + u64::from(choices.below(7));
-    let round = |round| {
-        let at_us = first_us + round * duration_us;
-        Fault { kind: FaultKind::Partition, at_us, duration_us, domain: 0, selector: 0, regroups: true }
-    };
-    (0..rounds).map(round).collect()
-}
-
-/// Delays all messages to the members of one location but one. Returns the fault domain that is not delayed.
-fn delay_all_but_one(choices: &mut Choices, topology: &Topology, lags_us: &mut [u32]) -> u32 {
-    let ahead = choices.below(topology.domains.len() as u32);
-    let lag_us = choices.pick(&[300_000, 1_000_000, 2_000_000]);
-    for (domain, lags_us) in lags_us.iter_mut().enumerate() {
-        if topology.domains[domain].locations == topology.domains[ahead as usize].locations {
-            *lags_us = if domain == ahead as usize { 0 } else { lag_us };
-        }
-    }
-    ahead
-}
-
-/// A crash in another location, followed by a crash of the only member that is up to date.
-fn crash_pair(choices: &mut Choices, topology: &Topology, ahead: u32, span_us: u64) -> [Fault; 2] {
-    let at_us = u64::from(choices.below(span_us.min(u64::from(u32::MAX)) as u32));
-    let crash =
-        |domain, at_us| Fault { kind: FaultKind::Crash, at_us, duration_us: 0, domain, selector: 1, regroups: false };
-    let of_others =
-        |domain: &u32| topology.domains[*domain as usize].locations != topology.domains[ahead as usize].locations;
-    let others: Vec<u32> = (0..topology.domains.len() as u32).filter(of_others).collect();
-    let other = others.get(choices.below(others.len() as u32) as usize).copied().unwrap_or(ahead);
-    let first = crash(other, at_us);
-    [first, crash(ahead, at_us + u64::from(choices.below(100_000)))]
 }

@@ -76,10 +76,15 @@ impl<P: Program> Setting<'_, P> {
         self.topology.domains[domain as usize].cluster.map_or(fixed, |cluster| cluster.storage)
     }
 
+    /// Returns the time after which clients send an unanswered request again, if they do.
+    fn retry_us(&self) -> Option<u64> {
+        self.program.retry_after_ms().map(|after_ms| after_ms.max(1) * 1_000)
+    }
+
     fn repertoire(&self) -> Repertoire<'_> {
         Repertoire {
             kinds: &self.kinds,
-            retries: self.program.retry_after_ms().is_some(),
+            retry_us: self.retry_us(),
             durable: self.durable,
             drives: self.program.drives(),
             allows_churn: allows_churn(self.program),
@@ -182,8 +187,6 @@ struct Simulation<'a, P: Program, S: Spec> {
     cuts: Vec<(Cut, u64)>,
     /// The arrivals that wait for the end of the lasting partition.
     parked: Vec<Event>,
-    /// By fault domain, then by client: its side of the last partition of a series.
-    sides: Vec<u32>,
     members: Members,
     latest_values: LatestValues,
     now_us: u64,
@@ -250,7 +253,6 @@ where
             partitions: Vec::new(),
             cuts: Vec::new(),
             parked: Vec::new(),
-            sides: Vec::new(),
             members: Members::default(),
             latest_values: LatestValues::default(),
             now_us: 0,

@@ -1,8 +1,11 @@
 //! The trace of a simulation: in full, with one line for each event, or condensed to a counterexample.
 
 use crate::limits::{CALM_LINES_MAX, TRACE_LINES_MAX};
-use rustc_hash::FxHashSet;
+use rustc_hash::{FxHashMap, FxHashSet};
 use suki_runtime::simulation::Tracing;
+
+/// The verb of a timer event.
+pub const FIRES: &str = "fires";
 
 /// The events of a run; empty if no trace was asked for.
 #[derive(Debug, Default)]
@@ -154,6 +157,7 @@ impl Trace {
         }
         let mut entries = self.entries.unwrap_or_default();
         let calm = entries.split_off(self.calm_from.map_or(entries.len(), |from| from.min(entries.len())));
+        let hidden = hide_repetitions(&mut entries);
         let mut rows = outline(entries);
         let earlier = rows.len().saturating_sub(TRACE_LINES_MAX);
         rows.drain(..earlier);
@@ -170,9 +174,44 @@ impl Trace {
         lines.extend((!rows.is_empty()).then(|| "the run:".to_string()));
         lines.extend((earlier > 0).then(|| format!("  .. {earlier} earlier lines")));
         lines.extend(table(&rows));
+        lines.extend((hidden > 0).then(|| format!("  .. not shown: {hidden} repetitions of timer events and periodic messages")));
         lines.extend((omitted > 0).then(|| format!("  .. {omitted} repeated or later lines")));
         lines
     }
+}
+
+/// Removes the timer events that occur again, and the periodic messages that arrive again without causing any other. Returns their number.
+///
+/// A timeout needs many of both, so shrinking keeps them. A message is periodic if a turn with only timer events has sent its stream.
+fn hide_repetitions(entries: &mut Vec<(u64, Entry)>) -> usize {
+    let (mut periodic, mut seen, mut hidden) = (FxHashSet::default(), FxHashSet::default(), FxHashSet::default());
+    let mut waiting = FxHashMap::<&str, Vec<(usize, &Envelope)>>::default();
+    for (position, (_, entry)) in entries.iter().enumerate() {
+        match entry {
+            Entry::Event { who, what: FIRES, details } if !seen.insert([who, "", details, ""]) => {
+                hidden.insert(position);
+            }
+            Entry::Message(Transfer::Queued, envelope) => waiting.entry(&envelope.to).or_default().push((position, envelope)),
+            Entry::Turn(who) => {
+                let sent = entries[position + 1..].iter().map_while(|(_, entry)| match entry {
+                    Entry::Message(Transfer::Sent | Transfer::Lost, envelope) => Some(envelope.stream),
+                    _ => None,
+                });
+                let (sent, handled) = (Vec::from_iter(sent), waiting.remove(who.as_str()).unwrap_or_default());
+                periodic.extend(sent.iter().copied().filter(|_| handled.is_empty()));
+                let is_silent = sent.is_empty() && position + 1 < entries.len();
+                for (position, Envelope { from, to, stream, element }) in handled {
+                    if !seen.insert([from, to, stream, element]) && is_silent && periodic.contains(stream) {
+                        hidden.insert(position);
+                    }
+                }
+            }
+            Entry::Event { .. } | Entry::Message(..) => {}
+        }
+    }
+    let mut positions = 0..;
+    entries.retain(|_| positions.next().is_some_and(|position| !hidden.contains(&position)));
+    hidden.len()
 }
 
 /// Condenses events. A message appears once, at the time of the turn that handles it.

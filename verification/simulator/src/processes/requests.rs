@@ -34,10 +34,10 @@ pub struct Requests<'a, P: Program, S: Spec> {
 impl<'a, P: Program, S: Spec<Request = P::Request, Reply = P::Reply>> Requests<'a, P, S> {
     /// Draws clients whose requests last about as long as the faults.
     pub fn new(program: &'a P, spec: S, Start { version, outside, choices, calm_ms }: Start<'a, '_>) -> Self {
-        let (retries, durable, drives, allows_churn, checks_retention, expendable) = Default::default();
+        let (retry_us, durable, drives, allows_churn, checks_retention, expendable) = Default::default();
         let none = Repertoire {
             kinds: &FaultKinds::NONE,
-            retries,
+            retry_us,
             durable,
             drives,
             allows_churn,

@@ -117,9 +117,6 @@ where
     /// family.
     fn partition(&mut self, fault: Fault) {
         let topology = self.setting.topology;
-        if fault.regroups {
-            return self.regroup(fault);
-        }
         if topology.domains[fault.domain as usize].places.len() > 1 && (fault.selector / 10).is_multiple_of(3) {
             return self.split_family(fault);
         }
@@ -198,20 +195,6 @@ where
         self.partitions.push(Partition { until_us: self.now_us + duration_us, group, direction: Direction::Inbound });
     }
 
-    /// Starts a new partition in which each endpoint changes sides with a probability of 30 %.
-    fn regroup(&mut self, fault: Fault) {
-        let topology = self.setting.topology;
-        let mut sides = std::mem::take(&mut self.sides);
-        sides.resize(topology.domains.len() + self.scenario.all_clients as usize, 0);
-        for side in &mut sides {
-            *side ^= u32::from(self.record.choices.chance(300));
-        }
-        let domains = topology.domain_of.iter().map(|domain| sides[*domain as usize]);
-        let group = domains.chain(sides[topology.domains.len()..].iter().copied()).collect();
-        self.sides = sides;
-        self.cut(fault, group, Direction::Both, "cut off");
-    }
-
     /// Crashes a fault domain for good. If the program declares how many crashes it survives, most crashes stay within
     /// that number.
     fn crash(&mut self, fault: Fault) {
@@ -242,7 +225,7 @@ where
             .collect();
         let Some(domain) = domains.get(fault.selector as usize % domains.len().max(1)).copied() else { return };
         if self.stop_domain(domain) {
-            self.may_lose |= self.retry_us().is_none();
+            self.may_lose |= self.setting.retry_us().is_none();
             self.record.fault_counts.count(FaultKind::Restart);
             self.event_queue.push(self.now_us + fault.duration_us, Event::Restart(domain));
         }

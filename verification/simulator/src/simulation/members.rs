@@ -184,7 +184,7 @@ where
         self.members.domains[domain as usize].changes.clear();
         self.members.domains[domain as usize].ready = None;
         // Its clients have no sessions that would resend their requests.
-        self.may_lose |= own.cluster.is_some() && own.has_clients && self.retry_us().is_none();
+        self.may_lose |= own.cluster.is_some() && own.has_clients && self.setting.retry_us().is_none();
     }
 
     /// Deletes the disks of a fault domain that is down.
@@ -284,7 +284,7 @@ where
         if fault.kind == FaultKind::Zombie {
             self.trace(topology.domain_name(domain), "is replaced", format!("and runs on {}", Self::duration(fault)));
             self.members.domains[domain as usize].life = Life::Zombie;
-            self.may_lose |= topology.domains[domain as usize].has_clients && self.retry_us().is_none();
+            self.may_lose |= topology.domains[domain as usize].has_clients && self.setting.retry_us().is_none();
             self.event_queue.push(self.now_us + fault.duration_us, Event::Fence(domain));
         } else {
             self.trace(topology.domain_name(domain), "is wiped", String::new());

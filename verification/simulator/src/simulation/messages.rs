@@ -122,14 +122,18 @@ where
             }
         }
         let is_lossy = self.setting.topology.plan.channels[channel].lossy;
-        if is_lossy && !self.faults_have_ended() && self.record.choices.chance(self.scenario.loss_permille) {
+        let up_us = self.link_down_until_us(&message);
+        // A link that is down holds its messages until it is up, and loses half of those that it may lose.
+        let loses = up_us.is_some() && self.setting.kinds.has(FaultKind::Loss);
+        let loss_permille = if loses { 500 } else { self.scenario.loss_permille };
+        if is_lossy && !self.faults_have_ended() && self.record.choices.chance(loss_permille) {
             self.record.fault_counts.count(FaultKind::Loss);
             self.trace_message(Transfer::Lost, &message);
             return Ok(());
         }
         let lag_us = self.scenario.channel_lag_us.get(channel).filter(|_| !self.faults_have_ended());
         let lag_us = lag_us.map_or(0, |lag_us| u64::from(self.record.choices.below(*lag_us)));
-        let at_us = self.now_us + self.delay_us(message.to) + lag_us;
+        let at_us = up_us.unwrap_or(self.now_us) + self.delay_us(message.to) + lag_us;
         if self.setting.simulated.ordered[channel] {
             let (stream, at_us) = self.network.insert_ordered(message, at_us);
             self.event_queue.push(at_us, Event::OrderedArrival(stream));
@@ -138,6 +142,18 @@ where
             self.event_queue.push(at_us, Event::Arrival(number));
         }
         Ok(())
+    }
+
+    /// Returns the time at which the link of a message recovers, if a storm has taken it down.
+    #[inline]
+    fn link_down_until_us(&mut self, message: &Message) -> Option<u64> {
+        let storm = self.scenario.storm.as_ref().filter(|_| !self.faults_have_ended())?;
+        // Each client counts as a fault domain of its own.
+        let domain = |endpoint: u32| self.setting.topology.domain_of.get(endpoint as usize).copied().unwrap_or(endpoint);
+        let (from, to) = (domain(message.from), domain(message.to));
+        let up_us = storm.down_until_us(from, to, self.now_us).filter(|_| from != to)?;
+        self.record.fault_counts.count(FaultKind::Link);
+        Some(up_us.min(self.scenario.faults_end_us))
     }
 
     #[inline]

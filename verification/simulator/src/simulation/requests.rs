@@ -18,10 +18,6 @@ where
     P: Program,
     S: Spec<Request = P::Request, Reply = P::Reply>,
 {
-    pub(super) fn retry_us(&self) -> Option<u64> {
-        self.setting.program.retry_after_ms().map(|after_ms| after_ms.max(1) * 1_000)
-    }
-
     /// Gives each present client `count` more requests to make.
     pub(super) fn add_requests(&mut self, count: u32) {
         for client in self.clients.present().to_vec() {
@@ -50,7 +46,7 @@ where
     pub(super) fn issue(&mut self, client: u32) -> Result<bool, Violation> {
         self.record.note(self.now_us, || Action::Request { client, number: self.clients.next_number() });
         let is_issued = self.clients.issue(client, self.now_us, &mut self.outbox)?;
-        if let Some(retry_us) = self.retry_us()
+        if let Some(retry_us) = self.setting.retry_us()
             && !std::mem::replace(&mut self.checks_retries[client as usize], true)
         {
             self.event_queue.push(self.now_us + retry_us, Event::RetryCheck(client));
@@ -60,7 +56,7 @@ where
     }
 
     pub(super) fn check_retries(&mut self, client: u32) -> Result<(), Violation> {
-        let Some(retry_us) = self.retry_us().filter(|_| self.clients.is_busy(client)) else {
+        let Some(retry_us) = self.setting.retry_us().filter(|_| self.clients.is_busy(client)) else {
             self.checks_retries[client as usize] = false;
             return Ok(());
         };
@@ -70,7 +66,7 @@ where
 
     /// Sends the overdue requests of a client again.
     pub(super) fn retry(&mut self, client: u32) -> Result<(), Violation> {
-        let Some(retry_us) = self.retry_us() else { return Ok(()) };
+        let Some(retry_us) = self.setting.retry_us() else { return Ok(()) };
         self.clients.retry(client, retry_us, self.now_us, &mut self.outbox);
         if !self.outbox.messages.is_empty() {
             self.record.note(self.now_us, || Action::Retry(client));

@@ -10,7 +10,7 @@ use crate::open_order;
 use crate::oracle::{Oracle, Violation};
 use crate::probe;
 use crate::script::Action;
-use crate::trace::Transfer;
+use crate::trace::{FIRES, Transfer};
 use suki_runtime::client::check::Spec;
 use suki_runtime::client::program::Program;
 use suki_runtime::host::Receiver;
@@ -181,7 +181,7 @@ where
         let process = &mut self.processes[place as usize];
         let Some(host) = process.host.as_mut() else { return };
         self.record.trace.push(self.now_us, || {
-            (topology.name(place), "fires", topology.plan.timers[timer as usize].name.to_string())
+            (topology.name(place), FIRES, topology.plan.timers[timer as usize].name.to_string())
         });
         host.fire(timer);
         self.schedule_turn(place);
