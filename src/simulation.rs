@@ -3,6 +3,7 @@
 mod checks;
 mod count;
 pub mod diagram;
+mod locations;
 mod page;
 mod report;
 
@@ -16,6 +17,7 @@ use crate::ui::Ui;
 use checks::Checks;
 pub use checks::expects_answers;
 pub use count::count;
+pub use locations::{check_location, check_survives};
 use report::Shown;
 pub use report::{Report, Violated};
 use serde::de::DeserializeOwned;

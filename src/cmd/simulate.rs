@@ -1,11 +1,10 @@
 //! `suki-opt simulate`: a program with all its processes in one, under seeds and faults.
 
-mod constants;
 mod flags;
 
 use crate::args::Search;
 use crate::build::cargo::Profile;
-use crate::input::{connectors, read};
+use crate::input::{connectors, constants, read};
 use crate::output::destination;
 use crate::planning::printed::as_text;
 use crate::planning::request::FileRequest;

@@ -16,7 +16,7 @@ mod verdict;
 
 use crate::args::{Rates, Search};
 use crate::build::cargo::Profile;
-use crate::input::{connectors, read};
+use crate::input::{connectors, constants, read};
 use crate::output::destination;
 use crate::planning::printed::{as_text, supplied_plan};
 use crate::planning::request::FileRequest;
@@ -101,6 +101,14 @@ pub struct Args {
     #[arg(long, value_name = "N")]
     seeds: Option<u64>,
 
+    /// Declare to the simulation that N members of a location may crash or be cut off without any request being lost; may be repeated
+    #[arg(long, value_name = "NAME=N")]
+    survives: Vec<String>,
+
+    /// Override a constant of the program and of --plan, for example to make a timeout expire in the checks; may be repeated
+    #[arg(long, value_name = "CONST=VALUE", conflicts_with = "source")]
+    set: Vec<String>,
+
     /// The seed of all random choices; the same seed repeats a run
     #[arg(long, value_name = "S", default_value_t = 0)]
     seed: u64,
@@ -114,12 +122,21 @@ pub struct Args {
     build: Profile,
 }
 
+impl Args {
+    /// Returns the value of `--states`, under either of its names.
+    fn states(&self) -> Option<usize> {
+        self.budget.or(self.states)
+    }
+}
+
 /// Runs the checks in turn, and reports what each has covered.
 pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     if let (Some(source), Some(plan)) = (&args.source, &args.plan) {
         return certificate::run(&args.file, source, plan, &args.search.colocate, ui);
     }
-    let source = read::source(&args.file)?;
+    let texts = [&args.file].into_iter().chain(&args.plan).map(|path| read::source(path)).collect::<Result<_, _>>()?;
+    let mut texts = constants::set_all(texts, &args.set)?;
+    let (source, supplied) = (texts.remove(0), texts.pop());
     if let Some(states) = args.budget {
         let help = format!("use `--states {states}`, or `--max-machines` to limit the machines of the plan");
         ui.warning("--budget is the former name of --states: it counts states, not machines", &help);
@@ -138,10 +155,11 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     let mut request = FileRequest::of(source, &written, &Search { rates: None, ..args.search.clone() }, ui)?;
     let program = if written.is_placed() { written.without_placement() } else { written.clone() };
     bounds::check_crashes(args, &program)?;
+    simulation::check_survives(&args.survives, std::slice::from_ref(&written))?;
     warn_of_undriven_inputs(&written, ui);
-    let (plan, certificate) = match &args.plan {
-        Some(path) => {
-            let plan = supplied_plan(read::source(path)?, &program, "verify", ui)?;
+    let (plan, certificate) = match supplied {
+        Some(supplied) => {
+            let plan = supplied_plan(supplied, &program, "verify", ui)?;
             connectors::refuse_ask(&plan.0, "verify", "its replies are not known here")?;
             (plan, Certificate::Absent)
         }
@@ -172,6 +190,8 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
         },
         has_timers: written.operators.iter().any(|it| matches!(it.op, Op::Interval { .. } | Op::Random { .. })),
         expects_answers: simulation::expects_answers(&written),
+        is_plan_source: plan.0 == program,
+        suggestion: suki_ir::check::missing_agreement(&written),
         ..Report::default()
     };
     interpret(args, (program, &text), (plan.0.clone(), &plan.1), &mut report, ui)?;
@@ -184,6 +204,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
         let settings = simulation::Settings {
             first_seed: args.seed,
             seeds: args.seeds,
+            survives: args.survives.clone(),
             durable: args.search.durable,
             ..Default::default()
         };
@@ -196,9 +217,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     match report.outcome() {
         Outcome::Passed(_) => Ok(()),
         Outcome::Failed(why) => Err(Problem::failed(format!("{name}: {why}"))),
-        Outcome::Inconclusive(why) => Err(Problem::failed(format!("cannot verify {name}: {why}")).help(
-            if report.refinement.undecided > 0 { "raise --states to search longer, or name the members that may fail with --crash" } else { "keep --requests, --schedules and --seeds above 0, and check that the workload's requests can be answered" },
-        )),
+        Outcome::Inconclusive(why) => Err(Problem::failed(format!("cannot verify {name}: {why}")).help(report.remedy())),
     }
 }
 
@@ -223,11 +242,14 @@ fn interpret(
     report: &mut Report,
     ui: &Ui,
 ) -> Result<(), Problem> {
-    let source = &Server::start(&args.file, "source", without_unused(source), source_text, args.build, ui)?;
-    let states_max = args
-        .budget
-        .or(args.states)
-        .unwrap_or(STATES * SMALL_PROGRAM / source.program.operators.len().max(SMALL_PROGRAM));
+    let source = &match Server::start(&args.file, "source", without_unused(source), source_text, args.build, ui) {
+        Err(problem) if server::lacks_serde(&problem) => {
+            report.skip_interpreter("the type of a stream or a state lacks serde, which only the interpreter needs");
+            return Ok(());
+        }
+        started => started?,
+    };
+    let states_max = args.states().unwrap_or(STATES * SMALL_PROGRAM / source.program.operators.len().max(SMALL_PROGRAM));
     let check = || clauses::check(source, &bounds::explored(args, source)?, states_max);
     report.clauses = match ui.during("checking the clauses of the workload", check) {
         Ok(found) => found,
@@ -279,9 +301,10 @@ fn refine(
     ui: &Ui,
 ) -> Result<Option<Box<Violation>>, InterpretError> {
     let bounds = bounds::explored(args, compiled.source)?;
-    let explore = || refinement::check(compiled, &bounds, args.budget.or(args.states).unwrap_or(STATES));
+    let explore = || refinement::check(compiled, &bounds, args.states().unwrap_or(STATES));
     let (verdict, sets) = ui.during("checking that the plan refines the source", explore)?;
-    report.refinement.add_explored(&verdict, sets);
+    let lacks_replies = matches!(verdict, Verdict::Proven { .. }) && !clauses::has_reply(compiled.source, &sets, args.states().unwrap_or(STATES))?;
+    report.refinement.add_explored(&verdict, sets.len(), lacks_replies);
     match verdict {
         Verdict::Violated(violation) => return Ok(Some(violation)),
         Verdict::Proven { pairs: 1 } if bounds.inputs.is_empty() => {

@@ -7,7 +7,7 @@ use crate::native::Executable;
 use crate::{Data, Flow, Location, Problems, Protocol, Services, command};
 use play::Play;
 use std::fmt::Write;
-use suki_simulator::{Companions, Report};
+use suki_simulator::{Companions, Evidence, Report};
 
 /// The default number of seeds.
 const SEEDS: u64 = 100;
@@ -231,8 +231,18 @@ pub fn campaign(
     companions: Companions<'_>,
     flags: impl Iterator<Item = String>,
 ) -> Result<Report, String> {
+    campaign_with_evidence(flow, executable, companions, flags).map(|(report, _)| report)
+}
+
+/// Runs a [`campaign`], and also returns the elements that its checks have seen.
+pub(crate) fn campaign_with_evidence(
+    flow: &Flow,
+    executable: &Executable,
+    companions: Companions<'_>,
+    flags: impl Iterator<Item = String>,
+) -> Result<(Report, Evidence), String> {
     if executable.physical().is_finite() {
-        return suki_simulator::epochs::simulate(&executable.simulated(), flags);
+        return Ok((suki_simulator::epochs::simulate(&executable.simulated(), flags)?, Evidence::default()));
     }
     if flow.services.is_some() && flow.workload.drives.is_empty() {
         return Err(format!("cannot simulate {}: it has no workload; {SERVICE_WORKLOAD_HELP}", flow.name));
@@ -241,7 +251,7 @@ pub fn campaign(
     let level = flow.program.declares_all_durable().then(|| "--level=both".to_string());
     let (clients, flags) = (Clients::new(flow, executable), tolerance.chain(level).chain(flags));
     let specification = clients.specification();
-    suki_simulator::simulate_with(&executable.simulated(), companions, clients, || specification.clone(), flags)
+    suki_simulator::simulate_with_evidence(&executable.simulated(), companions, clients, || specification.clone(), flags)
 }
 
 /// The seed that failed, with what happened, and where the streams are that it speaks of.

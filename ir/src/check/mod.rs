@@ -6,6 +6,7 @@
 //! open is unknown, and the unknown is in conflict with nothing, so that no error follows from another.
 //! **Out of scope**: the text, and facts about keys that only the optimizer needs.
 mod affinity;
+mod agreement;
 mod ask;
 mod bound;
 mod closed;
@@ -59,6 +60,7 @@ mod watermark;
 mod workload;
 
 use crate::{Diagnostic, Program};
+pub use agreement::missing_agreement;
 pub use bound::{is_own_growth, joins_that_free, keeps_all, operators_that_free, redundant_uniques};
 pub use closed::{Closedness, closedness, is_determined};
 #[doc(hidden)]

@@ -3,21 +3,16 @@
 use super::Args;
 use crate::input::read;
 use crate::problem::Problem;
+use crate::simulation::{check_location, check_survives};
 use crate::text::did_you_mean;
-use suki_ir::{Fact, LocationKind, Op, Program};
+use suki_ir::{Fact, Op, Program};
 use suki_runtime_base::faults::{FaultKind, FaultKinds, Features, Level};
 use suki_supervisor::Ending;
 
 /// Checks `--faults`, `--level`, `--survives` and `--bounded` against each other and against `programs`, which are those of the files.
 pub fn check(args: &Args, programs: &[Program]) -> Result<(), Problem> {
     let faults = args.faults.as_deref().map(parse_faults).transpose()?.unwrap_or_default();
-    for value in &args.survives {
-        let (name, count) = value.split_once('=').unwrap_or((value, "1"));
-        if count.parse::<u32>().is_err() {
-            return Err(Problem::could_not_run(format!("invalid value `{value}` for --survives: expected NAME=N")));
-        }
-        check_location("--survives", name, programs)?;
-    }
+    check_survives(&args.survives, programs)?;
     for name in &args.bounded {
         check_location("--bounded", name, programs)?;
         if !faults.has(FaultKind::Churn) {
@@ -85,18 +80,4 @@ fn features(args: &Args, program: &Program) -> Features {
         has_successor: false,
         is_bounded: program.locations.iter().any(|location| args.bounded.contains(&location.name)),
     }
-}
-
-fn check_location(flag: &str, name: &str, programs: &[Program]) -> Result<(), Problem> {
-    let known: Vec<&str> = programs
-        .iter()
-        .flat_map(|program| &program.locations)
-        .filter(|location| matches!(location.kind, LocationKind::Process | LocationKind::Cluster { .. }))
-        .map(|location| location.name.as_str())
-        .collect();
-    if known.contains(&name) {
-        return Ok(());
-    }
-    let help = did_you_mean(name, "processes and clusters", &known);
-    Err(Problem::could_not_run(format!("{flag}: unknown location `{name}`")).help(help))
 }

@@ -5,7 +5,7 @@
 use super::closures::Compiled;
 use super::server::Server;
 use serde::Serialize;
-use suki_ir::Clause;
+use suki_ir::{Clause, Program};
 use suki_meaning::{
     Bounds, Counterexample, EvalContext, Event, InterpretError, Outputs, Store, Value, check_histories,
 };
@@ -38,7 +38,8 @@ pub struct Clauses {
 }
 
 impl Clauses {
-    fn skip(self, why: impl Into<String>) -> Self {
+    /// Marks the check as skipped.
+    pub fn skip(self, why: impl Into<String>) -> Self {
         Clauses { verdict: "skipped", skipped: Some(why.into()), ..self }
     }
 }
@@ -64,10 +65,9 @@ pub fn check(source: &Server, bounds: &Bounds, states_max: usize) -> Result<Clau
         let inputs = (0..).zip(seeds).map(|(i, seed)| Ok(vec![source.request(i, *seed)?]));
         cases.push(Bounds { inputs: inputs.collect::<Result<_, InterpretError>>()?, ..bounds.clone() });
     }
-    let is_redirect = |port: &String| clauses().any(|it| matches!(it, Clause::Redirect { port: of, .. } if of == port));
     let mut histories = 0;
     let mut specification = |set: usize, history: &[Event], store: &Store| -> Result<_, InterpretError> {
-        histories += usize::from(matches!(history.last(), Some(Event::Out { port, .. }) if !is_redirect(port)));
+        histories += usize::from(ends_with_reply(program, history));
         let events = history.iter().filter_map(|event| encoded(event, &sets[set], source, store));
         Ok(match source.call("workload history", &events.collect::<Vec<_>>())? {
             Value::Text(why) => Some(why),
@@ -86,6 +86,21 @@ pub fn check(source: &Server, bounds: &Bounds, states_max: usize) -> Result<Clau
         None if histories == 0 => found.skip("no explored run has a reply; raise --beats or --states"),
         None => Clauses { verdict: if check.is_complete { "proven" } else { "sampled" }, ..found },
     })
+}
+
+/// Returns whether the source sends a reply under one of the `cases`, within `states_max` states.
+pub fn has_reply(source: &Server, cases: &[Bounds], states_max: usize) -> Result<bool, InterpretError> {
+    let (program, closures) = (&source.program, &mut Compiled::of(source));
+    let mut stops = |_: usize, history: &[Event], _: &Store| Ok(ends_with_reply(program, history).then(String::new));
+    let check = check_histories(program, cases, Outputs::AtOnce, states_max, &mut stops, &mut EvalContext::new(closures))?;
+    Ok(check.counterexample.is_some())
+}
+
+/// Returns whether the last event of a history is an output other than a redirect.
+fn ends_with_reply(program: &Program, history: &[Event]) -> bool {
+    let Some(Event::Out { port, .. }) = history.last() else { return false };
+    let mut clauses = program.workload.iter().flat_map(|workload| &workload.clauses);
+    !clauses.any(|it| matches!(it, Clause::Redirect { port: of, .. } if of == port))
 }
 
 /// Combines the variants of each request. A set has a seed for each request.

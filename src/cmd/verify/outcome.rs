@@ -3,6 +3,9 @@
 use super::report::{Certificate, Report};
 use serde::Serialize;
 
+/// The most unused channels that a verdict names.
+const NAMED_MAX: usize = 3;
+
 /// The verdict of `verify`, with the clause that explains it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(tag = "verdict", content = "summary", rename_all = "lowercase")]
@@ -32,6 +35,7 @@ impl Report {
         if replies == 0 && !simulated.is_some_and(|it| it.has_results()) {
             return Outcome::Inconclusive("the plan answered no request in any run".into());
         }
+        let unused = self.coverage.unused();
         match (self.certificate, open) {
             (Certificate::Accepted { .. }, None) => {
                 Outcome::Passed("the certificate holds, and the source matched every run of the plan".into())
@@ -39,10 +43,26 @@ impl Report {
             (Certificate::Accepted { .. }, Some(why)) => {
                 Outcome::Passed(format!("the certificate holds, but refinement is undecided: {why}"))
             }
+            (Certificate::Absent, None) if !unused.is_empty() && !self.is_plan_source => {
+                let names = unused[..unused.len().min(NAMED_MAX)].join("`, `");
+                let more = if unused.len() > NAMED_MAX { " and others" } else { "" };
+                Outcome::Inconclusive(format!("the plan has no certificate, and no compared run has used `{names}`{more}"))
+            }
             (Certificate::Absent, None) => Outcome::Passed("the source matched every run of the plan".into()),
             (Certificate::Absent, Some(why)) => {
                 Outcome::Inconclusive(format!("the plan has no certificate, and refinement is undecided: {why}"))
             }
+        }
+    }
+
+    /// Returns the advice for an inconclusive verdict.
+    pub fn remedy(&self) -> &'static str {
+        if self.refinement.undecided > 0 {
+            "raise --states to search longer, or name the members that may fail with --crash"
+        } else if self.coverage.outputs > 0 && !self.coverage.unused().is_empty() {
+            "lower a timeout or a limit with --set, raise --schedules, or let the workload send the requests that are missing"
+        } else {
+            "keep --requests, --schedules and --seeds above 0, and check that the workload's requests can be answered"
         }
     }
 
@@ -79,6 +99,8 @@ mod tests {
             report.refinement.limit = (!is_decided).then(|| "a limit".into());
             let expect = if has_answers && (is_certified || is_decided) { "passed" } else { "inconclusive" };
             assert!(report.json().contains(&format!("\"verdict\":\"{expect}\"")), "{bits}: {}", report.json());
+            report.coverage.channels.insert("rare".into(), 0);
+            assert_eq!(matches!(report.outcome(), Outcome::Passed(_)), has_answers && is_certified, "{bits}");
             report.refinement.violation = Some(String::new());
             assert!(matches!(report.outcome(), Outcome::Failed(_)));
         }

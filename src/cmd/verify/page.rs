@@ -53,6 +53,10 @@ impl Render for Report {
         } else if matches!(self.refinement.verdict, "proven" | "sampled") {
             page.push_str(SCOPE);
         }
+        if let Some(suggestion) = &self.suggestion {
+            let _ = writeln!(page, "help: clients see few of the runs in which replicas disagree. To check agreement directly,");
+            let _ = writeln!(page, "      {suggestion}.");
+        }
         page
     }
 
@@ -117,8 +121,7 @@ fn coverage(found: &Coverage, expects_answers: bool, seed: u64) -> String {
         count(found.lost, "lost message", "lost messages"),
     ];
     lines.push(faults.join(", "));
-    let unused: Vec<&str> =
-        found.channels.iter().filter(|(_, uses)| **uses == 0).map(|(name, _)| name.as_str()).collect();
+    let unused = found.unused();
     if unused.is_empty() {
         lines.push("every channel was used".into());
     }
@@ -195,6 +198,7 @@ fn refinement(found: &Refinement, has_timers: bool) -> String {
             return format!("of the source by the plan\n               sampled: {matched}; no model check was run");
         }
         ("proven", None) => format!("proven: all {states} explored, and {matched}"),
+        _ if found.lacks_replies => format!("sampled: {matched}; none of the {states} within the bounds has a reply"),
         _ => format!("sampled: the first {states} explored, and {matched}"),
     };
     let bounds = bounds(*requests, found.sets, found, has_timers);

@@ -19,22 +19,24 @@ type Requests = Vec<Vec<(String, Value)>>;
 
 /// Checks that the plan refines the source under `bounds`, and then with other requests until `states_max` states are spent.
 ///
-/// Returns the verdict, and the number of request sets that it covers. A further set counts only if it is explored completely.
-pub fn check(mut compiled: Compiled, bounds: &Bounds, states_max: usize) -> Result<(Verdict, usize), InterpretError> {
+/// Returns the verdict, and the bounds of each request set that it covers. A further set counts only if it is explored completely.
+pub fn check(mut compiled: Compiled, bounds: &Bounds, states_max: usize) -> Result<(Verdict, Vec<Bounds>), InterpretError> {
     let (source, plan, closures) = (&compiled.source.program, &compiled.plan.program, &mut compiled);
     let budget = Budget { pairs_max: states_max, schedules: 0, ..Budget::default() };
     let first = refines(source, plan, bounds, &budget, &mut EvalContext::new(closures))?;
-    let Verdict::Proven { pairs: mut spent } = first else { return Ok((first, 1)) };
+    let Verdict::Proven { pairs: mut spent } = first else { return Ok((first, vec![bounds.clone()])) };
     let sets = other_sets(&bounds.inputs, closures.source)?;
-    let (context, mut covered) = (&mut EvalContext::new(closures), 1);
+    let (context, mut covered) = (&mut EvalContext::new(closures), vec![bounds.clone()]);
     for inputs in sets {
         let left = budget.pairs_max.saturating_sub(spent);
         let budget = Budget { pairs_max: left, source_states_max: left, ..budget };
-        match refines(source, plan, &Bounds { inputs, ..bounds.clone() }, &budget, context)? {
-            Verdict::Proven { pairs } => (spent, covered) = (spent + pairs, covered + 1),
+        let bounds = Bounds { inputs, ..bounds.clone() };
+        match refines(source, plan, &bounds, &budget, context)? {
+            Verdict::Proven { pairs } => spent += pairs,
             Verdict::Sampled { .. } => break,
-            violated @ Verdict::Violated(_) => return Ok((violated, covered + 1)),
+            violated @ Verdict::Violated(_) => return Ok((violated, [covered, vec![bounds]].concat())),
         }
+        covered.push(bounds);
     }
     Ok((Verdict::Proven { pairs: spent }, covered))
 }

@@ -38,6 +38,11 @@ pub struct Report {
     pub simulation: Option<Vec<simulation::Report>>,
     /// The reason why there are no simulations.
     pub simulation_skipped: Option<&'static str>,
+    /// Where to declare agreement, if the source seems to replicate a log without doing so.
+    pub suggestion: Option<String>,
+    /// Whether the plan is the source itself, and so needs no proof.
+    #[serde(skip)]
+    pub is_plan_source: bool,
     /// Whether the source has a timer or a random source, to which `--beats` applies.
     #[serde(skip)]
     pub has_timers: bool,
@@ -72,6 +77,8 @@ pub struct Refinement {
     pub verdict: &'static str,
     /// States of the plan that were looked at, each with what the source may be in by then.
     pub states: usize,
+    /// Whether all states within the bounds were explored, but no run among them has a reply. That proves nothing, so it is `sampled`.
+    pub lacks_replies: bool,
     /// Schedules that were drawn besides, and in which the source can do the same to their end.
     pub schedules: usize,
     /// Schedules that were drawn besides, and of which that is not known.
@@ -101,8 +108,9 @@ impl Refinement {
     }
 
     /// Records the result of the model check, for a number of request `sets`.
-    pub fn add_explored(&mut self, verdict: &Verdict, sets: usize) {
-        (self.verdict, self.sets) = (verdict.name(), sets);
+    pub fn add_explored(&mut self, verdict: &Verdict, sets: usize, lacks_replies: bool) {
+        self.verdict = if lacks_replies { "sampled" } else { verdict.name() };
+        (self.sets, self.lacks_replies) = (sets, lacks_replies);
         match verdict {
             Verdict::Proven { pairs } | Verdict::Sampled { pairs, .. } => self.states = *pairs,
             Verdict::Violated(violation) => self.add_violation(violation, ""),
@@ -136,6 +144,15 @@ impl Report {
     /// Marks the checks that have no verdict as skipped, because an earlier one has failed.
     pub fn skip_remaining(&mut self) {
         let why = "an earlier check has failed";
+        self.skip_interpreter(why);
+        self.simulation_skipped = Some(why);
+    }
+
+    /// Marks the interpreter's checks that have no verdict as skipped.
+    pub fn skip_interpreter(&mut self, why: &str) {
+        if self.clauses.verdict.is_empty() {
+            self.clauses = Clauses::default().skip(why);
+        }
         if self.refinement.verdict.is_empty() {
             self.refinement.skip(why);
         }
@@ -144,7 +161,6 @@ impl Report {
                 *code = Generated::skipped(plan, why.into());
             }
         }
-        self.simulation_skipped = Some(why);
     }
 
     /// Returns the first seed that has failed in a simulation.

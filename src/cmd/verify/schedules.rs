@@ -36,6 +36,13 @@ pub struct Coverage {
     pub channels: BTreeMap<String, usize>,
 }
 
+impl Coverage {
+    /// Returns the channels and outputs that no schedule has used.
+    pub fn unused(&self) -> Vec<&str> {
+        self.channels.iter().filter(|(_, uses)| **uses == 0).map(|(name, _)| name.as_str()).collect()
+    }
+}
+
 impl From<refine::Coverage> for Coverage {
     fn from(found: refine::Coverage) -> Self {
         let refine::Coverage {

@@ -171,6 +171,13 @@ impl Server {
     }
 }
 
+/// Returns whether a server did not compile only because types lack the traits of serde, which it needs for every closure.
+pub fn lacks_serde(problem: &Problem) -> bool {
+    let mut errors = problem.notes.iter().filter(|line| line.starts_with("error")).peekable();
+    let is_of_serde = |line: &String| line.starts_with("error[E0277]") && line.to_lowercase().contains("serialize");
+    errors.peek().is_some() && errors.all(is_of_serde)
+}
+
 /// Lets the arithmetic of the author's code wrap, as it does in processes. A plan may call a closure on elements that its source drops.
 fn wrapping(mut files: Files) -> Files {
     let manifest = files.entry("Cargo.toml".into()).or_default();

@@ -11,6 +11,7 @@ cargo run -- run [FLAGS]           run all processes on this machine under the w
 cargo run -- run --serve DIR       serve Rust clients until Ctrl-C; the process addresses are written to DIR
 cargo run -- run --http PORT       serve HTTP and JSON until Ctrl-C; add `--data DIR` for durable state
 cargo run -- simulate [FLAGS]      run deterministic simulations with injected faults
+cargo run -- verify [FLAGS]        check the certificate of the plan, and simulate the program and the plan
 cargo run -- bench [FLAGS]         compare the throughput of the program and its plan
 cargo run -- gateway [FLAGS]       serve HTTP and JSON for processes that run elsewhere
 cargo run -- drive [FLAGS]         run the workload against processes that run elsewhere, and check the replies
@@ -77,6 +78,7 @@ pub(super) fn of_command(command: &str) -> Option<String> {
         "bench" => bench(),
         "drive" => drive(),
         "simulate" => simulate(),
+        "verify" => verify(),
         "gateway" => format!(
             "Usage: cargo run -- gateway --membership PATH [FLAGS]\n\n\
              Serves HTTP and JSON for processes that are already running.\n\n{}",
@@ -106,14 +108,25 @@ pub(super) fn drive() -> String {
 }
 
 fn simulate() -> String {
-    let applies = |line: &&str| !GENERATED_ONLY.iter().any(|flag| line.starts_with(flag));
-    let flags: Vec<&str> = suki_simulator::USAGE.lines().filter(applies).collect();
     format!(
         "Usage: cargo run -- simulate [FLAGS]\n\n\
          Runs the workload with virtual time and injected faults, once for each seed, and checks the replies.\n\n\
          {AS_WRITTEN}\n{}",
-        flags.join("\n")
+        simulation_flags()
     )
+}
+
+fn verify() -> String {
+    format!(
+        "Usage: cargo run -- verify [FLAGS]\n\n\
+         Has `suki-opt` check the stored plan, or find one if none is stored. Then simulates the program and that plan.\n\n{}",
+        simulation_flags()
+    )
+}
+
+fn simulation_flags() -> String {
+    let applies = |line: &&str| !GENERATED_ONLY.iter().any(|flag| line.starts_with(flag));
+    Vec::from_iter(suki_simulator::USAGE.lines().filter(applies)).join("\n")
 }
 
 /// Lists the flags of the load generator, with the given defaults.

@@ -109,7 +109,8 @@ impl Kept {
         }
     }
 
-    fn parse(path: &Path, text: &str) -> Result<(Program, Self), Failure> {
+    /// Parses the `text` of the plan file at `path`.
+    pub fn parse(path: &Path, text: &str) -> Result<(Program, Self), Failure> {
         let name = path.display();
         let (text, annex) = Annex::split(text);
         let Some(texts) = split_plan_file(text) else {

@@ -14,6 +14,7 @@ mod plan;
 mod processes;
 mod run;
 mod source;
+mod verify;
 
 use crate::native::Executable;
 use crate::{Flow, Protocol, simulation};
@@ -89,7 +90,7 @@ fn start(build: begun::Build<'_>) -> ExitCode {
         log::product(&text);
         return ExitCode::SUCCESS;
     }
-    if ["run", "simulate", "drive"].contains(&verb.as_str())
+    if ["run", "simulate", "verify", "drive"].contains(&verb.as_str())
         && let Err(failure) = refuse_build_flag(&verb, &arguments)
     {
         return failed(failure);
@@ -116,6 +117,7 @@ fn start(build: begun::Build<'_>) -> ExitCode {
         "simulate" => {
             chosen(&flow, &mut arguments).and_then(|(one, is_planned)| simulate(&flow, &one, is_planned, arguments))
         }
+        "verify" => verify::verify(&flow, &arguments),
         "bench" if measure::has_flag(&arguments, &["--http"]) => {
             gateway::check_drivable(&flow).and_then(|()| Err(delegated::call(&flow, &verb, &arguments)))
         }

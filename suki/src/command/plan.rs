@@ -29,11 +29,10 @@ pub(super) fn missing(optimizer: &Command, error: &std::io::Error) -> Failure {
     Failure::new(format!("could not start {}: {error}", optimizer.get_program().display()), help)
 }
 
-/// Plans the program, prints what comes of it, and keeps the plan beside the source.
-pub(super) fn plan(flow: &Flow, flags: &[String]) -> Result<(), Failure> {
-    let path = source::plan(flow);
-    let made = path.with_extension("plan.tmp");
-    let emit = format!("plan,ir={}", made.display());
+/// Has `suki-opt` find and check a plan, and returns its text. `emit` is the value of `--emit`, up to the path of that text.
+pub(super) fn find(flow: &Flow, flags: &[String], emit: &str) -> Result<String, Failure> {
+    let made = source::plan(flow).with_extension("plan.tmp");
+    let emit = format!("{emit}{}", made.display());
     let mut command = optimizer();
     command.args(["-", "--for-rust", "--emit", &emit]).args(flags).env(STDIN_NAME, &flow.name).stdin(Stdio::piped());
     let mut child = command.spawn().map_err(|error| missing(&command, &error))?;
@@ -47,7 +46,12 @@ pub(super) fn plan(flow: &Flow, flags: &[String]) -> Result<(), Failure> {
     if !status.success() {
         return Err(Failure::new("planning failed", "see the errors of suki-opt above"));
     }
-    let plan = plan.map_err(|error| Failure::new(format!("could not read the plan: {error}"), ""))?;
+    plan.map_err(|error| Failure::new(format!("could not read the plan: {error}"), ""))
+}
+
+/// Plans the program, prints what comes of it, and keeps the plan beside the source.
+pub(super) fn plan(flow: &Flow, flags: &[String]) -> Result<(), Failure> {
+    let (path, plan) = (source::plan(flow), find(flow, flags, "plan,ir=")?);
     let marker = if flags.iter().all(|flag| NEUTRAL_FLAGS.contains(&flag.as_str())) { DEFAULT } else { "" };
     let kept = store(&path, &format!("{marker}{}", Kept::text(flow, &plan)));
     kept.map_err(|error| Failure::new(format!("could not write {}: {error}", path.display()), ""))?;

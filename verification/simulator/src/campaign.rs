@@ -147,14 +147,30 @@ where
     P::Request: 'static,
     P::Reply: 'static,
 {
-    start(
-        simulated,
-        companions,
-        &erased::shared_program::<P, S>(program),
-        &|| erased::spec(spec()),
-        arguments.collect(),
-    )
-    .map(Findings::into_report)
+    simulate_with_evidence(simulated, companions, program, spec, arguments).map(|(report, _)| report)
+}
+
+/// Simulates a program like [`simulate_with`], and also returns the elements that its checks have seen.
+///
+/// # Errors
+/// Fails if a flag is wrong, or if a program that is asked is missing.
+pub fn simulate_with_evidence<P, S>(
+    simulated: &SimulatedProgram,
+    companions: Companions<'_>,
+    program: P,
+    spec: impl Fn() -> S + Sync,
+    arguments: impl Iterator<Item = String>,
+) -> Result<(Report, Evidence), String>
+where
+    P: Program + Sync,
+    S: Spec<Request = P::Request, Reply = P::Reply>,
+    P::Request: 'static,
+    P::Reply: 'static,
+{
+    let program = erased::shared_program::<P, S>(program);
+    let mut findings = start(simulated, companions, &program, &|| erased::spec(spec()), arguments.collect())?;
+    let evidence = std::mem::take(&mut findings.evidence);
+    Ok((findings.into_report(), evidence))
 }
 
 /// Parses the flags, and refuses a check that could never run.

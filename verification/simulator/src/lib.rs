@@ -47,7 +47,8 @@ mod tests;
 mod topology;
 mod trace;
 
-pub use campaign::{main, main_with, simulate_program, simulate_with};
+pub use campaign::{main, main_with, simulate_program, simulate_with, simulate_with_evidence};
+pub use evidence::Evidence;
 pub use flags::USAGE;
 pub use processes::Companions;
 pub use random::random;
