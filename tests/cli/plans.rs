@@ -9,12 +9,13 @@ use suki_ir::text::wrap_long_lines;
 use suki_ir::{Diagnostic, infer, parse};
 
 /// The examples, with machines and the gains that they are known to reach: with one write per message, and per turn.
-const EXAMPLES: [(&str, &str, [f64; 2]); 17] = [
+const EXAMPLES: [(&str, &str, [f64; 2]); 18] = [
     ("voting", "20", [3.5, 5.0]),
     ("two_pc", "46", [15.0, 12.0]),
     ("kvs", "20", [19.0, 19.0]),
     ("paxos", "20", [4.0, 1.8]),
     ("multipaxos", "20", [4.0, 3.0]),
+    ("raft", "20", [1.0, 1.0]),
     ("documents", "20", [3.0, 2.3]),
     ("store", "12", [3.1, 3.0]),
     ("echo", "20", [19.0, 19.0]),

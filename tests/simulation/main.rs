@@ -7,6 +7,7 @@ mod cases;
 mod audit;
 mod batch;
 mod examples;
+mod facts;
 mod generated;
 mod guards;
 mod history;
@@ -30,7 +31,7 @@ const UNCHANGED: Batch = Batch {
     name: "unchanged",
     flags: "--plan source",
     files: || {
-        let names = ["incarnations", "jobs", "open_orders", "operators", "votes_again", "voting.plan"];
+        let names = ["facts", "incarnations", "jobs", "open_orders", "operators", "votes_again", "voting.plan"];
         [programs(&names), guards::wrong_plans(), vec![examples::strict_two_pc()]].concat()
     },
 };
@@ -85,6 +86,8 @@ fn survives(program: &str) -> &'static [&'static str] {
         &["--survives", "proposers=1", "--survives", "acceptors=1", "--survives", "replicas=1", "--faults", FAULTS]
     } else if program.contains("multipaxos") {
         &["--survives", "proposers=1", "--survives", "acceptors=1", "--survives", "learners=1"]
+    } else if program.contains("raft") {
+        &["--survives", "servers=1"]
     } else if ["paxos", "documents", "settings", "locks", "rosters"].iter().any(|name| program.contains(name)) {
         &["--survives", "proposers=1", "--survives", "acceptors=1", "--survives", "replicas=1"]
     } else if program.contains("who_leads") || is_store(program) {

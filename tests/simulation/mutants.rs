@@ -96,7 +96,7 @@ fn check_common_bugs(name: &str) {
 }
 
 cases!(switched_off => check_without_bugs, programs => check_common_bugs: [
-    paxos, multipaxos, store, kvs, primary_backup, two_pc, lock_service, token_ring, total_order, word_count,
+    paxos, multipaxos, raft, store, kvs, primary_backup, two_pc, lock_service, token_ring, total_order, word_count,
     transitive_closure, feed, ledger, kvs_plan, paxos_plan, two_pc_plan, word_count_plan, sets, registers, who_leads,
     shop, settings, locks,
 ]);

@@ -1,5 +1,6 @@
 //! `suki-opt verify`: what it says of a plan that is right, and of one that is wrong.
 
+mod evidence;
 mod schedules;
 
 use crate::support::runs::cache;

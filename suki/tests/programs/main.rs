@@ -22,6 +22,7 @@ mod command;
 mod epochs;
 mod equality;
 mod errors;
+mod facts;
 mod freeing;
 mod guards;
 mod handlers;
