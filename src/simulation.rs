@@ -66,13 +66,7 @@ pub fn of_both(
 ) -> Result<Vec<Report>, Problem> {
     let asked = StopSignal::listen()?;
     let both = [("source", source), ("optimised", plan)];
-    let plans = both.map(|(name, (program, text))| Plan {
-        file,
-        name,
-        key: name.into(),
-        program,
-        text,
-    });
+    let plans = both.map(|(name, (program, text))| Plan { file, name, key: name.into(), program, text });
     let mut reports = Vec::new();
     each(&[file.into()], &plans, settings, build, &asked, ui, |report| {
         reports.push(report.clone());

@@ -217,7 +217,9 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     match report.outcome() {
         Outcome::Passed(_) => Ok(()),
         Outcome::Failed(why) => Err(Problem::failed(format!("{name}: {why}"))),
-        Outcome::Inconclusive(why) => Err(Problem::failed(format!("cannot verify {name}: {why}")).help(report.remedy())),
+        Outcome::Inconclusive(why) => {
+            Err(Problem::failed(format!("cannot verify {name}: {why}")).help(report.remedy()))
+        }
     }
 }
 
@@ -249,7 +251,8 @@ fn interpret(
         }
         started => started?,
     };
-    let states_max = args.states().unwrap_or(STATES * SMALL_PROGRAM / source.program.operators.len().max(SMALL_PROGRAM));
+    let states_max =
+        args.states().unwrap_or(STATES * SMALL_PROGRAM / source.program.operators.len().max(SMALL_PROGRAM));
     let check = || clauses::check(source, &bounds::explored(args, source)?, states_max);
     report.clauses = match ui.during("checking the clauses of the workload", check) {
         Ok(found) => found,
@@ -303,7 +306,8 @@ fn refine(
     let bounds = bounds::explored(args, compiled.source)?;
     let explore = || refinement::check(compiled, &bounds, args.states().unwrap_or(STATES));
     let (verdict, sets) = ui.during("checking that the plan refines the source", explore)?;
-    let lacks_replies = matches!(verdict, Verdict::Proven { .. }) && !clauses::has_reply(compiled.source, &sets, args.states().unwrap_or(STATES))?;
+    let lacks_replies = matches!(verdict, Verdict::Proven { .. })
+        && !clauses::has_reply(compiled.source, &sets, args.states().unwrap_or(STATES))?;
     report.refinement.add_explored(&verdict, sets.len(), lacks_replies);
     match verdict {
         Verdict::Violated(violation) => return Ok(Some(violation)),

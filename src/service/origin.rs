@@ -56,9 +56,9 @@ pub fn has_layouts(text: &str) -> bool {
 
 /// Returns whether the stored plan `text` is known to be its program as written.
 pub fn is_as_written(text: &str) -> bool {
-    Origin::of(text)
-        .zip(text.rsplit_once(BETWEEN))
-        .is_some_and(|(origin, (plan, _))| origin.program == hash_of_text(plan) || origin.program == hash(&suki_ir::parse(plan).0))
+    Origin::of(text).zip(text.rsplit_once(BETWEEN)).is_some_and(|(origin, (plan, _))| {
+        origin.program == hash_of_text(plan) || origin.program == hash(&suki_ir::parse(plan).0)
+    })
 }
 
 /// Returns whether two stored plans are known to belong to the same version of a program.

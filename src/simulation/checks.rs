@@ -128,8 +128,12 @@ mod tests {
         let all = Evidence { answers: 1, outputs, facts, records: 1, convergences: 1 };
         assert_eq!(line("", &all), "checked: facts; not checked: \"out\", \"more\"");
         assert_eq!(line(ANSWER, &all), "checked: answers, facts; not checked: the values of \"out\", \"more\"");
-        let linearizable = "deliver(\"in\", \"more\", |a, b| a == b); linearizable(|| 0, |state, x| *state, |reply| reply.0);";
-        assert_eq!(line(&format!("{ANSWER} {linearizable}"), &all), "checked: answers, deliveries, linearizable, facts");
+        let linearizable =
+            "deliver(\"in\", \"more\", |a, b| a == b); linearizable(|| 0, |state, x| *state, |reply| reply.0);";
+        assert_eq!(
+            line(&format!("{ANSWER} {linearizable}"), &all),
+            "checked: answers, deliveries, linearizable, facts"
+        );
         let lattice = "invariant(\"out\", || 0, |state, x| true); observe(\"more\", lattice);";
         assert_eq!(line(&format!("{ANSWER} {lattice}"), &all), "checked: answers, invariants, convergence, facts");
     }

@@ -43,9 +43,7 @@ impl Report {
         let Report { program, plan, shown: Shown { seeds, steps, undecided, violations, .. }, .. } = self;
         let shown = match violations.first() {
             None if self.checks.checked.is_empty() && !self.expects_answers => "nothing was checked".to_string(),
-            None if !self.has_results() => {
-                "inconclusive: no request was answered".to_string()
-            }
+            None if !self.has_results() => "inconclusive: no request was answered".to_string(),
             None if *undecided > 0 => format!("none failed, {} undecided after a burst", grouped(*undecided)),
             None => "no violations".to_string(),
             Some(violated) => format!("seed {}: {}", violated.seed, violated.oracle),

@@ -251,7 +251,13 @@ pub(crate) fn campaign_with_evidence(
     let level = flow.program.declares_all_durable().then(|| "--level=both".to_string());
     let (clients, flags) = (Clients::new(flow, executable), tolerance.chain(level).chain(flags));
     let specification = clients.specification();
-    suki_simulator::simulate_with_evidence(&executable.simulated(), companions, clients, || specification.clone(), flags)
+    suki_simulator::simulate_with_evidence(
+        &executable.simulated(),
+        companions,
+        clients,
+        || specification.clone(),
+        flags,
+    )
 }
 
 /// The seed that failed, with what happened, and where the streams are that it speaks of.

@@ -97,7 +97,8 @@ impl PhysicalPlan {
         let repeats = |id| self.ticks[id].is_append_only || self.ticks[id].reads_history;
         let mut constraints = constraints(&self.program, element, repeats);
         constraints.retain(|Constraint { stream, .. }| {
-            let is_stream = matches!(self.shape(*stream), Shape::Collection | Shape::Keyed | Shape::Lattice) && !self.is_table(*stream);
+            let is_stream = matches!(self.shape(*stream), Shape::Collection | Shape::Keyed | Shape::Lattice)
+                && !self.is_table(*stream);
             is_stream && self.scope(*stream).is_none() && self.order().any(|id| id == *stream)
         });
         constraints

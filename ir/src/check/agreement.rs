@@ -20,7 +20,8 @@ pub fn missing_agreement(program: &Program) -> Option<String> {
         reached([*id], inputs).iter().any(is_broadcast)
     });
     let has = |is: fn(&Clause) -> bool| program.workload.iter().flat_map(|workload| &workload.clauses).any(is);
-    let has_leader = has(|it| matches!(it, Clause::Linearizable { .. })) && has(|it| matches!(it, Clause::Redirect { .. }));
+    let has_leader =
+        has(|it| matches!(it, Clause::Linearizable { .. })) && has(|it| matches!(it, Clause::Redirect { .. }));
     log.and_then(|log| line_for(program, log)).or_else(|| {
         (log.is_some() || has_leader)
             .then(|| "put `#[agree(position -> value)]` on the stream of the entries that the members apply".into())
@@ -58,7 +59,9 @@ mod tests {
         let log = "let log = entries.broadcast(replicas).in_order(|entry| entry.slot);";
         assert_eq!(advice(log).as_deref(), Some("put `#[agree(slot -> (to, value))]` before `let log`"));
         assert_eq!(advice(&format!("#[agree(slot -> value)] {log}")), None);
-        assert!(advice(&log.replace("entry.slot", "entry.slot / 2")).is_some_and(|it| it.contains("position -> value")));
+        assert!(
+            advice(&log.replace("entry.slot", "entry.slot / 2")).is_some_and(|it| it.contains("position -> value"))
+        );
     }
 
     #[test]

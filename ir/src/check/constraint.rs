@@ -72,7 +72,8 @@ pub fn constraints(
             // A key may then occur again, but only in a copy of its element.
             dependent = Some(vec![Path::new()]);
         }
-        let is_hashed = |path: &Path| vocabulary.field_type(&ty, path).is_some_and(|it| data.traits(&it).hashed.is_some());
+        let is_hashed =
+            |path: &Path| vocabulary.field_type(&ty, path).is_some_and(|it| data.traits(&it).hashed.is_some());
         if determinant.iter().chain(dependent.iter().flatten()).any(is_hashed) {
             continue;
         }
@@ -84,7 +85,9 @@ pub fn constraints(
         let (stream, spans_members) = (producer(program, id), is_output || fact.is_agreement());
         let constraint = Constraint { name, stream, spans_members, determinant, dependent, has_unknown_field };
         match op {
-            Op::Input { .. } => found.extend(readers[id.index()].iter().filter_map(|hop| constraint.behind(program, *hop))),
+            Op::Input { .. } => {
+                found.extend(readers[id.index()].iter().filter_map(|hop| constraint.behind(program, *hop)))
+            }
             _ => found.push(constraint),
         }
     }

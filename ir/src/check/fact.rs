@@ -15,7 +15,8 @@ pub(super) fn check(graph: &Graph, vocabulary: &Vocabulary, types: &[Ty]) -> Vec
         for fact in &graph.op(id).facts {
             match fact {
                 Fact::Fd { .. } | Fact::Unique(_) => {
-                    let Constrained { attribute, determinant, dependent } = fact.constrained().expect("it names fields");
+                    let Constrained { attribute, determinant, dependent } =
+                        fact.constrained().expect("it names fields");
                     let (names, ty) = (determinant.iter().chain(dependent.unwrap_or_default()), &types[id.index()]);
                     diagnostics.extend(names.filter_map(|name| field(graph, vocabulary, id, ty, attribute, name)));
                 }

@@ -92,7 +92,8 @@ pub fn check(source: &Server, bounds: &Bounds, states_max: usize) -> Result<Clau
 pub fn has_reply(source: &Server, cases: &[Bounds], states_max: usize) -> Result<bool, InterpretError> {
     let (program, closures) = (&source.program, &mut Compiled::of(source));
     let mut stops = |_: usize, history: &[Event], _: &Store| Ok(ends_with_reply(program, history).then(String::new));
-    let check = check_histories(program, cases, Outputs::AtOnce, states_max, &mut stops, &mut EvalContext::new(closures))?;
+    let check =
+        check_histories(program, cases, Outputs::AtOnce, states_max, &mut stops, &mut EvalContext::new(closures))?;
     Ok(check.counterexample.is_some())
 }
 

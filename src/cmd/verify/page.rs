@@ -54,7 +54,10 @@ impl Render for Report {
             page.push_str(SCOPE);
         }
         if let Some(suggestion) = &self.suggestion {
-            let _ = writeln!(page, "help: clients see few of the runs in which replicas disagree. To check agreement directly,");
+            let _ = writeln!(
+                page,
+                "help: clients see few of the runs in which replicas disagree. To check agreement directly,"
+            );
             let _ = writeln!(page, "      {suggestion}.");
         }
         page

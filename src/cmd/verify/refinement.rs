@@ -20,7 +20,11 @@ type Requests = Vec<Vec<(String, Value)>>;
 /// Checks that the plan refines the source under `bounds`, and then with other requests until `states_max` states are spent.
 ///
 /// Returns the verdict, and the bounds of each request set that it covers. A further set counts only if it is explored completely.
-pub fn check(mut compiled: Compiled, bounds: &Bounds, states_max: usize) -> Result<(Verdict, Vec<Bounds>), InterpretError> {
+pub fn check(
+    mut compiled: Compiled,
+    bounds: &Bounds,
+    states_max: usize,
+) -> Result<(Verdict, Vec<Bounds>), InterpretError> {
     let (source, plan, closures) = (&compiled.source.program, &compiled.plan.program, &mut compiled);
     let budget = Budget { pairs_max: states_max, schedules: 0, ..Budget::default() };
     let first = refines(source, plan, bounds, &budget, &mut EvalContext::new(closures))?;

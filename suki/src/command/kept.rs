@@ -51,8 +51,7 @@ impl Kept {
         let is_stale = stamp.is_none_or(|stamp| stamp.checker < CHECKER_VERSION);
         let fits = is_planned_alike(&planned, &flow.program);
         let is_respelled = !fits && differs_only_in_lowering(&planned, &flow.program);
-        let needs_check =
-            is_respelled || if fits { is_stale } else { may_differ_in_library(&planned, flow) };
+        let needs_check = is_respelled || if fits { is_stale } else { may_differ_in_library(&planned, flow) };
         let stored = || {
             let plan = if is_respelled { &respelled(&kept.plan, &planned, &flow.program) } else { &kept.plan };
             Self::text(flow, &plan.to_string())

@@ -18,7 +18,9 @@ pub(super) fn verify(flow: &Flow, flags: &[String]) -> Result<(), Failure> {
         lines.push(format!("  {head:13}{}: {}", form(is_planned), simulate(flow, &executable, is_planned, flags)?));
     }
     lines.push("  not compared the plan with its source, and either with the reference interpreter, which runs only `.ir` programs".into());
-    lines.extend(missing_agreement(&flow.program).map(|advice| format!("help: to check that replicas agree, {advice}.")));
+    lines.extend(
+        missing_agreement(&flow.program).map(|advice| format!("help: to check that replicas agree, {advice}.")),
+    );
     log::product(&format!(
         "{} passed: the certificate holds, and neither simulation has failed; their runs were not compared.\n{}",
         flow.name,
@@ -35,7 +37,10 @@ fn certified(flow: &Flow) -> Result<(Executable, String), Failure> {
         return Ok((new.executable(flow)?, "a new plan, which was not stored".into()));
     };
     let Some(checked) = plan::recheck(&path, &Kept::text(flow, &stored.plan.to_string()))? else {
-        return Err(Failure::check(format!("cannot verify {}: the certificate of its plan was not checked", flow.name)));
+        return Err(Failure::check(format!(
+            "cannot verify {}: the certificate of its plan was not checked",
+            flow.name
+        )));
     };
     if Kept::parse(&path, &Kept::text(flow, &checked))?.1.plan != stored.plan {
         return Err(Failure::check(format!("{} failed: the checker has no proof for {}", flow.name, path.display())));
@@ -46,8 +51,9 @@ fn certified(flow: &Flow) -> Result<(Executable, String), Failure> {
 /// Simulates one form of the program, and describes what was checked.
 fn simulate(flow: &Flow, executable: &Executable, is_planned: bool, flags: &[String]) -> Result<String, Failure> {
     let (name, which) = (&flow.name, form(is_planned));
-    let (report, evidence) = simulation::campaign_with_evidence(flow, executable, Default::default(), flags.iter().cloned())
-        .map_err(|error| Failure::new(error, ""))?;
+    let (report, evidence) =
+        simulation::campaign_with_evidence(flow, executable, Default::default(), flags.iter().cloned())
+            .map_err(|error| Failure::new(error, ""))?;
     if let Some(violation) = simulation::violation(flow, &report) {
         return Err(Failure::check(format!("{name} failed the simulation {which}\n{violation}")));
     }

@@ -31,7 +31,11 @@ fn facts(nodes: Nodes, clients: Clients, each: Each) {
     let requests = clients.input::<u64>("requests").broadcast(nodes);
     // The members have different owners for one ID, which `#[fd]` allows.
     #[fd(id -> owner)]
-    let local = requests.map(|(client, id)| Entry { client, id: unless(1, id), owner: id + u64::from(self_id::<Nodes>().index()) });
+    let local = requests.map(|(client, id)| Entry {
+        client,
+        id: unless(1, id),
+        owner: id + u64::from(self_id::<Nodes>().index()),
+    });
     #[agree(id -> owner)]
     let agreed = local.map(|entry| Entry { owner: entry.owner - unless(2, entry.owner), ..entry });
     #[unique(id)]
@@ -49,8 +53,12 @@ fn facts(nodes: Nodes, clients: Clients, each: Each) {
 #[test]
 fn a_false_fact_is_refuted_with_both_elements() {
     suki::simulate(facts).check();
-    let names =
-        ["#[fd(id -> owner)] of `local`", "#[agree(id -> owner)] of `agreed`", "#[unique(id)] of `batched`", "#[unique(owner)] of `in_tick`"];
+    let names = [
+        "#[fd(id -> owner)] of `local`",
+        "#[agree(id -> owner)] of `agreed`",
+        "#[unique(id)] of `batched`",
+        "#[unique(owner)] of `in_tick`",
+    ];
     for (bug, fact) in (1..).zip(names) {
         BUG.store(bug, Ordering::Relaxed);
         let panic = catch_unwind(|| suki::simulate(facts).check()).expect_err("the fact is false");

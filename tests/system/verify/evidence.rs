@@ -69,7 +69,8 @@ fn a_local_stream_without_serde_is_still_simulated() {
 #[ignore = "slow: builds its own program"]
 fn a_classic_bug_of_paxos_is_shown_in_100_lines() {
     let text = std::fs::read_to_string(root().join("examples/multipaxos.ir")).expect("it is there");
-    let lowest = file("lowest_ballot.ir", &text.replace("other.ballot < proposal.ballot", "other.ballot > proposal.ballot"));
+    let lowest =
+        file("lowest_ballot.ir", &text.replace("other.ballot < proposal.ballot", "other.ballot > proposal.ballot"));
     let run = verify(&["--seeds", "500", "--states=1", "--schedules=1", "--compare=0", "--plan", &lowest, &lowest]);
     assert!(run.code == 1 && run.stdout.contains("#[agree(slot -> value)] of `majorities` does not hold"), "{run:?}");
     assert!(run.stdout.lines().count() <= 100, "{}", run.stdout);
@@ -81,7 +82,13 @@ fn a_program_in_rust_is_verified_with_its_stored_plan_or_a_new_one() {
     let _ = std::fs::remove_file(&program.plan);
     let verify = || program.run(&["verify", "--seeds", "5"]);
     let new = verify().succeeds().text();
-    for words in ["begin passed: the certificate holds", "a new plan", "as written: 5 seeds", "as planned: 5 seeds", "not compared"] {
+    for words in [
+        "begin passed: the certificate holds",
+        "a new plan",
+        "as written: 5 seeds",
+        "as planned: 5 seeds",
+        "not compared",
+    ] {
         assert!(new.contains(words) && !program.plan.exists(), "`{words}`: {new}");
     }
     program.plan("6");
@@ -89,7 +96,10 @@ fn a_program_in_rust_is_verified_with_its_stored_plan_or_a_new_one() {
     let text = std::fs::read_to_string(&program.plan).expect("it has been stored");
     let (source, plan) = text.split_once("// ---- The plan.").expect("the plan follows its source");
     assert!(plan.contains("request.id)"), "{plan}");
-    std::fs::write(&program.plan, format!("{source}// ---- The plan.{}", plan.replace("request.id)", "request.id + 1)")))
-        .expect("it is writable");
+    std::fs::write(
+        &program.plan,
+        format!("{source}// ---- The plan.{}", plan.replace("request.id)", "request.id + 1)")),
+    )
+    .expect("it is writable");
     assert_ne!(verify().code, 0);
 }

@@ -18,15 +18,19 @@ pub const DRAIN_STEPS_MAX: u64 = 1_000;
 /// The same if logs are compared, which needs a quiet program.
 pub const DRAIN_LOGS_STEPS_MAX: u64 = 200_000;
 /// The steps after which a campaign without a number of seeds ends. They take about ten seconds in either build.
-pub const BUDGET_STEPS: u64 = if cfg!(debug_assertions) { 4_000_000 } else { 20_000_000 };
+pub const BUDGET_STEPS: u64 = if cfg!(debug_assertions) { 6_000_000 } else { 30_000_000 };
 /// The most seeds of such a campaign, which only a program with very short runs reaches.
 pub const BUDGET_SEEDS_MAX: u64 = 10_000;
 /// The duration of a long run, in periods of the program's timers.
-pub const STORM_PERIODS: u64 = 200;
+pub const STORM_PERIODS: u64 = 400;
+/// The timer events of all processes in a long run, which is shortened to fit. They cause most of its steps.
+pub const STORM_TIMER_EVENTS_MAX: u64 = 2_000;
+/// The longest delay of a single message in a long run, in periods.
+pub const STORM_DELAY_PERIODS: u32 = 30;
 /// The shortest such period, which is also that of a program without timers.
 pub const STORM_PERIOD_US_MIN: u64 = 1_000;
-/// The requests of each client in a long run.
-pub const STORM_REQUESTS: u32 = 20;
+/// The requests of all clients in a long run.
+pub const STORM_REQUESTS: u32 = 60;
 /// Faults of most seeds.
 pub const FAULTS_MAX: u32 = 6;
 /// Faults of a seed with a burst of faults.

@@ -6,7 +6,8 @@
 use crate::choices::Choices;
 use crate::faults::{FaultKind, FaultKinds};
 use crate::limits::{
-    CHANGES_MAX, CLIENTS_MAX, FAULTS_BURST_MAX, FAULTS_MAX, OUTSTANDING_MAX, REPLACED_CLIENTS_MAX, STORM_REQUESTS, VISITORS,
+    CHANGES_MAX, CLIENTS_MAX, FAULTS_BURST_MAX, FAULTS_MAX, OUTSTANDING_MAX, REPLACED_CLIENTS_MAX, STORM_DELAY_PERIODS,
+    STORM_REQUESTS, VISITORS,
 };
 use crate::links::Cut;
 use crate::storm::Storm;
@@ -91,7 +92,7 @@ pub struct Scenario {
     pub faults: Vec<Fault>,
     /// The partition during which progress is checked.
     pub lasting_partition: Option<LastingPartition>,
-    /// The failures of links, if this is a long run.
+    /// The length and the failures of links, if this is a long run.
     pub storm: Option<Storm>,
     /// Whether short-lived clients come in the end, and retained state is measured.
     pub has_visitors: bool,
@@ -176,20 +177,22 @@ impl Scenario {
 
     /// Draws a long run with few keys, whose requests are spread over a [`Storm`]. Some also have the faults of other runs.
     fn long(choices: &mut Choices, topology: &Topology, repertoire: &Repertoire) -> Scenario {
-        let storm = Storm::draw(choices, topology, repertoire.retry_us);
-        let (period_us, span_us) = (storm.period_us as u32, storm.span_us());
-        let clients = 1 + choices.below(CLIENTS_MAX);
-        let delays = repertoire.kinds.has(FaultKind::Delay) && choices.chance(500);
+        let has = |kind| repertoire.kinds.has(kind);
+        let storm = Storm::draw(choices, topology, repertoire.retry_us, has(FaultKind::Delay));
+        let (span_us, is_by_message) = (u64::from(storm.span_us), storm.down_percent == 0);
+        let clients = choices.pick(&[1, 1, 2, CLIENTS_MAX]);
         let faults = if choices.chance(250) { faults(choices, topology, repertoire, span_us) } else { Vec::new() };
         Scenario {
-            jitter_us: choices.pick(&[BASE_JITTER_US, period_us]),
-            tail_permille: if delays { 200 } else { 0 },
-            tail_us: 30 * period_us,
+            // Most messages are fast, so that elections complete.
+            jitter_us: if choices.chance(250) { storm.period_us } else { BASE_JITTER_US },
+            tail_permille: if is_by_message { 400 } else { 0 },
+            tail_us: STORM_DELAY_PERIODS * storm.period_us,
+            loss_permille: if is_by_message && has(FaultKind::Loss) { 50 } else { 0 },
             clients,
             all_clients: clients,
-            outstanding: choices.pick(&[1, 2, OUTSTANDING_MAX]).min(OUTSTANDING_MAX / clients),
-            requests: STORM_REQUESTS,
-            think_us: (span_us / u64::from(STORM_REQUESTS)) as u32,
+            outstanding: if choices.chance(250) { 1 } else { OUTSTANDING_MAX / clients },
+            requests: STORM_REQUESTS / clients,
+            think_us: storm.span_us / (STORM_REQUESTS / clients),
             number_bound: 2,
             workload_seed: choices.below(u32::MAX),
             faults_end_us: faults.iter().map(|fault| fault.at_us + fault.duration_us).fold(span_us, u64::max),

@@ -174,13 +174,16 @@ impl Trace {
         lines.extend((!rows.is_empty()).then(|| "the run:".to_string()));
         lines.extend((earlier > 0).then(|| format!("  .. {earlier} earlier lines")));
         lines.extend(table(&rows));
-        lines.extend((hidden > 0).then(|| format!("  .. not shown: {hidden} repetitions of timer events and periodic messages")));
+        lines.extend(
+            (hidden > 0).then(|| format!("  .. not shown: {hidden} repetitions of timer events and periodic messages")),
+        );
         lines.extend((omitted > 0).then(|| format!("  .. {omitted} repeated or later lines")));
         lines
     }
 }
 
-/// Removes the timer events that occur again, and the periodic messages that arrive again without causing any other. Returns their number.
+/// Removes the timer events that occur again, and the periodic messages that arrive again in one turn or without causing any
+/// other message. Returns their number.
 ///
 /// A timeout needs many of both, so shrinking keeps them. A message is periodic if a turn with only timer events has sent its stream.
 fn hide_repetitions(entries: &mut Vec<(u64, Entry)>) -> usize {
@@ -191,7 +194,9 @@ fn hide_repetitions(entries: &mut Vec<(u64, Entry)>) -> usize {
             Entry::Event { who, what: FIRES, details } if !seen.insert([who, "", details, ""]) => {
                 hidden.insert(position);
             }
-            Entry::Message(Transfer::Queued, envelope) => waiting.entry(&envelope.to).or_default().push((position, envelope)),
+            Entry::Message(Transfer::Queued, envelope) => {
+                waiting.entry(&envelope.to).or_default().push((position, envelope))
+            }
             Entry::Turn(who) => {
                 let sent = entries[position + 1..].iter().map_while(|(_, entry)| match entry {
                     Entry::Message(Transfer::Sent | Transfer::Lost, envelope) => Some(envelope.stream),
@@ -200,8 +205,11 @@ fn hide_repetitions(entries: &mut Vec<(u64, Entry)>) -> usize {
                 let (sent, handled) = (Vec::from_iter(sent), waiting.remove(who.as_str()).unwrap_or_default());
                 periodic.extend(sent.iter().copied().filter(|_| handled.is_empty()));
                 let is_silent = sent.is_empty() && position + 1 < entries.len();
+                let mut in_turn = FxHashSet::default();
                 for (position, Envelope { from, to, stream, element }) in handled {
-                    if !seen.insert([from, to, stream, element]) && is_silent && periodic.contains(stream) {
+                    let message = [from, to, *stream, element];
+                    let [is_new, is_new_in_turn] = [&mut seen, &mut in_turn].map(|set| set.insert(message));
+                    if periodic.contains(stream) && (!is_new_in_turn || is_silent && !is_new) {
                         hidden.insert(position);
                     }
                 }
@@ -267,5 +275,31 @@ pub fn shortened(text: String, chars_max: usize) -> String {
     match text.char_indices().nth(chars_max) {
         Some((end, _)) => format!("{}..", &text[..end]),
         None => text,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_counterexample_hides_only_repetitions_without_an_effect() {
+        let mut trace = Trace::kept();
+        let envelope = |stream| Envelope { from: "a".into(), to: "b".into(), stream, element: "0".into() };
+        let mut turn = |who: &str, received: &[&'static str], sent: &[&'static str]| {
+            received.iter().for_each(|stream| trace.push_message(0, Transfer::Queued, || envelope(stream)));
+            if received.is_empty() {
+                trace.push(0, || (who.into(), FIRES, "timer".into()));
+            }
+            trace.push_turn(0, || who.into());
+            sent.iter().for_each(|stream| trace.push_message(0, Transfer::Sent, || envelope(stream)));
+        };
+        (0..4).for_each(|_| turn("a", &[], &["beats"]));
+        turn("b", &["beats", "votes"], &[]);
+        turn("b", &["beats", "votes"], &[]);
+        turn("b", &["beats", "beats"], &["prepares"]);
+        let lines = trace.into_counterexample();
+        let count = |word| lines.iter().filter(|line| line.contains(word)).count();
+        assert_eq!(["fires", "beats", "votes", "not shown: 5 "].map(count), [1, 2, 2, 1], "{lines:#?}");
     }
 }

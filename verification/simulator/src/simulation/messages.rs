@@ -122,7 +122,7 @@ where
             }
         }
         let is_lossy = self.setting.topology.plan.channels[channel].lossy;
-        let up_us = self.link_down_until_us(&message);
+        let up_us = self.held_until_us(&message);
         // A link that is down holds its messages until it is up, and loses half of those that it may lose.
         let loses = up_us.is_some() && self.setting.kinds.has(FaultKind::Loss);
         let loss_permille = if loses { 500 } else { self.scenario.loss_permille };
@@ -144,15 +144,18 @@ where
         Ok(())
     }
 
-    /// Returns the time at which the link of a message recovers, if a storm has taken it down.
+    /// Returns the time until which a message is held, if a storm has taken its link down.
     #[inline]
-    fn link_down_until_us(&mut self, message: &Message) -> Option<u64> {
-        let storm = self.scenario.storm.as_ref().filter(|_| !self.faults_have_ended())?;
+    fn held_until_us(&mut self, message: &Message) -> Option<u64> {
+        let storm = self.scenario.storm.as_ref().filter(|storm| storm.down_percent > 0 && !self.faults_have_ended())?;
         // Each client counts as a fault domain of its own.
-        let domain = |endpoint: u32| self.setting.topology.domain_of.get(endpoint as usize).copied().unwrap_or(endpoint);
+        let domain =
+            |endpoint: u32| self.setting.topology.domain_of.get(endpoint as usize).copied().unwrap_or(endpoint);
         let (from, to) = (domain(message.from), domain(message.to));
         let up_us = storm.down_until_us(from, to, self.now_us).filter(|_| from != to)?;
         self.record.fault_counts.count(FaultKind::Link);
+        // Held messages arrive in any order, and some long after the link has recovered.
+        let up_us = up_us + u64::from(self.record.choices.below(self.scenario.tail_us));
         Some(up_us.min(self.scenario.faults_end_us))
     }
 

@@ -4,7 +4,7 @@ use super::Simulation;
 use crate::clients::ReplyEffect;
 use crate::event_queue::Event;
 use crate::faults::FaultKind;
-use crate::limits::BURST_REQUESTS;
+use crate::limits::{BURST_REQUESTS, SETTLE_CRASHED_US_MAX};
 use crate::network::Message;
 use crate::oracle::Violation;
 use crate::scenario::Fault;
@@ -31,7 +31,11 @@ where
         if self.clients.has_more(client) {
             let think_us = if self.faults_have_ended() { 0 } else { self.scenario.think_us };
             let at_us = self.now_us + u64::from(self.record.choices.below(think_us + 1));
-            self.event_queue.push(at_us, Event::Request(client));
+            // A long think time must not look like a lost request.
+            self.event_queue.push(
+                at_us.min(self.scenario.faults_end_us + SETTLE_CRASHED_US_MAX / 2).max(self.now_us),
+                Event::Request(client),
+            );
         }
     }
 

@@ -180,9 +180,9 @@ where
         let topology = self.setting.topology;
         let process = &mut self.processes[place as usize];
         let Some(host) = process.host.as_mut() else { return };
-        self.record.trace.push(self.now_us, || {
-            (topology.name(place), FIRES, topology.plan.timers[timer as usize].name.to_string())
-        });
+        self.record
+            .trace
+            .push(self.now_us, || (topology.name(place), FIRES, topology.plan.timers[timer as usize].name.to_string()));
         host.fire(timer);
         self.schedule_turn(place);
     }
