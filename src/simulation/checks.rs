@@ -1,7 +1,7 @@
 //! What a simulation checks of a program, and what its workload says nothing of.
 
-use super::report::Evidence;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 use suki_ir::check::declared_constraints;
 use suki_ir::{Clause, Op, Program, View};
 use suki_physical::PhysicalPlan;
@@ -21,6 +21,21 @@ pub struct Checks {
     pub checked: Vec<String>,
     /// The facts and checks that have seen none, and the outputs that no check covers.
     pub not_checked: Vec<String>,
+}
+
+/// The numbers of elements that the checks have seen in all seeds.
+#[derive(Clone, Debug, Default, Deserialize)]
+pub struct Evidence {
+    /// The replies that have answered a request.
+    pub answers: u64,
+    /// The elements that clients have received, by channel. Unused channels are missing.
+    pub outputs: BTreeMap<u16, u64>,
+    /// The elements of each fact, by its name. Facts without elements are missing.
+    pub facts: BTreeMap<String, u64>,
+    /// The records of logs that were compared.
+    pub records: u64,
+    /// The times that lattice values were compared.
+    pub convergences: u64,
 }
 
 /// Returns whether the workload has an `answer` clause. Otherwise any output counts as an answer.

@@ -1,6 +1,6 @@
 //! The result of a simulation. Tools rely on its JSON fields.
 
-use super::Checks;
+use super::checks::{Checks, Evidence};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -57,21 +57,6 @@ pub struct Replies {
     pub outputs: u64,
     /// The elements that have answered a request.
     pub answers: u64,
-}
-
-/// The numbers of elements that the checks have seen in all seeds.
-#[derive(Clone, Debug, Default, Deserialize)]
-pub struct Evidence {
-    /// The replies that have answered a request.
-    pub answers: u64,
-    /// The elements that clients have received, by channel. Unused channels are missing.
-    pub outputs: BTreeMap<u16, u64>,
-    /// The elements of each fact, by its name. Facts without elements are missing.
-    pub facts: BTreeMap<String, u64>,
-    /// The records of logs that were compared.
-    pub records: u64,
-    /// The times that lattice values were compared.
-    pub convergences: u64,
 }
 
 impl Report {

@@ -27,6 +27,9 @@ const SOUND_DEFAULTS: [(&str, &[&str]); 3] = [
             "ir/src/check/bound.rs::quorum_frees",
             "ir/src/check/bound.rs::redundant_uniques",
             "ir/src/check/connector.rs::lines",
+            "ir/src/check/constraint.rs::behind",
+            "ir/src/check/constraint.rs::constraints",
+            "ir/src/check/constraint.rs::producer",
             "ir/src/check/cycle.rs::without_tick",
             "ir/src/check/element.rs::result",
             "ir/src/check/encoding.rs::check",
@@ -77,6 +80,9 @@ const SOUND_DEFAULTS: [(&str, &[&str]); 3] = [
     (
         "They choose the words of a message, or warn.",
         &[
+            "ir/src/check/agreement.rs::line_for",
+            "ir/src/check/agreement.rs::missing_agreement",
+            "ir/src/check/constraint.rs::declared_constraints",
             "ir/src/check/bound.rs::ignores_copies",
             "ir/src/check/bound.rs::is_own_growth",
             "ir/src/check/bound.rs::join_frees",
