@@ -25,11 +25,14 @@ fn embed(name: &str) {
     std::fs::write(out.join(format!("{name}.rs")), table).expect("OUT_DIR can be written");
 }
 
-/// All files below `folder`, in order.
+/// Lists the source files below `folder` in order, except those of unit tests. `include` in the root manifest leaves them out too.
 fn sources(folder: &Path) -> Vec<PathBuf> {
     let mut found = Vec::new();
     for entry in std::fs::read_dir(folder).expect("the checkout must support symbolic links").flatten() {
         let path = entry.path();
+        if path.file_stem().is_some_and(|stem| stem == "tests") {
+            continue;
+        }
         if path.is_dir() {
             found.extend(sources(&path));
         } else if path.extension().is_some_and(|extension| extension == "rs") {

@@ -69,7 +69,9 @@ pub(crate) fn connectors(reads_parquet: bool) -> Files {
 }
 
 fn embedded(name: &str, sources: Sources, manifest: &str) -> Files {
-    let sources = sources.iter().chain(&LICENCES).map(|(path, text)| (format!("{name}/{path}"), text.to_string()));
+    // The files of unit tests are not embedded, and rustfmt would look for them.
+    let without_tests = |text: &str| text.replace("mod tests;\n", "mod tests {}\n");
+    let sources = sources.iter().chain(&LICENCES).map(|(path, text)| (format!("{name}/{path}"), without_tests(text)));
     let manifest = manifest.split("\n[dev-dependencies]").next().unwrap_or(manifest).trim_end();
     let manifest =
         manifest.replace("\nversion.workspace = true\n", &format!("\nversion = {:?}\n", env!("CARGO_PKG_VERSION")));
