@@ -3,7 +3,7 @@
 use crate::Program;
 use serde::{Deserialize, Serialize};
 
-/// The first name in the determinant of an `#[agree]`. Since it is no field, no analysis of the optimizer relies on such a fact.
+/// The first name in the determinant of an `#[agree]`.
 const ALL_MEMBERS: &str = "*";
 
 /// A fact or estimate in an attribute on a `let`; it speaks of the `let`'s result.

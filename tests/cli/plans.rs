@@ -390,3 +390,23 @@ fn check_schema(report: &Value) {
 fn list<'a>(report: &'a Value, field: &str) -> &'a Vec<Value> {
     report[field].as_array().unwrap_or_else(|| panic!("{field} is no list"))
 }
+
+/// A combiner does not apply to a stream with a fact that binds it.
+#[test]
+fn agreement_does_not_affect_a_plan() {
+    let text = r#"cluster workers[4]; process sink; external clients; tick each at sink;
+        struct Row { key: u64, value: u64, note: String }
+        let rows: Row = clients.input::<(MemberId<workers>, u64)>("rows").demux(workers)
+            .map(|(_, n)| Row { key: n % 4, value: n % 4, note: String::new() });
+        FACT let arrived = rows.send(sink);
+        let highest = arrived.map(|(_, row)| row.value).max().snapshot(each);
+        #[rate(0.001)] let asks = clients.input::<u64>("asks").send(sink);
+        clients.output("out", asks.batch(each).cross_singleton(highest).map(|((client, _), n)| (client, *n)).all_ticks());"#;
+    let plan = |fact: &str| {
+        let file = scratch("agreement.ir", text.replace("FACT", fact)).display().to_string();
+        suki_opt(&[&file, "--emit", "ir"]).succeeds().stdout
+    };
+    let without = plan("");
+    assert_eq!(plan("#[agree(key -> note)]"), without);
+    assert_ne!(plan("#[fd(key -> note)]").matches("max()").count(), without.matches("max()").count());
+}

@@ -11,8 +11,8 @@ use serde_json::Value;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
-/// Seeds that a bug may take until it is found.
-const SEEDS_MAX: u64 = 400;
+/// Seeds that a bug may take until it is found. Many bugs show only in short runs, which are half of them.
+const SEEDS_MAX: u64 = 800;
 /// The same for rare ones.
 const RARE_SEEDS_MAX: u64 = 20_000;
 /// Bugs that there are at least.

@@ -77,7 +77,7 @@ fn types(same: &mut Same<'_>) -> Vec<Refusal> {
 
 /// Whether generated code or placement relies on the fact; estimates are nobody's premise.
 fn is_binding(fact: &Fact) -> bool {
-    matches!(fact, Fact::Fd { .. } | Fact::Unique(_) | Fact::Routed) && !fact.is_agreement()
+    matches!(fact, Fact::Fd { .. } | Fact::Unique(_) | Fact::Routed)
 }
 
 /// Two copies of a watermark might disagree, because its result depends on arrival times. Two copies of an `ask` would repeat requests.

@@ -13,7 +13,7 @@ impl Transducer<'_> {
     pub(super) fn check_facts(&self, id: OperatorId, element: &Element) -> TokenStream {
         let own = (0_u32..).zip(&self.plan.constraints).filter(|(_, constraint)| constraint.stream == id);
         let check = |(number, constraint): (u32, &Constraint)| {
-            let Constraint { name, spans_members, determinant, dependent, .. } = constraint;
+            let Constraint { name, spans_members, spans_restarts, determinant, dependent, .. } = constraint;
             let (lent, checked) = (self.lend(element, self.element_type(id)), self.variable(id, "checked"));
             let encoded = |paths: &[Vec<String>]| {
                 let fields = paths.iter().map(|path| path.iter().map(|name| member(name)).collect::<TokenStream>());
@@ -26,7 +26,7 @@ impl Transducer<'_> {
                 use suki_simulator::facts::Opaque as _;
                 let #checked = #lent;
                 suki_simulator::facts::check(
-                    &suki_simulator::facts::Fact::new(#number, #name, #is_unique, #spans_members),
+                    &suki_simulator::facts::Fact::new(#number, #name, #is_unique, #spans_members, #spans_restarts),
                     &|| #determinant.zip(#dependent),
                     &|| suki_simulator::facts::Fields(#checked).text(),
                 );

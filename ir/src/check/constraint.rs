@@ -3,7 +3,7 @@
 use super::data::Data;
 use super::{Vocabulary, retried_streams};
 use crate::fact::Constrained;
-use crate::{Fact, Op, OperatorId, Program, Ty};
+use crate::{Fact, Kind, Op, OperatorId, Program, Ty};
 
 /// The names of the fields that lead to a part of an element. The empty path is the whole element.
 type Path = Vec<String>;
@@ -18,6 +18,8 @@ pub struct Constraint {
     pub stream: OperatorId,
     /// Whether the elements of all members are compared with one another. Otherwise each process compares its own.
     pub spans_members: bool,
+    /// Whether the elements cross the network, so that their receivers remember them when a member restarts without its state.
+    pub spans_restarts: bool,
     /// The fields that determine the others.
     pub determinant: Vec<Path>,
     /// The determined fields; none if no two elements may have the same determinant.
@@ -55,7 +57,7 @@ pub fn constraints(
     let (data, mut found) = (Data::of(&vocabulary), Vec::new());
     for (id, fact, name) in declared_constraints(program) {
         let Constrained { determinant, dependent, .. } = fact.constrained().expect("it names fields");
-        let (ty, op) = (element(&vocabulary, id), &program.operator(id).op);
+        let (ty, op, stream) = (element(&vocabulary, id), &program.operator(id).op, producer(program, id));
         let mut has_unknown_field = false;
         let mut paths = |names: &[String]| {
             Vec::from_iter(names.iter().map(|name| {
@@ -68,7 +70,7 @@ pub fn constraints(
             }))
         };
         let (mut determinant, mut dependent) = (paths(determinant), dependent.map(paths));
-        if dependent.is_none() && (retried.contains(&id) || repeats(id)) {
+        if dependent.is_none() && (retried.contains(&id) || repeats(stream)) {
             // A key may then occur again, but only in a copy of its element.
             dependent = Some(vec![Path::new()]);
         }
@@ -82,8 +84,11 @@ pub fn constraints(
             // The fact holds at each client, for the replies of all members.
             determinant.push(vec!["0".into()]);
         }
-        let (stream, spans_members) = (producer(program, id), is_output || fact.is_agreement());
-        let constraint = Constraint { name, stream, spans_members, determinant, dependent, has_unknown_field };
+        let spans_members = is_output || fact.is_agreement();
+        let is_hop = |id: &OperatorId| program.operator(*id).op.kind() == Kind::Hop;
+        let spans_restarts = is_hop(&id) || readers[id.index()].iter().any(is_hop);
+        let constraint =
+            Constraint { name, stream, spans_members, spans_restarts, determinant, dependent, has_unknown_field };
         match op {
             Op::Input { .. } => {
                 found.extend(readers[id.index()].iter().filter_map(|hop| constraint.behind(program, *hop)))

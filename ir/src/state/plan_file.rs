@@ -26,7 +26,8 @@ pub struct Stamp {
 impl Stamp {
     /// Creates the stamp for a `plan` that the current checker has accepted.
     pub fn new(source: &Program, plan: &Program) -> Self {
-        let hash = hash_text(hash_text(HASH_START, &source.to_string()), &plan.to_string());
+        let text = |program: &Program| program.without_agreement().to_string();
+        let hash = hash_text(hash_text(HASH_START, &text(source)), &text(plan));
         Stamp { checker: CHECKER_VERSION, hash: format!("{hash:016x}") }
     }
 

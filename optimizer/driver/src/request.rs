@@ -31,7 +31,9 @@ impl Request {
     pub fn new(program: &Program, options: &Options) -> Result<Self, PlanError> {
         let mut options = options.clone();
         let replanned = program.is_placed();
-        let mut program = if replanned { program.without_placement() } else { program.clone() }.with_facts_at_hops();
+        // Some rules do not apply to a stream with a fact, and this one must not affect the plan.
+        let program = program.without_agreement();
+        let mut program = if replanned { program.without_placement() } else { program }.with_facts_at_hops();
         if options.goal.fixed_addresses {
             fix_addresses(&mut program);
         }

@@ -66,7 +66,9 @@ impl Args {
         let file = self.file.display().to_string();
         let plan =
             recheck::valid(text).unwrap_or_else(|| read::program(&Text::new(file.as_str(), text.to_string())).program);
-        if plan == *program || (recheck::valid(text).is_some() && recheck::proof(program, &plan, None).is_ok()) {
+        if plan.without_agreement() == program.without_agreement()
+            || (recheck::valid(text).is_some() && recheck::proof(program, &plan, None).is_ok())
+        {
             return Ok(plan);
         }
         Err(Problem::failed(format!("cannot keep the deployed plan: the checker has no proof that it is a plan for {file}"))

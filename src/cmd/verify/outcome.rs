@@ -44,10 +44,10 @@ impl Report {
                 Outcome::Passed(format!("the certificate holds, but refinement is undecided: {why}"))
             }
             (Certificate::Absent, None) if !unused.is_empty() && !self.is_plan_source => {
-                let names = unused[..unused.len().min(NAMED_MAX)].join("`, `");
+                let names = unused[..unused.len().min(NAMED_MAX)].join(", ");
                 let more = if unused.len() > NAMED_MAX { " and others" } else { "" };
                 Outcome::Inconclusive(format!(
-                    "the plan has no certificate, and no compared run has used `{names}`{more}"
+                    "the plan has no certificate, and no compared run has used {names}{more}"
                 ))
             }
             (Certificate::Absent, None) => Outcome::Passed("the source matched every run of the plan".into()),

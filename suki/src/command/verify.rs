@@ -32,7 +32,8 @@ pub(super) fn verify(flow: &Flow, flags: &[String]) -> Result<(), Failure> {
 /// Returns the stored plan after `suki-opt` has checked it again, or a new one if none is stored. Also describes which it is.
 fn certified(flow: &Flow) -> Result<(Executable, String), Failure> {
     let path = source::plan(flow);
-    let Some(stored) = Kept::read_checked(flow)? else {
+    // `read_checked` would replace a plan that the checker refuses.
+    let Some(stored) = Kept::read(flow)? else {
         let (_, new) = Kept::parse(&path, &Kept::text(flow, &plan::find(flow, &[], "ir=")?))?;
         return Ok((new.executable(flow)?, "a new plan, which was not stored".into()));
     };

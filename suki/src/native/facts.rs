@@ -42,14 +42,14 @@ impl<T: Element> Push<T> for Checking {
 
 fn checks(Shared { plan, makes, .. }: &Shared) -> Vec<Arc<Check>> {
     let check = |(number, constraint): (u32, Constraint)| {
-        let Constraint { name, stream, spans_members, determinant, dependent, .. } = constraint;
+        let Constraint { name, stream, spans_members, spans_restarts, determinant, dependent, .. } = constraint;
         let ty = makes[stream.index()].as_ref()?.element();
         let fields = |paths: Vec<Vec<String>>| {
             let written = Picks::Tuple(paths.into_iter().map(Picks::One).collect());
             // A check compares a field only with itself, so it can also use one that serde converts.
             written.resolved(ty).unwrap_or(written)
         };
-        let fact = Fact::new(number, name.leak(), dependent.is_none(), spans_members);
+        let fact = Fact::new(number, name.leak(), dependent.is_none(), spans_members, spans_restarts);
         let (determinant, dependent) = (fields(determinant), fields(dependent.unwrap_or_default()));
         Some(Arc::new(Check { stream, fact, determinant, dependent }))
     };

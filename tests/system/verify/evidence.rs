@@ -37,7 +37,7 @@ fn a_plan_without_a_certificate_must_use_every_channel() {
         .map(|(name, edit)| file(&format!("delayed_{name}.ir"), &DELAYED.replace("EDIT", edit)));
     let unreached = report(&["--plan", &wrong, &source]);
     assert_eq!(unreached["verdict"], "inconclusive");
-    assert_eq!(unreached["summary"], "the plan has no certificate, and no compared run has used `late`");
+    assert_eq!(unreached["summary"], "the plan has no certificate, and no compared run has used \"late\"");
     assert_eq!(report(&["--set=DELAY=2", "--plan", &wrong, &source])["verdict"], "failed");
     assert_eq!(report(&["--set=DELAY=2", "--plan", &right, &source])["verdict"], "passed");
 }
@@ -101,5 +101,5 @@ fn a_program_in_rust_is_verified_with_its_stored_plan_or_a_new_one() {
         format!("{source}// ---- The plan.{}", plan.replace("request.id)", "request.id + 1)")),
     )
     .expect("it is writable");
-    assert_ne!(verify().code, 0);
+    verify().exits(1, "the checker has no proof");
 }

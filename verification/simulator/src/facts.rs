@@ -11,6 +11,7 @@ use serde::Serialize;
 use std::cell::RefCell;
 use std::collections::hash_map::Entry;
 use std::fmt::Debug;
+use suki_runtime::wire::{Codec, Wire};
 
 /// A declared fact.
 #[derive(Clone, Copy, Debug)]
@@ -19,14 +20,22 @@ pub struct Fact {
     name: &'static str,
     is_unique: bool,
     spans_members: bool,
+    spans_restarts: bool,
 }
 
 impl Fact {
     /// Describes a fact whose `number` no other fact of the program has.
     ///
-    /// If it `is_unique`, no determinant may occur twice. If it `spans_members`, the elements of all processes are compared.
-    pub const fn new(number: u32, name: &'static str, is_unique: bool, spans_members: bool) -> Self {
-        Fact { number, name, is_unique, spans_members }
+    /// If it `is_unique`, no determinant may occur twice. If it `spans_members`, the elements of all processes are compared. If it
+    /// `spans_restarts`, so are those of all lives of one process.
+    pub const fn new(
+        number: u32,
+        name: &'static str,
+        is_unique: bool,
+        spans_members: bool,
+        spans_restarts: bool,
+    ) -> Self {
+        Fact { number, name, is_unique, spans_members, spans_restarts }
     }
 }
 
@@ -89,10 +98,11 @@ impl Facts {
 /// Checks `fact` on one element. `encode` returns its fields, unless they have no encoding, and `show` formats it.
 pub fn check(fact: &Fact, encode: &dyn Fn() -> Option<Encoded>, show: &dyn Fn() -> String) {
     FACTS.with_borrow_mut(|facts| {
-        let Some(Turn { life, .. }) = facts.turn else { return };
+        let Some(Turn { life: (process, life), .. }) = facts.turn else { return };
         let Some((determinant, dependent)) = encode() else { return };
         evidence::note(|evidence| *evidence.facts.entry(fact.name).or_default() += 1);
-        let scope = Scope::Stream(fact.number, (!fact.spans_members).then_some(life));
+        let life = if fact.spans_restarts { 0 } else { life };
+        let scope = Scope::Stream(fact.number, (!fact.spans_members).then_some((process, life)));
         facts.compare(fact, (scope, determinant), dependent, show);
     });
 }
@@ -102,7 +112,7 @@ pub(crate) fn check_claim(channel: u16, domain: Option<u32>, to: u32, claim: Cla
     let Claim { fact, of_all, determinant, dependent } = claim;
     let (scope, name) = (Scope::Channel(fact, channel, domain.filter(|_| !of_all), to), fact);
     FACTS.with_borrow_mut(|facts| {
-        let fact = Fact::new(0, name, dependent.is_none(), of_all);
+        let fact = Fact::new(0, name, dependent.is_none(), of_all, true);
         facts.compare(&fact, (scope, determinant), dependent.unwrap_or_default(), &String::new);
     });
     end_turn()
@@ -130,9 +140,10 @@ pub(crate) fn end_simulation() {
 pub struct Fields<T>(pub T);
 
 impl<T: Serialize> Fields<T> {
-    /// Returns their encoding.
+    /// Returns their encoding, unless serde fails.
     pub fn encoded(&self) -> Option<Vec<u8>> {
-        Some(crate::encoded(&self.0))
+        let mut bytes = Vec::new();
+        Wire::encode(&self.0, &mut bytes).ok().map(|()| bytes)
     }
 }
 
@@ -174,20 +185,25 @@ mod tests {
 
     #[test]
     fn a_dependency_holds_for_each_life_of_a_process() {
-        let fact = Fact::new(0, "it", false, false);
+        let fact = Fact::new(0, "it", false, false, false);
         assert_eq!(violation(fact, &[((0, 0), 1, 7), ((0, 0), 1, 7), ((1, 0), 1, 8), ((0, 1), 1, 9)]), None);
         let why = violation(fact, &[((0, 0), 1, 7), ((0, 0), 2, 8), ((0, 0), 1, 8)]);
         assert_eq!(why.as_deref(), Some("it does not hold\n  first at p0: 1 -> 7\n  then  at p0: 1 -> 8"));
     }
 
     #[test]
+    fn a_sent_stream_is_remembered_across_restarts() {
+        assert!(violation(Fact::new(0, "it", false, false, true), &[((0, 0), 1, 7), ((0, 1), 1, 8)]).is_some());
+    }
+
+    #[test]
     fn agreement_spans_processes() {
-        let why = violation(Fact::new(0, "it", false, true), &[((0, 0), 1, 7), ((1, 0), 1, 7), ((2, 0), 1, 8)]);
+        let why = violation(Fact::new(0, "it", false, true, false), &[((0, 0), 1, 7), ((1, 0), 1, 7), ((2, 0), 1, 8)]);
         assert_eq!(why.as_deref(), Some("it does not hold\n  first at p0: 1 -> 7\n  then  at p2: 1 -> 8"));
     }
 
     #[test]
     fn a_unique_key_does_not_even_repeat_in_a_copy() {
-        assert!(violation(Fact::new(0, "it", true, false), &[((0, 0), 1, 7), ((0, 0), 1, 7)]).is_some());
+        assert!(violation(Fact::new(0, "it", true, false, false), &[((0, 0), 1, 7), ((0, 0), 1, 7)]).is_some());
     }
 }

@@ -25,6 +25,8 @@ pub const BUDGET_SEEDS_MAX: u64 = 10_000;
 pub const STORM_PERIODS: u64 = 400;
 /// The timer events of all processes in a long run, which is shortened to fit. They cause most of its steps.
 pub const STORM_TIMER_EVENTS_MAX: u64 = 2_000;
+/// The steps after which a long run ends early, for example because its clients retry often or a token keeps circulating.
+pub const STORM_STEPS_MAX: u64 = 50_000;
 /// The longest delay of a single message in a long run, in periods.
 pub const STORM_DELAY_PERIODS: u32 = 30;
 /// The shortest such period, which is also that of a program without timers.

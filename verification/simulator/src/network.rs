@@ -100,6 +100,11 @@ impl Network {
         (number, link.last_us)
     }
 
+    /// Lets new messages of ordered links arrive without waiting for the times at which earlier ones were due.
+    pub fn forget_delays(&mut self) {
+        self.links.iter_mut().for_each(|link| link.last_us = 0);
+    }
+
     /// Returns the position of a link in `index`.
     fn place(&self, channel: u16, from: u32, to: u32) -> usize {
         (channel as usize * self.endpoints + from as usize) * self.endpoints + to as usize

@@ -282,8 +282,15 @@ impl Scenario {
         // Long enough for timeouts to expire.
         let span_us = active_us + choices.pick(&[0_u64, 4, 10]) * topology.period_us_max;
         let lags = kinds.has(FaultKind::Delay) && choices.chance(250);
-        let lags_us: Vec<u32> = topology.domains.iter().map(|_| if lags { lag_us(choices) } else { 0 }).collect();
-        let faults = faults(choices, topology, repertoire, span_us);
+        let mut lags_us: Vec<u32> = topology.domains.iter().map(|_| if lags { lag_us(choices) } else { 0 }).collect();
+        let mut faults = faults(choices, topology, repertoire, span_us);
+        // Long runs do not reach the loss of the only member that is up to date.
+        if kinds.has(FaultKind::Delay) && choices.chance(150) {
+            let ahead = delay_all_but_one(choices, topology, &mut lags_us);
+            if kinds.has(FaultKind::Crash) && choices.chance(750) {
+                faults.extend(crash_pair(choices, topology, ahead, span_us));
+            }
+        }
         let ends_us = faults.iter().map(|fault| fault.at_us + fault.duration_us).max().unwrap_or(0);
         Scenario {
             jitter_us,
@@ -365,4 +372,28 @@ fn faults(choices: &mut Choices, topology: &Topology, repertoire: &Repertoire, s
         faults.push(Fault { kind, at_us, duration_us, domain, selector: choices.below(1 << 16) });
     }
     faults
+}
+
+/// Delays all messages to the members of one location but one. Returns the fault domain that is not delayed.
+fn delay_all_but_one(choices: &mut Choices, topology: &Topology, lags_us: &mut [u32]) -> u32 {
+    let ahead = choices.below(topology.domains.len() as u32);
+    let lag_us = choices.pick(&[300_000, 1_000_000, 2_000_000]);
+    for (domain, lags_us) in lags_us.iter_mut().enumerate() {
+        if topology.domains[domain].locations == topology.domains[ahead as usize].locations {
+            *lags_us = if domain == ahead as usize { 0 } else { lag_us };
+        }
+    }
+    ahead
+}
+
+/// A crash in another location, followed by a crash of the only member that is up to date.
+fn crash_pair(choices: &mut Choices, topology: &Topology, ahead: u32, span_us: u64) -> [Fault; 2] {
+    let at_us = u64::from(choices.below(span_us.min(u64::from(u32::MAX)) as u32));
+    let crash = |domain, at_us| Fault { kind: FaultKind::Crash, at_us, duration_us: 0, domain, selector: 1 };
+    let of_others =
+        |domain: &u32| topology.domains[*domain as usize].locations != topology.domains[ahead as usize].locations;
+    let others: Vec<u32> = (0..topology.domains.len() as u32).filter(of_others).collect();
+    let other = others.get(choices.below(others.len() as u32) as usize).copied().unwrap_or(ahead);
+    let first = crash(other, at_us);
+    [first, crash(ahead, at_us + u64::from(choices.below(100_000)))]
 }

@@ -19,7 +19,9 @@ use crate::clients::{Clients, allows_churn};
 use crate::convergence::LatestValues;
 use crate::event_queue::{Event, EventQueue};
 use crate::faults::{FaultCounts, FaultKind, FaultKinds};
-use crate::limits::{DRAIN_LOGS_STEPS_MAX, DRAIN_STEPS_MAX, SETTLE_CRASHED_US_MAX, SETTLE_US_MAX, STEPS_MAX};
+use crate::limits::{
+    DRAIN_LOGS_STEPS_MAX, DRAIN_STEPS_MAX, SETTLE_CRASHED_US_MAX, SETTLE_US_MAX, STEPS_MAX, STORM_STEPS_MAX,
+};
 use crate::links::Cut;
 use crate::network::{Message, Network};
 use crate::oracle::{Oracle, Violation};
@@ -421,7 +423,11 @@ where
     /// Handles the next event. Returns false if there is none.
     fn step(&mut self) -> Result<bool, Violation> {
         let Some((at_us, event)) = self.event_queue.pop() else { return Ok(false) };
-        self.handle(at_us, event).map(|()| true)
+        self.handle(at_us, event)?;
+        if self.record.steps == STORM_STEPS_MAX && self.scenario.storm.is_some() && !self.faults_have_ended() {
+            self.end_storm();
+        }
+        Ok(true)
     }
 
     #[inline]

@@ -20,6 +20,8 @@ pub struct Storm {
     pub span_us: u32,
     seed: u64,
     phase_us: u64,
+    /// Whether the two directions of a link fail separately.
+    is_directed: bool,
     /// The share of the phases in which a link is down. It is 0 if single messages are delayed instead.
     pub down_percent: u64,
 }
@@ -41,13 +43,15 @@ impl Storm {
             span_us: span_us as u32,
             seed: choices.below(u32::MAX).into(),
             phase_us: choices.pick(&[6, 12, 25]) * period_us,
+            is_directed: choices.chance(333),
             down_percent: if may_delay && choices.chance(333) { 0 } else { choices.pick(&[45, 60]) },
         }
     }
 
     /// Returns the time from which the link between two fault domains is up, if it is down at `now_us`.
-    pub fn down_until_us(&self, one: u32, other: u32, now_us: u64) -> Option<u64> {
-        let link = u64::from(one.min(other)) << 32 | u64::from(one.max(other));
+    pub fn down_until_us(&self, from: u32, to: u32, now_us: u64) -> Option<u64> {
+        let (one, other) = if self.is_directed { (from, to) } else { (from.min(to), from.max(to)) };
+        let link = u64::from(one) << 32 | u64::from(other);
         // The phases of different links begin at different times.
         let offset_us = Rng::new(self.seed, link, u64::MAX).below(self.phase_us);
         let is_up = |phase: &u64| Rng::new(self.seed, link, *phase).below(100) >= self.down_percent;
@@ -62,7 +66,8 @@ mod tests {
 
     #[test]
     fn each_link_fails_and_recovers_by_itself() {
-        let storm = Storm { period_us: 10, span_us: 20_000, seed: 1, phase_us: 100, down_percent: 50 };
+        let storm =
+            Storm { period_us: 10, span_us: 20_000, seed: 1, phase_us: 100, is_directed: false, down_percent: 50 };
         let is_down =
             |one, other| Vec::from_iter((0..20_000).map(|at_us| storm.down_until_us(one, other, at_us).is_some()));
         let link = is_down(0, 1);

@@ -159,6 +159,16 @@ where
         Some(up_us.min(self.scenario.faults_end_us))
     }
 
+    /// Ends the faults of a long run now, and releases the messages and requests that would come later.
+    pub(super) fn end_storm(&mut self) {
+        self.scenario.faults_end_us = self.now_us;
+        self.network.forget_delays();
+        for (at_us, event) in Vec::from_iter(std::iter::from_fn(|| self.event_queue.pop())) {
+            let is_held = matches!(event, Event::Arrival(_) | Event::OrderedArrival(_) | Event::Request(_));
+            self.event_queue.push(if is_held { self.now_us } else { at_us }, event);
+        }
+    }
+
     #[inline]
     pub(super) fn delay_us(&mut self, to: u32) -> u64 {
         if self.faults_have_ended() {
