@@ -105,7 +105,8 @@ impl Compiled {
         let text = plan_file(&self.described.name, written, &recheck::stamped(written, plan));
         std::fs::write(&file, text).map_err(|error| Problem::cannot_write(&file, &error))?;
         let mut command = Command::new(&self.path);
-        command.arg("describe").args((plan == written).then_some("--as-written")).env("SUKI_PLAN", file);
+        let is_as_written = plan.without_agreement() == written.without_agreement();
+        command.arg("describe").args(is_as_written.then_some("--as-written")).env("SUKI_PLAN", file);
         Self::of(self.path.clone(), describe(&mut command, self.data.as_deref())?, self.data.as_deref())
     }
 

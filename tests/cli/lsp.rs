@@ -172,7 +172,7 @@ fn what_would_help_is_a_fix() {
     let text = "process server; external clients;\n\
         #[fixed_address] let asked = clients.input::<u64>(\"asked\").send(server);\n\
         #[fixed_address] let told = clients.input::<u64>(\"told\").send(server);\n\
-        clients.output(\"out\", asked.union(told).unique());\n";
+        #[agree(0 -> 1)] clients.output(\"out\", asked.union(told).unique());\n";
     let mut editor = Editor::start();
     editor.open(URI, text);
     let lines = |line: u32| {

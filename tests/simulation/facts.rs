@@ -24,6 +24,15 @@ fn a_false_fact_is_refuted_with_both_elements() {
 }
 
 #[test]
+fn only_elements_that_have_arrived_bind_a_restarted_member() {
+    let simulation = UNCHANGED.source("synced_facts");
+    simulation.passes(&["--seeds", "300", "--faults", "restart,blackout,delay"]);
+    let found = &simulation.run(&["--seeds", "300"])["violations"][0];
+    let why = found["why"].as_str().unwrap_or_default();
+    assert!(why.starts_with("#[unique(number)] of `issued` does not hold\n  first at front/"), "{found}");
+}
+
+#[test]
 fn a_fact_without_elements_is_not_checked() {
     let found = report(&mut simulate(&programs(&["facts"]), &["--plan=source", "--seeds=20", "--message-format=json"]));
     assert_eq!(found["checked"], json!(["agreement", "facts"]));

@@ -31,7 +31,8 @@ const UNCHANGED: Batch = Batch {
     name: "unchanged",
     flags: "--plan source",
     files: || {
-        let names = ["facts", "incarnations", "jobs", "open_orders", "operators", "votes_again", "voting.plan"];
+        let names =
+            ["facts", "incarnations", "jobs", "open_orders", "operators", "synced_facts", "votes_again", "voting.plan"];
         [programs(&names), guards::wrong_plans(), vec![examples::strict_two_pc()]].concat()
     },
 };

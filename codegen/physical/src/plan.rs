@@ -95,7 +95,8 @@ impl PhysicalPlan {
     /// It leaves out those of unused streams, of values that change, and of streams in scopes, whose facts hold for each of their times.
     pub fn constraints(&self, element: impl Fn(&Vocabulary, OperatorId) -> Ty) -> Vec<Constraint> {
         let repeats = |id| self.ticks[id].is_append_only || self.ticks[id].reads_history;
-        let mut constraints = constraints(&self.program, element, repeats);
+        let rejoins = |id: OperatorId| self.program.rejoins(self.streams[id.index()].at);
+        let mut constraints = constraints(&self.program, element, repeats, rejoins);
         constraints.retain(|Constraint { stream, .. }| {
             let is_stream = matches!(self.shape(*stream), Shape::Collection | Shape::Keyed | Shape::Lattice)
                 && !self.is_table(*stream);

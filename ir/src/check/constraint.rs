@@ -18,7 +18,7 @@ pub struct Constraint {
     pub stream: OperatorId,
     /// Whether the elements of all members are compared with one another. Otherwise each process compares its own.
     pub spans_members: bool,
-    /// Whether the elements cross the network, so that their receivers remember them when a member restarts without its state.
+    /// Whether the elements have crossed the network, so that a restart of their receiver does not excuse a conflict.
     pub spans_restarts: bool,
     /// The fields that determine the others.
     pub determinant: Vec<Path>,
@@ -42,13 +42,15 @@ pub fn declared_constraints(program: &Program) -> impl Iterator<Item = (Operator
     })
 }
 
-/// Returns the checks of all facts. `element` gives the type of a stream, and `repeats` whether a process may compute its elements twice.
+/// Returns the checks of all facts. `element` gives the type of a stream, `repeats` whether a process may compute its elements twice,
+/// and `rejoins` whether it is at a `#[rejoin]` cluster.
 ///
 /// Fields are compared by their encodings. A fact is left out if one of them contains a hash table, whose encoding may vary.
 pub fn constraints(
     program: &Program,
     element: impl Fn(&Vocabulary, OperatorId) -> Ty,
     repeats: impl Fn(OperatorId) -> bool,
+    rejoins: impl Fn(OperatorId) -> bool,
 ) -> Vec<Constraint> {
     if declared_constraints(program).next().is_none() {
         return Vec::new();
@@ -86,14 +88,23 @@ pub fn constraints(
         }
         let spans_members = is_output || fact.is_agreement();
         let is_hop = |id: &OperatorId| program.operator(*id).op.kind() == Kind::Hop;
-        let spans_restarts = is_hop(&id) || readers[id.index()].iter().any(is_hop);
+        let spans_restarts = is_hop(&id);
         let constraint =
             Constraint { name, stream, spans_members, spans_restarts, determinant, dependent, has_unknown_field };
-        match op {
-            Op::Input { .. } => {
-                found.extend(readers[id.index()].iter().filter_map(|hop| constraint.behind(program, *hop)))
-            }
-            _ => found.push(constraint),
+        let hops = readers[id.index()].iter().copied().filter(is_hop);
+        let at_receivers = Vec::from_iter(hops.filter_map(|hop| constraint.behind(program, hop)));
+        if matches!(op, Op::Input { .. }) {
+            // Clients run no operators.
+            found.extend(at_receivers);
+            continue;
+        }
+        found.push(constraint);
+        if rejoins(id) && !spans_members {
+            // A member forgets its elements in a crash, but those that have arrived still bind it.
+            found.extend(at_receivers.into_iter().map(|mut constraint| {
+                constraint.determinant.push(vec!["0".into()]);
+                constraint
+            }));
         }
     }
     found
@@ -109,9 +120,9 @@ fn producer(program: &Program, id: OperatorId) -> OperatorId {
 }
 
 impl Constraint {
-    /// Moves the check of an input behind the `hop` that sends it, because clients run no operators.
+    /// Returns this check for the receivers of `hop`, whose sender is a client or a member.
     fn behind(&self, program: &Program, hop: OperatorId) -> Option<Self> {
-        // An element arrives as a pair with its client, which takes the place of the member that a `demux` has read.
+        // An element arrives as a pair with its sender, which takes the place of the member that a `demux` has read.
         let moved = |path: &Path| match (&program.operator(hop).op, path.first()) {
             (Op::Demux { .. }, Some(first)) => (first == "1").then(|| path.clone()),
             _ => Some([&["1".into()], &path[..]].concat()),
@@ -121,6 +132,7 @@ impl Constraint {
             Some(paths) => Some(all(paths)?),
             None => None,
         };
-        Some(Constraint { stream: hop, determinant: all(&self.determinant)?, dependent, ..self.clone() })
+        let determinant = all(&self.determinant)?;
+        Some(Constraint { stream: hop, spans_restarts: true, determinant, dependent, ..self.clone() })
     }
 }

@@ -37,8 +37,9 @@ impl Stamp {
     }
 }
 
-/// Returns the text of the plan file of the program called `name`.
+/// Returns the text of the plan file of the program called `name`. It omits `#[agree]`, which earlier releases cannot read.
 pub fn plan_file(name: &str, source: &Program, plan: &str) -> String {
+    let source = source.without_agreement();
     let about = format!("// How `{name}` is spread over machines. `cargo run -- plan` has written this.");
     format!("{about}\n// Keep it with the source.\n\n{source}\n{BETWEEN}\n{plan}")
 }

@@ -36,7 +36,7 @@ impl Kept {
 
     /// Returns the plan file for the processes of `executable`, with its metadata.
     pub fn text_of(flow: &Flow, executable: &Executable) -> String {
-        let text = Self::text(flow, &executable.program().to_string());
+        let text = Self::text(flow, &executable.program().without_agreement().to_string());
         executable.annex().map_or_else(|| text.clone(), |annex| annex.appended_to(&text))
     }
 

@@ -24,6 +24,7 @@ pub(crate) use excerpt::shown;
 pub(crate) use gateway::open as gateway;
 use kept::Kept;
 use std::process::ExitCode;
+use suki_ir::check::declared_constraints;
 use suki_runtime::log;
 
 /// Ends with this code when the program is wrong, or a check has failed.
@@ -217,6 +218,10 @@ fn simulate(flow: &Flow, one: &Executable, is_planned: bool, arguments: Vec<Stri
             let struck = report.faults.iter().filter(|(_, count)| **count > 0);
             let faults = Vec::from_iter(struck.map(|(kind, count)| format!("{kind} {count}"))).join(", ");
             log::product(&format!("  faults: {}", if faults.is_empty() { "none" } else { &faults }));
+            let agreements = declared_constraints(&flow.program).filter(|(_, fact, _)| fact.is_agreement());
+            for (_, _, fact) in agreements.filter(|_| is_planned) {
+                log::product(&format!("  not checked: {fact}, because a plan does not contain it: add --as-written"));
+            }
             report.trace.iter().for_each(|line| log::product(line));
             Ok(())
         }

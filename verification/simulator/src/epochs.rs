@@ -12,7 +12,7 @@ use crate::campaign::{finish, run_levels};
 use crate::choices::Choices;
 use crate::faults::{FaultKind, FaultKinds};
 use crate::flags::{Flags, USAGE};
-use crate::limits::{FAULTS_MAX, STEPS_MAX};
+use crate::limits::{BUDGET_JOB_SEEDS_MAX, FAULTS_MAX, STEPS_MAX};
 use crate::oracle::{Oracle, Violation};
 use crate::processes::{self, Companions, Deployment};
 use crate::program::SimulatedProgram;
@@ -62,7 +62,8 @@ fn campaign(simulated: &SimulatedProgram, arguments: impl Iterator<Item = String
     if simulated.any_node().is_some_and(|node| !suki_runtime::simulation::callees(&*node).is_empty()) {
         return Err("cannot simulate a program that ends by itself and asks another: test both with `run`".into());
     }
-    let flags = Flags { durable: true, ..flags };
+    let seeds = if flags.budget.is_some() { flags.seeds.min(BUDGET_JOB_SEEDS_MAX) } else { flags.seeds };
+    let flags = Flags { durable: true, seeds, ..flags };
     let (deployment, files) = (Deployment::new(simulated, Companions::default(), &flags, true)?, OnceLock::new());
     let expected = || files.get_or_init(|| without_faults(simulated)).as_ref().map_err(Clone::clone);
     let elements =

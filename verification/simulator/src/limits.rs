@@ -21,6 +21,8 @@ pub const DRAIN_LOGS_STEPS_MAX: u64 = 200_000;
 pub const BUDGET_STEPS: u64 = if cfg!(debug_assertions) { 6_000_000 } else { 30_000_000 };
 /// The most seeds of such a campaign, which only a program with very short runs reaches.
 pub const BUDGET_SEEDS_MAX: u64 = 10_000;
+/// The same for a program that ends by itself. Each seed reads its real input, so steps do not measure its time.
+pub const BUDGET_JOB_SEEDS_MAX: u64 = if cfg!(debug_assertions) { 100 } else { 1_000 };
 /// The duration of a long run, in periods of the program's timers.
 pub const STORM_PERIODS: u64 = 400;
 /// The timer events of all processes in a long run, which is shortened to fit. They cause most of its steps.
