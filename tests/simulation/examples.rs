@@ -68,6 +68,14 @@ fn all_examples_are_simulated() {
     assert_eq!(names_in("examples", ".ir"), sources::NAMES);
 }
 
+/// Figure 2 of the Raft paper has no remedy for a leader that can send but not receive.
+#[test]
+fn raft_survives_a_crash_but_not_a_leader_that_receives_nothing() {
+    let (raft, flags) = (EXAMPLES.source("raft"), ["--seeds", "200", "--survives", "servers=1"]);
+    raft.passes(&[&flags[..], &["--faults", "crash,delay,drift,partition,pause,reset"]].concat());
+    assert_eq!(raft.run(&flags)["violations"][0]["oracle"], "stalled");
+}
+
 #[test]
 fn a_program_may_have_two_kinds_of_clients() {
     check_source("rollouts");

@@ -19,7 +19,6 @@ PAXOS = ["--survives", "proposers=1", "--survives", "acceptors=1", "--survives",
 # The flags of `survives` in main.rs, with which the seeds were found.
 FLAGS = {
     "paxos": PAXOS,
-    "raft": ["--survives", "servers=1"],
     "multipaxos": ["--survives", "proposers=1", "--survives", "acceptors=1", "--survives", "learners=1"],
     "settings": PAXOS,
     "locks": PAXOS,

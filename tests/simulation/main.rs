@@ -87,8 +87,6 @@ fn survives(program: &str) -> &'static [&'static str] {
         &["--survives", "proposers=1", "--survives", "acceptors=1", "--survives", "replicas=1", "--faults", FAULTS]
     } else if program.contains("multipaxos") {
         &["--survives", "proposers=1", "--survives", "acceptors=1", "--survives", "learners=1"]
-    } else if program.contains("raft") {
-        &["--survives", "servers=1"]
     } else if ["paxos", "documents", "settings", "locks", "rosters"].iter().any(|name| program.contains(name)) {
         &["--survives", "proposers=1", "--survives", "acceptors=1", "--survives", "replicas=1"]
     } else if program.contains("who_leads") || is_store(program) {

@@ -118,7 +118,8 @@ impl Scenario {
     pub fn draw(choices: &mut Choices, topology: &Topology, repertoire: &Repertoire) -> Scenario {
         let has = |kind| repertoire.drives && repertoire.kinds.has(kind);
         // These are drawn first, since shrinking keeps the first choices longest.
-        if has(FaultKind::Link) && topology.domains.len() > 1 && choices.chance(500) {
+        // The topology has no part in this choice, so that a program and its plan get the same requests.
+        if has(FaultKind::Link) && choices.chance(500) {
             return Scenario::long(choices, topology, repertoire);
         }
         let stress = choices.below(100);
