@@ -87,7 +87,15 @@ fn schedules_of_paxos_have_replies_and_second_ballots() {
             &read(&format!("tests/golden/{name}.plan.ir")),
             ["\nworkload {", &probe],
         );
-        let coverage = &check_matches(&["--compare=0", "--plan", &plan, &format!("examples/{name}.ir")])["coverage"];
+        let report = report(&["--compare=0", "--plan", &plan, &format!("examples/{name}.ir")]);
+        // All schedules match, but the output that keeps the probe in the plan can have no element.
+        let summary = report["summary"].as_str().unwrap_or_default();
+        assert!(
+            summary.starts_with("the plan has no certificate, and no compared run has used \"none\""),
+            "{report:#}"
+        );
+        assert_eq!(report["refinement"]["schedules"], 100, "{report:#}");
+        let coverage = &report["coverage"];
         println!("{name}: {coverage}");
         assert!(
             coverage["schedules_with_answer"].as_u64() >= Some(90)
