@@ -37,7 +37,10 @@ const ARROWS: [(&str, &[&str]); 26] = [
     ("cost-model", &["suki-ir", "suki-subset"]),
     ("optimizer", &["suki-ir", "suki-rewrites", "suki-cost-model"]),
     ("verification", &["suki-ir", "suki-rewrites", "suki-subset"]),
-    ("optimizer/driver", &["suki-ir", "suki-rewrites", "suki-cost-model", "suki-optimizer", "suki-verification"]),
+    (
+        "optimizer/driver",
+        &["suki-ir", "suki-rewrites", "suki-cost-model", "suki-optimizer", "suki-verification", "suki-physical"],
+    ),
     ("verification/semantics", &["suki-ir"]),
     ("codegen/calls", &["suki-ir"]),
     ("codegen/physical", &["suki-ir", "suki-calls"]),

@@ -42,7 +42,7 @@ pub(crate) struct Plan<'a> {
     /// The declared facts that processes check. Only a simulation has any.
     pub constraints: Vec<Constraint>,
     layout: OnceCell<StateLayout>,
-    lineages: OnceCell<Vec<String>>,
+    state_lists: OnceCell<Vec<String>>,
     layouts: OnceCell<suki_rewrites::Layouts>,
     fingerprints: OnceCell<Vec<u64>>,
     hops: OnceCell<Vec<Hop>>,
@@ -102,7 +102,7 @@ impl<'a> Plan<'a> {
             reordered: BTreeMap::new(),
             constraints: Vec::new(),
             layout: OnceCell::new(),
-            lineages: OnceCell::new(),
+            state_lists: OnceCell::new(),
             layouts: OnceCell::new(),
             fingerprints: OnceCell::new(),
             hops: OnceCell::new(),
@@ -148,9 +148,9 @@ impl<'a> Plan<'a> {
         self.layout.get_or_init(|| StateLayout::of(self))
     }
 
-    /// Returns the lineage of the states in the fault domains of a process.
-    pub fn lineages(&self, process: &suki_physical::Process) -> &str {
-        let all = self.lineages.get_or_init(|| self.layout().lineages(self, |id| self.names.get(id)));
+    /// Returns the list of the states in the fault domains of a process.
+    pub fn state_list(&self, process: &suki_physical::Process) -> &str {
+        let all = self.state_lists.get_or_init(|| self.layout().lists(self, |id| self.names.get(id)));
         let own = self.topology.processes.iter().position(|it| it.name == process.name);
         &all[own.expect("it is a process of this plan")]
     }

@@ -280,7 +280,7 @@ impl Glue<'_> {
             }
         });
         let clients = Literal::u64_unsuffixed(fingerprint::clients(self.plan, self.plan.fingerprints()));
-        let lineages = self.plan.lineages(self.process);
+        let list = self.plan.state_list(self.process);
         let forms = self.plan.fingerprints().iter().copied().map(Literal::u64_unsuffixed);
         quote! {
             fn forms(&self) -> &'static [u64] { &[#(#forms),*] }
@@ -291,7 +291,7 @@ impl Glue<'_> {
                 parts: &mut suki_runtime::keep::Parts<'_>,
             ) -> Result<(), suki_runtime::keep::KeepError> {
                 parts.clients(#clients)?;
-                parts.lineages(#lineages)?;
+                parts.states(#list)?;
                 #(#states)*
                 #(#waiting)*
                 Ok(())

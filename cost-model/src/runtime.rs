@@ -50,6 +50,9 @@ pub struct Runtime {
     /// See [`Target::for_stored_plans`].
     #[serde(skip)]
     pub(crate) is_for_stored_plans: bool,
+    /// See [`Target::with_exact_states`].
+    #[serde(skip)]
+    pub(crate) has_exact_states: bool,
     /// The fitted factors. See [`Target::with_factors`].
     #[serde(skip)]
     pub(crate) factors: Option<PriceFactors>,
@@ -71,6 +74,7 @@ impl Default for Runtime {
             has_gateway: false,
             is_legacy: false,
             is_for_stored_plans: false,
+            has_exact_states: false,
             factors: None,
         }
     }
@@ -104,6 +108,20 @@ impl Target {
     #[doc(hidden)]
     pub fn is_for_stored_plans(&self) -> bool {
         self.runtime.is_for_stored_plans
+    }
+
+    /// Returns a target whose plans store exactly the states of their source, as durable ones do. Its prices are unchanged.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_exact_states(mut self) -> Self {
+        self.runtime.has_exact_states = true;
+        self
+    }
+
+    /// Returns whether this target is a result of [`Self::with_exact_states`] or [`Self::durable`].
+    #[doc(hidden)]
+    pub fn has_exact_states(&self) -> bool {
+        self.runtime.has_exact_states || self.runtime.is_durable
     }
 
     /// Returns whether this target is a result of [`Self::legacy`].

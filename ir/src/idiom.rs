@@ -72,18 +72,6 @@ impl Closure {
             && self.parsed().is_none_or(|closure| mentions(Code::Closure(&closure), self.text(), name))
     }
 
-    /// Returns whether the closure uses the item `name` of a flow, which gets a number if its name is taken.
-    pub(crate) fn uses_flow_item(&self, name: &str) -> bool {
-        let Some(closure) = self.parsed() else { return false };
-        let mut is_found = false;
-        suki_names::walk(Code::Closure(&closure), &mut |event, _| {
-            if let Event::Name(Name { ident, binding: None, .. }) = event {
-                is_found |= ident.to_string().trim_end_matches(|it: char| it.is_ascii_digit() || it == '_') == name;
-            }
-        });
-        is_found
-    }
-
     /// Returns whether the closure may call one of these methods, on any receiver.
     pub(crate) fn may_call(&self, methods: &[&str]) -> bool {
         let Some(closure) = self.parsed() else { return true };

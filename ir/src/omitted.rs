@@ -1,7 +1,7 @@
 //! The record of the states of a source program that have no operator of their own in its plan.
 //!
-//! A plan merges equal operators, and removes or moves a `unique`. That is right for one version of the program, and a migration must
-//! find out whether it is right for the next. The plan therefore has one `//!` line for each such state:
+//! A plan that is not made for durable processes may merge equal operators, and remove or move a `unique`. Its processes can still be
+//! started with a data directory, so the plan has one `//!` line for each such state:
 //!
 //! ```text
 //! //! Shared or omitted state (format 1): unique twin at front in own
@@ -9,7 +9,6 @@
 //! ```
 
 use crate::check::redundant_uniques;
-use crate::scope::upstream;
 use crate::state::{Items, own_meaning};
 use crate::{HASH_START, Kind, Op, OperatorId, Program, Stream, hash_text};
 use quote::ToTokens;
@@ -122,18 +121,4 @@ impl<'a> Premises<'a> {
 /// Returns whether an operator only changes the place or the order of elements, so that a plan may move a `unique` across it.
 pub fn is_transport(op: &Op) -> bool {
     matches!(op, Op::Send { .. } | Op::Broadcast { .. } | Op::Unordered) || op.kind() == Kind::Move
-}
-
-/// Returns whether an operator is a sequencer of `std::replicated`. Releases before 0.1.4 lack one or both of these states.
-///
-/// No plan has merged a sequencer, because each reads its own `arrival_order`. An added one may start empty: a continued sequencer
-/// passes its term to new proxies, and a leader of 0.1.1 campaigns again.
-pub fn is_sequencer(program: &Program, id: OperatorId) -> bool {
-    let has_state = |id: OperatorId, name: &str| match &program.operator(id).op {
-        Op::Scan { init, .. } => init.mentions("self_id") && init.uses_flow_item(name),
-        _ => false,
-    };
-    let before = |id| upstream(program, id, |_| true);
-    // A user's state may have the same name, but does not both read from the election and report to it.
-    has_state(id, "Sequencer") && before(id).into_iter().any(|it| has_state(it, "Reign") && before(it).contains(&id))
 }

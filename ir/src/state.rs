@@ -18,5 +18,5 @@ pub use items::{Items, hash_tokens, items, types_and_constants};
 pub use meaning::{Meanings, key_text, own_meaning, unmoved};
 pub use names::{NARROWED_JOIN, names};
 #[doc(hidden)]
-pub use names::{identifier, stem};
+pub use names::{identifier, named_states, stem};
 pub use plan_file::{CHECKER_VERSION, Stamp, plan_file, split_plan_file};

@@ -40,7 +40,7 @@ use std::cell::OnceCell;
 use suki_cost_model::{Estimate, Flush, Profile, Rates, Target, estimate_by, piggyback, rates_by};
 use suki_ir::{Affinity, AffinityKind, Diagnostic, Fact, LocationId, OperatorId, Program, Span, Stream};
 use suki_rewrites::analyses::combiner::{Combiners, RATE_MIN, Scope};
-use suki_rewrites::analyses::encode::encode_with_combiners;
+use suki_rewrites::analyses::encode::encode_with_states;
 use suki_rewrites::analyses::hoist_stages;
 use suki_rewrites::language::condition::Conditions;
 use suki_rewrites::limits::NODES_MAX;
@@ -168,9 +168,11 @@ pub(crate) fn plan(
     purpose: Purpose<'_>,
     check: &mut Check<'_>,
 ) -> Result<(Outcome, Vec<RefusedCandidate>), Failure> {
-    let is_durable = target.is_durable();
-    let is_excluded =
-        |rule: &Rule| goal.keeps_closures && rule.invents_closures() || is_durable && !rule.suits_durable_plans();
+    let is_excluded = |rule: &Rule| {
+        goal.keeps_closures && rule.invents_closures()
+            || target.has_exact_states() && !rule.keeps_states()
+            || target.is_durable() && !rule.suits_durable_plans()
+    };
     let rules: Vec<Rule> = rules().iter().filter(|rule| !is_excluded(rule)).copied().collect();
     optimize_with(&rules, (program, profile, target), (goal, purpose), check)
 }
@@ -248,7 +250,8 @@ fn search(
         let combiners = Combiners::of((program, streams), (scope, conditions), &|it| {
             traffic::partial_rates(it, &rates, written.estimate, target)
         });
-        let mut encoded = encode_with_combiners(program, streams, conditions, combiners);
+        let states = (suki_ir::state::named_states(written.program, written.streams), target.has_exact_states());
+        let mut encoded = encode_with_states(program, streams, conditions, combiners, states);
         (encoded.keeps_closures, encoded.has_gateway) = (goal.keeps_closures, target.has_gateway());
         encoded.checks_overflow = goal.checks_overflow;
         if target.is_legacy() {

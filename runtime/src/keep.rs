@@ -14,14 +14,18 @@ mod fields;
 #[cfg(feature = "durable")]
 pub(crate) mod handlers;
 #[cfg(feature = "durable")]
+mod identity;
+#[cfg(feature = "durable")]
 mod image;
 #[cfg(feature = "durable")]
-pub(crate) mod lineage;
+pub(crate) mod inexact;
 #[cfg(feature = "durable")]
 pub(crate) mod loading;
 #[cfg(feature = "durable")]
 mod merge;
 mod omission;
+#[cfg(feature = "durable")]
+mod pairing;
 #[cfg(feature = "durable")]
 mod restart;
 #[cfg(feature = "durable")]
@@ -459,16 +463,16 @@ impl<'a> Parts<'a> {
         Ok(())
     }
 
-    /// Declares the lineage of all states in this process's fault domains, before any of them is saved or loaded.
+    /// Lists all states in this process's fault domains, before any of them is saved or loaded.
     ///
     /// # Errors
     /// Fails if the `list` cannot be written, or a saved one cannot be read.
     #[cfg(feature = "durable")]
     #[doc(hidden)]
-    pub fn lineages(&mut self, list: &str) -> Result<(), KeepError> {
+    pub fn states(&mut self, list: &str) -> Result<(), KeepError> {
         match &mut self.mode {
-            Mode::Save(to) => to.value(lineage::SECTION, &list),
-            Mode::Load(from) if from.is_take_over() => from.follow_lineages(list),
+            Mode::Save(to) => to.value(identity::SECTION, &list),
+            Mode::Load(from) if from.is_take_over() => from.pair_states(list),
             Mode::Load(_) | Mode::Check(_) | Mode::LoadFirst(_) => Ok(()),
         }
     }

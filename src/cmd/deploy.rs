@@ -382,7 +382,7 @@ struct Prepared {
 impl Args {
     /// Plans a program, and generates its code.
     fn generated(&self, cluster: Option<&Kubectl>, asked: &StopSignal, ui: &Ui) -> Result<Prepared, Problem> {
-        let Planned { program, source, prediction } = asked.interruptible(|| self.program(cluster, ui))?;
+        let Planned { program, source, prediction, origin } = asked.interruptible(|| self.program(cluster, ui))?;
         self.check_program(&program)?;
         let (program, source) = match self.with_running_names(&program, ui) {
             Some(renamed) => plan_text(&renamed, source, "deploy", ui)?,
@@ -397,7 +397,8 @@ impl Args {
         building.is_incremental = false;
         building.has_tls = !self.without_tls;
         let manifest = workspace::manifest(&workspace)?;
-        let deployment = self.deployment(&program, &manifest, &source.text);
+        let origin = if source.text.len() + origin.len() <= PLAN_BYTES_MAX { &origin } else { "" };
+        let deployment = self.deployment(&program, &manifest, &format!("{}{origin}", source.text));
         let appended = needs::appended_file(&program);
         Ok(Prepared { manifest, deployment, programs: Programs::Generated(building, source), prediction, appended })
     }

@@ -111,7 +111,7 @@ fn product(kind: Product, plan: &CheckedPlan, file: &FileRequest, args: &Args, u
             ui.render(&PlanPage { plan, report: &report, verbose: args.verbose })
         }
         Product::Ir if plan.goal().keeps_closures => {
-            recheck::stamped(&read::program(&file.source()).program, plan.program())
+            recheck::stamped(&read::program(&file.source()).program, plan.program(), Some(plan.certificate()))
         }
         Product::Ir => suki_ir::text::wrap_long_lines(&plan.program().to_string()),
         Product::Json => suki_ir::json::write(plan.program()),

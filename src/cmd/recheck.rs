@@ -1,7 +1,7 @@
 //! `suki-opt recheck`: checks the stored plan of a program in Rust with the current checker.
 
 use crate::input::read;
-use crate::planning::recheck::{Unproved, programs, recheck, stamped};
+use crate::planning::recheck::{Unproved, certificate_in, programs, recheck, stamped};
 use crate::problem::Problem;
 use crate::ui::Ui;
 use std::path::Path;
@@ -16,13 +16,15 @@ pub struct Args {
 
 /// Prints the plan to store, and warns if it is a new one.
 pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
-    let (source, stored) = programs(&args.name, &read::text(Path::new("-"))?.text)?;
-    let Some(Unproved { why, replacement }) = recheck(&args.name, &source, &stored)? else {
-        return ui.write(&stamped(&source, &stored));
+    let text = read::text(Path::new("-"))?.text;
+    let (source, stored) = programs(&args.name, &text)?;
+    let Unproved { why, replacement } = match recheck(&args.name, &source, &stored, certificate_in(&text))? {
+        Ok(certificate) => return ui.write(&stamped(&source, &stored, Some(&certificate))),
+        Err(unproved) => unproved,
     };
     ui.warning(
         &format!("{} is replaced by a new plan: {why}", args.name),
         "use `cargo run -- plan` to plan with other flags, and `suki-opt explain` to see what prevents partitioning",
     );
-    ui.write(&stamped(&source, replacement.program()))
+    ui.write(&stamped(&source, replacement.program(), Some(replacement.certificate())))
 }

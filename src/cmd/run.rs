@@ -62,7 +62,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     caveats::warn_of_run_flags(&args.search, args.run.data.is_some(), has_gateway, ui);
     let mode = Mode { is_service, is_durable: args.run.data.is_some(), has_gateway };
     let data = args.run.data.as_deref();
-    let continued = data.map(|data| (data, suki_supervisor::StreamChanges::default()));
+    let continued = data.map(|data| (data, args.run.changes()));
     let choice = Choice { which: args.run.which(), search: &args.search, mode, data, continued };
     let Built { manifest, which, stored, gateway_threads, ending, folder, began } =
         match asked.interruptible(|| choice.of_executable(&args.file, ui))? {

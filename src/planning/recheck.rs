@@ -1,7 +1,8 @@
 //! Checks a stored plan with the current checker.
 //!
-//! A `.plan` file has no certificate. To get one, the program is planned again for the same machines and for the usual flags. The
-//! stored plan stands if the checker accepts it with the certificate of one of these plans, or with one assembled from them.
+//! A stored plan has its certificate, unless an earlier release has written it. To get one then, the program is planned again for the
+//! same machines and for the usual flags. The stored plan stands if the checker accepts it with the certificate of one of these plans, or
+//! with one assembled from them.
 
 mod certificate;
 
@@ -13,7 +14,6 @@ use suki_codegen::{Source, compiled_annex};
 use suki_cost_model::Flush;
 use suki_driver::{CheckedPlan, Options, PlanError, Request, permissions};
 use suki_ir::check::{keeps_all, unordered_watermarks};
-use suki_ir::omitted::OmittedState;
 use suki_ir::state::{Annex, Stamp, is_spread, names, split_plan_file};
 use suki_ir::{AffinityKind, Fact, Kind, LocationId, Op, Program, dataflow};
 use suki_rewrites::{Certificate, Layouts};
@@ -27,11 +27,13 @@ pub struct Unproved {
     pub replacement: Box<CheckedPlan>,
 }
 
-/// Returns the text of a checked `plan`, followed by its metadata with the stamp.
-pub fn stamped(source: &Program, plan: &Program) -> String {
+/// Returns the text of a checked `plan`, followed by its metadata with the stamp and the `certificate`.
+pub fn stamped(source: &Program, plan: &Program, certificate: Option<&Certificate>) -> String {
+    let mut stamp = Stamp::new(source, plan);
+    stamp.certificate = certificate.map(|it| serde_json::json!(it));
     let text = plan.to_string();
     let annex = compiled_annex(plan, Source { name: "plan.ir", text: &text });
-    Annex { stamp: Some(Stamp::new(source, plan)), ..annex }.appended_to(&text)
+    Annex { stamp: Some(stamp), ..annex }.appended_to(&text)
 }
 
 /// Returns the layouts of state with which the back ends run a plan.
@@ -55,14 +57,30 @@ pub fn programs(name: &str, text: &str) -> Result<(Program, Program), Problem> {
     })
 }
 
-/// Checks a `stored` plan for `source`. Returns none if it is proved.
+/// Returns the certificate in the `text` of a plan file.
+pub fn certificate_in(text: &str) -> Option<Certificate> {
+    serde_json::from_value(Annex::split(text).1?.stamp?.certificate?).ok()
+}
+
+/// Checks a `stored` plan for `source`, and returns its certificate: the `known` one, or else a new one.
 ///
 /// # Errors
 /// Fails if the program has no plan for the machines of the stored one.
-pub fn recheck(name: &str, source: &Program, stored: &Program) -> Result<Option<Unproved>, Problem> {
+pub fn recheck(
+    name: &str,
+    source: &Program,
+    stored: &Program,
+    known: Option<Certificate>,
+) -> Result<Result<Certificate, Unproved>, Problem> {
+    if let Some(known) = known.filter(|known| objections(source, stored, known).is_none()) {
+        return Ok(Ok(known));
+    }
     let options = options_of(source, stored);
     let failed = |error| problem(error, &Text::new(name, source.to_string()), &options);
-    let Err(best) = find_proof(source, stored, &options).map_err(failed)? else { return Ok(None) };
+    let best = match find_proof(source, stored, &options).map_err(failed)? {
+        Ok(certificate) => return Ok(Ok(certificate)),
+        Err(best) => best,
+    };
     let now = split_states(best.program());
     let lost: Vec<String> = split_states(stored).difference(&now).map(|name| format!("`{name}`")).collect();
     let why = match lost.is_empty() {
@@ -71,7 +89,7 @@ pub fn recheck(name: &str, source: &Program, stored: &Program) -> Result<Option<
             format!("it partitions the state of {}, and the current checker has no proof for that", lost.join(", "))
         }
     };
-    Ok(Some(Unproved { why, replacement: best }))
+    Ok(Err(Unproved { why, replacement: best }))
 }
 
 /// Returns a certificate with which the checker accepts `stored` as a plan for `source`: the `known` one, or else a new one.
@@ -80,28 +98,32 @@ pub fn recheck(name: &str, source: &Program, stored: &Program) -> Result<Option<
 /// Returns the checker's objections to the `known` certificate, if it has got that far.
 pub fn proof(source: &Program, stored: &Program, known: Option<Certificate>) -> Result<Certificate, Vec<String>> {
     let docs =
-        |of: &Program| Vec::from_iter(of.docs.iter().filter(|line| OmittedState::parse(line).is_none()).cloned());
+        |of: &Program| Vec::from_iter(of.docs.iter().filter(|line| !suki_physical::describes_state(line)).cloned());
     // A plan that splits a handler adds the types of its messages, which the checker validates.
     if (docs(source), &source.workload) != (docs(stored), &stored.workload) || !stored.items.starts_with(&source.items)
     {
         return Err(Vec::new());
     }
     let source = if source.is_placed() { &source.without_placement() } else { source };
-    let mut options = options_of(source, stored);
-    options.goal.keeps_closures = false;
-    let (Ok(request), Ok(permissions)) = (Request::new(source, &options), permissions(source, &options.goal.colocate))
-    else {
-        return Err(Vec::new());
-    };
-    let refusals = match known {
-        Some(known) => match check_with_layouts(request.program(), stored, &known, &layouts(stored), &permissions) {
-            Ok(_) => return Ok(known),
-            Err(refusals) => refusals,
-        },
+    let refusals = match known.map(|known| (objections(source, stored, &known), known)) {
+        Some((None, known)) => return Ok(known),
+        Some((Some(refusals), _)) => refusals,
         None => Vec::new(),
     };
-    let found = find_proof(source, stored, &options).ok().and_then(Result::ok);
-    found.ok_or_else(|| refusals.iter().map(ToString::to_string).collect())
+    let mut options = options_of(source, stored);
+    options.goal.keeps_closures = false;
+    find_proof(source, stored, &options).ok().and_then(Result::ok).ok_or(refusals)
+}
+
+/// Returns the checker's objections to a `certificate`, or `None` if it accepts it. This needs no planning.
+fn objections(source: &Program, stored: &Program, certificate: &Certificate) -> Option<Vec<String>> {
+    let options = options_of(source, stored);
+    let (Ok(request), Ok(permissions)) = (Request::new(source, &options), permissions(source, &options.goal.colocate))
+    else {
+        return Some(Vec::new());
+    };
+    let refusals = check_with_layouts(request.program(), stored, certificate, &layouts(stored), &permissions).err()?;
+    Some(refusals.iter().map(ToString::to_string).collect())
 }
 
 /// Plans again to find a certificate for `stored`, as this release does and then as earlier ones did. If there is none,
@@ -234,7 +256,7 @@ mod tests {
     fn a_correct_plan_is_kept_although_planning_finds_another() {
         let is_kept = |before, after| {
             let stored = counter("helper server_helper of server[3];", before, after, ".gather(server)");
-            recheck("counter.plan", &counter("", "", "", ""), &stored).is_ok_and(|unproved| unproved.is_none())
+            recheck("counter.plan", &counter("", "", "", ""), &stored, None).is_ok_and(|it| it.is_ok())
         };
         assert!(is_kept("", ".exchange(server_helper, |x| x.0.clone())"));
         assert!(is_kept(".exchange(server_helper, |x| x.1.user.clone())", ""));
@@ -257,7 +279,7 @@ mod tests {
         // Releases up to 0.1.5 planned as if the encoding were derived.
         let stored = Program { items: source.items.clone(), ..plan(&valid(text).unwrap()) };
         assert_eq!([split_states(&stored).len(), split_states(&plan(&source)).len()], [1, 0]);
-        assert!(recheck("visits.plan", &source, &stored).is_ok_and(|unproved| unproved.is_none()), "{stored}");
+        assert!(recheck("visits.plan", &source, &stored, None).is_ok_and(|it| it.is_ok()), "{stored}");
     }
 
     #[test]
@@ -308,6 +330,6 @@ mod tests {
         options.target = options.target.legacy();
         let stored = suki_driver::plan(&source, &options).unwrap().program().clone();
         assert!(find_proof_with(&source, &stored, &options_of(&source, &stored)).unwrap().is_err(), "{stored}");
-        assert!(recheck("votes.plan", &source, &stored).is_ok_and(|unproved| unproved.is_none()), "{stored}");
+        assert!(recheck("votes.plan", &source, &stored, None).is_ok_and(|it| it.is_ok()), "{stored}");
     }
 }

@@ -48,6 +48,8 @@ impl FileRequest {
     pub fn on(target: Target, source: Text, program: &Program, search: &Search, ui: &Ui) -> Result<Self, Problem> {
         let target = if search.tls { target.encrypted() } else { target };
         let target = if search.durable { target.durable() } else { target };
+        // The `.plan` file of a Rust program is also used with a data directory.
+        let target = if search.for_rust { target.with_exact_states() } else { target };
         let target = if search.gateway { target.with_gateway() } else { target };
         let tuned = read::profile(search.profile.as_deref())?;
         let (target, profile) = (tuned.adjust(target), tuned.profile);

@@ -5,9 +5,9 @@
 //! budget.
 
 use super::compiled::Compiled;
-use super::origin::Narrowed;
+use super::inexact;
+use super::origin::{self, Narrowed};
 use super::stored::{self, Stored};
-use super::unlisted;
 use crate::args::Search;
 use crate::build::cache;
 use crate::input::read;
@@ -66,15 +66,15 @@ pub struct Chosen {
 pub struct Record {
     /// The text that the directory keeps.
     pub text: String,
-    /// Whether the program has been compared with the plan that the directory has kept so far.
-    is_compared: bool,
+    /// Whether the program that has written the directory ran as written.
+    follows_source: bool,
 }
 
 impl Record {
-    /// Passes the result of the comparison to the migrations that use the executables in `folder`, and returns the text.
+    /// Passes the kind of the old plan to the migrations that use the executables in `folder`, and returns the text.
     pub fn publish(self, folder: &RunDirectory) -> Result<String, Problem> {
-        if self.is_compared {
-            folder.mark_compared()?;
+        if self.follows_source {
+            folder.mark_follows_source()?;
         }
         Ok(self.text)
     }
@@ -84,12 +84,16 @@ impl Record {
 #[derive(Default)]
 struct Edit {
     narrowed: Vec<Narrowed>,
-    is_compared: bool,
+    follows_source: bool,
+    /// The stored plan that serves as the source of a new one.
+    basis: Option<String>,
+    /// Whether the directory has a stored plan.
+    is_supervised: bool,
 }
 
 impl Edit {
     fn record(&self, stored: &Stored, written: &Program) -> Record {
-        Record { text: stored.text(written, &self.narrowed), is_compared: self.is_compared }
+        Record { text: stored.text(written, &self.narrowed), follows_source: self.follows_source }
     }
 }
 
@@ -101,16 +105,21 @@ impl Choice<'_> {
         let written = self.as_begun(&source, &written, ui)?.unwrap_or(written);
         let edit = self.check_edit(&written, Some(&source))?;
         let (stored, planned) = match self.kept(&written, ui)? {
-            Some(kept) if kept.certificate.is_some() => {
+            Some(kept) if kept.certificate.is_some() || kept.basis.is_some() => {
                 let planned = plan_text(&kept.plan, source.clone(), "run", ui)?;
                 (kept, Some(planned))
             }
             Some(kept) => (kept, None),
             None if self.runs_as_written(&written) => (self.stored(&written, None), None),
             None => {
-                let (file, plan) = self.plan(source.clone(), &written, self.search, ui)?;
-                let planned = plan.as_ref().map(|plan| as_text(plan, file.source(), "run", ui)).transpose()?;
-                (self.stored(&written, plan.as_ref()), planned)
+                let (file, plan, stored) = self.plan(source.clone(), &written, self.search, &edit, ui)?;
+                let planned = match plan {
+                    Some(plan) => Some(as_text(&plan, file.source(), "run", ui)?),
+                    None => {
+                        stored.basis.as_ref().map(|_| plan_text(&stored.plan, file.source(), "run", ui)).transpose()?
+                    }
+                };
+                (stored, planned)
             }
         };
         let (stored, which) =
@@ -143,8 +152,7 @@ impl Choice<'_> {
             return Ok(Some((own, stored)));
         }
         let source = Text::new(format!("{}.ir", own.described.name), written.to_string());
-        let (_, plan) = self.plan(source, &written, &Search { for_rust: true, ..self.search.clone() }, ui)?;
-        let stored = self.stored(&written, plan.as_ref());
+        let (.., stored) = self.plan(source, &written, &Search { for_rust: true, ..self.search.clone() }, &edit, ui)?;
         Ok(Some((own.with_plan(&written, &stored.plan)?, edit.record(&stored, &written))))
     }
 
@@ -164,16 +172,17 @@ impl Choice<'_> {
         Ok(begun)
     }
 
-    /// Applies [`unlisted::check`] to the continued directory. An update of the library functions in `source` is no edit.
+    /// Applies [`inexact::check`] to the continued directory. An update of the library functions in `source` is no edit.
     fn check_edit(&self, written: &Program, source: Option<&Text>) -> Result<Edit, Problem> {
         let Some((data, changes)) = &self.continued else { return Ok(Edit::default()) };
         let Some(text) = suki_supervisor::stored_plan(data)? else { return Ok(Edit::default()) };
         let text = stored::with_origin(text, written);
-        let narrowed = unlisted::check(&text, written, changes).or_else(|refusal| {
+        let narrowed = inexact::check(&text, written, changes).or_else(|refusal| {
             let earlier = source.and_then(|source| stored::with_stored_library(&text, source, written));
-            unlisted::check(&text, &earlier.ok_or(refusal)?, changes)
+            inexact::check(&text, &earlier.ok_or(refusal)?, changes)
         })?;
-        Ok(Edit { narrowed, is_compared: unlisted::is_comparable(&text) })
+        let (follows_source, basis) = (origin::is_as_written(&text), inexact::basis(&text, written));
+        Ok(Edit { narrowed, follows_source, basis, is_supervised: true })
     }
 
     /// Returns whether no new plan is wanted. A program without clients gets one only if a flag asks for it.
@@ -192,28 +201,62 @@ impl Choice<'_> {
         Ok(kept)
     }
 
-    /// Plans for the mode. Returns no plan if the program is best run as written.
+    /// Plans the program, or the stored plan that stands for it. Returns no plan if that is best run as it is.
     fn plan(
         &self,
         source: Text,
         written: &Program,
         search: &Search,
+        edit: &Edit,
+        ui: &Ui,
+    ) -> Result<(FileRequest, Option<CheckedPlan>, Stored), Problem> {
+        let basis = edit.basis.as_ref().and_then(|text| Some((text.clone(), Stored::source_in(text, written)?)));
+        let (source, program) = match &basis {
+            Some((_, plan)) => (Text::new(source.name, plan.to_string()), plan),
+            None => (source, written),
+        };
+        let (file, plan) = self.plan_for_mode(source, program, search, edit.is_supervised, ui)?;
+        let stored =
+            Stored { basis: basis.as_ref().map(|(text, _)| text.clone()), ..self.stored(program, plan.as_ref()) };
+        Ok((file, plan, stored))
+    }
+
+    /// Plans for the mode. Processes that the user starts must get the plan of `--emit rust`, even if it changes their states.
+    fn plan_for_mode(
+        &self,
+        source: Text,
+        written: &Program,
+        search: &Search,
+        is_supervised: bool,
         ui: &Ui,
     ) -> Result<(FileRequest, Option<CheckedPlan>), Problem> {
         let Mode { is_service, is_durable, has_gateway } = self.mode;
         let search =
             Search { durable: search.durable || is_durable, gateway: search.gateway || has_gateway, ..search.clone() };
-        if (is_service || Ending::of(written).is_some()) && !search.has_target_or_budget() {
-            let mut file = FileRequest::on(local::target(), source, written, &search, ui)?;
-            return local::plan(&mut file, written, &search).map(|plan| (file, plan));
+        let is_local = (is_service || Ending::of(written).is_some()) && !search.has_target_or_budget();
+        let mut file = match is_local {
+            true => FileRequest::on(local::target(), source, written, &search, ui)?,
+            false => FileRequest::of(source, written, &search, ui)?,
+        };
+        let search = |file: &mut FileRequest| match (is_local, has_gateway) {
+            (true, _) => local::plan(file, written, &search),
+            (false, true) => file.plan_with_gateway().map(Some),
+            (false, false) => file.plan().map(Some),
+        };
+        let mut plan = search(&mut file)?;
+        let is_inexact = |plan: &CheckedPlan| !plan.options().target.has_exact_states() && !plan.has_exact_states();
+        if is_supervised && plan.as_ref().is_some_and(is_inexact) {
+            file.request.change(|options| options.target = options.target.clone().with_exact_states());
+            plan = search(&mut file)?;
         }
-        let file = FileRequest::of(source, written, &search, ui)?;
-        let plan = if has_gateway { file.plan_with_gateway() } else { file.plan() };
-        let plan = plan?;
-        if let Some((data, _)) = &self.continued {
-            unlisted::check_new_plan(suki_supervisor::stored_plan(data)?.as_deref(), written, plan.certificate())?;
+        let mut rules = plan.iter().flat_map(|plan| &plan.certificate().instances).map(|it| &it.rule);
+        if self.continued.is_some() && rules.any(|rule| rule == "combine-early") {
+            let why = "cannot migrate to a plan that uses `combine-early`: a sender could withhold elements that its receiver lacks";
+            return Err(
+                Problem::failed(why).help("add `--durable`, here and wherever you generate the code of this plan")
+            );
         }
-        Ok((file, Some(plan)))
+        Ok((file, plan))
     }
 
     /// Returns the record of a new `plan`, or else of the `program` as it is.
@@ -222,6 +265,7 @@ impl Choice<'_> {
             plan: plan.map_or(program, CheckedPlan::program).clone(),
             flags: stored::flags(self.search),
             certificate: plan.map(|plan| plan.certificate().clone()),
+            basis: None,
         }
     }
 }

@@ -102,7 +102,7 @@ impl Compiled {
     pub fn with_plan(&self, written: &Program, plan: &Program) -> Result<Self, Problem> {
         let scratch = Scratch::new("plan")?;
         let file = scratch.path().join("program.plan");
-        let text = plan_file(&self.described.name, written, &recheck::stamped(written, plan));
+        let text = plan_file(&self.described.name, written, &recheck::stamped(written, plan, None));
         std::fs::write(&file, text).map_err(|error| Problem::cannot_write(&file, &error))?;
         let mut command = Command::new(&self.path);
         let is_as_written = plan.without_agreement() == written.without_agreement();
@@ -149,9 +149,10 @@ impl Compiled {
 fn check_again(described: &Described) -> Result<(), Problem> {
     let name = format!("{}.plan", described.name);
     let (source, stored) = recheck::programs(&name, &described.plan)?;
-    recheck::recheck(&name, &source, &stored)?.map_or(Ok(()), |Unproved { why, .. }| {
-        Err(Problem::failed(format!("cannot use {name}: {why}"))
-            .help("`cargo run -- plan` makes a new plan; `--plan source` runs the program without one"))
+    let checked = recheck::recheck(&name, &source, &stored, recheck::certificate_in(&described.plan))?;
+    checked.map(drop).map_err(|Unproved { why, .. }| {
+        Problem::failed(format!("cannot use {name}: {why}"))
+            .help("`cargo run -- plan` makes a new plan; `--plan source` runs the program without one")
     })
 }
 

@@ -50,16 +50,9 @@ pub struct MissingStreams {
     #[arg(long, value_name = "NAME")]
     pub drop: Vec<String>,
 
-    /// Move the state of stream OLD to stream NEW; needed only if its closures changed as well; may be repeated
-    #[arg(long, value_name = "OLD=NEW", value_parser = renaming)]
+    /// Move the state of stream OLD to stream NEW; the same name twice confirms a changed key; may be repeated
+    #[arg(long, value_name = "OLD=NEW", value_parser = StreamChanges::parse_rename)]
     pub rename: Vec<String>,
-}
-
-fn renaming(text: &str) -> Result<String, String> {
-    match text.split_once('=') {
-        Some((old, new)) if !old.is_empty() && !new.is_empty() => Ok(text.into()),
-        _ => Err("expected OLD=NEW: the names of a stream in the old program and in the new one".into()),
-    }
 }
 
 impl MissingStreams {

@@ -22,10 +22,10 @@ pub struct Origin {
     pub certificate: Option<Certificate>,
     /// The layouts of its state. Releases up to 0.1.5 did not write them.
     pub layouts: Option<Layouts>,
-    /// Whether the plan is known to list the states that it merges or removes.
-    #[serde(default)]
-    pub lists_states: bool,
-    /// The stages that a plan of 0.1.5 or earlier has applied to the stored elements of a join.
+    /// The stored plan that this one is a plan of, if that has [changed a state](super::inexact) of the program.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub basis: Option<String>,
+    /// The joins that may lack elements, because a plan of 0.1.5 or earlier has discarded them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub narrowed: Vec<Narrowed>,
 }
@@ -37,16 +37,10 @@ impl Origin {
     }
 }
 
-/// The hashes of the stateless operators behind a join. If a plan has moved them before it, its state lacks what they discard.
-pub type Stages = Vec<u64>;
-
-/// A join of the source whose state may lack the elements that its `stages` discard.
-#[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+/// A join of the source whose state may lack elements.
+#[derive(Clone, Serialize, Deserialize)]
 pub struct Narrowed {
     pub name: String,
-    /// The hash of all operators before it, or `None` if it may be any join.
-    pub inputs: Option<u64>,
-    pub stages: Stages,
 }
 
 /// Returns whether the stored plan `text` states its layouts.

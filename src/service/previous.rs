@@ -1,7 +1,7 @@
 //! Rebuilds the plan of a data directory whose own executables cannot write the snapshots that a migration needs.
 //!
 //! Up to 0.1.4, generated code never saved a state with a hash table that the program iterates over. In 0.1.5, the snapshots of a plan
-//! with locks may not list its accumulators, and no snapshot has the lineage that distinguishes the uses of a flow.
+//! with locks may not list its accumulators, and no snapshot has the hashes that distinguish the uses of a flow.
 //! A build of that plan by this release replays the logs and saves all of that.
 
 use super::compiled::Compiled;
@@ -34,7 +34,7 @@ pub fn rebuild_if_needed(
     let Some(stored) = stored_plan(data)?.filter(|_| !Compiled::is_at(file)) else { return Ok(()) };
     let has_hash_table = stored.contains("HashMap") || stored.contains("HashSet");
     let is_needed = may_lack_accumulators(&stored)
-        || needs_lineages(&stored, new)
+        || needs_hashes(&stored, new)
         || has_hash_table && migration.lacks_snapshots(data);
     let Some(plan) = is_needed.then(|| recheck::valid(&stored)).flatten() else { return Ok(()) };
     ui.say(&format!(
@@ -60,7 +60,7 @@ fn may_lack_accumulators(stored: &str) -> bool {
 }
 
 /// Returns whether a migration to the plan `new` must distinguish states that the snapshots of `stored` only number.
-fn needs_lineages(stored: &str, new: &str) -> bool {
+fn needs_hashes(stored: &str, new: &str) -> bool {
     let plan = Some(stored).filter(|text| !origin::has_layouts(text)).and_then(recheck::valid);
     let Some(plan) = plan.filter(|plan| *plan != suki_ir::parse(new).0) else { return false };
     let (streams, names) = (suki_ir::infer(&plan).0, state_names(&plan));
@@ -89,17 +89,17 @@ mod tests {
             let all = {all}; clients.output("out", all);"#
         );
         let plan = recheck::valid(&text).expect("it is valid");
-        Stored { plan: plan.clone(), flags: Flags::new(), certificate: None }.text(&plan, &[])
+        Stored { plan: plan.clone(), flags: Flags::new(), certificate: None, basis: None }.text(&plan, &[])
     }
 
     #[test]
-    fn only_another_plan_for_a_release_with_numbered_states_needs_lineages() {
+    fn only_another_plan_for_a_release_with_numbered_states_needs_hashes() {
         let [both, reordered, single] =
             ["x.once().union(y.once())", "y.once().union(x.once())", "x.once().union(y)"].map(stored);
         let released = |text: &str| text.replace("\"layouts\"", "\"unknown\"");
-        assert!(needs_lineages(&released(&both), &reordered));
-        assert!(!needs_lineages(&released(&both), &both));
-        assert!(!needs_lineages(&released(&single), &both));
-        assert!(!needs_lineages(&both, &reordered));
+        assert!(needs_hashes(&released(&both), &reordered));
+        assert!(!needs_hashes(&released(&both), &both));
+        assert!(!needs_hashes(&released(&single), &both));
+        assert!(!needs_hashes(&both, &reordered));
     }
 }

@@ -4,7 +4,6 @@
 //! plan is used only after the current checker has accepted it for the program, so a plan that has turned out to be wrong is replaced.
 
 use super::origin::{BETWEEN, Flags, Narrowed, Origin, hash, hash_of_text};
-use super::unlisted;
 use crate::args::{Rates, Search};
 use crate::input::read;
 use crate::planning::recheck;
@@ -52,9 +51,16 @@ pub struct Stored {
     pub flags: Flags,
     /// Its proof, unless it needs none.
     pub certificate: Option<Certificate>,
+    /// See [`Origin::basis`].
+    pub basis: Option<String>,
 }
 
 impl Stored {
+    /// Returns the source that the stored plan `basis` stands for, if the checker accepts it as a plan for `program`.
+    pub fn source_in(basis: &str, program: &Program) -> Option<Program> {
+        Some(Self::parse(basis, program, &Flags::new()).ok()??.plan.without_placement())
+    }
+
     /// Returns the plan in `data` if it is a plan for `program`, and if `flags` are empty or those that it was made for.
     pub fn read(data: &Path, program: &Program, flags: &Flags, ui: &Ui) -> Result<Option<Self>, Problem> {
         let Some(text) = suki_supervisor::stored_plan(data)? else { return Ok(None) };
@@ -71,7 +77,7 @@ impl Stored {
     fn parse(text: &str, program: &Program, asked: &Flags) -> Result<Option<Self>, Replaced> {
         let origin = Origin::of(text);
         let is_same_program = origin.as_ref().map(|origin| origin.program == hash(program));
-        let (flags, certificate) = origin.map(|origin| (origin.flags, origin.certificate)).unwrap_or_default();
+        let (flags, certificate, basis) = origin.map(|it| (it.flags, it.certificate, it.basis)).unwrap_or_default();
         if is_same_program == Some(false) && asked.is_empty() && !flags.is_empty() {
             let names: Vec<String> = flags.keys().map(|name| format!("--{}", name.replace('_', "-"))).collect();
             return Err(Replaced(format!("the program has changed, and is planned without {}", names.join(" and "))));
@@ -81,11 +87,14 @@ impl Stored {
         }
         let plan = recheck::valid(text).filter(|plan| !plan.operators.is_empty());
         let plan = plan.ok_or_else(|| Replaced("`plan.ir` is not a valid program".into()))?;
+        let refused = || Replaced("the current checker refuses the plan that it was made from".into());
+        let source = basis.as_ref().map(|basis| Self::source_in(basis, program).ok_or_else(refused)).transpose()?;
+        let program = source.as_ref().unwrap_or(program);
         if certificate.is_none() && plan.without_agreement() == program.without_agreement() {
-            return Ok(Some(Stored { plan, flags, certificate }));
+            return Ok(Some(Stored { plan, flags, certificate, basis }));
         }
         match recheck::proof(program, &plan, certificate) {
-            Ok(certificate) => Ok(Some(Stored { plan, flags, certificate: Some(certificate) })),
+            Ok(certificate) => Ok(Some(Stored { plan, flags, certificate: Some(certificate), basis })),
             Err(refusals) if is_same_program.is_some() => Err(Replaced(match refusals.first() {
                 Some(why) => format!("the current checker refuses it: {why}"),
                 None => "the current checker has no proof for it".into(),
@@ -95,17 +104,22 @@ impl Stored {
         }
     }
 
-    /// Returns the contents of `plan.ir` for this plan of `program`. `narrowed` is the result of [`unlisted::check`].
+    /// Returns the contents of `plan.ir` for this plan of `program`. `narrowed` is the result of [`super::inexact::check`].
     pub fn text(&self, program: &Program, narrowed: &[Narrowed]) -> String {
+        format!("{}{}", self.plan, self.last_line(program, narrowed))
+    }
+
+    /// Returns the comment that follows the plan in [`Self::text`].
+    pub fn last_line(&self, program: &Program, narrowed: &[Narrowed]) -> String {
         let origin = Origin {
             program: hash(program),
             flags: self.flags.clone(),
             certificate: self.certificate.clone(),
             layouts: Some(recheck::layouts(&self.plan)),
-            lists_states: unlisted::lists_states(&self.plan, program),
+            basis: self.basis.clone(),
             narrowed: narrowed.to_vec(),
         };
-        format!("{}{BETWEEN}{}\n", self.plan, json!(origin))
+        format!("{BETWEEN}{}\n", json!(origin))
     }
 }
 
@@ -133,7 +147,6 @@ pub fn flags(search: &Search) -> Flags {
 mod tests {
     use super::*;
     use crate::input::read;
-    use crate::service::unlisted;
     use suki_driver::Options;
 
     const KVS: &str = r#"struct Request { key: u64, note: u64 }
@@ -151,7 +164,7 @@ mod tests {
         let plan = suki_driver::plan(&program(KVS), &Options::default().within(3)).expect("it has a plan");
         assert!(plan.program().is_placed());
         let flags = flags(&Search::with(&["--max-machines", "3"]));
-        Stored { plan: plan.program().clone(), flags, certificate: Some(plan.certificate().clone()) }
+        Stored { plan: plan.program().clone(), flags, certificate: Some(plan.certificate().clone()), basis: None }
     }
 
     /// Returns whether the plan in `text` is kept; `None` if it is replaced with a warning.
@@ -180,13 +193,9 @@ mod tests {
     }
 
     #[test]
-    fn a_plan_without_an_origin_is_compared_only_with_its_own_program() {
-        let is_compared =
-            |text: &str, source: &str| unlisted::is_comparable(&with_origin(text.into(), &program(source)));
-        let (bare, whole) = (stored().plan.to_string(), stored().text(&program(KVS), &[]));
-        let edited = KVS.replace("+= 1", "+= 2");
-        assert!(is_compared(&bare, KVS) && is_compared(&whole, &edited));
-        assert!(!is_compared(&bare, &edited) && !is_compared(&whole.replace("process server", "process"), KVS));
+    fn a_plan_gets_an_origin_only_for_its_own_program() {
+        let has_origin = |source: &str| Origin::of(&with_origin(stored().plan.to_string(), &program(source))).is_some();
+        assert!(has_origin(KVS) && !has_origin(&KVS.replace("+= 1", "+= 2")));
     }
 
     #[test]
@@ -214,7 +223,8 @@ mod tests {
             let mut earlier = now.clone();
             earlier.items.iter_mut().for_each(|item| item.text = item.text.replace(old, new));
             assert!(earlier != now, "{old}");
-            let text = Stored { plan: earlier.clone(), flags: Flags::new(), certificate: None }.text(&earlier, &[]);
+            let text = Stored { plan: earlier.clone(), flags: Flags::new(), certificate: None, basis: None }
+                .text(&earlier, &[]);
             with_stored_library(&text, &source, &now).is_some_and(|found| found == earlier)
         };
         assert!(is_taken("NAN.abs()", "NAN.exp()"));
@@ -227,7 +237,8 @@ mod tests {
             let hits = p.read_from::<(u64, u64, u64)>(csv("in.csv")).window(pane, |hit| hit.1);
             let _visits = hits.sessions::<u64, u64>(pane, 30s).write_to(json_lines("out"));"#;
         let earlier = suki_ir::read_with_earlier_flows("job.ir", JOB, &mut read::used_file).program;
-        let text = Stored { plan: earlier.clone(), flags: Flags::new(), certificate: None }.text(&earlier, &[]);
+        let text =
+            Stored { plan: earlier.clone(), flags: Flags::new(), certificate: None, basis: None }.text(&earlier, &[]);
         // This statement is in the `scan` that only the current flow has.
         assert!(
             !earlier.operators.is_empty() && !earlier.to_string().contains("earlier.append(&mut session)"),

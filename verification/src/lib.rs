@@ -11,7 +11,8 @@
 //! effect of the plan is which of the source; both programs become D-terms over the ids of the source; each instance
 //! is matched against its rule; under the congruence of all instances every output, log and definition of a feedback
 //! variable must be equal on both sides; last, each operator of the plan must be allowed to be where it is.
-//! The inside of epochs is checked by induction instead (`scopes`).
+//! The inside of epochs is checked by induction instead (`scopes`). A durable plan must also store exactly the states of its
+//! source (`states`).
 
 mod algebra;
 mod asserted_facts;
@@ -32,6 +33,7 @@ mod promises;
 mod refusal;
 mod scopes;
 mod slice;
+mod states;
 mod ticks;
 mod well_formed;
 
@@ -39,3 +41,5 @@ pub use check::{Checked, Permissions, check, check_with, equated};
 pub use layouts::check_with_layouts;
 pub use refusal::{Refusal, Side, Site};
 pub use slice::{slice, slice_checked, slice_with_layouts};
+#[doc(hidden)]
+pub use states::{check_states, rewritten_states};

@@ -13,7 +13,6 @@ mod channel;
 pub mod fingerprint;
 mod history;
 mod interface;
-mod lineage;
 pub mod manifest;
 mod meanings;
 mod membership;
@@ -23,6 +22,8 @@ mod plan;
 mod skipped;
 mod stages;
 mod state;
+mod state_hashes;
+mod state_list;
 #[cfg(test)]
 mod tests;
 mod ticks;
@@ -38,6 +39,8 @@ pub use plan::PhysicalPlan;
 pub use skipped::skipped_member;
 pub use stages::{ControlChannel, ControlTimer, Ending, Schedule, Stages};
 pub use state::{Partitioning, REFUSED_KEY, State, StateLayout, WAITING, WATERMARK};
+#[doc(hidden)]
+pub use state_hashes::{describes_state, record_source_hashes};
 pub use suki_ir::dataflow::Edge;
 pub use ticks::{BuildSideRule, TickOperator, TickPlan};
 pub use topology::{Log, Partitions, Process, Role, Timer, Topology, role};

@@ -227,20 +227,3 @@ fn a_log_records_the_partitions_that_issue_ids_behind_a_channel() {
     };
     assert!(issuers(2, "1") != issuers(3, "1") && issuers(2, "1") != issuers(2, "0"));
 }
-
-/// A migration asks for a confirmation before it starts an omissible state empty beside data of 0.1.5 or earlier.
-#[test]
-fn only_the_sequencers_of_the_library_start_empty_without_a_confirmation() {
-    let own = r#"struct Sequencer;
-        let own = replies.arrival_order().scan(|| Sequencer::new(self_id()), |it, (shard, task), out| it.step(shard, task, out));
-        clients.output("own", own.map(|x| (ClientId::new(0), x)));"#;
-    let text = format!("{}{own}", include_str!("../../../examples/paxos.ir"));
-    let plan = PhysicalPlan::of(&parse(&text));
-    let names = suki_ir::state::names(&plan.program, &[], str::to_string);
-    let lists = StateLayout::of(&plan).lineages(&plan, |id| &names[id.index()]);
-    let parse = |list: &String| serde_json::from_str::<Vec<serde_json::Value>>(list).expect("it is a list");
-    let states = Vec::from_iter(lists.iter().flat_map(parse));
-    let exempt = states.iter().filter(|it| it["op"] == "scan" && it["is_omissible"] == false);
-    assert_eq!(Vec::from_iter(exempt.map(|it| &it["name"])), ["steps_scan", "proxy_steps_scan"]);
-    assert!(states.iter().any(|it| it["name"] == "own"), "{states:?}");
-}

@@ -90,6 +90,15 @@ impl Items {
         std::iter::once(tokens).chain(items).collect()
     }
 
+    /// Returns the hash of each function and constant that `tokens` use, directly or not. Comments do not count.
+    #[doc(hidden)]
+    pub fn function_hashes(&self, tokens: TokenStream) -> BTreeMap<String, u64> {
+        let is_keyword = |token: TokenTree| matches!(token, TokenTree::Ident(word) if word == "fn" || word == "const");
+        let used = self.behind(tokens).into_iter().map(|name| (bare(self.0[&name].clone()), name));
+        let functions = used.filter(|(item, _)| item.clone().into_iter().any(is_keyword));
+        functions.map(|(item, name)| (name, hash_tokens(item, crate::HASH_START))).collect()
+    }
+
     /// All items that `tokens` name, and those that they name.
     fn behind(&self, tokens: TokenStream) -> BTreeSet<String> {
         let (mut found, mut open) = (BTreeSet::new(), vec![tokens]);

@@ -36,19 +36,6 @@ impl Meanings {
     pub fn get(&self, id: OperatorId) -> u64 {
         self.0[id.index()]
     }
-
-    /// Returns whether a plan could move a stateless operator so far before `id` that the hash of `id` does not show it.
-    #[doc(hidden)]
-    pub fn may_hide_stage(program: &Program, id: OperatorId) -> bool {
-        let is_crossed =
-            |id: &OperatorId| matches!(program.operator(*id).op.kind(), Kind::Stateless | Kind::Hop | Kind::Boundary);
-        let mut last = vec![id];
-        for _ in 0..STEPS {
-            let inputs = last.iter().flat_map(|id| &program.operator(*id).inputs);
-            last = inputs.map(|input| unmoved(program, *input)).filter(is_crossed).collect();
-        }
-        !last.is_empty()
-    }
 }
 
 /// The stream that `id` only moves between a member and its helpers, or gives up the order of.
@@ -118,23 +105,6 @@ pub fn key_text(program: &Program, streams: &[Stream], id: OperatorId) -> String
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_filter_that_no_hash_shows_is_suspected() {
-        for maps in 0..2 * STEPS {
-            let describe = |filter: &str| {
-                let stages = ".map(|x| x)".repeat(maps);
-                let text = format!("process p; let x = p.source_iter(|| [(0, 0)]); let y = x{filter}{stages}.join(x);");
-                let program = crate::parse(&text).0;
-                let join =
-                    program.operator_ids().find(|id| program.operator(*id).op.name() == "join").expect("it has one");
-                (Meanings::of(&program, &crate::infer(&program).0).get(join), Meanings::may_hide_stage(&program, join))
-            };
-            let (hash, is_suspected) = describe("");
-            let is_hidden = describe(".filter(|_| true)").0 == hash;
-            assert_eq!([is_suspected, is_hidden], [maps >= STEPS; 2], "{maps} maps");
-        }
-    }
 
     #[test]
     fn a_key_is_found_before_an_exchange() {

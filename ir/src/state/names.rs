@@ -1,7 +1,10 @@
 //! A name for each operator.
 
-use crate::{Op, Program, unused_name};
-use std::collections::BTreeSet;
+use crate::handler_part::{HandlerPart, PartRole};
+use crate::op::State;
+use crate::reach::reached;
+use crate::{Kind, Op, OperatorId, Program, Stream, unused_name};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The prefix of the name that a plan gives a join whose inputs it filters or projects.
 #[doc(hidden)]
@@ -29,6 +32,28 @@ pub fn names(program: &Program, reserved: &[&str], of_port: fn(&str) -> String) 
         }
     }
     names
+}
+
+/// Lists the operators that may store elements, each with the name that identifies its state in all plans and versions of the program.
+///
+/// Both parts of a split handler have the name of that handler. An operator that nothing reads is omitted, because it never runs. So are
+/// files, windows, loops and the aggregates of epochs, which a plan divides among several operators.
+pub fn named_states(program: &Program, streams: &[Stream]) -> BTreeMap<OperatorId, String> {
+    let names = names(program, &[], identifier);
+    let op = |id: OperatorId| &program.operator(id).op;
+    let ends = program.operator_ids().filter(|id| matches!(op(*id).kind(), Kind::Sink | Kind::Effect));
+    let may_store = |id: &OperatorId| match (op(*id), streams[id.index()].scope) {
+        (Op::Read { .. } | Op::Window { .. }, _) => false,
+        (op, Some(scope)) => op.properties().state == State::Always && program.tick_kind(scope).is_epoch(),
+        // Behind a `persist`, these store their results instead of computing them again in each tick.
+        (Op::AntiJoin | Op::First | Op::Last, None) => true,
+        (op, None) => op.properties().state != State::Nothing,
+    };
+    let named = |id: OperatorId| match HandlerPart::of(op(id)) {
+        Some(part) => (part.role != PartRole::Hold).then_some((id, part.split.name)),
+        None => Some((id, names[id.index()].clone())),
+    };
+    reached(ends, |id| program.operator(id).inputs.clone()).into_iter().filter(may_store).filter_map(named).collect()
 }
 
 /// Returns an unused name, and adds it to `taken`.

@@ -1,7 +1,7 @@
 //! The `.plan` file of a program in Rust: the program, its plan, and the plan's metadata ([`Annex`](super::Annex)).
 //!
-//! The file has no certificate. Instead its metadata has a [`Stamp`], which records that a version of the checker accepted the
-//! plan. The metadata is a comment, so it is no part of the plan hash, and earlier releases read the file as before.
+//! The metadata has a [`Stamp`], which records that a version of the checker accepted the plan, and with which certificate. The
+//! metadata is a comment, so it is no part of the plan hash, and earlier releases read the file as before.
 
 use crate::{HASH_START, Program, hash_text};
 use serde::{Deserialize, Serialize};
@@ -21,6 +21,10 @@ pub struct Stamp {
     pub checker: u32,
     /// The hash of the program and the plan, so that an edit of either voids the stamp.
     hash: String,
+    /// The certificate, with which a later checker validates the plan again. Stamps before version 6 have none.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub certificate: Option<serde_json::Value>,
 }
 
 impl Stamp {
@@ -28,7 +32,7 @@ impl Stamp {
     pub fn new(source: &Program, plan: &Program) -> Self {
         let text = |program: &Program| program.without_agreement().to_string();
         let hash = hash_text(hash_text(HASH_START, &text(source)), &text(plan));
-        Stamp { checker: CHECKER_VERSION, hash: format!("{hash:016x}") }
+        Stamp { checker: CHECKER_VERSION, hash: format!("{hash:016x}"), certificate: None }
     }
 
     /// Whether it was made for this `plan` and this `source`.

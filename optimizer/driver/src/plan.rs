@@ -70,6 +70,13 @@ impl CheckedPlan {
         suki_verification::equated(self.source(), self.program(), self.certificate(), permissions).unwrap_or_default()
     }
 
+    /// Returns whether the plan stores exactly the states of its source, as every plan for durable processes does.
+    #[doc(hidden)]
+    pub fn has_exact_states(&self) -> bool {
+        let permissions = self.request.permissions();
+        suki_verification::check_states(self.source(), self.program(), self.certificate(), permissions).is_ok()
+    }
+
     /// Returns the certificate with its layouts as JSON, in the format that `suki-opt verify` reads.
     pub fn certificate_json(&self) -> String {
         #[derive(serde::Serialize)]

@@ -8,7 +8,7 @@ use suki_ir::{Fact, LocationId, LocationKind, Op, Program};
 use suki_optimizer::alternatives::estimates_near;
 use suki_optimizer::{Failure, Goal, Interrupt, Objection, Outcome, are_separated, optimize_checked};
 use suki_rewrites::{Distribution, Layouts};
-use suki_verification::{Permissions, Refusal, Side, Site, slice_with_layouts};
+use suki_verification::{Permissions, Refusal, Side, Site, check_states, slice_with_layouts};
 
 /// The ratio of two latencies below which the first counts as lower.
 const SOONER: f64 = 0.995;
@@ -139,11 +139,18 @@ impl Request {
                 slice_with_layouts(program, &outcome.plan, outcome.certificate.clone(), Some(&layouts), permissions);
             outcome.slice_to(certificate);
             verdict = checked;
+            if verdict.is_ok()
+                && options.target.has_exact_states()
+                && let Err(refusals) = check_states(program, &outcome.plan, &outcome.certificate, permissions)
+            {
+                verdict = Err(refusals);
+            }
             verdict.as_ref().map(|_| ()).map_err(|refusals| refusals.iter().map(objection).collect())
         };
         let planned = optimize_checked(program, &options.profile, &options.target, &timed, &mut check);
         match (planned, verdict) {
-            (Ok((outcome, refused)), Ok(checked)) => {
+            (Ok((mut outcome, refused)), Ok(checked)) => {
+                suki_physical::record_source_hashes(program, &mut outcome.plan);
                 Ok(CheckedPlan::new(self.clone(), goal.clone(), (outcome, layouts), (checked, refused)))
             }
             // The last rejected candidate is the unchanged program.

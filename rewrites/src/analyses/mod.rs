@@ -121,6 +121,8 @@ pub struct Encoded {
     pub edges: Edges,
     pub(crate) barriers: crate::analyses::barrier::Barriers,
     pub(crate) combiners: Combiners,
+    /// The names that the states have in the source, and so in every plan.
+    pub(crate) state_names: std::collections::BTreeMap<OperatorId, String>,
     /// For each operator, whether the rules for scopes place it.
     pub(crate) is_inside: Vec<bool>,
     /// The source program if it has scopes, kept until [`Self::settle`] analyzes them under the final settings.

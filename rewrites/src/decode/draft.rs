@@ -23,6 +23,8 @@ pub struct Draft {
     pub partials: Vec<Option<u32>>,
     /// For each operator, the rule that allows its place (`None` if it is unchanged), and the distribution of its result.
     pub(crate) claims: Vec<(Option<&'static str>, Distribution)>,
+    /// The names that the source gives to the states, by the position of their operators.
+    state_names: BTreeMap<u32, String>,
 }
 
 impl Draft {
@@ -55,7 +57,8 @@ impl Draft {
         for (operator, start) in self.program.operators.iter_mut().zip(0..) {
             operator.span = Span { start, end: start };
         }
-        let mut plan = suki_ir::canonicalize(self.program);
+        let wanted = self.state_names.iter().map(|(at, name)| (*at, name));
+        let mut plan = super::names::with_state_names(self.program, wanted.collect(), suki_ir::canonicalize);
         let (mut origins, mut placements) = (Vec::new(), Vec::new());
         for (operator, id) in plan.operators.iter_mut().zip((0..).map(OperatorId)) {
             let index = std::mem::replace(&mut operator.span, Span::NONE).start as usize;
@@ -102,13 +105,17 @@ impl Space<'_> {
             demanded,
             ids: vec![OperatorId(0); graph.positions()],
             channels: BTreeMap::new(),
-            draft: Draft { program, streams, origins, partials, claims },
+            draft: Draft { program, streams, origins, partials, claims, state_names: BTreeMap::new() },
         };
         while writer.propagate_keys() {}
         // The inputs come last, because a `defer_tick` may precede its own.
         graph.nodes().for_each(|(position, _)| writer.add_node(position));
         graph.nodes().for_each(|(position, _)| writer.connect(position));
-        writer.draft
+        let (draft, names) = (writer.draft, suki_ir::state::named_states(&self.source, &self.streams));
+        let written = (0..).zip(&draft.origins).zip(&draft.program.operators);
+        let written = written.filter(|((_, source), it)| self.source.operator(**source).op.name() == it.op.name());
+        let state_names = written.filter_map(|((at, source), _)| Some((at, names.get(source)?.clone()))).collect();
+        Draft { state_names, ..draft }
     }
 }
 

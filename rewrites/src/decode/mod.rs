@@ -35,6 +35,7 @@ use names::Names;
 use rustc_hash::FxHashMap;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
+use suki_ir::handler_part::HandlerPart;
 use suki_ir::{Affinity, AffinityKind, Fact, Kind, LocationId, Op, Operator, OperatorId, Program, Span};
 
 /// A plan, with the data that its certificate records about each operator.
@@ -454,7 +455,6 @@ impl Decoder<'_> {
         self.add_locks();
         self.name_copies();
         self.names.mark_narrowed_joins(self.encoded.program(), &mut self.plan, &self.streams);
-        self.names.name_rewritten_states(self.encoded, &mut self.plan, &self.streams);
         for (position, operator) in self.plan.operators.iter_mut().enumerate() {
             // Canonicalization reorders the operators, so the span records the current position.
             operator.span = Span { start: position as u32, end: 0 };
@@ -468,8 +468,17 @@ impl Decoder<'_> {
         let origin =
             |operator: &Operator| self.origins.iter().find(|it| it.plan.0 == operator.span.start).map(|it| it.source);
         let source = self.rewriting.as_ref().map_or(self.encoded, |it| &it.encoded).program();
-        let program = forks::in_source_order(suki_ir::canonicalize(self.plan), source, origin);
-        let mut program = initial::in_source_order(program, origin);
+        let state_name = |operator: &Operator| {
+            let name = match origin(operator).filter(|id| self.encoded.is_inside.get(id.index()) == Some(&true)) {
+                Some(id) => self.encoded.state_names.get(&id).filter(|_| source.operator(id).op == operator.op),
+                None => self.names.state_name(self.encoded, &operator.op, self.streams[operator.span.start as usize]?),
+            };
+            Some((operator.span.start, name?)).filter(|_| HandlerPart::of(&operator.op).is_none())
+        };
+        let wanted = self.plan.operators.iter().filter_map(state_name).collect();
+        let mut program = names::with_state_names(self.plan, wanted, |plan| {
+            initial::in_source_order(forks::in_source_order(suki_ir::canonicalize(plan), source, origin), origin)
+        });
         let old: Vec<usize> = program.operators.iter().map(|operator| operator.span.start as usize).collect();
         let mut new = vec![OperatorId(0); old.len()];
         for (position, old) in old.iter().enumerate() {

@@ -5,9 +5,10 @@ use crate::analyses::reached;
 use crate::{Logical, Origin};
 use egg::Id;
 use rustc_hash::{FxHashMap, FxHashSet};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::mem::discriminant;
 use suki_ir::check::Closedness;
+use suki_ir::combiner::PARTIAL_SUFFIX;
 use suki_ir::state::{NARROWED_JOIN, identifier};
 use suki_ir::{Fact, HASH_START, Kind, Op, Operator, OperatorId, Program, hash_text};
 
@@ -139,28 +140,14 @@ impl Names {
         named.into_iter().for_each(|(join, name)| plan.operators[join.index()].name = Some(name));
     }
 
-    /// Spells out the source's name of each unnamed state that a migration could not recognize otherwise, because the plan has both put
-    /// new closures before it and moved it to another statement. `streams` has the class of each operator of the plan.
-    pub fn name_rewritten_states(&self, encoded: &Encoded, plan: &mut Program, streams: &[Option<Id>]) {
-        let source = encoded.program();
-        let is_new = |id: &OperatorId| {
-            let op = &plan.operator(*id).op;
-            let is_stage = matches!(op, Op::Map(_) | Op::Filter(_) | Op::FilterMap(_) | Op::FlatMap(_));
-            is_stage && op.idiom().is_none() && source.operators.iter().all(|it| it.op != *op)
+    /// Returns the name that the source gives to the state of `op`, an operator of the plan that yields `stream`.
+    pub fn state_name<'a>(&self, encoded: &'a Encoded, op: &Op, stream: Id) -> Option<&'a String> {
+        let is_written = |id: &&OperatorId| {
+            let written = &encoded.program().operator(**id).op;
+            // Behind a combiner, another aggregate may merge the partial results.
+            written.name() == op.name() || [written.kind(), op.kind()] == [Kind::Aggregate; 2]
         };
-        let (readers, names) =
-            (plan.consumers(), std::cell::LazyCell::new(|| suki_ir::state::names(source, &[], identifier)));
-        for id in BTreeSet::from_iter(reached(plan.operator_ids().filter(is_new), |id| readers[id.index()].clone())) {
-            let Operator { op, name: None, .. } = plan.operator(id) else { continue };
-            let is_state = |it: &&OperatorId| source.operator(**it).op.name() == op.name() && has_state(encoded, **it);
-            let written = streams[id.index()].and_then(|class| self.by_class.get(&class)?.iter().find(is_state));
-            let Some(name) = written.map(|id| &names[id.index()]) else { continue };
-            let stays =
-                statement(plan, &readers, id).is_some_and(|own| name.starts_with(&format!("{own}_{}", op.name())));
-            if !stays && plan.operators.iter().all(|it| it.name.as_ref() != Some(name)) {
-                plan.operators[id.index()].name = Some(name.clone());
-            }
-        }
+        self.by_class.get(&stream)?.iter().filter(is_written).find_map(|id| encoded.state_names.get(id))
     }
 
     /// Reserves a name, and returns whether it was free.
@@ -189,14 +176,31 @@ pub(super) fn has_state(encoded: &Encoded, id: OperatorId) -> bool {
     suki_ir::durability::has_state(&encoded.program().operator(id).op, &encoded.streams()[id.index()])
 }
 
-/// Returns the name of the statement that will contain an operator, unless that name is yet to be generated.
-fn statement(plan: &Program, readers: &[Vec<OperatorId>], id: OperatorId) -> Option<String> {
-    let next = |id: &OperatorId| match (plan.operator(*id), &readers[id.index()][..]) {
-        (Operator { name: None, annotation: None, facts, .. }, [reader]) if facts.is_empty() => Some(*reader),
-        _ => None,
-    };
-    let root = plan.operator(std::iter::successors(Some(id), next).take(readers.len()).last()?);
-    if let Op::Output { port, .. } = &root.op { Some(identifier(port)) } else { root.name.clone() }
+/// Returns `plan` in the canonical form that `sorted` produces, in which each state has its name from `wanted`.
+///
+/// The name of an operator without a `let` depends on the text around it, so it is spelled out if the plan would give another.
+/// Operators are identified by their position in `plan`, which is also the start of their span.
+pub(super) fn with_state_names(
+    mut plan: Program,
+    mut wanted: BTreeMap<u32, &String>,
+    sorted: impl Fn(Program) -> Program,
+) -> Program {
+    loop {
+        let result = sorted(plan.clone());
+        let named = result.operators.iter().zip(suki_ir::state::names(&result, &[], identifier));
+        let mut wrong = named.filter(|(it, name)| wanted.get(&it.span.start).is_some_and(|own| *own != name));
+        let Some((at, name)) = wrong.next().and_then(|(it, _)| wanted.remove_entry(&it.span.start)) else {
+            return result;
+        };
+        let partial = plan.operators[at as usize].name.take().map(|old| old + PARTIAL_SUFFIX);
+        for other in &mut plan.operators {
+            other.name.take_if(|other| other == name);
+            if partial.is_some() && other.name == partial {
+                other.name = Some(format!("{name}{PARTIAL_SUFFIX}"));
+            }
+        }
+        plan.operators[at as usize].name = Some(name.clone());
+    }
 }
 
 /// Gives each operator the `#[synced]` and `#[volatile]` of its origin in the source.

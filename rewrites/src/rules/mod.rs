@@ -28,8 +28,7 @@ pub use rule::{Apply, Rule, Strength};
 enum Property {
     /// The rule may add closures. Partitioning keys do not count, because they only select fields.
     InventsClosures,
-    /// The rule changes what a join stores, removes a state, or makes one depend on another, so a migration lacks elements that
-    /// another plan or version needs.
+    /// The rule moves, narrows, adds or removes a state, so a migration lacks elements that another plan or version needs.
     PinsState,
     /// Results wait for a message that the quarantine of a durable process could skip.
     AwaitsConfirmation,
@@ -51,13 +50,13 @@ table! {
     algebra::forget_early,
     algebra::forget_before_hop,
     algebra::project_early [InventsClosures],
-    algebra::project_before_join [InventsClosures],
+    algebra::project_before_join [InventsClosures, PinsState],
     algebra::filter_before_join [InventsClosures, PinsState],
     algebra::filter_before_map [InventsClosures],
     algebra::reorder_joins [InventsClosures, PinsState],
     algebra::stateless_before_union,
     algebra::unique_elimination [PinsState],
-    algebra::unique_early,
+    algebra::unique_early [PinsState],
     algebra::combine_early [InventsClosures, PinsState],
     algebra::map_across_batch,
     algebra::filter_across_batch,
@@ -126,7 +125,13 @@ impl Rule {
     /// Returns whether a plan for durable processes may use the rule.
     #[doc(hidden)]
     pub fn suits_durable_plans(&self) -> bool {
-        !self.has(&Property::PinsState) && !self.has(&Property::AwaitsConfirmation)
+        self.keeps_states() && !self.has(&Property::AwaitsConfirmation)
+    }
+
+    /// Returns whether a plan that uses the rule still stores exactly the states of its source.
+    #[doc(hidden)]
+    pub fn keeps_states(&self) -> bool {
+        !self.has(&Property::PinsState)
     }
 
     fn has(&self, property: &Property) -> bool {

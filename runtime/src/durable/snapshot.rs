@@ -6,7 +6,7 @@ use crate::Node;
 use crate::block_file::BlockError;
 use crate::disk::{self, File};
 use crate::folder::{Folder, PART};
-use crate::keep::lineage::{INCOMPLETE, incomplete_states};
+use crate::keep::inexact::{INCOMPLETE, incomplete_states};
 use crate::keep::loading::Loading;
 use crate::keep::sections::{Saved, Writer};
 use crate::keep::{CLIENTS_FORM, Parts};

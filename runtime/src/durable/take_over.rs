@@ -98,9 +98,8 @@ pub fn take_over(
     let mut old = Vec::new();
     let stored = fleet::members(&from.folder, &from.family)?;
     for member in &stored {
-        let mut resting = Resting::read(member)?;
+        let resting = Resting::read(member)?;
         resting.head.writer().check_codec().map_err(|why| failed(BlockError::Refused(why)))?;
-        resting.file.rename(&from.renamed).map_err(failed)?;
         if resting.member() == Some(me.member) {
             old.push(resting);
         }
@@ -141,19 +140,13 @@ pub fn take_over(
         streams.contains(&&crate::keep::EPOCH_PROGRESS)
             && old.iter().all(|one| one.head.plan() == plan.hash && !one.head.has_other_partitioning(plan))
     });
-    let has_first_member = |one: &Resting| {
-        let first = format!("{}/0/", one.name.split('/').next().unwrap_or_default());
-        stored.iter().any(|it| it.name.starts_with(&first))
-    };
-    // A change of one fault domain follows a dry run with all of them.
-    let lacks_first_member = from.family.is_empty() && !old.iter().all(has_first_member);
     let is_same_plan = old.iter().all(|one| one.head.plan() == plan.hash);
     let mut files: Vec<_> = old.into_iter().map(|one| one.file).collect();
     for file in files.iter_mut().filter(|_| resumed.is_none()) {
         let names: Vec<String> = file.value(PER_EPOCH).unwrap_or_default();
         file.sections.retain(|section| !names.contains(&section.title.name));
     }
-    crate::keep::handlers::assemble(&mut files, &from.renamed).map_err(|error| failed(error.into()))?;
+    crate::keep::handlers::assemble(&mut files).map_err(|error| failed(error.into()))?;
     let before = old_titles(&files).into_iter().map(|title| {
         let entries = files
             .iter()
@@ -167,7 +160,7 @@ pub fn take_over(
         Some(own) => Loading::earlier(files.swap_remove(own), &streams),
         None => Loading::take_over(files, me.part, &streams),
     };
-    (loading.is_same_plan, loading.lacks_first_member) = (is_same_plan, lacks_first_member);
+    (loading.is_same_plan, loading.renamed) = (is_same_plan, from.renamed.clone());
     loading.drop_streams(&from.dropped);
     node.keep(&mut Parts::load(&mut loading)).map_err(|error| failed(error.into()))?;
     net.incomplete_states = loading.incomplete.take().unwrap_or_default();

@@ -215,12 +215,13 @@ mod tests {
         let save = |mut state: State| {
             let mut writer = Writer::in_memory();
             keep(&mut state, BOTH, &mut Parts::save(&mut writer));
-            let mut saved = Saved::of(std::io::Cursor::new(writer.into_bytes())).expect("it is a snapshot");
-            saved.rename(&[("n".into(), "total".into())]).expect("the name is free");
-            saved
+            Saved::of(std::io::Cursor::new(writer.into_bytes())).expect("it is a snapshot")
         };
-        let (mut loading, mut new) = (Loading::take_over([(5, 3); 3].map(save).into(), 0, &[&SCAN]), (0, 0));
-        keep(&mut new, &[], &mut Parts::load(&mut loading));
+        static TOTAL: Stream = Stream { name: "total", ..SCAN };
+        let (mut loading, mut new) = (Loading::take_over([(5, 3); 3].map(save).into(), 0, &[&TOTAL]), (0, 0));
+        let mut parts = Parts::load(&mut loading);
+        parts.of(&TOTAL);
+        parts.tables("total", &mut new, |_, _, _| {}).expect("the types fit");
         assert_eq!((loading.misfit(), new), (None, (15, 3)));
     }
 

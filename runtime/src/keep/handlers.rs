@@ -32,9 +32,7 @@ impl<'a> PartKey<'a> {
 }
 
 /// Replaces the sections of all parts in the drained snapshots of one fault domain by one section for each handler.
-///
-/// `renamed` has the old and the new names of streams, which apply to these handlers too.
-pub(crate) fn assemble(files: &mut Vec<Saved>, renamed: &[(String, String)]) -> Result<(), KeepError> {
+pub(crate) fn assemble(files: &mut Vec<Saved>) -> Result<(), KeepError> {
     let mut handlers = BTreeMap::<(String, String), Vec<(SectionHeader, Verbatim)>>::new();
     for file in files.iter_mut() {
         for position in 0..file.sections.len() {
@@ -51,8 +49,7 @@ pub(crate) fn assemble(files: &mut Vec<Saved>, renamed: &[(String, String)]) -> 
         writer.begin(&SectionHeader { name: name.clone(), key: String::new(), copied: None, ..saved[0].0.clone() })?;
         writer.entry(&state).and_then(|()| writer.end())?;
         writer.value(super::GUARDED, &1_u32)?;
-        let file = Saved::of(std::io::Cursor::new(writer.into_bytes()))
-            .and_then(|mut file| file.rename(renamed).map(|()| file));
+        let file = Saved::of(std::io::Cursor::new(writer.into_bytes()));
         files.push(file.map_err(|it| failed(format!("{it:?}")))?);
     }
     Ok(())
@@ -207,16 +204,7 @@ mod tests {
     }
 
     fn keep(stream: &'static Stream, state: &mut Leader, mut parts: Parts<'_>) {
-        let listed = |it: &Stream| {
-            serde_json::json!({
-                "name": it.name, "location": it.location, "op": it.op, "meaning": stream.meaning,
-                "part_key": PartKey::of(it.key).map(|_| it.key), "hashes": { "own": it.key.len(), "inputs": 0, "shape": 0 },
-            })
-        };
-        let all = if stream.key.is_empty() { vec![listed(&WHOLE)] } else { vec![listed(&FRONT), listed(&BACK)] };
-        if parts.is_migration() {
-            parts.lineages(&serde_json::json!(all).to_string()).expect("it is a list");
-        }
+        parts.states("[]").expect("it is a list");
         parts.of(stream);
         parts.part("", state).expect("the types fit");
     }
@@ -235,7 +223,7 @@ mod tests {
 
     fn migrated(old: &[(&'static Stream, Leader)], new: &'static Stream) -> Result<Leader, String> {
         let mut files = old.iter().map(saved).collect();
-        assemble(&mut files, &[]).map_err(|error| error.to_string())?;
+        assemble(&mut files).map_err(|error| error.to_string())?;
         loaded(Loading::take_over(files, 0, &[new]), new)
     }
 
@@ -255,8 +243,10 @@ mod tests {
         static RENAMED: Stream = Stream { name: "m", meaning: 2, ..WHOLE };
         let loading = |name: &str, new| {
             let mut files = [(&FRONT, leader(4, 7, &[])), (&BACK, leader(0, 7, &[1]))].iter().map(saved).collect();
-            assemble(&mut files, &[("n".into(), name.into())]).expect("both parts are there");
-            Loading::take_over(files, 0, &[new])
+            assemble(&mut files).expect("both parts are there");
+            let mut loading = Loading::take_over(files, 0, &[new]);
+            loading.renamed = vec![("n".into(), name.into())];
+            loading
         };
         assert_eq!(loaded(loading("m", &RENAMED), &RENAMED), Ok(leader(4, 7, &[1])));
         let mut dropping = loading("n", &BACK);

@@ -7,7 +7,7 @@ use crate::keep::handlers::{self, PartKey};
 use crate::keep::sections::Saved;
 use crate::keep::{CLIENTS_FORM, FORM, GUARDED, KeepError, SectionHeader, Stream};
 use crate::msgpack;
-use crate::stored::closure_text::is_same_closure;
+use crate::stored::closure_text::{is_same_closure, without_variable_names};
 use crate::stored::report::{Outcome, StateMigration};
 use crate::wire::named::Verbatim;
 use serde::Serialize;
@@ -23,20 +23,22 @@ pub struct Loading {
     is_take_over: bool,
     /// Whether the same plan has written the snapshot. It then has the same accumulators, even if it does not list them.
     pub is_same_plan: bool,
-    /// Whether a migration has no snapshot of the first member of a cluster that this member has one of.
-    pub(crate) lacks_first_member: bool,
     /// The partition that restarts with an edited program, if its location has several.
     pub(crate) restarted: Option<u32>,
     /// What it takes over.
     taken: Vec<StateMigration>,
     /// The names of the states that may be discarded.
     pub dropped: Vec<String>,
+    /// The old and the new name of each state that the user has assigned.
+    pub(crate) renamed: Vec<(String, String)>,
     /// What the clients of the program that loads depend on.
     pub clients_form: Option<u64>,
-    /// The [incomplete](super::lineage::INCOMPLETE) states, if a migration has determined them anew.
+    /// The [incomplete](super::inexact::INCOMPLETE) states, if a migration has determined them anew.
     pub(crate) incomplete: Option<Vec<String>>,
     /// The states before which no operator has changed.
     same_inputs: Vec<String>,
+    /// The states that are unchanged or that the user has assigned, whose keys are therefore not compared.
+    same_keys: Vec<String>,
 }
 
 /// Takes the next entry from the input. See [`Loading::each`].
@@ -45,55 +47,51 @@ type Add<'a> = &'a mut dyn FnMut(&mut msgpack::Input<'_>, Option<u8>) -> Result<
 impl Loading {
     /// Loads the snapshot of the same process.
     pub fn own(file: Saved) -> Loading {
+        Loading { is_same_plan: true, ..Loading::of(vec![file]) }
+    }
+
+    fn of(files: Vec<Saved>) -> Loading {
         Loading {
-            files: vec![file],
+            files,
             part: None,
             is_take_over: false,
-            is_same_plan: true,
-            lacks_first_member: false,
+            is_same_plan: false,
             restarted: None,
             taken: Vec::new(),
             dropped: Vec::new(),
+            renamed: Vec::new(),
             clients_form: None,
             incomplete: None,
             same_inputs: Vec::new(),
+            same_keys: Vec::new(),
         }
     }
 
     /// Loads the snapshot of the same process, which may have been another version of the program.
     pub fn earlier(file: Saved, new: &[&'static Stream]) -> Loading {
-        Loading { part: None, ..Loading::take_over(vec![file], 0, new) }
+        Loading::of(vec![file]).continued_by(new)
     }
 
     /// Takes over what is in several snapshots, as part `part` of a member.
     pub fn take_over(files: Vec<Saved>, part: u32, new: &[&'static Stream]) -> Loading {
-        let old = old_titles(&files);
-        let taken = new.iter().zip(matched(&old, new)).map(|(stream, found)| {
-            let before = found.map(|at| old[at].clone());
-            let outcome = outcome(before.as_ref(), stream.meaning);
-            StateMigration {
-                stream: SectionHeader::from(*stream),
-                before,
-                outcome,
-                why: String::new(),
-                entries: 0,
-                has_conflicts: false,
-            }
-        });
-        let taken = taken.collect();
-        Loading {
-            files,
-            part: Some(part),
-            is_take_over: true,
-            is_same_plan: false,
-            lacks_first_member: false,
-            restarted: None,
-            taken,
-            dropped: Vec::new(),
-            clients_form: None,
-            incomplete: None,
-            same_inputs: Vec::new(),
+        Loading { part: Some(part), ..Loading::of(files) }.continued_by(new)
+    }
+
+    /// Pairs the `new` streams with the saved ones by their headers. Both back ends then [add details](crate::keep::Parts::states).
+    fn continued_by(mut self, new: &[&'static Stream]) -> Loading {
+        let unpaired = |stream: &&Stream| StateMigration {
+            stream: SectionHeader::from(*stream),
+            before: None,
+            outcome: Outcome::New,
+            why: String::new(),
+            entries: 0,
+            has_conflicts: false,
+        };
+        (self.is_take_over, self.taken) = (true, new.iter().map(unpaired).collect());
+        if let Err(error) = self.pair_states("[]") {
+            self.refuse(SectionHeader::plain("the list of states"), error.to_string());
         }
+        self
     }
 
     /// Whether the state is that of another program or plan.
@@ -232,7 +230,7 @@ impl Loading {
     ) -> Result<Option<T>, KeepError> {
         let old = self.taken(title).filter(|_| self.is_saved(title)).and_then(|taken| taken.before.as_ref());
         let Some(SectionHeader { name, .. }) = old else { return Ok(None) };
-        let name = section(self.files.iter().find_map(|file| file.original_name(name)).unwrap_or(name));
+        let name = section(name);
         let file = self.files.iter_mut().find(|file| file.find(|it| !it.is_stream() && it.name == name).is_some());
         file.map(|file| file.value(&name)).transpose()
     }
@@ -280,7 +278,7 @@ impl Loading {
         }
         let is_taken = |title: &SectionHeader| {
             let mut before = self.taken.iter().filter_map(|taken| taken.before.as_ref());
-            before.any(|before| is_same(before, title) || before.meaning == title.meaning)
+            before.any(|before| is_same(before, title))
         };
         let sections = self.files.iter().flat_map(|file| &file.sections);
         let is_needed = |title: &SectionHeader| !title.is_obsolete(sections.clone().map(|one| &one.title));
@@ -342,6 +340,7 @@ impl Loading {
             None => title.clone(),
         };
         let (mut entries, mut is_known, mut has_section, mut read) = (0, true, false, Ok(()));
+        let mut discarded = std::collections::BTreeSet::new();
         for file in &mut self.files {
             let Some(position) = file.find(|saved| is_same(saved, &old)) else { continue };
             // Each partition had a copy of an adopted state.
@@ -350,11 +349,19 @@ impl Loading {
             }
             let repeated = file.sections[position].title.copied.filter(|_| has_section);
             has_section = true;
-            read = read.and(file.each(position, &mut |input| {
-                is_known &= add(input, repeated)?;
-                entries += 1;
-                Ok(())
-            }));
+            let mut read_section = || {
+                file.each(position, &mut |input| {
+                    is_known &= add(input, repeated)?;
+                    entries += 1;
+                    Ok(())
+                })
+            };
+            let (result, seen) = match taken {
+                Some(_) => msgpack::observe(&[], read_section),
+                None => (read_section(), msgpack::Observations::default()),
+            };
+            read = read.and(result);
+            discarded.extend(seen.unknown_fields.into_keys().filter(|(owner, _)| !owner.is_empty()));
         }
         let Some(taken) = taken else {
             let name = &title.name;
@@ -367,6 +374,12 @@ impl Loading {
             };
         };
         taken.entries = entries;
+        for (owner, field) in discarded {
+            taken.warn(&format!(
+                "the values of `{owner}::{field}` are discarded; `#[was({field})]` keeps those of a renamed field"
+            ));
+        }
+        let is_confirmed = self.same_keys.contains(&title.name);
         let has_parts = [&old, &taken.stream].iter().any(|title| PartKey::of(&title.key).is_some());
         let refused = if let Err(error) = read {
             let types = if old.entry == taken.stream.entry {
@@ -377,8 +390,24 @@ impl Loading {
             format!("{types}: {error}")
         } else if has_parts && old.key != taken.stream.key && !(self.part.is_some() && old.key.is_empty()) {
             "its fields are now divided in another way: run `suki-opt upgrade`".into()
-        } else if entries > 0 && !has_parts && !has_same_key(&old, &taken.stream) {
-            format!("its key was `{}` and is now `{}`", key_closure(&old.key), key_closure(&taken.stream.key))
+        } else if entries > 0 && old.op == "quorum" && votes(&old.key) != votes(&taken.stream.key) {
+            taken.has_conflicts = true;
+            format!(
+                "it needed {} and now needs {}: `--drop {}` discards its open votes",
+                votes(&old.key),
+                votes(&taken.stream.key),
+                title.name
+            )
+        } else if entries > 0 && !has_parts && !is_confirmed && !has_same_key(&old, &taken.stream) {
+            taken.has_conflicts = true;
+            format!(
+                "its key was `{}` and is now `{}`: if the stored keys keep their meaning, confirm that with `--rename {}={3}`; \
+                 `--drop {3}` starts it empty",
+                key_closure(&old.key),
+                key_closure(&taken.stream.key),
+                old.name,
+                title.name
+            )
         } else if !is_known {
             "it cannot be partitioned: its location's partitions receive elements by a different key than its own"
                 .into()
@@ -388,11 +417,6 @@ impl Loading {
         (taken.outcome, taken.why) = (Outcome::Refused, refused);
         Ok(())
     }
-}
-
-/// Returns the outcome for a stream with the semantic hash `meaning` that continues the section `before`.
-fn outcome(before: Option<&SectionHeader>, meaning: u64) -> Outcome {
-    before.map_or(Outcome::New, |before| if before.meaning == meaning { Outcome::Same } else { Outcome::Changed })
 }
 
 /// The titles of all streams in `files`, each once.
@@ -417,53 +441,25 @@ fn key_closure(key: &str) -> &str {
     key.strip_prefix("exchanged ").unwrap_or(key)
 }
 
+/// Returns the size in the `key` of a quorum, as in `2 votes`.
+fn votes(key: &str) -> &str {
+    key.rsplit_once(", ").map_or("", |(_, votes)| votes)
+}
+
 /// Returns whether a state keeps its key.
 ///
 /// Releases up to 0.1.5 stored no text for a key before an exchange, but the semantic hash still covers it.
 fn has_same_key(old: &SectionHeader, new: &SectionHeader) -> bool {
     let is_hidden = |key: &str| key.is_empty() || key_closure(key) != key;
-    is_same_closure(key_closure(&old.key), key_closure(&new.key))
+    let [saved, current] = [old, new].map(|title| key_closure(&title.key));
+    is_same_closure(saved, current)
+        || without_variable_names(saved) == without_variable_names(current)
         || old.key.is_empty() && is_hidden(&new.key)
         || old.meaning == new.meaning && (is_hidden(&old.key) || is_hidden(&new.key))
 }
 
 fn is_of(title: &SectionHeader, stream: &SectionHeader) -> bool {
     title.name == stream.name && title.part == stream.part
-}
-
-/// Whether a new stream may continue an old one.
-type Fits<'a> = &'a dyn Fn(&SectionHeader, &Stream) -> bool;
-
-/// For each new stream the position of the old one that it continues. What a stream means counts more than its name, so that it
-/// may be renamed; one whose closures have changed is known by its name and operator.
-fn matched(old: &[SectionHeader], new: &[&'static Stream]) -> Vec<Option<usize>> {
-    let is_there = |old: &SectionHeader, new: &Stream| old.location == new.location && old.part == new.part;
-    let means =
-        |old: &SectionHeader, new: &Stream| is_there(old, new) && old.meaning == new.meaning && old.op == new.op;
-    let is_called = |old: &SectionHeader, new: &Stream| is_there(old, new) && old.name == new.name && old.op == new.op;
-    let is_part = |old: &SectionHeader, new: &Stream| {
-        is_there(old, new) && old.op == new.op && PartKey::of(new.key).and_then(PartKey::handler) == Some(&old.name)
-    };
-    let mut found = vec![None; new.len()];
-    let rounds: [(Fits<'_>, bool); 6] = [
-        (&|old, new| means(old, new) && is_called(old, new), true),
-        // Both parts of a split handler continue its state.
-        (&|old, new| means(old, new) && is_part(old, new), false),
-        (&means, true),
-        (&is_called, true),
-        // Streams that mean the same are one in some plans, and several in others.
-        (&means, false),
-        (&is_part, false),
-    ];
-    for (fits, is_alone) in rounds {
-        for (at, stream) in new.iter().enumerate() {
-            if found[at].is_none() {
-                let is_free = |candidate: &usize| !is_alone || !found.contains(&Some(*candidate));
-                found[at] = (0..old.len()).find(|candidate| is_free(candidate) && fits(&old[*candidate], stream));
-            }
-        }
-    }
-    found
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 
 use crate::Node;
 use crate::control::StateMigration;
-use crate::keep::lineage::INCOMPLETE;
+use crate::keep::inexact::INCOMPLETE;
 use crate::keep::loading::Loading;
 use crate::keep::sections::Writer;
 use crate::keep::{Image, KeepError, Parts};
@@ -43,7 +43,7 @@ impl Image {
     /// # Errors
     /// A state does not fit.
     pub fn take_over(all: &[Image], part: u32, node: &mut dyn Node) -> Result<(), KeepError> {
-        Self::load(all, Some(part), node).map(drop)
+        Self::load(all, Some(part), &[], node).map(drop)
     }
 
     /// Migrates like [`Image::take_over`], or restarts from the last image if there is no `part`. Returns the report, and the record of
@@ -55,17 +55,19 @@ impl Image {
     pub fn load(
         all: &[Image],
         part: Option<u32>,
+        renamed: &[(String, String)],
         node: &mut dyn Node,
     ) -> Result<(Vec<StateMigration>, Vec<String>), KeepError> {
         let mut streams = Vec::new();
         node.keep(&mut Parts::check(&mut streams))?;
         let mut files: Vec<_> = all.iter().map(Image::saved).collect::<Result<_, _>>()?;
         let mut loading = if let Some(part) = part {
-            crate::keep::handlers::assemble(&mut files, &[])?;
+            crate::keep::handlers::assemble(&mut files)?;
             Loading::take_over(files, part, &streams)
         } else {
             Loading::earlier(files.pop().ok_or_else(|| KeepError::new("there is no snapshot"))?, &streams)
         };
+        loading.renamed = renamed.into();
         node.keep(&mut Parts::load(&mut loading))?;
         let record = loading.incomplete.take().unwrap_or_default();
         loading.misfit().map_or_else(|| Ok((loading.into_taken(), record)), |why| Err(KeepError::new(why)))

@@ -20,8 +20,8 @@ use suki_runtime_base::{Address, ProcessArgs, data_directory};
 const PREFIX: &str = "suki-run-";
 /// The directory in a run directory with a newer build of the stored plan.
 const PREVIOUS: &str = "previous";
-/// The file beside the executables that [`RunDirectory::mark_compared`] creates.
-const COMPARED: &str = ".compared";
+/// The file beside the executables that [`RunDirectory::mark_follows_source`] creates.
+const FOLLOWS_SOURCE: &str = ".follows-source";
 /// The name of the load driver's executable.
 pub const CLIENT: &str = "client";
 /// The file in a data directory with the text of its plan.
@@ -151,26 +151,26 @@ impl RunDirectory {
         Some(self.path.join(PREVIOUS)).filter(|path| self.generation.get() == 0 && path.exists())
     }
 
-    /// Records that the program of the executables has been compared with the plan that the data directory keeps.
+    /// Records that the executables continue data which a program has written without a plan.
     ///
-    /// A migration then accepts the states of 0.1.5 and earlier for which snapshots cannot distinguish an edit from another plan.
+    /// A migration then knows that no state was merged, although snapshots of 0.1.5 and earlier do not show that.
     #[doc(hidden)]
-    pub fn mark_compared(&self) -> Result<()> {
-        let path = self.bin().join(COMPARED);
+    pub fn mark_follows_source(&self) -> Result<()> {
+        let path = self.bin().join(FOLLOWS_SOURCE);
         std::fs::write(&path, "").context("write", &path)
     }
 
-    /// Returns whether [`RunDirectory::mark_compared`] applies to the current executables.
-    pub(crate) fn is_compared(&self) -> bool {
-        self.bin().join(COMPARED).exists()
+    /// Returns whether [`RunDirectory::mark_follows_source`] applies to the current executables.
+    pub(crate) fn follows_source(&self) -> bool {
+        self.bin().join(FOLLOWS_SOURCE).exists()
     }
 
     /// Installs executables in a new [`RunDirectory::bin`]. The previous ones remain, for processes that still run them.
     pub(crate) fn install_next(&self, from: &Path, names: &[String]) -> Result<()> {
         self.generation.set(self.generation.get() + 1);
         std::fs::create_dir_all(self.bin()).context("create", self.bin())?;
-        if from.join(COMPARED).exists() {
-            self.mark_compared()?;
+        if from.join(FOLLOWS_SOURCE).exists() {
+            self.mark_follows_source()?;
         }
         self.install(from, names)
     }

@@ -237,14 +237,12 @@ impl Migration<'_> {
                 query::<ProcessMigration>(&bin.join(&it.kind.name), &it.kind.name, &args)
             })
         };
-        let (mut dropped, is_verified) = (Vec::new(), self.context.dir.is_compared());
+        let mut dropped =
+            Vec::from_iter(self.context.dir.follows_source().then(|| SectionHeader::UNLISTED.to_string()));
         // Dropping applies to a stream that the new program still has only if its state has conflicts, and to what a service cannot keep.
         // It can cause a conflict for another stream.
         loop {
-            let (mut results, known) = (run(dropped.clone())?, dropped.len());
-            for result in results.iter_mut().filter(|_| is_verified) {
-                result.taken.retain(|state| state.stream.part != SectionHeader::UNVERIFIED);
-            }
+            let (results, known) = (run(dropped.clone())?, dropped.len());
             for state in results.iter().flat_map(|result| &result.taken).filter(|state| state.has_conflicts) {
                 if changes.drop.contains(&state.stream.name) && !dropped.contains(&state.stream.name) {
                     dropped.push(state.stream.name.clone());

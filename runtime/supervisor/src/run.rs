@@ -13,8 +13,7 @@ pub use findings::Findings;
 
 use crate::request::{Inbox, RemoteFailure, Response};
 use crate::{
-    Context, Ending, Error, Flush, GroupOptions, Manifest, Migration, ProcessGroup, Progress, Result, Service,
-    StreamChanges, Warning,
+    Context, Ending, Error, Flush, GroupOptions, Manifest, Migration, ProcessGroup, Progress, Result, Service, Warning,
 };
 use std::time::{Duration, Instant};
 
@@ -99,7 +98,7 @@ impl Run<'_> {
     fn open_data(&self) -> Result<()> {
         let (Some(data), manifest, context) = (&self.args.data, self.manifest, self.context) else { return Ok(()) };
         context.dir.lock_data()?;
-        let report = Migration { manifest, context }.migrate_in_place(data, &StreamChanges::default())?;
+        let report = Migration { manifest, context }.migrate_in_place(data, &self.args.changes())?;
         if !report.is_own {
             context.report(Progress::Migration(&report));
         }

@@ -7,10 +7,13 @@ use crate::planning::printed::{as_text, plan_text};
 use crate::planning::recheck;
 use crate::planning::request::FileRequest;
 use crate::problem::Problem;
+use crate::service::origin::{Flags, Origin};
+use crate::service::stored::Stored;
 use crate::text::Text;
 use crate::ui::Ui;
 use suki_deploy::Kubectl;
 use suki_ir::Program;
+use suki_rewrites::Certificate;
 use suki_supervisor::run::Which;
 
 /// A plan with its prediction.
@@ -18,6 +21,8 @@ pub(super) struct Planned {
     pub program: Program,
     pub source: Text,
     pub prediction: Prediction,
+    /// The comment with its certificate that the cluster stores behind the plan. It is empty if the program runs as written.
+    pub origin: String,
 }
 
 impl Args {
@@ -39,25 +44,31 @@ impl Args {
     pub(super) fn program(&self, cluster: Option<&Kubectl>, ui: &Ui) -> Result<Planned, Problem> {
         let (program, source) = self.read(ui)?;
         if self.keep_plan {
-            let (program, source) = match self.deployed_plan(&program)? {
-                plan if plan == program => (program, source),
-                plan => plan_text(&plan, source, "deploy", ui)?,
-            };
-            return Ok(Planned { prediction: self.predict(&program, cluster, ui)?, program, source });
+            let (plan, certificate) = self.deployed_plan(&program)?;
+            let origin = certificate.map_or(String::new(), |it| origin(&program, &plan, it));
+            let (program, source) =
+                if plan == program { (program, source) } else { plan_text(&plan, source, "deploy", ui)? };
+            return Ok(Planned { prediction: self.predict(&program, cluster, ui)?, program, source, origin });
         }
         if self.plan == Which::Source {
-            return Ok(Planned { prediction: self.predict(&program, cluster, ui)?, program, source });
+            return Ok(Planned {
+                prediction: self.predict(&program, cluster, ui)?,
+                program,
+                source,
+                origin: String::new(),
+            });
         }
         let target = self.available(&program, cluster, ui)?;
         let machine = target.cloud.as_ref().map(|cloud| cloud.machine.clone());
         let file = FileRequest::on(target, source, &program, &self.search(), ui)?;
         let plan = self.plan(&file)?;
+        let origin = origin(&program, plan.program(), plan.certificate().clone());
         let (program, source) = as_text(&plan, file.source(), "deploy", ui)?;
-        Ok(Planned { program, source, prediction: Prediction { estimate: plan.after().clone(), machine } })
+        Ok(Planned { program, source, prediction: Prediction { estimate: plan.after().clone(), machine }, origin })
     }
 
-    /// Returns the deployed plan, if the current checker accepts it as a plan for `program`.
-    fn deployed_plan(&self, program: &Program) -> Result<Program, Problem> {
+    /// Returns the deployed plan with its certificate, if the current checker accepts it as a plan for `program`.
+    fn deployed_plan(&self, program: &Program) -> Result<(Program, Option<Certificate>), Problem> {
         let text = self.running_plan.as_deref().ok_or_else(|| {
             Problem::could_not_run("cannot use --keep-plan: found no deployment that records its plan")
                 .help("check --name and --namespace; --dry-run and --kustomize read a cluster only with --context")
@@ -66,12 +77,20 @@ impl Args {
         let file = self.file.display().to_string();
         let plan =
             recheck::valid(text).unwrap_or_else(|| read::program(&Text::new(file.as_str(), text.to_string())).program);
-        if plan.without_agreement() == program.without_agreement()
-            || (recheck::valid(text).is_some() && recheck::proof(program, &plan, None).is_ok())
-        {
-            return Ok(plan);
+        if plan.without_agreement() == program.without_agreement() {
+            return Ok((plan, None));
+        }
+        let known = Origin::of(text).and_then(|origin| origin.certificate);
+        if let Some(certificate) = recheck::valid(text).and_then(|_| recheck::proof(program, &plan, known).ok()) {
+            return Ok((plan, Some(certificate)));
         }
         Err(Problem::failed(format!("cannot keep the deployed plan: the checker has no proof that it is a plan for {file}"))
             .help("give the version of the program that is deployed; \"Keeping the deployed plan\" in the manual lists other causes"))
     }
+}
+
+/// Returns the comment that records the `certificate` of a `plan` for `program`.
+fn origin(program: &Program, plan: &Program, certificate: Certificate) -> String {
+    Stored { plan: plan.clone(), flags: Flags::new(), certificate: Some(certificate), basis: None }
+        .last_line(program, &[])
 }

@@ -54,7 +54,8 @@ impl Kept {
         let needs_check = is_respelled || if fits { is_stale } else { may_differ_in_library(&planned, flow) };
         let stored = || {
             let plan = if is_respelled { &respelled(&kept.plan, &planned, &flow.program) } else { &kept.plan };
-            Self::text(flow, &plan.to_string())
+            let text = Self::text(flow, &plan.to_string());
+            kept.annex.as_ref().map_or_else(|| text.clone(), |annex| annex.appended_to(&text))
         };
         if needs_check && let Some(checked) = plan::recheck(&path, &stored())? {
             let text = format!("{}{}", if kept.is_default { DEFAULT } else { "" }, Self::text(flow, &checked));

@@ -247,7 +247,7 @@ impl Node for Process {
         let (Shared { plan, annex, .. }, kept) = (&*self.shared, self.kept());
         let fingerprints = self.shared.descriptors().fingerprints;
         parts.clients(fingerprint::clients(plan, &fingerprints.channels))?;
-        parts.lineages(self.shared.descriptors().lineages(plan, self.me.process))?;
+        parts.states(self.shared.descriptors().state_list(plan, self.me.process))?;
         parts.form(fingerprints.state(kept.iter().map(|(_, it, _)| [it.name, it.part, it.op, it.key])))?;
         kept.into_iter().try_for_each(|(id, stream, kept)| {
             let (partitioning, partitions) =

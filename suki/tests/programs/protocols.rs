@@ -84,14 +84,6 @@ fn each_machine_has_types_of_its_own() {
     assert!(!found.iter().any(suki_ir::Diagnostic::is_error) && read == flow.program, "{found:?}\n{text}");
 }
 
-/// Otherwise a migration would refuse the data of releases that lack these states.
-#[test]
-fn the_sequencers_of_each_machine_are_recognized() {
-    let program = suki::build(two_machines).unwrap_or_else(|problems| panic!("{problems}")).program;
-    let is_sequencer = |id: &suki_ir::OperatorId| suki_ir::omitted::is_sequencer(&program, *id);
-    assert_eq!(program.operator_ids().filter(is_sequencer).count(), 4, "{program}");
-}
-
 #[test]
 fn a_machine_is_one_whoever_crashes() {
     let simulation = suki::simulate(two_machines).seeds(30);

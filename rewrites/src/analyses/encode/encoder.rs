@@ -112,7 +112,7 @@ impl Encoder {
         self.graph.add(Node { head, children: children.into() })
     }
 
-    /// Adds the node of an operator that a combiner may change.
+    /// Adds the node of an operator that may be [distinct](Self::distinct).
     fn add_for(&mut self, id: OperatorId, logical: Logical, children: Vec<Id>) -> Id {
         let head = self.graph.analysis.payloads.intern_logical(logical);
         let head = Head::Logical(if self.distinct.contains(&id) { head.only_for(id) } else { head });
@@ -179,12 +179,12 @@ impl Encoder {
         let keyed = self.keyed(id);
         match op {
             Op::ArrivalOrder => self.add(Logical::ArrivalOrder { origin: id, keyed }, inputs),
-            Op::Scan { .. } => self.add(Logical::Scan { op, keyed }, inputs),
+            Op::Scan { .. } => self.add_for(id, Logical::Scan { op, keyed }, inputs),
             Op::Deal { .. } => self.add(Logical::Deal { origin: id, op }, inputs),
             // The remaining operators ignore the order of their inputs.
             _ => {
                 let children = self.all_forgotten(&self.program.operator(id).inputs.clone());
-                self.add(Logical::Whole(op), children)
+                self.add_for(id, Logical::Whole(op), children)
             }
         }
     }

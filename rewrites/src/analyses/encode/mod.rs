@@ -23,11 +23,13 @@ use crate::analyses::ticks::Edges;
 use crate::language::condition::Conditions;
 use encoder::Encoder;
 use rustc_hash::FxHashSet;
+use std::collections::BTreeMap;
 use std::rc::Rc;
 use structure::ticks;
 use suki_ir::check::Vocabulary;
 use suki_ir::delivery::Delivery;
-use suki_ir::{Kind, Program, Stream};
+use suki_ir::state::named_states;
+use suki_ir::{Kind, OperatorId, Program, Stream};
 
 /// Encodes `program`, whose `streams` are those that [`suki_ir::infer`] found without errors.
 ///
@@ -62,6 +64,20 @@ pub fn encode_with_combiners(
     conditions: Conditions,
     combiners: Combiners,
 ) -> Encoded {
+    encode_with_states(program, streams, conditions, combiners, (named_states(program, streams), false))
+}
+
+/// Encodes a program whose states have the `names` that its source gives them. If it `separates` them, no plan merges two states.
+#[doc(hidden)]
+pub fn encode_with_states(
+    program: &Program,
+    streams: &[Stream],
+    conditions: Conditions,
+    combiners: Combiners,
+    (names, separates): (BTreeMap<OperatorId, String>, bool),
+) -> Encoded {
+    let mut distinct = combiners.merging();
+    distinct.extend(names.keys().filter(|_| separates));
     let vocabulary = Vocabulary::of(program);
     let constraints = constraints::constraints(program, &vocabulary, conditions);
     let is_inside = suki_ir::scope::interior(program, streams);
@@ -73,7 +89,7 @@ pub fn encode_with_combiners(
         graph: Graph::new(Context::new(program.clone(), streams)),
         kept: live_fields::live_fields(&program, streams, &vocabulary),
         types: FxHashSet::default(),
-        distinct: combiners.merging(),
+        distinct,
         variables: variables(&program, streams)
             .into_iter()
             .zip(&is_inside)
@@ -133,6 +149,7 @@ pub fn encode_with_combiners(
         edges,
         barriers: Default::default(),
         combiners,
+        state_names: names,
         is_inside: encoder.is_inside,
         unsettled,
         scopes: None,

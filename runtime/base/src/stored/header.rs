@@ -76,9 +76,10 @@ impl SectionHeader {
     /// If its states were converted, its `key` is the hash of the old ones, and its `meaning` that of the new ones.
     pub const SERVICE: &str = "service";
 
-    /// The `part` of a refusal that applies only if nothing else has compared the old program with the new one.
+    /// The mark of data whose plan may have changed states without listing them, as in 0.1.5 and earlier. A supervisor drops it like
+    /// a stream if the old program has run as written.
     #[doc(hidden)]
-    pub const UNVERIFIED: &str = "unverified";
+    pub const UNLISTED: &str = "(unlisted)";
 
     /// That of something that is no stream.
     #[doc(hidden)]

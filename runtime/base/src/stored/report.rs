@@ -121,13 +121,24 @@ pub struct StateMigration {
     pub before: Option<SectionHeader>,
     /// The effect on the state.
     pub outcome: Outcome,
-    /// The reason for a refusal.
+    /// The reason for a refusal, or else warnings that are separated by line breaks.
     pub why: String,
     /// The number of entries that this process has loaded.
     pub entries: u64,
     /// Whether it is refused although `--drop` would let it pass: a wrong plan wrote it, or a service cannot keep it.
     #[serde(default)]
     pub has_conflicts: bool,
+}
+
+impl StateMigration {
+    /// Adds a warning about a state that is new or kept. A kept one then counts as changed.
+    #[doc(hidden)]
+    pub fn warn(&mut self, warning: &str) {
+        if self.outcome <= Outcome::Changed {
+            self.outcome = if self.outcome == Outcome::New { Outcome::New } else { Outcome::Changed };
+            self.why = Vec::from_iter(self.why.lines().chain([warning])).join("\n");
+        }
+    }
 }
 
 /// The effect of a migration on a state, ordered from the most harmless to the most severe.

@@ -9,7 +9,6 @@ use crate::msgpack::{self, Input, Output};
 use crate::stored::{KeepError, SectionHeader};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use std::collections::BTreeSet;
 use std::io::{self, BufReader, Read, Seek, SeekFrom, Write};
 use std::path::Path;
 use twox_hash::XxHash3_64;
@@ -175,8 +174,6 @@ impl<T: Read + Seek + std::fmt::Debug> Source for T {}
 pub struct Saved {
     file: BufReader<Box<dyn Source>>,
     pub sections: Vec<Section>,
-    /// The new and the stored name of each renamed stream.
-    renamed: Vec<(String, String)>,
 }
 
 /// A section, and where its first block is.
@@ -190,7 +187,7 @@ pub struct Section {
 impl Saved {
     /// Finds the sections of a file that [`check`] has accepted.
     pub fn of(file: impl Source + 'static) -> Result<Saved, BlockError> {
-        let mut saved = Saved { file: BufReader::new(Box::new(file)), sections: Vec::new(), renamed: Vec::new() };
+        let mut saved = Saved { file: BufReader::new(Box::new(file)), sections: Vec::new() };
         let mut at = saved.file.seek(SeekFrom::Start(MAGIC.len() as u64))?;
         loop {
             let length = u32::from_le_bytes(saved.array()?);
@@ -225,38 +222,6 @@ impl Saved {
             0 => Ok(None),
             length => Ok(Some((length, u32::from_le_bytes(self.array()?)))),
         }
-    }
-
-    /// Gives streams other names: for each the old one and the new one.
-    ///
-    /// # Errors
-    /// Two of them have the same name then.
-    pub fn rename(&mut self, renamed: &[(String, String)]) -> Result<(), BlockError> {
-        if renamed.is_empty() {
-            return Ok(());
-        }
-        let mut names = BTreeSet::new();
-        for title in self.sections.iter_mut().map(|section| &mut section.title).filter(|title| title.is_stream()) {
-            // `sold.join` is an operator within the statement `sold`.
-            let within =
-                |old: &str| title.name.strip_prefix(old).filter(|rest| rest.is_empty() || rest.starts_with('.'));
-            let found = renamed.iter().find_map(|(old, new)| Some(format!("{new}{}", within(old)?)));
-            if let Some(name) = found {
-                self.renamed.push((name.clone(), std::mem::replace(&mut title.name, name)));
-            }
-            let title = &*title;
-            if !names.insert((&title.location, &title.name, &title.part)) {
-                let why =
-                    format!("two streams are now named `{}`: declare the new name of the other one too", title.name);
-                return Err(BlockError::Refused(why));
-            }
-        }
-        Ok(())
-    }
-
-    /// Returns the name by which other sections refer to a stream, if [`Self::rename`] has given it `name`.
-    pub fn original_name(&self, name: &str) -> Option<&str> {
-        self.renamed.iter().find(|(new, _)| new == name).map(|(_, stored)| stored.as_str())
     }
 
     /// The position of a section.

@@ -1,59 +1,83 @@
-//! Applies the decisions of [`lineage`](crate::keep::lineage) to the states that a process loads.
+//! Applies an edit of the program to the states that a process loads.
 
-use super::{Loading, is_of, old_titles, outcome};
+use super::{Loading, is_of, old_titles};
 use crate::keep::handlers::PartKey;
-use crate::keep::lineage::{Lineage, Pairs, Versions};
+use crate::keep::identity::State;
+use crate::keep::inexact::{Stored, with_omitted};
+use crate::keep::pairing::{Predecessor, pair};
 use crate::keep::{KeepError, SectionHeader};
 use crate::stored::report::{Outcome, StateMigration};
 
 impl Loading {
-    /// Finds the saved states of the operators in `list` by their lineage, and no longer by their headers alone.
-    pub(in crate::keep) fn follow_lineages(&mut self, list: &str) -> Result<(), KeepError> {
-        let (is_restart, titles, dropped) = (self.part.is_none(), old_titles(&self.files), self.dropped.clone());
-        let mut versions =
-            Versions::read(&mut self.files, list, self.is_same_plan, is_restart, self.lacks_first_member)?;
-        let streams = Vec::from_iter(self.taken.iter().map(|taken| taken.stream.clone()));
-        let is_loaded = |new: &Lineage| streams.iter().any(|it| new.describes(it));
-        // A restart reads only the snapshot of this process, so the operators of other processes are no candidates.
-        versions.new.retain(|it| !is_restart || is_loaded(it));
-        let pairs = Pairs::of(&versions, &dropped);
-        self.incomplete = Some(pairs.incomplete());
-        // A restart compares the division of a handler by the headers of its parts.
-        for taken in self.taken.iter_mut().filter(|it| !is_restart || PartKey::of(&it.stream.key).is_none()) {
-            let Some(at) = versions.new.iter().position(|it| it.describes(&taken.stream)) else { continue };
-            let section = |old: &Lineage| titles.iter().find(|it| old.describes(it) && it.part == taken.stream.part);
-            taken.before = pairs.continued(at).and_then(section).cloned();
-            self.same_inputs.extend(pairs.has_same_inputs(at).then(|| taken.stream.name.clone()));
-            match pairs.objection(at, &taken.stream) {
-                _ if pairs.is_dropped(at) => taken.outcome = Outcome::Dropped,
-                Some(why) => (taken.outcome, taken.why, taken.has_conflicts) = (Outcome::Refused, why, true),
-                None => taken.outcome = outcome(taken.before.as_ref(), taken.stream.meaning),
+    /// Finds the saved sections that each section of this process continues. `list` describes the states of its fault domains.
+    pub(in crate::keep) fn pair_states(&mut self, list: &str) -> Result<(), KeepError> {
+        let (listed, is_restart) = (State::parse(list)?, self.part.is_none());
+        let stored = Stored::read(&mut self.files, self.dropped.iter().any(|it| it == SectionHeader::UNLISTED))?;
+        // A migration has assembled each split handler, and a restart compares its parts.
+        let whole = |title: &SectionHeader| {
+            let handler = PartKey::of(&title.key).and_then(PartKey::handler).filter(|_| !is_restart);
+            SectionHeader { name: handler.unwrap_or(&title.name).into(), ..title.clone() }
+        };
+        let own = Vec::from_iter(self.taken.iter().map(|taken| whole(&taken.stream)));
+        // A restart reads only the snapshot of this process, so the states of other processes are no candidates.
+        let others = listed.iter().filter(|it| it.has_operator() && !is_restart).map(header);
+        let titles = Vec::from_iter(others.chain(own.iter().cloned()));
+        let new = with_omitted(State::of_sections(titles.iter().map(|it| (it, 0)), &listed), &listed);
+
+        let keeps_name = |it: &State| self.is_same_plan || self.dropped.contains(&it.name);
+        let mut found = pair(&stored.states, &new, &self.renamed, keeps_name);
+        stored.copy_merged(&new, &mut found);
+        self.incomplete = Some(stored.incomplete(&new, &found, self.is_same_plan));
+        let refusal = |at: usize| {
+            let old = found[at].position().map(|old| &stored.states[old]);
+            let why = match (found[at], old) {
+                (Predecessor::Ambiguous(_), Some(old)) if old.entries > 0 && new[at].op != "deal" => {
+                    Some(ambiguity(old, &new[at], &stored.states, &new))
+                }
+                (Predecessor::Found(_), Some(old)) => freed_keys(old, &new[at]),
+                _ => None,
+            };
+            let is_decided = self.is_same_plan || self.dropped.contains(&new[at].name);
+            why.or_else(|| stored.objection(&new, &found, at)).filter(|_| !is_decided)
+        };
+        let refusals = Vec::from_iter((0..new.len()).map(refusal));
+
+        let saved = old_titles(&self.files);
+        (self.same_inputs, self.same_keys) = Default::default();
+        for (taken, title) in self.taken.iter_mut().zip(&own) {
+            let held = Vec::from_iter((0..new.len()).filter(|at| new[*at].is_stored_in(title)));
+            let Some((&at, state)) = held.first().map(|at| (at, &new[*at])) else { continue };
+            let old = found[at].position().map(|old| &stored.states[old]);
+            let section = |old: &State| saved.iter().find(|it| old.is_stored_in(it) && it.part == title.part).cloned();
+            (taken.before, taken.why) = (old.and_then(section), String::new());
+            taken.outcome = Outcome::New;
+            if let Some(old) = old.filter(|_| taken.before.is_some()) {
+                let (is_assigned, is_equal) =
+                    (matches!(found[at], Predecessor::Assigned(_)), old.has_content_of(state));
+                taken.outcome = if is_equal || old.meaning == state.meaning { Outcome::Same } else { Outcome::Changed };
+                let name = || taken.stream.name.clone();
+                self.same_inputs.extend((is_assigned || old.shares(state, |it| it.inputs)).then(name));
+                self.same_keys.extend((is_assigned || is_equal && old.hashes.is_some()).then(name));
+                changed_key_functions(old, state).iter().for_each(|warning| taken.warn(warning));
+            }
+            stored
+                .warning(&new, &found, at)
+                .iter()
+                .filter(|_| title.part.is_empty())
+                .for_each(|warning| taken.warn(warning));
+            if self.dropped.contains(&title.name) {
+                taken.outcome = Outcome::Dropped;
+            } else if let Some(why) = held.iter().find_map(|at| refusals[*at].clone()) {
+                (taken.outcome, taken.why, taken.has_conflicts) = (Outcome::Refused, why, true);
             }
         }
-        for refusal in pairs.refusals().into_iter().filter(|it| it.holder.is_none_or(|at| is_loaded(&versions.new[at])))
-        {
-            let title = streams.iter().chain(&titles).find(|it| refusal.state.describes(it));
-            self.refuse_unless_dropped(title.cloned().unwrap_or_else(|| refusal.state.header()), refusal.why);
-        }
-        for (state, why) in pairs.unverified() {
-            // The process that has the operator knows its place, and may have a more specific refusal.
-            let own = streams.iter().find(|it| state.describes(it)).cloned();
-            let Some(title) = own.or_else(|| state.is_omitted.then(|| state.header())) else { continue };
-            self.refuse_unless_dropped(SectionHeader { part: SectionHeader::UNVERIFIED.into(), ..title }, why);
-        }
-        for title in pairs.hidden_losses().filter_map(|old| titles.iter().find(|it| old.describes(it))) {
-            let why = format!("the new program does not have this stream: `--drop {}` discards its state", title.name);
-            self.refuse_unless_dropped(title.clone(), why);
-        }
+        // The supervisor passes `--drop` on only for a conflict.
+        let without_sections = new.iter().zip(refusals).filter(|(state, _)| state.section.is_none());
+        self.taken.extend(without_sections.filter_map(|(state, why)| {
+            let (stream, outcome) = (header(state), Outcome::Refused);
+            Some(StateMigration { stream, before: None, outcome, why: why?, entries: 0, has_conflicts: true })
+        }));
         Ok(())
-    }
-
-    /// Reports a refusal as a conflict, because the supervisor passes `--drop` on only for those.
-    fn refuse_unless_dropped(&mut self, stream: SectionHeader, why: String) {
-        if !self.dropped.contains(&stream.name) {
-            let outcome = Outcome::Refused;
-            self.taken.push(StateMigration { stream, before: None, outcome, why, entries: 0, has_conflicts: true });
-        }
     }
 
     /// Returns whether the operators before a state are known to be those that have filled it.
@@ -79,4 +103,50 @@ impl Loading {
             );
         }
     }
+}
+
+/// Returns the header of a state that is known only from a list.
+fn header(state: &State) -> SectionHeader {
+    let State { name, location, op, meaning, .. } = state.clone();
+    SectionHeader { name, location, op, meaning, place: "the plan".into(), ..SectionHeader::default() }
+}
+
+/// Describes why `state` may not continue its namesake `old`, and how the user can decide.
+fn ambiguity(old: &State, state: &State, olds: &[State], news: &[State]) -> String {
+    let (was, name) = (&old.name, &state.name);
+    let heir = news.iter().find(|it| it.name != *name && it.has_kind_of(old) && it.has_content_of(old));
+    let origin = olds.iter().find(|it| it.name != *was && it.has_kind_of(state) && it.has_content_of(state));
+    let (cause, other) = match (heir, origin) {
+        (Some(State { name: heir, .. }), _) => {
+            (format!("`{heir}` has the operators that `{was}` had"), format!("{was}={heir}"))
+        }
+        (_, Some(State { name: origin, .. })) => {
+            (format!("it has the operators that `{origin}` had"), format!("{origin}={name}"))
+        }
+        (None, None) => ("only a number distinguishes it from another changed state".into(), format!("OLD={name}")),
+    };
+    format!("{cause}: decide with `--rename {was}={name}` or `--rename {other}`")
+}
+
+/// Returns the reason for a refusal if an edit of its inputs changes whether a state frees its keys.
+///
+/// Keys are freed because they are unique within one version, which says nothing about the keys of another.
+fn freed_keys(old: &State, new: &State) -> Option<String> {
+    let is_edited = old.hashes.and(new.hashes).is_some() && !old.shares(new, |it| it.inputs);
+    (is_edited && old.frees != new.frees && (old.frees || old.entries > 0)).then(|| {
+        format!(
+            "only one of the two versions frees its completed keys, and the edit may let an old key return: if none does, use \
+             `--rename {}={1}`; `--drop {1}` starts it empty",
+            old.name, new.name
+        )
+    })
+}
+
+/// Returns a warning if the key of a state uses a function or constant that has changed.
+fn changed_key_functions(old: &State, new: &State) -> Option<String> {
+    let changed =
+        new.key_functions.iter().filter(|(name, hash)| old.key_functions.get(*name).is_some_and(|it| it != *hash));
+    let names = Vec::from_iter(changed.map(|(name, _)| format!("`{name}`")));
+    (!names.is_empty())
+        .then(|| format!("its key uses the changed {}, but stored entries keep their old keys", names.join(" and ")))
 }

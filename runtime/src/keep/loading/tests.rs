@@ -6,32 +6,6 @@ use crate::op::{Groups, Join, Keyed, Quorum, Unique, UniqueJoin, Until};
 use std::collections::BTreeMap;
 use std::path::Path;
 
-fn stream(name: &'static str, meaning: u64) -> Stream {
-    Stream { name, meaning, op: "join", location: "server", ..Stream::default() }
-}
-
-#[track_caller]
-fn check(old: &[(&'static str, u64)], new: &[(&'static str, u64)], expect: &[Option<usize>]) {
-    let old: Vec<SectionHeader> =
-        old.iter().map(|(name, meaning)| SectionHeader::from(&stream(name, *meaning))).collect();
-    let new: Vec<&'static Stream> =
-        new.iter().map(|(name, meaning)| &*Box::leak(Box::new(stream(name, *meaning)))).collect();
-    assert_eq!(matched(&old, &new), expect);
-}
-
-#[test]
-fn streams_are_known_by_what_they_mean_then_by_their_names() {
-    check(&[("a", 1), ("b", 2)], &[("b", 2), ("a", 1)], &[Some(1), Some(0)]);
-    check(&[("a", 1)], &[("renamed", 1)], &[Some(0)]);
-    check(&[("a", 1)], &[("a", 9)], &[Some(0)]);
-    // `a` was renamed, and there is another `a`.
-    check(&[("a", 1)], &[("a", 9), ("b", 1)], &[None, Some(0)]);
-    check(&[("a", 1), ("b", 2)], &[("b", 1), ("a", 2)], &[Some(0), Some(1)]);
-    // One of two that are the same was left out by a plan, and is there again.
-    check(&[("a", 1), ("c", 3)], &[("a", 1), ("b", 1)], &[Some(0), Some(0)]);
-    check(&[("a", 1)], &[("c", 2)], &[None]);
-}
-
 const fn described(name: &'static str, op: &'static str, key: &'static str, entry: &'static str) -> Stream {
     Stream { name, part: "", op, place: "a.ir:1", location: "server", meaning: 1, key, entry, copied: None }
 }
@@ -188,20 +162,79 @@ fn a_stream_that_is_renamed_and_changed_goes_on() {
     let renamed = |names: &[(&str, &str)]| {
         let mut old = [States::new(1)];
         old[0].add(3);
-        let mut files = saved(&mut old);
-        let names: Vec<_> = names.iter().map(|(old, new)| (old.to_string(), new.to_string())).collect();
-        files[0].rename(&names).map_err(|error| error.to_string())?;
-        let (mut loading, mut values) = (Loading::take_over(files, 0, &[&AMOUNTS]), Keyed::<u64, String>::new());
+        let (mut loading, mut values) =
+            (Loading::take_over(saved(&mut old), 0, &[&AMOUNTS]), Keyed::<u64, String>::new());
+        loading.renamed = names.iter().map(|(old, new)| (old.to_string(), new.to_string())).collect();
         let parts = &mut Parts::load(&mut loading);
+        parts.states("[]").expect("it is a list");
         parts.of(&AMOUNTS);
         parts.table("amounts", &mut values, |_| Share::All).expect("it fits");
-        Ok::<_, String>((loading.into_taken()[0].outcome, values.state(&3, String::new).clone()))
+        (loading.into_taken()[0].outcome, values.state(&3, String::new).clone())
     };
-    assert_eq!(renamed(&[]), Ok((Outcome::New, String::new())));
-    assert_eq!(renamed(&[("values", "amounts")]), Ok((Outcome::Changed, "x".into())));
-    assert_eq!(renamed(&[("sums", "values"), ("values", "amounts")]), Ok((Outcome::Changed, "x".into())));
-    let refused = renamed(&[("values", "sums")]).expect_err("there are two");
-    assert!(refused.starts_with("two streams are now named `sums`"), "{refused}");
+    assert_eq!(renamed(&[]), (Outcome::New, String::new()));
+    assert_eq!(renamed(&[("values", "amounts")]), (Outcome::Changed, "x".into()));
+    assert_eq!(renamed(&[("sums", "values"), ("values", "amounts")]), (Outcome::Changed, "x".into()));
+}
+
+/// Migrates the entry `(7, 3)` from `old` to `new`, which the lists describe. Returns the outcome with its reason or warnings.
+fn edited([old, new]: [(&'static Stream, &str); 2], is_confirmed: bool) -> (Outcome, String) {
+    let keep = |parts: &mut Parts<'_>, (stream, list), entries: &mut Vec<(u64, u64)>| {
+        parts.states(list)?;
+        parts.of(stream);
+        parts.table("", entries, |_| Share::All)
+    };
+    let mut loading = Loading::take_over(vec![written(|parts| keep(parts, old, &mut vec![(7, 3)]))], 0, &[new.0]);
+    loading.renamed.extend(is_confirmed.then(|| (old.0.name.into(), new.0.name.into())));
+    keep(&mut Parts::load(&mut loading), new, &mut Vec::new()).expect("the lists are valid");
+    let taken = loading.into_taken().remove(0);
+    (taken.outcome, taken.why)
+}
+
+#[test]
+fn a_flag_confirms_a_changed_key_but_not_another_quorum() {
+    const OLD: Stream = described("votes", "quorum", "|x| x.slot, 2 votes", "");
+    static VARIABLE: Stream = Stream { key: "|vote| vote.slot, 2 votes", meaning: 2, ..OLD };
+    static FIELD: Stream = Stream { key: "|x| x.index, 2 votes", meaning: 2, ..OLD };
+    static SIZE: Stream = Stream { key: "|x| x.slot, 3 votes", meaning: 2, ..OLD };
+    let is_kept = |new| [false, true].map(|flag| edited([(&OLD, "[]"), (new, "[]")], flag).0 == Outcome::Changed);
+    assert_eq!([&VARIABLE, &FIELD, &SIZE].map(is_kept), [[true, true], [false, true], [false, false]]);
+}
+
+#[test]
+fn a_changed_function_of_a_key_gets_a_warning() {
+    static SUMS: Stream = described("sums", "scan", "|x| shard(x)", "");
+    let list = |hash| {
+        format!(r#"[{{"name": "sums", "location": "server", "op": "scan", "key_functions": {{"shard": {hash}}}}}]"#)
+    };
+    assert_eq!(edited([(&SUMS, &list(1)), (&SUMS, &list(1))], false), (Outcome::Same, String::new()));
+    let (outcome, warning) = edited([(&SUMS, &list(1)), (&SUMS, &list(2))], false);
+    assert!(outcome == Outcome::Changed && warning.contains("the changed `shard`"), "{warning}");
+}
+
+#[test]
+fn each_field_whose_values_are_discarded_is_named() {
+    #[derive(Default, Serialize, serde::Deserialize)]
+    struct Old {
+        phone: Option<u8>,
+        fax: Option<u8>,
+        count: u8,
+    }
+    #[derive(Default, Serialize, serde::Deserialize)]
+    struct New {
+        #[serde(alias = "count")]
+        total: u8,
+    }
+    static USER: Stream = described("user", "scan", "", "");
+    let old = written(|parts| {
+        parts.of(&USER);
+        parts.part("", &mut Old { phone: Some(5), fax: None, count: 1 })
+    });
+    let mut loading = Loading::take_over(vec![old], 0, &[&USER]);
+    let mut parts = Parts::load(&mut loading);
+    parts.of(&USER);
+    parts.part("", &mut New::default()).expect("the types fit");
+    let warnings = loading.into_taken().remove(0).why;
+    assert!(warnings.lines().count() == 1 && warnings.contains("`New::phone` are discarded"), "{warnings}");
 }
 
 #[test]
@@ -227,7 +260,7 @@ fn what_does_not_fit_is_refused_with_its_reason() {
         parts.of(&KEYED);
         texts(parts, Share::All)
     });
-    assert_eq!(why, "its key was `|x| x.key` and is now `|x| x.shop`");
+    assert!(why.starts_with("its key was `|x| x.key` and is now `|x| x.shop`: if"), "{why}");
     static SAME: Stream = described("values", "scan", "|x| x.key", "u64: String");
     let (_, why) = load(&SAME, &|parts| {
         parts.of(&SAME);

@@ -2,7 +2,7 @@
 
 use crate::{Error, Result};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use suki_runtime_base::control::{Outcome, ProcessMigration, SectionHeader, StateMigration};
 use suki_runtime_base::file_lock::FileLock;
 
@@ -24,6 +24,17 @@ impl StreamChanges {
     /// Returns whether no stream is dropped or renamed.
     pub fn is_empty(&self) -> bool {
         self.drop.is_empty() && self.rename.is_empty()
+    }
+
+    /// Validates a value of `--rename`.
+    ///
+    /// # Errors
+    /// Fails unless it has the form `OLD=NEW`.
+    pub fn parse_rename(text: &str) -> std::result::Result<String, String> {
+        match text.split_once('=') {
+            Some((old, new)) if !old.is_empty() && !new.is_empty() => Ok(text.into()),
+            _ => Err("expected OLD=NEW: the names of a stream in the old program and in the new one".into()),
+        }
     }
 
     pub(super) fn renamed(&self) -> impl Iterator<Item = (&str, &str)> {
@@ -64,7 +75,7 @@ pub struct Row {
     pub place: String,
     /// The most severe outcome among its states in all processes.
     pub outcome: Outcome,
-    /// The reason for a refusal, or `converted` for such a service.
+    /// The reason for a refusal, a line for each warning about a stream, or `converted` for such a service.
     pub why: String,
     /// The number of entries in the old state, or of the keys of a service.
     pub entries: u64,
@@ -88,7 +99,7 @@ impl Row {
     /// Returns its old name and the reason for a refusal as text, which may be empty.
     pub fn remarks(&self) -> String {
         let was = self.was.as_ref().map(|was| format!("was `{was}`"));
-        was.into_iter().chain(Some(self.why.clone()).filter(|why| !why.is_empty())).collect::<Vec<_>>().join("; ")
+        was.into_iter().chain(self.why.lines().map(Into::into)).collect::<Vec<_>>().join("; ")
     }
 }
 
@@ -186,14 +197,13 @@ fn rows(results: &[ProcessMigration], changes: &StreamChanges) -> Vec<Row> {
         }
         if *outcome > row.outcome {
             (row.outcome, row.why) = (*outcome, why.clone());
+        } else if *outcome == row.outcome && *outcome <= Outcome::Changed {
+            // Each process warns only of the entries that it has read.
+            row.why = Vec::from_iter(BTreeSet::from_iter(row.why.lines().chain(why.lines()))).join("\n");
         }
     }
     let is_migrated = |header: &SectionHeader| {
-        states().filter_map(|state| state.before.as_ref()).any(|source| {
-            let is_equivalent =
-                source.meaning == header.meaning && source.op == header.op && source.part == header.part;
-            identity(source) == identity(header) || is_equivalent && source.location == header.location
-        })
+        states().filter_map(|it| it.before.as_ref()).any(|it| identity(it) == identity(header))
     };
     // A round-robin position or a first-tick flag can be lost without harm.
     let is_lost =
@@ -209,34 +219,38 @@ fn rows(results: &[ProcessMigration], changes: &StreamChanges) -> Vec<Row> {
                 format!("{removed}: `--drop {name}` discards its state, `--rename {name}=NEW` moves it"),
             ),
         };
-        match rows.iter_mut().find(|row| row.is_of(header)) {
+        // A state that has its name only at another location, or with another operator, has the same row.
+        let is_namesake =
+            |row: &&mut Row| row.name == *name && (row.location == header.location || row.outcome == Outcome::New);
+        match rows.iter_mut().find(is_namesake) {
             None => rows.push(Row { outcome, why, entries: entries(header), ..Row::new(header) }),
-            // The name remains, but another operator cannot continue this state.
-            Some(row) if header.part.is_empty() && row.op != header.op && outcome == Outcome::Refused => {
-                let why = format!("it was a `{}`: `--drop {name}` discards that state", header.op);
-                (row.outcome, row.why, row.entries) = (outcome, why, entries(header));
-            }
+            Some(row) if !header.part.is_empty() || row.outcome == Outcome::Refused => {}
             // The name now belongs to an operator that continues another state.
-            Some(row) if header.part.is_empty() && row.was.is_some() => {
-                rows.push(Row { outcome, why, entries: entries(header), ..Row::new(header) });
+            Some(row) if row.was.is_some() => {
+                rows.push(Row { outcome, why, entries: entries(header), ..Row::new(header) })
             }
-            Some(_) => {}
+            Some(row) => {
+                let (SectionHeader { op, location, .. }, or_drop) =
+                    (header, format!("`--drop {name}` discards that state"));
+                (row.outcome, row.entries) = (outcome, entries(header));
+                row.why = match outcome {
+                    Outcome::Refused if row.location != *location => {
+                        format!(
+                            "it was at `{location}`, and state never moves: keep its operator and the name of that location; {or_drop}"
+                        )
+                    }
+                    Outcome::Refused if row.op != *op => format!("it was a `{op}`: {or_drop}"),
+                    _ => why,
+                };
+            }
         }
     }
-    // The processes report old states under their new names.
-    for (was, new) in changes.renamed() {
+    for (was, _) in changes.renamed() {
         let is_within =
-            |name: &str| name.strip_prefix(new).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'));
-        rows.iter_mut().filter(|row| is_within(&row.name)).for_each(|row| row.was = Some(was.into()));
+            |name: &str| name.strip_prefix(was).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'));
         if !old.values().any(|(header, _)| is_within(&header.name)) {
-            let why = "the old program has no state for a stream with this name".into();
-            rows.push(Row {
-                name: was.into(),
-                place: "--rename".into(),
-                outcome: Outcome::Refused,
-                why,
-                ..Row::default()
-            });
+            let (place, why) = ("--rename".into(), "the old program has no state for a stream with this name".into());
+            rows.push(Row { name: was.into(), place, outcome: Outcome::Refused, why, ..Row::default() });
         }
     }
     rows

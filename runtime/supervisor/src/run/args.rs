@@ -1,7 +1,7 @@
 //! The flags of `run`. Their comments are the help of both command lines.
 
 use crate::migration::commit;
-use crate::{ALL, Ending, Error, Fault, Manifest, Result, RunDirectory, check_unused, http_address};
+use crate::{ALL, Ending, Error, Fault, Manifest, Result, RunDirectory, StreamChanges, check_unused, http_address};
 use std::net::TcpListener;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -27,6 +27,14 @@ pub struct RunArgs {
     /// Log size that each durable process retains beside its snapshots; a larger state raises the limit
     #[arg(long, value_name = "BYTES", requires = "data")]
     pub(super) log_bytes: Option<u64>,
+
+    /// Discard the state of this stream if --data is migrated, as a refused migration names it; may be repeated
+    #[arg(long, value_name = "NAME", requires = "data")]
+    drop: Vec<String>,
+
+    /// Move the state of stream OLD to stream NEW if --data is migrated; may be repeated
+    #[arg(long, value_name = "OLD=NEW", requires = "data", value_parser = StreamChanges::parse_rename)]
+    rename: Vec<String>,
 
     /// Run a new `optimised` plan, or the `source` as written [default: the plan that --data keeps for this program, or else
     /// optimised]
@@ -90,7 +98,14 @@ impl RunArgs {
             ("plan", self.which().map(|which| which.as_str().into())),
         ]);
         flags.extend(self.tcp.then(|| "--tcp".into()));
+        flags.extend(self.drop.iter().map(|name| format!("--drop={name}")));
+        flags.extend(self.rename.iter().map(|names| format!("--rename={names}")));
         flags
+    }
+
+    /// Returns the values of `--drop` and `--rename`.
+    pub fn changes(&self) -> StreamChanges {
+        StreamChanges { drop: self.drop.clone(), rename: self.rename.clone() }
     }
 
     /// Checks the workload, the data directory and the HTTP address, and completes an interrupted upgrade.

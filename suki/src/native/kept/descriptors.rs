@@ -32,7 +32,7 @@ impl RoutingMarker {
 pub(in crate::native) struct Descriptors {
     names: Vec<String>,
     layout: StateLayout,
-    lineages: OnceLock<Vec<String>>,
+    state_lists: OnceLock<Vec<String>>,
     pub fingerprints: &'static fingerprint::Native,
     /// By log: the type of its elements; empty if it is never recovered.
     pub log_types: &'static [&'static str],
@@ -50,7 +50,7 @@ impl Descriptors {
         Descriptors {
             names: suki_ir::state::names(&plan.program, &[], suki_calls::identifier),
             layout: StateLayout::of(plan),
-            lineages: OnceLock::new(),
+            state_lists: OnceLock::new(),
             fingerprints,
             log_types: Box::leak(plan.topology.logs.iter().map(log_type).collect()),
             log_issuers: Box::leak(plan.log_issuers().into_iter().map(|text| &*text.leak()).collect()),
@@ -58,9 +58,9 @@ impl Descriptors {
         }
     }
 
-    /// Returns the lineage of the states in the fault domains of a process.
-    pub fn lineages(&self, plan: &PhysicalPlan, process: u16) -> &str {
-        &self.lineages.get_or_init(|| self.layout.lineages(plan, |id| &self.names[id.index()]))[usize::from(process)]
+    /// Returns the list of the states in the fault domains of a process.
+    pub fn state_list(&self, plan: &PhysicalPlan, process: u16) -> &str {
+        &self.state_lists.get_or_init(|| self.layout.lists(plan, |id| &self.names[id.index()]))[usize::from(process)]
     }
 
     /// Returns the descriptor of a `section` of an operator's state, whose entries have the type `entry`.

@@ -5,11 +5,12 @@
 
 mod edits;
 mod execution;
+mod forged;
 
 use crate::pipelines::for_each_seed;
 use crate::place::Plans;
 use crate::program::read;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use suki_ir::blocks::block_key;
 use suki_ir::check::{Vocabulary, operators_that_free};
 use suki_ir::{AffinityKind, Op, OperatorId, Program};
@@ -51,8 +52,10 @@ fn branches(last: &str, random: &mut Seeded) -> String {
 /// The stateful operators of one process, each with its labels.
 struct Process {
     /// `None` for a release that saves none.
-    lineages: Option<String>,
+    list: Option<String>,
     states: Vec<(&'static Stream, Vec<String>)>,
+    /// The partition of each label that not all of them load, by the name of its new state.
+    shares: BTreeMap<(&'static str, String), Share>,
 }
 
 impl Node for Process {
@@ -65,10 +68,12 @@ impl Node for Process {
     }
     fn turn(&mut self, _: &mut Net) {}
     fn keep(&mut self, parts: &mut Parts<'_>) -> Result<(), KeepError> {
-        self.lineages.iter().try_for_each(|list| parts.lineages(list))?;
+        self.list.iter().try_for_each(|list| parts.states(list))?;
         self.states.iter_mut().try_for_each(|(stream, labels)| {
             parts.of(stream);
-            parts.rows("", labels, &|_| Share::All)
+            parts.rows("", labels, &|label| {
+                self.shares.get(&(stream.name, label.clone())).copied().unwrap_or(Share::All)
+            })
         })
     }
 }
@@ -85,18 +90,16 @@ fn processes(program: &Program, label: impl Fn(OperatorId) -> String) -> Vec<Pro
     let state = |id: OperatorId| {
         (header(&plan, &layout, id, &names), vec![label(plan.stages.as_ref().map_or(id, |it| it.origin(id)))])
     };
-    let lineages = layout.lineages(&plan, |id| &names[id.index()]);
-    let all = plan.topology.processes.iter().zip(lineages).map(|(process, lineages)| {
+    let lists = layout.lists(&plan, |id| &names[id.index()]);
+    let all = plan.topology.processes.iter().zip(lists).map(|(process, list)| {
         let own = plan.order().filter(|id| process.locations.contains(&plan.at(*id)));
         let is_saved = |id: &OperatorId| match plan.op(*id) {
             Op::Scan { .. } | Op::Persist | Op::Delta | Op::DeferTick { .. } => !plan.is_per_epoch(*id),
-            Op::Unique => {
-                plan.clock(*id).is_none() && plan.scope(*id).is_none() && plan.program.operator(*id).name.is_some()
-            }
+            Op::Unique => plan.clock(*id).is_none() && plan.scope(*id).is_none(),
             op => matches!(op, Op::Join { .. } | Op::Quorum { .. }) && plan.clock(*id).is_none(),
         };
         let states = own.filter(is_saved).map(state);
-        Process { lineages: Some(lineages), states: states.collect() }
+        Process { list: Some(list), states: states.collect(), shares: BTreeMap::new() }
     });
     all.collect()
 }
@@ -104,54 +107,54 @@ fn processes(program: &Program, label: impl Fn(OperatorId) -> String) -> Vec<Pro
 /// Returns the label of each new operator with the one that it has loaded, or the reason for a refusal.
 fn migrated(mut old: Vec<Process>, new: Vec<Process>) -> Result<BTreeSet<[String; 2]>, String> {
     let images = Vec::from_iter(old.iter_mut().map(|process| Image::of(process).expect("it is written to memory")));
-    let mut found = BTreeSet::new();
+    let (mut found, mut continued) = (BTreeSet::new(), BTreeSet::<(String, String)>::new());
     for mut process in new {
         let own = Vec::from_iter(process.states.iter_mut().map(|(_, labels)| labels.remove(0)));
-        Image::take_over(&images, 0, &mut process).map_err(|error| error.to_string())?;
+        let (report, _) = Image::load(&images, Some(0), &[], &mut process).map_err(|error| error.to_string())?;
+        continued.extend(report.into_iter().filter_map(|it| it.before).map(|it| (it.location, it.name)));
         found.extend(own.into_iter().zip(process.states).map(|(own, (_, loaded))| [own, loaded.concat()]));
     }
-    Ok(found)
+    // The supervisor refuses a state that no operator has loaded.
+    let mut saved = old.iter().flat_map(|process| &process.states);
+    match saved.find(|(stream, labels)| {
+        !labels.is_empty() && !continued.contains(&(stream.location.into(), stream.name.into()))
+    }) {
+        Some((stream, _)) => Err(format!("--drop {}", stream.name)),
+        None => Ok(found),
+    }
 }
 
-fn without_lineages(all: Vec<Process>) -> Vec<Process> {
-    all.into_iter().map(|process| Process { lineages: None, ..process }).collect()
+fn without_lists(all: Vec<Process>) -> Vec<Process> {
+    all.into_iter().map(|process| Process { list: None, ..process }).collect()
 }
 
-/// The label is the e-class, so a join with filtered or projected inputs has another one. Only a plan with new closures may be refused.
+/// The label is the e-class, of which each state has its own.
 #[test]
 fn each_operator_of_a_plan_gets_its_own_state() {
     for_each_seed(120, |random, _| {
         let source = program(&format!("let all = {};", branches(STATES[random.choose(STATES.len())], random)));
-        let plans = Plans::of(&source);
-        let plan = plans.draw(random)?;
+        let plans = Plans::exact(&source);
+        let plan = plans.draw_stored(random)?;
         let written = || processes(&source, |id| format!("{:?}", plans.class(id)));
         let planned = || processes(&plan.program, |id| format!("{:?}", plan.classes[id.index()]));
-        let is_narrowed = plan.rules.iter().any(|rule| rule.ends_with("before-join"));
-        let may_refuse =
-            is_narrowed || ["filter-before-map", "project-early"].iter().any(|it| plan.rules.contains(*it));
-        let is_own = |[own, loaded]: &[String; 2]| own == loaded;
         let [there, back] = [migrated(written(), planned()), migrated(planned(), written())];
-        // The supervisor refuses a state that no operator has loaded.
-        let is_right = there.as_ref().map_or(may_refuse, |all| all.iter().all(is_own))
-            && back
-                .as_ref()
-                .map_or(may_refuse, |all| all.iter().all(|it| is_own(it) || is_narrowed && it[1].is_empty()));
+        let is_right =
+            [&there, &back].iter().all(|it| it.as_ref().is_ok_and(|all| all.iter().all(|[own, loaded]| own == loaded)));
         Some(if is_right { Ok(()) } else { Err(format!("{there:?}, {back:?}\n{source}\n{}", plan.program)) })
     });
 }
 
-/// Plans may replace the closures before this join, and move it to another statement.
+/// Plans may replace the closures before this join. It is renamed too, so only the hashes of its source identify it.
 #[test]
 fn a_state_behind_new_closures_is_recognized() {
     let source = program(
         "let wide: ((u64, u64), (u64, u64)) = x.map(|x| (x, x)); let near = wide.send(b).map(|x| x.0).map(|x| (x.1, x.0)).send(a);
         let joined = near.join(z).map(|x| x.1); let all = joined.filter(|x| x.0 > x.1).send(b);",
     );
-    let plans = Plans::of(&source);
+    let (plans, renamed) = (Plans::exact(&source), read(&source.to_string().replace("joined", "paired")));
     for_each_seed(60, |random, _| {
-        let plan =
-            plans.draw(random).filter(|plan| !plan.rules.iter().any(|rule| rule.ends_with("before-join")))?.program;
-        let found = migrated(processes(&source, |_| "join".into()), processes(&plan, |_| "join".into()));
+        let plan = plans.draw_stored(random)?.program;
+        let found = migrated(processes(&renamed, |_| "join".into()), processes(&plan, |_| "join".into()));
         Some(if found == Ok([["join"; 2].map(String::from)].into()) {
             Ok(())
         } else {
@@ -219,16 +222,14 @@ fn versions_may_add_remove_and_reorder_similar_states() {
             Ok::<_, String>(Vec::from_iter(all.iter().filter(|it| !it[0].is_empty()).map(|it| it.join("<"))).join(" "))
         };
         let found = [labels(&[0, 1], &[1, 0]), labels(&[0], &[0, 1]), labels(&[0, 1], &[0])];
-        let labeled = version(&[0, 1]).into_iter().flat_map(|it| it.states).filter(|(_, label)| !label[0].is_empty());
-        let meanings = BTreeSet::from_iter(labeled.map(|(stream, _)| stream.meaning));
-        // The supervisor refuses the loss of a state whose semantic hash is gone.
         let is_right = found[..2] == ["0<0 1<1", "0<0 1<"].map(|it| Ok(it.to_string()))
-            && found[2].as_ref().map_or_else(|why| why.contains("--drop"), |it| it == "0<0" && meanings.len() == 2);
+            && found[2].as_ref().is_err_and(|why| why.contains("--"));
         Some(if is_right { Ok(()) } else { Err(format!("{found:?} for {} + {step}{far}{state}", paths[first])) })
     });
 }
 
-/// A version reorders or replaces the uses of a flow, and may edit the operators before them. No use may get the state of another.
+/// A version reorders or replaces the uses of a flow, and may edit the operators before them. No use may get the state of another,
+/// unless it is the only changed one and takes its place.
 #[test]
 fn an_edited_version_gives_no_state_to_another_use() {
     const INPUTS: [&str; 4] = ["x.filter(|x| x.0 > 1)", "x.filter(|x| x.0 < 2)", "y.unordered()", "z.unordered()"];
@@ -248,8 +249,8 @@ fn an_edited_version_gives_no_state_to_another_use() {
         };
         let [old, new] = [[[0, 1], [1, 0]], [[0, 2], [2, 0]], [[0, 2], [0, 3]], [[0, 2], [3, 0]]][random.choose(4)];
         let found = migrated(version(old, ""), version(new, edit));
-        let may_refuse = new.contains(&3) || new.contains(&1) && !edit.is_empty();
-        let is_own = |[own, loaded]: &[String; 2]| own == loaded || own == "in3" && loaded.is_empty();
+        let may_refuse = new.contains(&3) || !edit.is_empty();
+        let is_own = |[own, loaded]: &[String; 2]| own == loaded || own == "in3" && loaded == "in2" && new[1] == 3;
         let is_right = found.as_ref().map_or(may_refuse, |all| all.iter().all(is_own));
         Some(if is_right { Ok(()) } else { Err(format!("{found:?} from {old:?} to {new:?}{edit}{state}")) })
     });
@@ -395,7 +396,7 @@ fn check(old: Vec<Process>, new: &str, expect: &str) {
 fn another_use_of_a_flow_starts_empty() {
     let [old, new] = ["let all = x.T;", "let added = y.T; let all = x.T.union(added);"];
     check(version(old), new, "x<x y<");
-    check(without_lineages(version(old)), new, "if it is new, confirm that with `--drop added_scan`");
+    check(without_lists(version(old)), new, "x<x y<");
     check(version(old), "let all = x.T.union(y.T);", "x<x y<");
 }
 
@@ -406,61 +407,41 @@ fn a_removed_use_of_a_flow_must_be_dropped() {
 
 #[test]
 fn a_new_use_of_a_flow_does_not_inherit_a_removed_one() {
-    check(version("let likes = x.T; let all = likes.union(z);"), "let views = y.T; let all = views.union(z);", "y<");
+    check(
+        version("let likes = x.T; let all = likes.union(z);"),
+        "let views = y.T; let all = views.union(z);",
+        "--drop likes_scan",
+    );
 }
 
 #[test]
-fn twins_that_nothing_distinguishes_are_refused() {
-    let twins = "let all = x.T.union(x.T);";
-    check(version(twins), twins, "cannot be distinguished");
+fn uses_of_a_flow_may_change_their_closures_or_their_places() {
+    let (old, changed) = ("let all = x.T.union(y.T);", format!("{}{}", STAGES[0], TALLY.replace("+= 1", "+= 2")));
+    check(version(old), "let all = y.T.union(x.T);", "x<x y<y");
+    check(version(old), &format!("let all = x{changed}.union(y{changed});"), "x<x y<y");
+    check(version(old), &format!("let all = y{changed}.union(x{changed});"), "only a number distinguishes");
 }
 
 #[test]
-fn a_unique_that_a_plan_has_merged_with_that_of_its_sender_does_not_start_empty() {
-    let [plan, source] = ["let far = own.send(b);", "let far = x.send(b).unique();"]
-        .map(|far| format!("let own = x.unique(); {far} let all = own.union(far.send(a));"));
-    let edited = source.replace("x.send(b)", "x.filter(|x| x.0 > 1).send(b)");
-    check(version(&plan), &source, "`own` at `a` may hold its elements");
-    let mut idle_member = version(&plan);
-    idle_member.iter_mut().flat_map(|it| &mut it.states).for_each(|(_, labels)| labels.clear());
-    check(idle_member, &source, "`own` at `a` may hold its elements");
-    check(version(&plan), &edited, "`own` at `a` may hold its elements");
-    check(without_lineages(version(&plan)), &source, "`own` at `a` may hold its elements");
-    check(version(&plan), &source.replace("x.send(b)", "y.send(b)"), "x<x y<");
-    check(version(&plan), &source.replace("x.send(b)", "own.send(b)"), "x< x<x");
-    check(version(&plan), &source.replace("x.send(b)", "own.map(|x| (x.0, x.0)).send(b)"), "may hold its elements");
-}
-
-#[test]
-fn uses_of_a_flow_may_change_places_and_closures() {
-    let changed = TALLY.replace("+= 1", "+= 2");
-    check(version("let all = x.T.union(y.T);"), &format!("let all = y{changed}.union(x{changed});"), "x<x y<y");
-}
-
-#[test]
-fn without_lineages_only_names_distinguish_the_uses_of_a_flow() {
+fn without_lists_only_names_distinguish_the_uses_of_a_flow() {
     let [unnamed, named] = ["let all = x.T.union(y.T);", "let other = y.T; let all = x.T.union(other);"];
-    check(without_lineages(version(unnamed)), unnamed, "cannot be distinguished");
-    check(without_lineages(version(named)), named, "x<x y<y");
+    check(without_lists(version(unnamed)), unnamed, "--rename");
+    check(without_lists(version(named)), named, "x<x y<y");
 }
 
 #[test]
-fn without_lineages_edited_uses_of_a_flow_are_not_paired_by_position() {
+fn without_lists_edited_uses_of_a_flow_are_not_paired_by_position() {
     let state = TALLY.trim_end_matches(".values()");
     let old = format!("flow tally(v) {{ let sums = v{state}; sums.values() }} let all = x.tally().union(y.tally());");
     let new = old.replace("x.tally().union(y", "y.tally().union(x").replace("+= 1", "+= 2");
-    check(
-        without_lineages(version(&old)),
-        &old.replace("x.tally().union(y", "y.tally().union(x"),
-        "cannot be distinguished",
-    );
-    check(without_lineages(version(&old)), &new, "cannot be distinguished");
+    check(without_lists(version(&old)), &old.replace("x.tally().union(y", "y.tally().union(x"), "--rename");
+    check(without_lists(version(&old)), &new, "--rename");
 }
 
 #[test]
-fn without_lineages_renamed_uses_of_a_flow_are_not_lost() {
+fn without_lists_renamed_uses_of_a_flow_are_not_lost() {
     let old = "let one = y.T; let two = z.T; let all = x.T.union(one).union(two);";
-    check(without_lineages(version(old)), &old.replace("one", "first").replace("two", "second"), "--rename OLD=NEW");
+    check(without_lists(version(old)), &old.replace("one", "first").replace("two", "second"), "--drop one_scan");
 }
 
 #[test]
@@ -472,5 +453,5 @@ fn the_names_that_a_split_plan_spells_out_are_only_positions() {
         let all_scan = x{stage}{state}; let all_scan_2 = y{stage}{state}; let all = all_scan.values().union(all_scan_2.values()).union(h);",
         stage = STAGES[0]
     );
-    check(without_lineages(version("let all = x.T.union(y.T);")), &split, "cannot be distinguished");
+    check(without_lists(version("let all = x.T.union(y.T);")), &split, "--rename");
 }

@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
 use suki_ir::{Affinity, AffinityKind, Fact, Kind, LocationId, Program, Span};
 use suki_meaning::Choices;
-use suki_optimizer::saturate::{Saturated, ground, saturate};
+use suki_optimizer::saturate::{Saturated, ground, saturate_by};
 use suki_optimizer::{Goal, fusions};
 use suki_rewrites::analyses::combiner::{Combiner, Combiners, PartialRates, Scope};
-use suki_rewrites::analyses::encode::encode_with_combiners;
+use suki_rewrites::analyses::encode::encode_with_states;
 use suki_rewrites::analyses::space::{Choice, Selection, Site, Space};
 use suki_rewrites::decode::{Layout, certify, decode};
 use suki_rewrites::language::condition::Conditions;
@@ -21,6 +21,8 @@ pub struct Plans<'p> {
     saturated: Saturated,
     /// The largest groups of locations that may be fused.
     fusable: Vec<Vec<LocationId>>,
+    /// Whether the plans store exactly the states of the source.
+    is_exact: bool,
 }
 
 /// A decoded plan.
@@ -30,6 +32,7 @@ pub struct Plan {
     pub rules: BTreeSet<String>,
     /// Whether the checker accepts its certificate.
     pub is_accepted: bool,
+    pub certificate: suki_rewrites::Certificate,
     /// The e-class of each operator.
     pub classes: Vec<Option<egg::Id>>,
 }
@@ -39,13 +42,23 @@ impl<'p> Plans<'p> {
         Self::under(source, Conditions::all(), false)
     }
 
+    /// Returns the plans that durable processes may have.
+    pub fn exact(source: &'p Program) -> Self {
+        Self::saturated(source, Conditions::all(), false, true)
+    }
+
     /// Saturates `source` under `conditions`. If `combines` is set, all plans have as many combiners as possible.
     pub fn under(source: &'p Program, conditions: Conditions, combines: bool) -> Self {
+        Self::saturated(source, conditions, combines, false)
+    }
+
+    fn saturated(source: &'p Program, conditions: Conditions, combines: bool, is_exact: bool) -> Self {
         let (streams, _) = suki_ir::infer(source);
         let scope = Scope { keeps_closures: false, with_keys: true, is_busy: &|_| true };
         let rates = |_: &Combiner| PartialRates { elements: 1.0, ticks: 1.0, entries: 1.0 };
         let combiners = combines.then(|| Combiners::of((source, &streams), (scope, conditions), &rates));
-        let mut encoded = encode_with_combiners(source, &streams, conditions, combiners.unwrap_or_default());
+        let states = (suki_ir::state::named_states(source, &streams), is_exact);
+        let mut encoded = encode_with_states(source, &streams, conditions, combiners.unwrap_or_default(), states);
         // Only a stream with a stated rate counts as rare, and may be put behind a barrier.
         let is_rare = |id| source.operator(id).facts.iter().any(|fact| matches!(fact, Fact::Rate(_)));
         let rate =
@@ -56,7 +69,10 @@ impl<'p> Plans<'p> {
         let ways = fusions(source, &Goal::default(), conditions).expect("the goal names no location");
         let fusable = ways.into_iter().nth(1).unwrap_or_default();
         (encoded.colocated, encoded.fusable) = (fusable.clone(), fusable.clone());
-        let mut plans = Plans { source, saturated: saturate(encoded), fusable };
+        let rules =
+            Vec::from_iter(suki_rewrites::rules::rules().iter().copied().filter(|it| !is_exact || it.keeps_states()));
+        let saturated = saturate_by(&rules, encoded, suki_rewrites::limits::NODES_MAX);
+        let mut plans = Plans { source, saturated, fusable, is_exact };
         let mut space = plans.space().clone();
         for (site, kept) in plans.space().sites.iter().zip(&mut space.sites) {
             kept.choices.retain(|choice| plans.admits(site, choice));
@@ -147,6 +163,13 @@ impl<'p> Plans<'p> {
         Some(self.decode(&select::any(self.space(), oracle)?, oracle)).filter(|plan| plan.is_accepted)
     }
 
+    /// Draws a plan like [`Self::draw`], and completes it as the driver does.
+    pub fn draw_stored(&self, oracle: &mut dyn Choices) -> Option<Plan> {
+        let mut plan = self.draw(oracle)?;
+        suki_physical::record_source_hashes(self.source, &mut plan.program);
+        Some(plan)
+    }
+
     /// Draws a plan with one of the `targets`, which the checker need not accept. Returns `None` if this attempt finds none.
     pub fn draw_with(&self, targets: &[ChoiceIndex], oracle: &mut dyn Choices) -> Option<Plan> {
         self.extract(&select::with_one_of(self.space(), targets, oracle)?, oracle)
@@ -177,9 +200,13 @@ impl<'p> Plans<'p> {
         let mut decoded = decode(encoded, space, selection, &layout);
         fused.iter().for_each(|group| fuse_helpers(&mut decoded.program, group));
         let certificate = certify(encoded, derivations, space, selection, &decoded);
-        let is_accepted = suki_verification::check(self.source, &decoded.program, &certificate).is_ok();
-        rules.extend(certificate.instances.into_iter().map(|instance| instance.rule));
-        Plan { program: decoded.program, rules, is_accepted, classes: decoded.streams }
+        let is_accepted = match self.is_exact {
+            true => suki_verification::check_states(self.source, &decoded.program, &certificate, &Default::default())
+                .is_ok(),
+            false => suki_verification::check(self.source, &decoded.program, &certificate).is_ok(),
+        };
+        rules.extend(certificate.instances.iter().map(|instance| instance.rule.clone()));
+        Plan { program: decoded.program, rules, is_accepted, certificate, classes: decoded.streams }
     }
 }
 

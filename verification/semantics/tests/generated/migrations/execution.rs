@@ -1,38 +1,64 @@
 //! Runs a plan on real values, and moves its state to another plan through the runtime's snapshots.
 //!
-//! Each location has one instance, and each request is handled completely before the next.
+//! Each member and partition has its own state, and each request is handled completely before the next.
 
 use super::{Process, header};
 use crate::expression;
 use std::collections::{BTreeMap, BTreeSet};
-use suki_ir::{Kind, Op, OperatorId, Program};
+use suki_ir::{HASH_START, Kind, Op, OperatorId, Program, hash_text};
 use suki_meaning::Value;
 use suki_physical::{PhysicalPlan, StateLayout, Storage};
-use suki_runtime::keep::{Image, Stream};
+use suki_rewrites::Key;
+use suki_rewrites::analyses::layout::{Route, Tracer};
+use suki_rewrites::analyses::lineage::Memo;
+use suki_runtime::keep::{Image, Share, Stream};
 
-/// The entries of one operator: a key, the position of the input, and a value.
-type Entries = Vec<(Value, usize, Value)>;
+/// An entry of an operator: a key, the position of the input, and a value.
+type Entry = (Value, usize, Value);
+/// A member, and one of its partitions.
+type Instance = [u32; 2];
 
 /// A plan with its state.
 pub struct Execution {
     plan: PhysicalPlan,
     headers: BTreeMap<OperatorId, &'static Stream>,
-    states: BTreeMap<OperatorId, Entries>,
-    /// By process: its lineages, and its record of incomplete states.
-    records: Vec<(String, Vec<String>)>,
+    states: BTreeMap<(OperatorId, Instance), Vec<Entry>>,
+    /// The list of states of each process.
+    lists: Vec<String>,
+    /// The record of incomplete states of each instance of a process.
+    records: BTreeMap<(usize, Instance), Vec<String>>,
     /// Whether joins free their pairs where the plan allows it.
     pub frees: bool,
+}
+
+fn partition(key: &Value, parts: u32) -> u32 {
+    (hash_text(HASH_START, &key.to_string()) % u64::from(parts)) as u32
 }
 
 impl Execution {
     pub fn of(program: &Program) -> Self {
         let (plan, names) = (PhysicalPlan::of(program), suki_ir::state::names(program, &[], str::to_string));
         let layout = StateLayout::of(&plan);
-        let stateful = || plan.order().filter(|id| plan.storage(*id) != Storage::None);
-        let headers = stateful().map(|id| (id, header(&plan, &layout, id, &names))).collect();
-        let states = stateful().map(|id| (id, Vec::new())).collect();
-        let records = layout.lineages(&plan, |id| &names[id.index()]).into_iter().map(|it| (it, Vec::new())).collect();
-        Self { plan, headers, states, records, frees: true }
+        let stateful = plan.order().filter(|id| plan.storage(*id) != Storage::None);
+        let headers = stateful.map(|id| (id, header(&plan, &layout, id, &names))).collect();
+        let lists = layout.lists(&plan, |id| &names[id.index()]);
+        Self { plan, headers, states: BTreeMap::new(), lists, records: BTreeMap::new(), frees: true }
+    }
+
+    /// Returns the name of a state.
+    pub fn name(&self, id: OperatorId) -> String {
+        self.headers[&id].name.into()
+    }
+
+    /// Returns whether a state has entries at several partitions.
+    pub fn has_partitioned_state(&self) -> bool {
+        self.states.iter().any(|((_, [_, part]), entries)| *part > 0 && !entries.is_empty())
+    }
+
+    /// Gives the operator `new` the state that `id` has in `old`, without the runtime. Neither program may have partitions.
+    pub fn copy_state(&mut self, old: &Self, id: OperatorId, new: OperatorId) {
+        let own = old.states.iter().filter(|((of, _), _)| *of == id);
+        self.states.extend(own.map(|((_, instance), entries)| ((new, *instance), entries.clone())));
     }
 
     /// Handles the `requests`, each with its port, and returns the sorted outputs.
@@ -40,15 +66,20 @@ impl Execution {
         let mut outputs = Vec::new();
         for (name, request) in requests {
             let is_port = |id: &OperatorId| matches!(self.plan.op(*id), Op::Input { port, .. } if port == name);
-            let tagged = Value::pair(Value::number(0), request.clone());
-            let mut open = Vec::from_iter(self.plan.order().filter(is_port).map(|id| (id, 0, tagged.clone())));
-            while let Some((id, side, value)) = open.pop() {
-                if let Op::Output { port, .. } = self.plan.op(id) {
-                    outputs.push(format!("{port} {value}"));
-                    continue;
-                }
-                for result in self.step(id, side, value) {
-                    open.extend(self.plan.edges(id).iter().map(|edge| (edge.reader, edge.position, result.clone())));
+            let mut open = Vec::from_iter(self.plan.order().filter(is_port).map(|id| (id, 0, [0, 0], request.clone())));
+            while let Some((id, side, at, value)) = open.pop() {
+                let results = match self.plan.op(id) {
+                    Op::Output { port, .. } => {
+                        outputs.push(format!("{port} {value}"));
+                        continue;
+                    }
+                    op if matches!(op.kind(), Kind::Hop | Kind::Move) => self.send(id, at, value),
+                    _ => self.step(id, side, at, value).into_iter().map(|result| (at, result)).collect(),
+                };
+                for (at, result) in results {
+                    open.extend(
+                        self.plan.edges(id).iter().map(|edge| (edge.reader, edge.position, at, result.clone())),
+                    );
                 }
             }
         }
@@ -56,18 +87,33 @@ impl Execution {
         outputs
     }
 
-    /// Removes the entries of each `unique`.
-    pub fn clear_uniques(&mut self) {
-        self.states.iter_mut().filter(|(id, _)| *self.plan.op(**id) == Op::Unique).for_each(|(_, seen)| seen.clear());
+    /// Returns the receivers of an element of a channel, each with the element as it arrives.
+    fn send(&self, id: OperatorId, [member, _]: Instance, value: Value) -> Vec<(Instance, Value)> {
+        let (Self { plan, .. }, op) = (self, self.plan.op(id));
+        let (from, parts) = (plan.at(plan.input(id, 0)), plan.program.parts(plan.at(id)));
+        let is_tagged = op.kind() == Kind::Hop && (plan.is_external(from) || plan.is_cluster(from));
+        let value = if is_tagged { Value::pair(Value::number(member.into()), value) } else { value };
+        let members = match op {
+            Op::Broadcast { .. } => 0..plan.program.members(plan.at(id)),
+            Op::Send { .. } => 0..1,
+            _ => member..member + 1,
+        };
+        let key = op
+            .closures()
+            .first()
+            .map(|key| expression::call(&key.closure(), &mut [value.clone()]).expect("it is total"));
+        let own = key.map_or(0..parts, |key| partition(&key, parts)..partition(&key, parts) + 1);
+        members.flat_map(|member| own.clone().map(move |part| [member, part])).map(|at| (at, value.clone())).collect()
     }
 
-    fn step(&mut self, id: OperatorId, side: usize, value: Value) -> Vec<Value> {
+    fn step(&mut self, id: OperatorId, side: usize, at: Instance, value: Value) -> Vec<Value> {
         let op = self.plan.op(id);
         let call = |at: usize, arguments: &mut [Value]| {
             expression::call(&op.closures()[at].closure(), arguments).expect("no closure panics")
         };
         let apply = || call(0, &mut [value.clone()]);
-        match (op, self.states.get_mut(&id), value.items()) {
+        let state = self.headers.contains_key(&id).then(|| self.states.entry((id, at)).or_default());
+        match (op, state, value.items()) {
             (Op::Map(_), ..) => vec![apply()],
             (Op::Filter(_), ..) => Vec::from_iter((apply() == Value::Bool(true)).then_some(value)),
             (Op::FlatMap(_), ..) => apply().items().to_vec(),
@@ -95,53 +141,106 @@ impl Execution {
                 states.push((key.clone(), 0, arguments[0].clone()));
                 arguments[2].items().iter().map(|it| Value::pair(key.clone(), it.clone())).collect()
             }
-            (Op::Input { .. } | Op::Send { .. } | Op::Union | Op::Unordered | Op::ArrivalOrder | Op::Entries, ..) => {
+            (Op::Input { .. } | Op::Union | Op::Unordered | Op::ArrivalOrder | Op::Entries, ..) => {
                 vec![value]
             }
-            _ if op.kind() == Kind::Move => vec![value],
             _ => panic!("`{}` is not supported in\n{}", op.name(), self.plan.program),
         }
     }
 
-    /// Returns the stateful operators of a process, and its stand-in. The label of an entry is its operator and its position.
-    fn process(&self, at: usize) -> (Vec<OperatorId>, Process) {
-        let locations = &self.plan.topology.processes[at].locations;
-        let own = Vec::from_iter(self.states.keys().copied().filter(|id| locations.contains(&self.plan.at(*id))));
-        let labels = |id: &OperatorId| (0..self.states[id].len()).map(|at| format!("{} {at}", id.index())).collect();
-        let states = own.iter().map(|id| (self.headers[id], labels(id))).collect();
-        (own, Process { lineages: Some(self.records[at].0.clone()), states })
+    /// Lists the instances of all processes.
+    fn instances(&self) -> Vec<(usize, Instance)> {
+        let all = self.plan.topology.processes.iter().enumerate();
+        let all = all.flat_map(|(at, it)| {
+            (0..it.members).flat_map(move |member| (0..it.parts).map(move |part| (at, [member, part])))
+        });
+        all.collect()
     }
 
-    /// Returns whether both plans have the same processes and the same channels between them.
+    /// Lists the stateful operators of a process.
+    fn operators(&self, process: usize) -> Vec<OperatorId> {
+        let locations = &self.plan.topology.processes[process].locations;
+        self.headers.keys().copied().filter(|id| locations.contains(&self.plan.at(*id))).collect()
+    }
+
+    /// Returns the partition that must have an entry of the state `id`, as both back ends derive it.
+    fn share(&self, id: OperatorId) -> impl Fn(&Entry) -> Share {
+        let PhysicalPlan { program, streams, .. } = &self.plan;
+        let (tracer, parts) =
+            (Tracer::new(program, streams, Memo::of(program), false), program.parts(self.plan.at(id)));
+        let key = if *self.plan.op(id) == Op::Unique { Key::whole() } else { Key::Path(vec!["0".into()]) };
+        let routes = Vec::from_iter(program.operator(id).inputs.iter().map(|input| tracer.route(*input, &key)));
+        let has_copies = routes.contains(&Some(Route::Copies));
+        move |(key, side, _)| match &routes[*side] {
+            _ if parts == 1 => Share::All,
+            Some(Route::Copies) => Share::All,
+            _ if has_copies => Share::Part(partition(key, parts)),
+            Some(Route::Hashed(Key::Path(path))) => {
+                let field =
+                    |value: Value, name: &String| value.items()[name.parse::<usize>().expect("it is a tuple")].clone();
+                Share::Part(partition(&path.iter().fold(key.clone(), field), parts))
+            }
+            _ => Share::Unknown,
+        }
+    }
+
+    /// Returns whether both plans have the same processes, without partitions, and the same channels between them.
     pub fn can_restart_from(&self, old: &Self) -> bool {
         let [old, new] = [old, self].map(|Self { plan, .. }| {
-            let channels = Vec::from_iter(plan.topology.channels.iter().map(|it| (it.from, it.to)));
-            (Vec::from_iter(plan.topology.processes.iter().map(|it| &it.name)), channels)
+            let channels = Vec::from_iter(plan.topology.channels.iter().map(|it| (it.from, it.to, it.key())));
+            (Vec::from_iter(plan.topology.processes.iter().map(|it| (&it.name, it.parts))), channels)
         });
-        old == new
+        old == new && old.0.iter().all(|(_, parts)| *parts == 1)
     }
 
     /// Loads the state of `old`, or returns the reason for a refusal. In a restart, each process reads only its own snapshot.
-    pub fn load(&mut self, old: &Self, is_restart: bool) -> Result<(), String> {
-        let save = |at: usize| Image::with_record(&mut old.process(at).1, &old.records[at].1).expect("it is in memory");
-        let (images, mut continued) = (Vec::from_iter((0..old.records.len()).map(save)), BTreeSet::new());
-        let entry = |label: &String| {
-            let numbers = Vec::from_iter(label.split(' ').map(|it| it.parse::<usize>().expect("it is a number")));
-            old.states[&OperatorId::new(numbers[0])][numbers[1]].clone()
-        };
-        // A restart reports the losses of its own process, and the supervisor those of a whole migration.
-        let scope = |at: usize| is_restart.then_some(at);
-        for at in 0..self.records.len() {
-            let (own, mut process) = self.process(at);
-            let (images, part) = if is_restart { (&images[at..=at], None) } else { (&images[..], Some(0)) };
-            let (report, record) = Image::load(images, part, &mut process).map_err(|error| error.to_string())?;
-            continued.extend(report.into_iter().filter_map(|it| Some((scope(at), it.before?.meaning))));
-            self.records[at].1 = record;
-            self.states.extend(own.into_iter().zip(process.states.iter().map(|it| it.1.iter().map(entry).collect())));
+    ///
+    /// `renamed` and `dropped` are the arguments of `--rename`, and those of `--drop` for removed states.
+    pub fn load(
+        &mut self,
+        old: &Self,
+        is_restart: bool,
+        renamed: &[(String, String)],
+        dropped: &[String],
+    ) -> Result<(), String> {
+        // The label of an entry is its position in this list.
+        let (mut entries, mut images, mut unloaded) = (Vec::new(), Vec::new(), BTreeSet::new());
+        for (process, at) in old.instances() {
+            let mut labels = |id: OperatorId| {
+                let (share, first) = (old.share(id), entries.len());
+                let own =
+                    old.states.get(&(id, at)).into_iter().flatten().filter(|it| at[1] == 0 || share(it) != Share::All);
+                entries.extend(own.cloned());
+                unloaded.extend((entries.len() > first).then(|| old.name(id)).filter(|name| !dropped.contains(name)));
+                (old.headers[&id], Vec::from_iter((first..entries.len()).map(|label| label.to_string())))
+            };
+            let states = old.operators(process).into_iter().map(&mut labels).collect();
+            let mut node = Process { list: Some(old.lists[process].clone()), states, shares: BTreeMap::new() };
+            let record = old.records.get(&(process, at)).map_or(&[][..], Vec::as_slice);
+            images.push(((process, at), Image::with_record(&mut node, record).expect("it is in memory")));
         }
-        let mut saved = (0..images.len()).flat_map(|at| old.process(at).1.states.into_iter().map(move |it| (at, it)));
-        let lost =
-            saved.find(|(at, (it, labels))| !labels.is_empty() && !continued.contains(&(scope(*at), it.meaning)));
-        lost.map_or(Ok(()), |(_, (stream, _))| Err(format!("`{}` is removed", stream.name)))
+        for (process, at @ [member, part]) in self.instances() {
+            let (own, mut shares) = (self.operators(process), BTreeMap::new());
+            for id in &own {
+                let (share, inputs) = (self.share(*id), self.plan.program.operator(*id).inputs.len());
+                let fitting = entries.iter().enumerate().filter(|(_, entry)| entry.1 < inputs);
+                shares.extend(fitting.map(|(label, entry)| ((self.headers[id].name, label.to_string()), share(entry))));
+            }
+            let states = own.iter().map(|id| (self.headers[id], Vec::new())).collect();
+            let mut node = Process { list: Some(self.lists[process].clone()), states, shares };
+            let is_read = |(of, _): &&((usize, Instance), Image)| {
+                if is_restart { *of == (process, at) } else { of.1[0] == member }
+            };
+            let read = Vec::from_iter(images.iter().filter(is_read).map(|(_, image)| image.clone()));
+            let (report, record) = Image::load(&read, (!is_restart).then_some(part), renamed, &mut node)
+                .map_err(|error| error.to_string())?;
+            unloaded.retain(|name| report.iter().all(|it| it.before.as_ref().is_none_or(|old| old.name != *name)));
+            self.records.insert((process, at), record);
+            let entry = |label: &String| entries[label.parse::<usize>().expect("it is a number")].clone();
+            self.states.extend(
+                own.iter().zip(&node.states).map(|(id, (_, labels))| ((*id, at), labels.iter().map(entry).collect())),
+            );
+        }
+        unloaded.first().map_or(Ok(()), |name| Err(format!("`{name}` is removed")))
     }
 }

@@ -1,0 +1,84 @@
+//! The list of states that each process writes into its snapshots, and with which a later version pairs its own.
+
+use crate::state_hashes::source_hashes;
+use crate::{PhysicalPlan, Process, State, StateLayout, Storage};
+use serde_json::{Value, json};
+use std::cell::LazyCell;
+use suki_ir::handler_part::{HandlerPart, PartRole};
+use suki_ir::omitted::{OmittedState, Premises, Substitute};
+use suki_ir::state::{Items, NARROWED_JOIN, identifier, names};
+use suki_ir::{Op, OperatorId};
+
+impl StateLayout {
+    /// Returns for each process the states of its fault domains, as `suki_runtime::keep::Parts::states` reads them. `name` returns the
+    /// name of an operator's sections.
+    #[doc(hidden)]
+    pub fn lists<'a>(&self, plan: &PhysicalPlan, name: impl Fn(OperatorId) -> &'a str) -> Vec<String> {
+        let (written, items) = (plan.written(), Items::of(&plan.program));
+        let inferred = plan.stages.as_ref().map(|_| suki_ir::infer(written).0);
+        let streams = inferred.as_ref().unwrap_or(&plan.streams);
+        let hashes = source_hashes(written, streams, plan.stages.as_ref());
+        let premises = LazyCell::new(|| Premises::of(written, streams));
+        let origin = |id: OperatorId| plan.stages.as_ref().map_or(id, |stages| stages.origin(id));
+        // A migration may lose the position of a `deal` and the flag of a `first_tick`.
+        let is_listed = |id: &OperatorId| match plan.op(*id) {
+            Op::Deal { .. } | Op::FirstTick(_) => false,
+            Op::Read { .. } | Op::Window { .. } => !plan.is_parser(*id),
+            op => {
+                plan.storage(*id) != Storage::None
+                    && !plan.is_per_epoch(*id)
+                    && written.operator(origin(*id)).op == *op
+                    && HandlerPart::of(op).is_none_or(|part| part.role == PartRole::Front)
+            }
+        };
+        let describe = |id: OperatorId| {
+            let State { op, location, meaning, key, .. } = self.state(plan, id, "");
+            let part = HandlerPart::of(plan.op(id));
+            let own = part.as_ref().map_or(name(plan.saved_as(id)), |part| &part.split.name);
+            let mut state = json!({ "name": own, "location": location, "op": op, "meaning": meaning });
+            if let Some(it) = hashes[origin(id).index()].filter(|_| plan.storage(id) != Storage::None) {
+                (state["hashes"], state["readers"]) =
+                    (json!({ "own": it.own, "inputs": it.inputs }), json!(it.readers));
+            }
+            if let Some(key) = key.parse().ok().filter(|_| part.is_none()) {
+                state["key_functions"] = json!(items.function_hashes(key));
+            }
+            (state["frees"], state["is_narrowed"]) = (json!(plan.frees(id)), json!(own.starts_with(NARROWED_JOIN)));
+            if op == "unique"
+                && plan.scope(id).is_none()
+                && plan.clock(id).is_none()
+                && premises.is_removable(origin(id))
+            {
+                state["premise"] = json!(premises.hash(origin(id)));
+            }
+            state
+        };
+        let listed = Vec::from_iter(plan.order().filter(is_listed));
+        let written_names = LazyCell::new(|| names(written, &[], identifier));
+        let describe_omitted = |line: &String| {
+            let OmittedState { op, name: own, location, substitute } = OmittedState::parse(line)?;
+            let mut state = json!({ "name": own, "op": op, "location": location, "is_omitted": true });
+            match substitute {
+                Substitute::Premise(hash) => state["premise"] = json!(hash),
+                Substitute::Holder(holder) => {
+                    let is_holder = |id: &&OperatorId| written_names[origin(**id).index()] == holder;
+                    let id = *listed.iter().find(is_holder).filter(|id| !plan.is_transient(**id))?;
+                    let holder = describe(id);
+                    (state["holder"], state["is_moved"]) =
+                        (holder["name"].clone(), json!(holder["location"] != location));
+                }
+            }
+            Some(state)
+        };
+        let all = Vec::from_iter(
+            listed.iter().copied().map(describe).chain(written.docs.iter().filter_map(describe_omitted)),
+        );
+        let list = |process: &Process| {
+            let is_here = |state: &&Value| {
+                process.locations.iter().any(|at| state["location"] == plan.location_name(plan.program.family(*at)))
+            };
+            json!(Vec::from_iter(all.iter().filter(is_here))).to_string()
+        };
+        plan.topology.processes.iter().map(list).collect()
+    }
+}

@@ -1,0 +1,110 @@
+//! The identity of a state: its name in the source program, and hashes of what it is computed from.
+//!
+//! Each process lists the states of its fault domains, so all processes of a domain find the same [pairs](super::pairing). The list is
+//! also a section of each snapshot.
+
+use super::sections::Saved;
+use super::{KeepError, SectionHeader};
+use serde::Deserialize;
+use std::collections::BTreeMap;
+
+/// The name of the section with the list, as JSON.
+pub(super) const SECTION: &str = "the states of the source, version 1";
+
+/// One state of a program.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default)]
+pub(super) struct State {
+    pub name: String,
+    pub location: String,
+    pub op: String,
+    /// The hash of its nearest operators, which is also in its headers.
+    pub meaning: u64,
+    /// `None` for a state that is known only by its headers.
+    pub hashes: Option<Hashes>,
+    /// The hash of all operators behind it.
+    pub readers: Option<u64>,
+    /// Whether it is a join or quorum that frees its completed keys.
+    pub frees: bool,
+    /// The hash of each function and constant that its key uses.
+    pub key_functions: BTreeMap<String, u64>,
+    /// Its differences from the state of the source, which no durable plan has.
+    #[serde(flatten)]
+    pub inexact: super::inexact::Marks,
+    /// The name of the sections with its entries, if there are any.
+    #[serde(skip)]
+    pub section: Option<String>,
+    /// The number of saved entries.
+    #[serde(skip)]
+    pub entries: u64,
+}
+
+#[derive(Clone, Copy, Debug, Deserialize, PartialEq)]
+pub(super) struct Hashes {
+    /// The operator with its closures.
+    pub own: u64,
+    /// All operators before it, with their closures.
+    pub inputs: u64,
+}
+
+impl State {
+    /// Reads a list.
+    pub fn parse(list: &str) -> Result<Vec<Self>, KeepError> {
+        serde_json::from_str(list).map_err(|error| KeepError::new(format!("`{SECTION}`: {error}")))
+    }
+
+    /// Reads the lists that `files` have in the section with this `name`. Returns `None` if no file has that section.
+    pub fn saved(files: &mut [Saved], name: &str) -> Result<Option<Vec<Self>>, KeepError> {
+        let mut all: Option<Vec<Self>> = None;
+        for file in files.iter_mut().filter(|file| file.find(|title| title.name == name).is_some()) {
+            all.get_or_insert_default().extend(Self::parse(&file.value::<String>(name)?)?);
+        }
+        Ok(all)
+    }
+
+    /// Describes the state of each of the `sections` once, with the details that `listed` has. Each section has its number of entries.
+    pub fn of_sections<'a>(sections: impl Iterator<Item = (&'a SectionHeader, u64)>, listed: &[Self]) -> Vec<Self> {
+        let mut all: Vec<Self> = Vec::new();
+        for (title, entries) in sections.filter(|(title, _)| title.is_stream()) {
+            if let Some(known) = all.iter_mut().find(|it| it.is_stored_in(title)) {
+                known.entries += entries;
+                continue;
+            }
+            let SectionHeader { name, location, op, meaning, .. } = title.clone();
+            let state = Self { section: Some(name.clone()), name, location, op, meaning, entries, ..Self::default() };
+            let found = listed.iter().find(|it| it.name == state.name && it.has_kind_of(&state) && it.has_operator());
+            all.push(found.map_or(state.clone(), |it| Self { section: state.section, entries, ..it.clone() }));
+        }
+        all
+    }
+
+    /// Returns whether the section with this `title` has entries of the state.
+    pub fn is_stored_in(&self, title: &SectionHeader) -> bool {
+        self.section.as_ref() == Some(&title.name) && self.location == title.location && self.op == title.op
+    }
+
+    /// Returns whether both have the same operator and fault domain, as a state and its successor must.
+    pub fn has_kind_of(&self, other: &Self) -> bool {
+        self.location == other.location && self.op == other.op
+    }
+
+    /// Returns whether both apply the same operators to the same sources.
+    pub fn has_content_of(&self, other: &Self) -> bool {
+        self.hashes.zip(other.hashes).map_or(self.meaning == other.meaning, |(own, other)| own == other)
+    }
+
+    /// Returns whether both are known to have the same `hash`.
+    pub fn shares(&self, other: &Self, hash: fn(Hashes) -> u64) -> bool {
+        self.hashes.zip(other.hashes).is_some_and(|(own, other)| hash(own) == hash(other))
+    }
+
+    /// Returns its name without a number at the end.
+    pub fn stem(&self) -> &str {
+        self.name.rsplit_once('_').filter(|(_, last)| last.parse::<u32>().is_ok()).map_or(&self.name, |(stem, _)| stem)
+    }
+
+    /// Returns whether it has no `let`, and is therefore named after its statement and operator.
+    pub fn is_unnamed(&self) -> bool {
+        self.stem().strip_suffix(&self.op).is_some_and(|rest| rest.is_empty() || rest.ends_with('_'))
+    }
+}

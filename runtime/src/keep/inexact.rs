@@ -1,0 +1,184 @@
+//! Converts the states of a plan that does not store exactly those of its source.
+//!
+//! Such plans are those of earlier releases, and those made without `--durable`. They may have merged, moved, removed or narrowed a
+//! state. A merged state continues under each of its names. The others cannot be restored, so no new state may take their place unless
+//! the user confirms it.
+
+use super::KeepError;
+use super::identity::{self, State};
+use super::pairing::Predecessor;
+use super::sections::Saved;
+use crate::control::SectionHeader;
+use serde::Deserialize;
+
+/// The name of the section in which 0.1.6 lists its states. That list has further fields, and the names that the plan gave.
+const LINEAGES: &str = "the lineage of states, version 1";
+
+/// The name of the section that lists each `unique` which lacks old elements, because a plan had removed it. Snapshots pass it on.
+pub(crate) const INCOMPLETE: &str = "incomplete states, version 1";
+
+/// The differences between a state of a plan and that of its source.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Marks {
+    /// Whether this is a join whose inputs the plan filters or projects.
+    is_narrowed: bool,
+    /// The hash of the operators that make this `unique` redundant, if there are such.
+    premise: Option<u64>,
+    /// Whether it has no operator of its own. It then has a `premise` or a `holder`.
+    is_omitted: bool,
+    /// The operator that has its entries, and whether that is at another location.
+    holder: Option<String>,
+    is_moved: bool,
+    /// Whether it is in the section [`INCOMPLETE`].
+    #[serde(skip)]
+    is_incomplete: bool,
+}
+
+impl State {
+    /// Returns whether the plan has an operator for this state alone.
+    pub fn has_operator(&self) -> bool {
+        !self.inexact.is_omitted
+    }
+}
+
+/// Returns the entries of the section [`INCOMPLETE`].
+pub(crate) fn incomplete_states(file: &mut Saved) -> Result<Vec<String>, KeepError> {
+    if file.find(|title| title.name == INCOMPLETE).is_some() { file.value(INCOMPLETE) } else { Ok(Vec::new()) }
+}
+
+/// Replaces each of the `operators` that holds several states of the source by those states, and adds the `listed` ones that none holds.
+pub(super) fn with_omitted(operators: Vec<State>, listed: &[State]) -> Vec<State> {
+    let mut all: Vec<State> = Vec::new();
+    for state in listed.iter().filter(|it| it.inexact.is_omitted) {
+        let State { name, inexact, .. } = state.clone();
+        let holder = operators.iter().find(|it| Some(&it.name) == inexact.holder.as_ref() && it.has_kind_of(state));
+        let is_new = !all.iter().any(|it| it.name == name && it.has_kind_of(state));
+        if is_new && (holder.is_some() || inexact.is_moved || inexact.holder.is_none()) {
+            all.push(holder.map_or(state.clone(), |it| State { name, ..it.clone() }));
+        }
+    }
+    let is_own = |it: &State| !all.iter().any(|shared| shared.section == it.section && shared.has_kind_of(it));
+    let own = Vec::from_iter(operators.into_iter().filter(is_own));
+    [own, all].concat()
+}
+
+/// The states in the snapshots of the old program.
+pub(super) struct Stored {
+    /// The states that have entries there.
+    pub states: Vec<State>,
+    /// The states of the source that the plan has moved or removed.
+    absent: Vec<State>,
+    /// Whether the plan is from 0.1.5 or earlier, and so may have changed states without listing them.
+    is_unlisted: bool,
+}
+
+impl Stored {
+    /// Reads the states in `files`. If the old program is known to have run `as_written`, they are exact.
+    pub fn read(files: &mut [Saved], as_written: bool) -> Result<Self, KeepError> {
+        let listed = match State::saved(files, identity::SECTION)? {
+            None => State::saved(files, LINEAGES)?,
+            current => current,
+        };
+        let marked = files.iter_mut().map(incomplete_states).collect::<Result<Vec<_>, _>>()?.concat();
+        let is_unlisted = !as_written && (listed.is_none() || marked.iter().any(|it| it == SectionHeader::UNLISTED));
+        let listed = listed.unwrap_or_default();
+        let sections = files.iter().flat_map(|file| &file.sections).map(|it| (&it.title, it.entries));
+        let mut operators = State::of_sections(sections, &listed);
+        operators.iter_mut().for_each(|it| it.inexact.is_incomplete = marked.contains(&it.name));
+        let (states, absent) = with_omitted(operators, &listed).into_iter().partition(|it| it.section.is_some());
+        Ok(Self { states, absent, is_unlisted })
+    }
+
+    /// Gives a copy to each new state that a plan of 0.1.5 or earlier may have merged with another.
+    pub fn copy_merged(&self, new: &[State], found: &mut [Predecessor]) {
+        for (at, state) in new.iter().enumerate().filter(|_| self.is_unlisted) {
+            let mut twins = new.iter().zip(&*found).filter(|(it, _)| it.has_kind_of(state) && it.has_content_of(state));
+            if let (Predecessor::None, Some(old)) = (found[at], twins.find_map(|(_, found)| found.position())) {
+                found[at] = Predecessor::Found(old);
+            }
+        }
+    }
+
+    /// Returns a warning if the new state at position `at` is right only if a plan of 0.1.5 or earlier has not changed its predecessor.
+    pub fn warning(&self, new: &[State], found: &[Predecessor], at: usize) -> Option<String> {
+        let state = Some(&new[at]).filter(|it| self.is_unlisted && it.hashes.is_some())?;
+        let risk = match found[at] {
+            Predecessor::Found(old)
+                if state.name != self.states[old].name && found.iter().filter(|it| **it == found[at]).count() > 1 =>
+            {
+                format!("merged it with `{}`, so it starts with a copy", self.states[old].name)
+            }
+            Predecessor::Found(old) if state.op == "join" && !self.states[old].has_content_of(state) => {
+                "discarded elements before this join".into()
+            }
+            Predecessor::None if self.states.iter().any(|old| old.has_kind_of(state) && old.entries > 0) => {
+                "merged it with another state, but it starts empty".into()
+            }
+            _ => return None,
+        };
+        Some(format!("the data is from 0.1.5 or earlier, whose plan may have {risk}"))
+    }
+
+    /// Returns the reason why the new state at position `at` would not get the entries that it has in the source.
+    pub fn objection(&self, new: &[State], found: &[Predecessor], at: usize) -> Option<String> {
+        let (state, name) = (&new[at], &new[at].name);
+        let section = |at: usize| found[at].position().map(|old| &self.states[old].section);
+        let is_merged = |other: &usize| state.section.is_some() && new[*other].section == state.section;
+        if let Some(other) = (0..new.len()).filter(is_merged).find(|other| section(*other) != section(at)) {
+            let other = &new[other].name;
+            return Some(format!(
+                "this plan merges `{name}` with `{other}`, which has another history: plan with `--durable`"
+            ));
+        }
+        let lacks_elements = |old: &State| old.inexact.premise != state.inexact.premise;
+        let advice = "keep the old plan and program, or write";
+        match found[at] {
+            Predecessor::Found(old) if self.states[old].inexact.is_incomplete && lacks_elements(&self.states[old]) => {
+                Some(format!(
+                    "it lacks the elements of a plan that removed it: accept that with `--rename {name}={name}`"
+                ))
+            }
+            Predecessor::None => {
+                let is_left = |old: &(usize, &State)| found.iter().all(|it| it.position() != Some(old.0));
+                let narrowed = self.states.iter().enumerate().filter(is_left).map(|(_, old)| old);
+                let suspects = narrowed.filter(|old| old.inexact.is_narrowed).chain(&self.absent);
+                let is_unchanged = |old: &State| {
+                    let mut absent = new.iter().filter(|it| it.has_kind_of(old) && it.name == old.name);
+                    absent.any(|it| {
+                        (it.inexact.is_moved, it.inexact.premise) == (old.inexact.is_moved, old.inexact.premise)
+                    })
+                };
+                let old = suspects.filter(|old| old.has_kind_of(state)).find(|old| !is_unchanged(old))?;
+                let (was, or_drop) = (&old.name, format!("`--drop {name}` starts it empty"));
+                Some(match old.inexact {
+                    Marks { is_narrowed: true, .. } => format!(
+                        "the old plan stored `{was}` behind a filter or projection: {advice} those before the join, as `plan.ir` \
+                         does, and use `--rename {was}={name}`; {or_drop}"
+                    ),
+                    Marks { is_moved: true, .. } => {
+                        format!(
+                            "the old plan kept `{was}` at its sender: {advice} that `unique` before the `send`; {or_drop}"
+                        )
+                    }
+                    _ => format!(
+                        "the old plan removed `{was}`, which was redundant: keep the operators before it; {or_drop}"
+                    ),
+                })
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns the entries of the section [`INCOMPLETE`] after the migration. The mark of an unlisted plan stays as long as that plan.
+    pub fn incomplete(&self, new: &[State], found: &[Predecessor], is_same_plan: bool) -> Vec<String> {
+        let lacks_elements = |(state, found): &(&State, &Predecessor)| match found {
+            Predecessor::Found(old) => self.states[*old].inexact.is_incomplete,
+            Predecessor::None => self.is_unlisted || self.absent.iter().any(|old| old.has_kind_of(state)),
+            Predecessor::Assigned(_) | Predecessor::Ambiguous(_) => false,
+        };
+        let redundant = new.iter().zip(found).filter(|(it, _)| it.inexact.premise.is_some() && it.has_operator());
+        let unlisted = (self.is_unlisted && is_same_plan).then(|| SectionHeader::UNLISTED.into());
+        redundant.filter(lacks_elements).map(|(it, _)| it.name.clone()).chain(unlisted).collect()
+    }
+}
