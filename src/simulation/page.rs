@@ -48,7 +48,8 @@ impl Report {
             None => "no violations".to_string(),
             Some(violated) => format!("seed {}: {}", violated.seed, violated.oracle),
         };
-        format!("{program}, {plan}: {} seeds, {} steps, {shown}\n", grouped(*seeds), grouped(*steps))
+        let noun = if *seeds == 1 { "seed" } else { "seeds" };
+        format!("{program}, {plan}: {} {noun}, {} steps, {shown}\n", grouped(*seeds), grouped(*steps))
     }
 }
 

@@ -53,3 +53,17 @@ pub fn split_plan_file(text: &str) -> Option<[&str; 2]> {
     let (source, plan) = text.split_once("\n\n")?.1.split_once(BETWEEN)?;
     Some([source.trim_start(), plan.trim_start()])
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn agreement_changes_neither_a_plan_file_nor_its_stamp() {
+        let program = |fact: &str| crate::parse(&format!("process p; {fact} let x = p.source_iter(|| [(1, 2)]);")).0;
+        let [plain, agreed] = ["", "#[agree(0 -> 1)]"].map(program);
+        assert_ne!(plain, agreed);
+        assert_eq!(plan_file("x", &agreed, ""), plan_file("x", &plain, ""));
+        assert!(Stamp::new(&plain, &plain).is_of(&agreed, &agreed));
+    }
+}

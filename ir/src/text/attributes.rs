@@ -131,6 +131,16 @@ impl Reader {
         if stated { Err(wrong(span, "duplicate resource request").code(Code::RepeatedFact)) } else { Ok(()) }
     }
 
+    /// Reports `#[agree]` among the attributes of a Rust item. The others are left to rustc.
+    pub(super) fn no_agreement(&mut self, tokens: Cursor) {
+        for (span, mut inner) in attributes(tokens) {
+            if inner.keyword("agree") {
+                let error = wrong(span, "`#[agree]` applies to a stream, not to a type");
+                self.report(error.help("put it before the `let` of the stream of decided values"));
+            }
+        }
+    }
+
     /// Reports attributes on a statement that takes none.
     pub(super) fn no_attributes(&mut self, tokens: Cursor, what: &str) {
         for (span, inner) in attributes(tokens) {

@@ -37,6 +37,7 @@ impl Reader {
             self.give_up(statement);
             return;
         }
+        self.no_agreement(statement.attributes());
         let item = match item {
             syn::Item::Use(used) => match self.imports.without_known(used) {
                 Some(rest) => syn::Item::Use(rest),

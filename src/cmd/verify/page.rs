@@ -40,9 +40,8 @@ impl Render for Report {
                 for (number, simulated) in reports.iter().enumerate() {
                     let head = if number == 0 { "  simulation   " } else { "               " };
                     let _ = write!(page, "{head}{}", simulated.summary());
-                }
-                if let Some(first) = reports.first() {
-                    let _ = writeln!(page, "               {}", first.checks.line());
+                    // The two lines differ, because a plan has no `#[agree]`.
+                    let _ = writeln!(page, "                 {}", simulated.checks.line());
                 }
             }
         }

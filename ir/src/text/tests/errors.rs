@@ -301,6 +301,12 @@ fn wishes(attributes: &str, expect: &str) {
 
 #[test]
 fn attributes() {
+    check(
+        "#[agree(a -> b)] struct Entry { a: u8, b: u8 }",
+        &[
+            "S0014 #[agree(a -> b)]: `#[agree]` applies to a stream, not to a type (put it before the `let` of the stream of decided values)",
+        ],
+    );
     let last = "let a = requests.unique();";
     let check = |attribute: &str, expect: &str| check(&format!("{attribute} {last}"), &[expect]);
     check("#[rat(1)]", "S0087 rat: unknown attribute `rat` on a stream (did you mean `rate`?)");
