@@ -13,8 +13,8 @@ use suki_runtime::{ClientId, MemberId};
 /// The hashes of `voting` as written and as planned, of `history`, and of `sections`, as 0.1.5 stores them.
 const PINNED: [u64; 4] = [15296827550718516946, 9715611121440327707, 13066717309615848994, 2941944126953000799];
 
-/// The hashes of those four programs, including the optional section that lists the lineage of states.
-const WITH_LINEAGE: [u64; 4] = [1279329224468479083, 12458440985200116999, 11667266950972128020, 8364367754901617977];
+/// The hashes of those four programs, including the optional section that lists the states.
+const WITH_STATE_LIST: [u64; 4] = [1279329224468479083, 12458440985200116999, 11667266950972128020, 8364367754901617977];
 
 /// Returns a hash of the topology, the fingerprints, and a snapshot of each process before its first turn, which `show` prints.
 fn stored(executable: &Executable, show: fn(Image) -> String) -> u64 {
@@ -23,9 +23,9 @@ fn stored(executable: &Executable, show: fn(Image) -> String) -> u64 {
     hash_text(HASH_START, &format!("{:?} {:?} [{images}]", executable.plan(), executable.forms()))
 }
 
-/// Prints an image without its lineage section: a title with its length, one block with its length and count, and an end marker.
-fn without_lineage(image: Image) -> String {
-    const NAME: &[u8] = b"the lineage of states, version 1";
+/// Prints an image without its list of states: a title with its length, one block with its length and count, and an end marker.
+fn without_state_list(image: Image) -> String {
+    const NAME: &[u8] = b"the states of the source, version 1";
     let text = format!("{image:?}");
     let mut bytes: Vec<u8> = text.split(['[', ' ', ',', ']']).filter_map(|byte| byte.parse().ok()).collect();
     let name = bytes.windows(NAME.len()).position(|it| it == NAME).expect("the image has the section");
@@ -78,6 +78,6 @@ fn stored_descriptors_and_fingerprints_never_change() {
     let [written, planned] = released_voting();
     let history = Executable::new("history", &history::program().1, &history::makes()).expect("all code is there");
     let executables = [written, planned, history, sections()];
-    assert_eq!(executables.each_ref().map(|it| stored(it, without_lineage)), PINNED);
-    assert_eq!(executables.each_ref().map(|it| stored(it, |image| format!("{image:?}"))), WITH_LINEAGE);
+    assert_eq!(executables.each_ref().map(|it| stored(it, without_state_list)), PINNED);
+    assert_eq!(executables.each_ref().map(|it| stored(it, |image| format!("{image:?}"))), WITH_STATE_LIST);
 }
