@@ -29,6 +29,8 @@ mod pairing;
 #[cfg(feature = "durable")]
 mod restart;
 #[cfg(feature = "durable")]
+mod services;
+#[cfg(feature = "durable")]
 mod table;
 
 pub use crate::stored::{KeepError, SectionHeader, Stream};
@@ -388,37 +390,6 @@ impl<'a> Parts<'a> {
         locks: &mut crate::locks::KeyLocks<E>,
     ) -> Result<(), KeepError> {
         if self.is_migration() { Ok(()) } else { self.part(name, locks) }
-    }
-
-    /// Adds a service to the report of a migration, with the number of its stored keys, or the reason why they are incompatible.
-    #[cfg(feature = "durable")]
-    pub fn report_service(&mut self, name: String, keys: u64, refusal: Option<String>) {
-        if let Mode::Load(from) = &mut self.mode {
-            from.report_service(name, keys, refusal);
-        }
-    }
-
-    /// Adds the hashes of the states before and after their conversion to the report on a service.
-    #[cfg(feature = "durable")]
-    pub fn report_conversion(&mut self, service: &str, hashes: [u64; 2]) {
-        if let Mode::Load(from) = &mut self.mode {
-            from.report_conversion(service, hashes);
-        }
-    }
-
-    /// Returns the names that the user has given to `--drop`, if the state of another executable or plan is being loaded.
-    #[cfg(feature = "durable")]
-    pub fn dropped(&self) -> Option<&[String]> {
-        let Mode::Load(from) = &self.mode else { return None };
-        from.is_take_over().then_some(&from.dropped)
-    }
-
-    /// Reports `count` stored items that a service cannot keep. The state is refused with `why`, unless `name` is [dropped](Self::dropped).
-    #[cfg(feature = "durable")]
-    pub fn report_loss(&mut self, name: String, count: u64, why: String) {
-        if let Mode::Load(from) = &mut self.mode {
-            from.report_loss(name, count, why);
-        }
     }
 
     /// Returns whether the next stream is about to be loaded. A list must then drop its initial elements, since loading appends.

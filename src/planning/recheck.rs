@@ -263,6 +263,18 @@ mod tests {
         assert!(!is_kept(".exchange(server_helper, |x| x.1.note.clone())", ""));
     }
 
+    /// Planning again would return a certificate of the current version.
+    #[test]
+    fn a_plan_file_is_checked_with_its_own_certificate() {
+        let source = counter("", "", "", "");
+        let plan = suki_driver::plan(&source, &options_of(&source, &source).within(4)).unwrap();
+        let mut certificate = plan.certificate().clone();
+        certificate.version = 1;
+        let known = certificate_in(&stamped(&source, plan.program(), Some(&certificate)));
+        let checked = recheck("counter.plan", &source, plan.program(), known).ok().and_then(Result::ok);
+        assert_eq!(checked, Some(certificate));
+    }
+
     #[test]
     fn a_plan_that_routes_by_a_field_of_a_custom_encoding_is_kept() {
         let text = r#"#[transparent] struct Visit { user: u64, page: u64 }

@@ -410,3 +410,10 @@ fn agreement_does_not_affect_a_plan() {
     assert_eq!(plan("#[agree(key -> note)]"), without);
     assert_ne!(plan("#[fd(key -> note)]").matches("max()").count(), without.matches("max()").count());
 }
+
+/// The checker refuses a durable plan with a state that its source lacks, and a barrier has `scan`s of its own.
+#[test]
+fn a_durable_plan_may_gather_totals_behind_a_barrier() {
+    let run = suki_opt(&["benches/services/rate_limiter.ir", "--durable", "--emit", "ir"]);
+    assert!(run.stdout.contains("barrier_merged") && !run.stderr.contains("could not prove"), "{run:?}");
+}

@@ -64,6 +64,7 @@ impl StateLayout {
                     let is_holder = |id: &&OperatorId| written_names[origin(**id).index()] == holder;
                     let id = *listed.iter().find(is_holder).filter(|id| !plan.is_transient(**id))?;
                     let holder = describe(id);
+                    state["stored_at"] = holder["location"].clone();
                     (state["holder"], state["is_moved"]) =
                         (holder["name"].clone(), json!(holder["location"] != location));
                 }
@@ -74,8 +75,10 @@ impl StateLayout {
             listed.iter().copied().map(describe).chain(written.docs.iter().filter_map(describe_omitted)),
         );
         let list = |process: &Process| {
+            // A moved state also concerns the fault domain that has its entries.
             let is_here = |state: &&Value| {
-                process.locations.iter().any(|at| state["location"] == plan.location_name(plan.program.family(*at)))
+                let mut roots = process.locations.iter().map(|at| plan.location_name(plan.program.family(*at)));
+                roots.any(|root| state["location"] == root || state["stored_at"] == root)
             };
             json!(Vec::from_iter(all.iter().filter(is_here))).to_string()
         };

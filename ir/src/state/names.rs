@@ -3,7 +3,7 @@
 use crate::handler_part::{HandlerPart, PartRole};
 use crate::op::State;
 use crate::reach::reached;
-use crate::{Kind, Op, OperatorId, Program, Stream, unused_name};
+use crate::{Kind, Op, OperatorId, Program, Stream, barrier, unused_name};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The prefix of the name that a plan gives a join whose inputs it filters or projects.
@@ -37,12 +37,14 @@ pub fn names(program: &Program, reserved: &[&str], of_port: fn(&str) -> String) 
 /// Lists the operators that may store elements, each with the name that identifies its state in all plans and versions of the program.
 ///
 /// Both parts of a split handler have the name of that handler. An operator that nothing reads is omitted, because it never runs. So are
-/// files, windows, loops and the aggregates of epochs, which a plan divides among several operators.
+/// the operators of a barrier, which are idle during a migration, and the files, windows, loops and aggregates of epochs, which a plan
+/// divides among several operators.
 pub fn named_states(program: &Program, streams: &[Stream]) -> BTreeMap<OperatorId, String> {
-    let names = names(program, &[], identifier);
+    let (names, roles) = (names(program, &[], identifier), barrier::roles(program));
     let op = |id: OperatorId| &program.operator(id).op;
     let ends = program.operator_ids().filter(|id| matches!(op(*id).kind(), Kind::Sink | Kind::Effect));
     let may_store = |id: &OperatorId| match (op(*id), streams[id.index()].scope) {
+        _ if roles[id.index()] != barrier::Role::Ordinary => false,
         (Op::Read { .. } | Op::Window { .. }, _) => false,
         (op, Some(scope)) => op.properties().state == State::Always && program.tick_kind(scope).is_epoch(),
         // Behind a `persist`, these store their results instead of computing them again in each tick.

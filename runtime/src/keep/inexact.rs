@@ -40,6 +40,32 @@ impl State {
     pub fn has_operator(&self) -> bool {
         !self.inexact.is_omitted
     }
+
+    /// Returns whether this is the state `old`, which a plan has moved or removed, and is still moved or redundant in the same way.
+    fn is_absent_like(&self, old: &Self) -> bool {
+        let marks = |it: &Self| (it.inexact.is_moved, it.inexact.premise);
+        self.has_kind_of(old) && self.name == old.name && marks(self) == marks(old)
+    }
+
+    /// Describes how the new state `name` can continue this inexact one.
+    fn advice(&self, name: &str) -> String {
+        let was = &self.name;
+        match self.inexact {
+            Marks { is_moved: true, .. } => {
+                format!("the old plan kept `{was}` at its sender: write that `unique` before the `send`")
+            }
+            _ if self.inexact.is_narrowed || self.section.is_none() && self.op == "join" => format!(
+                "the old plan stored `{was}` behind a filter or projection: write those before the join, as `plan.ir` does, and use \
+                 `--rename {was}={name}`"
+            ),
+            _ if self.section.is_none() => {
+                format!("the old plan removed the redundant `{was}`: keep the operators before it")
+            }
+            _ => format!(
+                "it may continue `{was}`, which the old plan merged with another state: if so, use `--rename {was}={name}`"
+            ),
+        }
+    }
 }
 
 /// Returns the entries of the section [`INCOMPLETE`].
@@ -123,50 +149,54 @@ impl Stored {
     /// Returns the reason why the new state at position `at` would not get the entries that it has in the source.
     pub fn objection(&self, new: &[State], found: &[Predecessor], at: usize) -> Option<String> {
         let (state, name) = (&new[at], &new[at].name);
-        let section = |at: usize| found[at].position().map(|old| &self.states[old].section);
-        let is_merged = |other: &usize| state.section.is_some() && new[*other].section == state.section;
-        if let Some(other) = (0..new.len()).filter(is_merged).find(|other| section(*other) != section(at)) {
-            let other = &new[other].name;
-            return Some(format!(
-                "this plan merges `{name}` with `{other}`, which has another history: plan with `--durable`"
-            ));
+        if !self.fits_new_plan(new, found, at) {
+            return Some(
+                "this plan merges, moves or removes it, which is wrong for its stored entries: plan with `--durable`"
+                    .into(),
+            );
         }
-        let lacks_elements = |old: &State| old.inexact.premise != state.inexact.premise;
-        let advice = "keep the old plan and program, or write";
         match found[at] {
-            Predecessor::Found(old) if self.states[old].inexact.is_incomplete && lacks_elements(&self.states[old]) => {
-                Some(format!(
-                    "it lacks the elements of a plan that removed it: accept that with `--rename {name}={name}`"
-                ))
+            Predecessor::Found(old) if self.states[old].inexact.is_narrowed => {
+                Some(&self.states[old]).filter(|old| !old.has_content_of(state)).map(|old| old.advice(name))
             }
-            Predecessor::None => {
-                let is_left = |old: &(usize, &State)| found.iter().all(|it| it.position() != Some(old.0));
-                let narrowed = self.states.iter().enumerate().filter(is_left).map(|(_, old)| old);
-                let suspects = narrowed.filter(|old| old.inexact.is_narrowed).chain(&self.absent);
-                let is_unchanged = |old: &State| {
-                    let mut absent = new.iter().filter(|it| it.has_kind_of(old) && it.name == old.name);
-                    absent.any(|it| {
-                        (it.inexact.is_moved, it.inexact.premise) == (old.inexact.is_moved, old.inexact.premise)
-                    })
-                };
-                let old = suspects.filter(|old| old.has_kind_of(state)).find(|old| !is_unchanged(old))?;
-                let (was, or_drop) = (&old.name, format!("`--drop {name}` starts it empty"));
-                Some(match old.inexact {
-                    Marks { is_narrowed: true, .. } => format!(
-                        "the old plan stored `{was}` behind a filter or projection: {advice} those before the join, as `plan.ir` \
-                         does, and use `--rename {was}={name}`; {or_drop}"
-                    ),
-                    Marks { is_moved: true, .. } => {
-                        format!(
-                            "the old plan kept `{was}` at its sender: {advice} that `unique` before the `send`; {or_drop}"
-                        )
-                    }
-                    _ => format!(
-                        "the old plan removed `{was}`, which was redundant: keep the operators before it; {or_drop}"
-                    ),
+            Predecessor::Found(old) => {
+                let Marks { is_incomplete, premise, .. } = self.states[old].inexact;
+                (is_incomplete && premise != state.inexact.premise).then(|| {
+                    format!(
+                        "it lacks the elements of a plan that removed it: accept that with `--rename {name}={name}`"
+                    )
                 })
             }
-            _ => None,
+            Predecessor::None => {
+                // The supervisor refuses any other old state that is left over, if it has entries.
+                let continued = || found.iter().filter_map(|it| Some(&self.states[it.position()?]));
+                let is_hidden = |old: &&State| {
+                    let mut sharing =
+                        continued().filter(|it| it.has_kind_of(old) && it.section == old.section).peekable();
+                    (old.inexact.is_narrowed || sharing.peek().is_some()) && sharing.all(|it| it.name != old.name)
+                };
+                let absent = self.absent.iter().filter(|old| new.iter().all(|it| !it.is_absent_like(old)));
+                let old = self.states.iter().filter(is_hidden).chain(absent).find(|old| old.has_kind_of(state))?;
+                Some(format!("{}; `--drop {name}` starts it empty", old.advice(name)))
+            }
+            Predecessor::Assigned(_) | Predecessor::Ambiguous(_) => None,
+        }
+    }
+
+    /// Returns whether the new plan, if it is inexact, can hold the state at position `at`.
+    ///
+    /// Merged states must continue the same entries. An absent one must have been absent before, beside unchanged states.
+    fn fits_new_plan(&self, new: &[State], found: &[Predecessor], at: usize) -> bool {
+        let old = |at: usize| found[at].position().map(|old| &self.states[old]);
+        let mut stored = (0..new.len()).filter(|other| new[*other].section.is_some() && new[*other].op == new[at].op);
+        match &new[at].section {
+            None => {
+                self.absent.iter().any(|old| new[at].is_absent_like(old))
+                    && stored.all(|other| old(other).is_some_and(|old| old.has_content_of(&new[other])))
+            }
+            section => stored
+                .filter(|other| new[*other].section == *section)
+                .all(|other| old(other).map(|it| &it.section) == old(at).map(|it| &it.section)),
         }
     }
 

@@ -245,10 +245,12 @@ fn rows(results: &[ProcessMigration], changes: &StreamChanges) -> Vec<Row> {
             }
         }
     }
-    for (was, _) in changes.renamed() {
+    for (was, new) in changes.renamed() {
         let is_within =
             |name: &str| name.strip_prefix(was).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'));
-        if !old.values().any(|(header, _)| is_within(&header.name)) {
+        // A state that the old plan has merged is stored under the name of another.
+        let is_continued = states().any(|it| it.stream.name == new && it.before.is_some());
+        if !is_continued && !old.values().any(|(header, _)| is_within(&header.name)) {
             let (place, why) = ("--rename".into(), "the old program has no state for a stream with this name".into());
             rows.push(Row { name: was.into(), place, outcome: Outcome::Refused, why, ..Row::default() });
         }

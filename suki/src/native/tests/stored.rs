@@ -14,7 +14,7 @@ use suki_runtime::{ClientId, MemberId};
 const PINNED: [u64; 4] = [15296827550718516946, 9715611121440327707, 13066717309615848994, 2941944126953000799];
 
 /// The hashes of those four programs, including the optional section that lists the states.
-const WITH_STATE_LIST: [u64; 4] = [1279329224468479083, 12458440985200116999, 11667266950972128020, 8364367754901617977];
+const WITH_STATE_LIST: [u64; 4] = [12238772727765110746, 761695433845329886, 5599313165292436912, 15495065259188445061];
 
 /// Returns a hash of the topology, the fingerprints, and a snapshot of each process before its first turn, which `show` prints.
 fn stored(executable: &Executable, show: fn(Image) -> String) -> u64 {

@@ -222,8 +222,13 @@ fn versions_may_add_remove_and_reorder_similar_states() {
             Ok::<_, String>(Vec::from_iter(all.iter().filter(|it| !it[0].is_empty()).map(|it| it.join("<"))).join(" "))
         };
         let found = [labels(&[0, 1], &[1, 0]), labels(&[0], &[0, 1]), labels(&[0, 1], &[0])];
-        let is_right = found[..2] == ["0<0 1<1", "0<0 1<"].map(|it| Ok(it.to_string()))
-            && found[2].as_ref().is_err_and(|why| why.contains("--"));
+        let asks_for = |at: usize, flag: &str| found[at].as_ref().is_err_and(|why| why.contains(flag));
+        // The `let` of a flow passes to the use that is added or remains, so its name and its content point to different states.
+        let is_right = found[0].as_deref() == Ok("0<0 1<1")
+            && match state {
+                ".tally()" => asks_for(1, "--rename") && asks_for(2, "--rename"),
+                _ => found[1].as_deref() == Ok("0<0 1<") && asks_for(2, "--drop"),
+            };
         Some(if is_right { Ok(()) } else { Err(format!("{found:?} for {} + {step}{far}{state}", paths[first])) })
     });
 }

@@ -18,8 +18,9 @@ use suki_meaning::{Choices, Seeded, Value};
 const INPUTS: [&str; 7] = ["x", "x", "x", "y", "x.union(y)", "once", "once"];
 const STAGES: [&str; 6] =
     ["", "", "", ".filter(|x| x.1 > 0)", ".map(|x| (x.1, x.0))", ".map(|x| x.0).unique().map(|k| (k, k))"];
-/// The ways to the location of the states. Plans may project the elements of the last one before it.
-const SITES: [&str; 4] = ["", ".send(b)", ".broadcast(m)", ".map(|x| (x, x)).send(b).map(|x| x.0)"];
+/// The ways to the location of the states. Plans may replace the closures of the last one.
+const SITES: [&str; 4] =
+    ["", ".send(b)", ".broadcast(m)", ".map(#[cost_ns(9)] |x| (x.1, x.0)).filter(|x| x.0 < 2).send(b)"];
 /// The kinds of state. Each has two forms, and a form has the operators up to the state and those behind it.
 const STATES: [[[&str; 2]; 2]; 4] = [
     [[".unique()", ""], [".unique()", ".filter(|x| x.0 > 0)"]],
@@ -103,8 +104,13 @@ fn inexact_plan(source: &Program, random: &mut Seeded) -> Option<Program> {
     let plans = Plans::of(source);
     let targets = Some(plans.choices_of(RULES[random.choose(RULES.len())])).filter(|it| !it.is_empty());
     let plan = targets.and_then(|it| plans.draw_with(&it, random)).filter(|it| it.is_accepted);
-    // The command line refuses a migration to a plan with this rule.
-    plan.or_else(|| plans.draw(random)).filter(|it| !it.rules.contains("combine-early")).map(|it| it.program)
+    let plan = plan.or_else(|| plans.draw(random))?;
+    // Extraction never repeats a state, and the command line refuses a migration to a plan with `combine-early`.
+    let is_state =
+        |id: &OperatorId| matches!(plan.program.operator(*id).op, Op::Unique | Op::Join { .. } | Op::Scan { .. });
+    let states = Vec::from_iter(plan.program.operator_ids().filter(is_state).map(|id| plan.classes[id.index()]));
+    let is_repeated = (0..states.len()).any(|at| states[..at].contains(&states[at]));
+    (!is_repeated && !plan.rules.contains("combine-early")).then_some(plan.program)
 }
 
 fn exact_plan(source: &Program, random: &mut Seeded) -> Option<Program> {

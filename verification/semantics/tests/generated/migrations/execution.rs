@@ -35,6 +35,17 @@ fn partition(key: &Value, parts: u32) -> u32 {
     (hash_text(HASH_START, &key.to_string()) % u64::from(parts)) as u32
 }
 
+/// Returns the fields of `key` that a `route` selects, or `None` if it is the key of another state.
+fn fields(route: &Key, key: &Value) -> Option<Value> {
+    match route {
+        Key::Path(path) => {
+            path.iter().try_fold(key.clone(), |it, name| it.items().get(name.parse::<usize>().ok()?).cloned())
+        }
+        Key::Tuple(all) => all.iter().map(|it| fields(it, key)).collect::<Option<_>>().map(Value::Sequence),
+        Key::Closure(_) => None,
+    }
+}
+
 impl Execution {
     pub fn of(program: &Program) -> Self {
         let (plan, names) = (PhysicalPlan::of(program), suki_ir::state::names(program, &[], str::to_string));
@@ -175,12 +186,10 @@ impl Execution {
             _ if parts == 1 => Share::All,
             Some(Route::Copies) => Share::All,
             _ if has_copies => Share::Part(partition(key, parts)),
-            Some(Route::Hashed(Key::Path(path))) => {
-                let field =
-                    |value: Value, name: &String| value.items()[name.parse::<usize>().expect("it is a tuple")].clone();
-                Share::Part(partition(&path.iter().fold(key.clone(), field), parts))
+            Some(Route::Hashed(route)) => {
+                fields(route, key).map_or(Share::Unknown, |fields| Share::Part(partition(&fields, parts)))
             }
-            _ => Share::Unknown,
+            None => Share::Unknown,
         }
     }
 

@@ -40,7 +40,10 @@ fn the_checker_refuses_a_plan_exactly_if_it_merges_states_or_a_rule_changes_one(
         ("let all = x.unordered().send(b).unique();", "unique-early"),
         ("let all = x.unique().filter(|x| x.0 > 1).unique();", "unique-elimination"),
         ("let all = x.join(z).filter(|x| x.1.0 > 1);", "filter-before-join"),
-        ("let all = x.join(z).map(|x| x.1.0);", "project-before-join"),
+        (
+            "let all = x.map(|x| (x.0, x)).join(z.map(|x| (x.1, x))).map(|x| (x.0, (x.1.0.1, x.1.1.0))).map(|x| x.1);",
+            "project-before-join",
+        ),
         ("let all = x.unique().union(x.unique().filter(|x| x.0 > 1));", ""),
     ] {
         let source = program(statements);
