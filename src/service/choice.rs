@@ -6,7 +6,6 @@
 
 use super::compiled::Compiled;
 use super::inexact;
-use super::origin::{self, Narrowed};
 use super::stored::{self, Stored};
 use crate::args::Search;
 use crate::build::cache;
@@ -66,16 +65,14 @@ pub struct Chosen {
 pub struct Record {
     /// The text that the directory keeps.
     pub text: String,
-    /// Whether the program that has written the directory ran as written.
-    follows_source: bool,
+    /// See [`inexact::Findings::drops`].
+    drops: Vec<String>,
 }
 
 impl Record {
-    /// Passes the kind of the old plan to the migrations that use the executables in `folder`, and returns the text.
+    /// Passes the findings about the old plan to the migrations that use the executables in `folder`, and returns the text.
     pub fn publish(self, folder: &RunDirectory) -> Result<String, Problem> {
-        if self.follows_source {
-            folder.mark_follows_source()?;
-        }
+        folder.force_drops(&self.drops)?;
         Ok(self.text)
     }
 }
@@ -83,8 +80,7 @@ impl Record {
 /// The result of [`Choice::check_edit`].
 #[derive(Default)]
 struct Edit {
-    narrowed: Vec<Narrowed>,
-    follows_source: bool,
+    findings: inexact::Findings,
     /// The stored plan that serves as the source of a new one.
     basis: Option<String>,
     /// Whether the directory has a stored plan.
@@ -93,7 +89,7 @@ struct Edit {
 
 impl Edit {
     fn record(&self, stored: &Stored, written: &Program) -> Record {
-        Record { text: stored.text(written, &self.narrowed), follows_source: self.follows_source }
+        Record { text: stored.text(written, &self.findings.narrowed), drops: self.findings.drops.clone() }
     }
 }
 
@@ -177,12 +173,11 @@ impl Choice<'_> {
         let Some((data, changes)) = &self.continued else { return Ok(Edit::default()) };
         let Some(text) = suki_supervisor::stored_plan(data)? else { return Ok(Edit::default()) };
         let text = stored::with_origin(text, written);
-        let narrowed = inexact::check(&text, written, changes).or_else(|refusal| {
+        let findings = inexact::check(&text, written, changes).or_else(|refusal| {
             let earlier = source.and_then(|source| stored::with_stored_library(&text, source, written));
             inexact::check(&text, &earlier.ok_or(refusal)?, changes)
         })?;
-        let (follows_source, basis) = (origin::is_as_written(&text), inexact::basis(&text, written));
-        Ok(Edit { narrowed, follows_source, basis, is_supervised: true })
+        Ok(Edit { findings, basis: inexact::basis(&text, written), is_supervised: true })
     }
 
     /// Returns whether no new plan is wanted. A program without clients gets one only if a flag asks for it.

@@ -3,12 +3,13 @@
 //! No migration can restore such a state. While the program is unedited, the stored plan therefore serves as the source of new plans.
 //! Processes refuse an edit that needs the state if their snapshots mark it. Those of 0.1.5 and earlier do not, so this module does.
 
-use super::origin::{Narrowed, Origin, hash};
+use super::origin::{Narrowed, Origin, hash, is_as_written};
 use crate::problem::Problem;
 use std::collections::BTreeSet;
 use suki_ir::Program;
 use suki_ir::omitted::OmittedState;
 use suki_ir::state::{NARROWED_JOIN, named_states};
+use suki_runtime_base::control::SectionHeader;
 use suki_supervisor::StreamChanges;
 use suki_verification::rewritten_states;
 
@@ -18,32 +19,45 @@ pub fn basis(text: &str, program: &Program) -> Option<String> {
     origin.basis.or_else(|| origin.certificate.filter(|it| !rewritten_states(it).is_empty()).map(|_| text.into()))
 }
 
+/// The facts about a stored plan that its snapshots do not show.
+#[derive(Default)]
+pub struct Findings {
+    /// The joins that lack elements, which later versions must know too.
+    pub narrowed: Vec<Narrowed>,
+    /// The inexact states that the user drops, and the mark of unlisted states if the program has run as written.
+    pub drops: Vec<String>,
+}
+
 /// Checks that `program` can continue the state of the stored plan `text`.
-///
-/// Returns the joins that lack elements, which later versions must know too.
-pub fn check(text: &str, program: &Program, changes: &StreamChanges) -> Result<Vec<Narrowed>, Problem> {
-    let Some(origin) = Origin::of(text) else { return Ok(Vec::new()) };
+pub fn check(text: &str, program: &Program, changes: &StreamChanges) -> Result<Findings, Problem> {
+    let Some(origin) = Origin::of(text) else { return Ok(Findings::default()) };
+    let mut findings = Findings::default();
+    findings.drops.extend(is_as_written(text).then(|| SectionHeader::UNLISTED.into()));
     let mut operators = unmarked_operators(origin.basis.as_deref().unwrap_or(text));
     operators.extend((!origin.narrowed.is_empty()).then_some("join"));
-    if operators.is_empty() {
-        return Ok(Vec::new());
-    }
-    let op = |id| program.operator(id).op.name();
-    let affected =
-        named_states(program, &suki_ir::infer(program).0).into_iter().filter(|(id, _)| operators.contains(op(*id)));
-    if origin.program == hash(program) {
-        return Ok(affected.filter(|(id, _)| op(*id) == "join").map(|(_, name)| Narrowed { name }).collect());
-    }
     let is_assigned =
         |name: &str| changes.rename.iter().any(|it| it.split_once('=').is_some_and(|(_, new)| new == name));
-    let Some((id, name)) = { affected }.find(|(_, name)| !changes.drop.contains(name) && !is_assigned(name)) else {
-        return Ok(Vec::new());
-    };
-    let why = format!("an earlier plan has changed what a `{}` stores, so `{name}` may lack elements", op(id));
-    Err(Problem::failed(format!("cannot apply this edit to the stored state: {why}")).help(format!(
-        "write the operators around it as `plan.ir` has them, and confirm that it needs no other elements with `--rename {name}={name}`, \
-         or start it empty with `--drop {name}`"
-    )))
+    for (op, name) in operators.into_iter().flat_map(|op| states(program, op).into_iter().map(move |name| (op, name))) {
+        if origin.program == hash(program) {
+            findings.narrowed.extend((op == "join").then_some(Narrowed { name }));
+        } else if changes.drop.contains(&name) {
+            findings.drops.push(name);
+        } else if !is_assigned(&name) {
+            let stored = states(&suki_ir::parse(text).0, op).join("` or `");
+            let why = format!("an earlier plan has changed what a `{op}` stores, so `{name}` may lack elements");
+            return Err(Problem::failed(format!("cannot apply this edit to the stored state: {why}")).help(format!(
+                "write the operators around it as `plan.ir` has them, and continue its state with `--rename OLD={name}`, or start it \
+                 empty with `--drop {name} --drop OLD`; OLD is `{stored}`"
+            )));
+        }
+    }
+    Ok(findings)
+}
+
+/// Lists the names of the states of `program` whose operator is `op`.
+fn states(program: &Program, op: &str) -> Vec<String> {
+    let all = named_states(program, &suki_ir::infer(program).0).into_iter();
+    all.filter(|(id, _)| program.operator(*id).op.name() == op).map(|(_, name)| name).collect()
 }
 
 /// Lists the operators whose states the stored plan `text` has rewritten, unless it marks these states.

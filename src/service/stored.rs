@@ -104,7 +104,7 @@ impl Stored {
         }
     }
 
-    /// Returns the contents of `plan.ir` for this plan of `program`. `narrowed` is the result of [`super::inexact::check`].
+    /// Returns the contents of `plan.ir` for this plan of `program`. `narrowed` comes from [`super::inexact::check`].
     pub fn text(&self, program: &Program, narrowed: &[Narrowed]) -> String {
         format!("{}{}", self.plan, self.last_line(program, narrowed))
     }

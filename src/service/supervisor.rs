@@ -97,11 +97,7 @@ pub fn advice(error: &Error) -> (Exit, Option<String>) {
             let help = "give a new field a value for the stored state with `#[default(expression)]`, or make it an `Option`; mark a \
                         renamed field with `#[was(old_name)]`. See \"Compatible changes\" in the manual";
             let lacks_field = |why: &String| why.contains("missing field `");
-            let names_flag = |why: &String| why.contains("--drop") || why.contains("--rename");
-            let flags = "`--drop` and `--rename` belong to `upgrade`, `migrate` and `deploy`; `run` cannot take them. For a plan like that of \
-                         `run`, give `upgrade` its planning flags and `--plan optimised --durable --flush turn --routed`";
-            let help = streams.iter().any(lacks_field).then_some(help);
-            return (Exit::Failed, help.or(streams.iter().any(names_flag).then_some(flags)).map(String::from));
+            return (Exit::Failed, streams.iter().any(lacks_field).then(|| help.into()));
         }
         Error::MembersChanged { .. } => {
             let help = "a new member would lack the state that the others rely on. Keep the declared member counts: a `#[rejoin]` \

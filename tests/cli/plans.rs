@@ -417,3 +417,16 @@ fn a_durable_plan_may_gather_totals_behind_a_barrier() {
     let run = suki_opt(&["benches/services/rate_limiter.ir", "--durable", "--emit", "ir"]);
     assert!(run.stdout.contains("barrier_merged") && !run.stderr.contains("could not prove"), "{run:?}");
 }
+
+#[test]
+fn a_durable_plan_may_have_a_combiner_before_a_persist() {
+    let program = scratch(
+        "durable_combiner.ir",
+        r#"use std::collections::BTreeMap;
+        process s; external clients;
+        let xs = clients.input::<(u64, u64)>("xs").send(s);
+        tick t at s;clients.output("o", xs.map(#[cost_ns(50000)] |(k, x)| (k, (x.0, x.1 + 1))).batch(t).persist().count().all_ticks().map(|v| (ClientId::new(0), v)));"#,
+    );
+    let run = suki_opt(&[program.to_str().expect("it is text"), "--durable", "--emit", "ir"]);
+    assert!(run.stdout.contains("_partial") && !run.stderr.contains("could not prove"), "{run:?}");
+}

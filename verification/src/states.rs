@@ -6,7 +6,7 @@
 use crate::check::equated;
 use crate::{Permissions, Refusal, Side, Site};
 use std::collections::{BTreeMap, BTreeSet};
-use suki_ir::combiner::partial_of;
+use suki_ir::combiner::{is_exit, partial_of};
 use suki_ir::durability::has_state;
 use suki_ir::handler_part::HandlerPart;
 use suki_ir::locks::Wiring;
@@ -74,6 +74,14 @@ impl<'a> States<'a> {
         [program.operator(written).op.name(), &program.location(program.family(streams[id.index()].at)).name]
     }
 
+    /// Returns whether an operator is the `persist` of a combiner's partial results. Only the aggregate behind it stores them.
+    fn persists_partial_results(&self, id: OperatorId) -> bool {
+        let Self { program, streams, .. } = self;
+        let is_passed = |it: OperatorId| it == id || !self.names.contains_key(&it);
+        let before = reached([id], |it| program.operator(it).inputs.iter().copied().filter(move |_| is_passed(it)));
+        program.operator(id).op == Op::Persist && before.into_iter().any(|it| is_exit(program, streams, it))
+    }
+
     /// Lists the states, outputs and logs that the results of a state reach.
     fn readers(&self, id: OperatorId) -> BTreeSet<&String> {
         let consumers = self.program.consumers();
@@ -92,15 +100,15 @@ fn unmatched(source: &States<'_>, plan: &States<'_>, equal: &[(OperatorId, Opera
         site: Site::of(side, of.program, id),
         reason: format!("the state `{}` {why}", of.names[&id]),
     };
+    // A split handler or a combiner replaces the stream of a state, and has been validated against its operator.
+    let is_replaced = |written: OperatorId| equal.iter().all(|(_, original)| *original != written);
     let locks = Wiring::all(plan.program);
     let difference = |id: OperatorId, written: OperatorId| {
         let result = locks.iter().find(|it| it.scan == id).map_or(id, |it| it.results);
-        // A split handler or a combiner replaces the stream of a state, and has been validated against its operator.
-        let is_replaced = equal.iter().all(|(_, original)| *original != written);
         let has_twin = source.names.keys().any(|other| *other != written && equal.contains(&(result, *other)));
         if plan.kind(id) != source.kind(written) {
             Some("has another operator or fault domain than in the source")
-        } else if !is_replaced && !equal.contains(&(result, written)) {
+        } else if !is_replaced(written) && !equal.contains(&(result, written)) {
             Some("has other elements than in the source")
         } else if has_twin && !plan.readers(id).is_superset(&source.readers(written)) {
             Some("lacks a reader that it has in the source")
@@ -109,7 +117,7 @@ fn unmatched(source: &States<'_>, plan: &States<'_>, equal: &[(OperatorId, Opera
         }
     };
     let mut refusals = Vec::new();
-    for (id, name) in &plan.names {
+    for (id, name) in plan.names.iter().filter(|(id, _)| !plan.persists_partial_results(**id)) {
         let op = &plan.program.operator(*id).op;
         let why = match source.names.iter().find(|(_, written)| *written == name) {
             Some((written, _)) => difference(*id, *written),
@@ -120,6 +128,7 @@ fn unmatched(source: &States<'_>, plan: &States<'_>, equal: &[(OperatorId, Opera
         refusals.extend(why.map(|why| refusal(Side::Plan, plan, *id, why)));
     }
     let missing = source.names.iter().filter(|(_, name)| plan.names.values().all(|own| own != *name));
+    let missing = missing.filter(|(id, _)| !(source.program.operator(**id).op == Op::Persist && is_replaced(**id)));
     refusals
         .extend(missing.map(|(id, _)| refusal(Side::Source, source, *id, "has no operator of its own in the plan")));
     refusals

@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 use suki_ir::check::redundant_uniques;
 use suki_ir::handler_part::{HandlerPart, PartRole};
 use suki_ir::omitted::{OmittedState, is_transport};
-use suki_ir::state::{Items, named_states};
+use suki_ir::state::{Items, named_states, stem};
 use suki_ir::{Fact, HASH_START, Idiom, Kind, LocationId, LocationKind, Op, OperatorId, Program, Stream, hash_text};
 
 /// The start of each line. Stored plans contain it, so it never changes.
@@ -78,11 +78,11 @@ pub fn record_source_hashes(source: &Program, plan: &mut Program) {
     let derived = Written::of(plan, &plan_streams, plan_stages.as_ref()).hashes();
     let line = |(id, name): (OperatorId, String)| {
         let (found, written @ Hashes { own, inputs, readers }) = (derived[id.index()], *wanted.get(&name)?);
-        // Only equal states are distinguished by their readers.
-        let has_twin = wanted.values().filter(|other| other.content() == written.content()).count() > 1;
+        // The readers distinguish only states whose names differ in a number.
+        let is_numbered = wanted.keys().any(|other| *other != name && stem(other) == stem(&name));
         let is_needed = match HandlerPart::of(&plan.operator(id).op) {
             Some(part) => part.role == PartRole::Front,
-            None => found.content() != written.content() || has_twin && found.readers != readers,
+            None => found.content() != written.content() || is_numbered && found.readers != readers,
         };
         is_needed.then(|| format!("{PREFIX}{name} {:016x} {own:016x} {inputs:016x} {readers:016x}", found.content()))
     };

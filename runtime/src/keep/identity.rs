@@ -93,6 +93,11 @@ impl State {
         self.hashes.zip(other.hashes).map_or(self.meaning == other.meaning, |(own, other)| own == other)
     }
 
+    /// Returns whether both are known to have the same operators behind them.
+    pub fn has_readers_of(&self, other: &Self) -> bool {
+        self.readers.is_some() && self.readers == other.readers
+    }
+
     /// Returns whether both are known to have the same `hash`.
     pub fn shares(&self, other: &Self, hash: fn(Hashes) -> u64) -> bool {
         self.hashes.zip(other.hashes).is_some_and(|(own, other)| hash(own) == hash(other))

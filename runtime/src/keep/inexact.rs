@@ -177,7 +177,8 @@ impl Stored {
                 };
                 let absent = self.absent.iter().filter(|old| new.iter().all(|it| !it.is_absent_like(old)));
                 let old = self.states.iter().filter(is_hidden).chain(absent).find(|old| old.has_kind_of(state))?;
-                Some(format!("{}; `--drop {name}` starts it empty", old.advice(name)))
+                let leftover = if old.inexact.is_narrowed { format!(" --drop {}", old.name) } else { String::new() };
+                Some(format!("{}; `--drop {name}{leftover}` starts it empty", old.advice(name)))
             }
             Predecessor::Assigned(_) | Predecessor::Ambiguous(_) => None,
         }

@@ -37,7 +37,7 @@ pub struct Loading {
     pub(crate) incomplete: Option<Vec<String>>,
     /// The states before which no operator has changed.
     same_inputs: Vec<String>,
-    /// The states that are unchanged or that the user has assigned, whose keys are therefore not compared.
+    /// The states that are unchanged or whose keys the user has confirmed, so that these are not compared.
     same_keys: Vec<String>,
 }
 
@@ -401,11 +401,10 @@ impl Loading {
         } else if entries > 0 && !has_parts && !is_confirmed && !has_same_key(&old, &taken.stream) {
             taken.has_conflicts = true;
             format!(
-                "its key was `{}` and is now `{}`: if the stored keys keep their meaning, confirm that with `--rename {}={3}`; \
-                 `--drop {3}` starts it empty",
+                "its key was `{}` and is now `{}`: if the stored keys keep their meaning, confirm that with `--rename {2}={2}`; \
+                 `--drop {2}` starts it empty",
                 key_closure(&old.key),
                 key_closure(&taken.stream.key),
-                old.name,
                 title.name
             )
         } else if !is_known {

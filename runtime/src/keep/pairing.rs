@@ -29,60 +29,47 @@ impl Predecessor {
     }
 }
 
-/// Returns the predecessor of each `new` state. `renamed` has the arguments of `--rename`, and `keeps_name` tells for which states the
+/// Returns the predecessor of each new state. `renamed` has the arguments of `--rename`, and `keeps_name` tells for which states the
 /// name decides in any case.
 pub(super) fn pair(
-    old: &[State],
-    new: &[State],
+    old_states: &[State],
+    new_states: &[State],
     renamed: &[(String, String)],
     keeps_name: impl Fn(&State) -> bool,
 ) -> Vec<Predecessor> {
-    let mut pairs = Pairs { old, new, found: vec![Predecessor::None; new.len()], is_open: vec![true; old.len()] };
+    let (found, is_open) = (vec![Predecessor::None; new_states.len()], vec![true; old_states.len()]);
+    let mut pairs = Pairs { old: old_states, new: new_states, found, is_open };
     pairs.assign(renamed);
     pairs.add(|old, new| old.name == new.name && keeps_name(new));
-
-    // States whose content is unchanged.
-    let family = |all: &'_ [State], of: &State| Vec::from_iter(all.iter().filter(|it| are_relatives(it, of)).cloned());
-    let is_numbered = |it: &State| {
-        [family(old, it), family(new, it)]
-            .iter()
-            .any(|all| all.len() > 1 && (it.is_unnamed() || all.iter().any(|other| other.name == it.stem())))
-    };
-    let has_twin = |it: &State| {
-        let has_two = |all| family(all, it).iter().filter(|other| other.has_content_of(it)).count() > 1;
-        is_numbered(it) && (has_two(old) || has_two(new))
-    };
-    let is_equal = |old: &State, new: &State| {
-        old.has_content_of(new) && (!has_twin(new) || old.readers.is_some() && old.readers == new.readers)
-    };
-    let is_reordered =
-        |it: &State| family(old, it).iter().all(|old| family(new, it).iter().any(|new| is_equal(old, new)));
-    let is_position = |it: &State| it.is_unnamed() || is_numbered(it) && is_reordered(it) && family(old, it).len() > 1;
-    pairs.add(|old, new| old.name == new.name && is_equal(old, new));
-    pairs.add(|old, new| are_relatives(old, new) && is_position(new) && is_equal(old, new));
-
-    // A state whose content now has another name.
-    let is_namesake = |old: &State, new: &State| old.name == new.name || new.is_unnamed() && are_relatives(old, new);
-    let (olds, news) = (pairs.open_old(), pairs.open_new());
-    let is_contested = |old: &State, new: &State| {
-        let has_moved =
-            |old: &State, new: &State| old.has_kind_of(new) && old.has_content_of(new) && !is_namesake(old, new);
-        news.iter().any(|(_, other)| has_moved(old, other)) || olds.iter().any(|(_, other)| has_moved(other, new))
-    };
-    pairs.refuse(|old, new| is_namesake(old, new) && is_contested(old, new));
-
-    // Edited states. A number needs the support of the inputs or the operator, unless no other state is left.
-    pairs.add(|old, new| old.name == new.name && !is_numbered(new));
-    let supports: [fn(&State, &State) -> bool; 3] =
-        [|old, new| old.shares(new, |it| it.inputs), |old, new| old.shares(new, |it| it.own), |_, _| true];
-    for support in supports {
-        pairs.add_namesakes(|old, new| are_relatives(old, new) && support(old, new));
-    }
+    pairs.add_unchanged();
+    pairs.refuse_contested();
+    pairs.add(|old, new| old.name == new.name && !is_numbered([old_states, new_states], new));
+    pairs.add_numbered();
     pairs.refuse(|old, new| old.name == new.name);
-
-    // Renamed states.
+    // Any other state with the same content has been renamed.
     pairs.add(State::has_content_of);
     pairs.found
+}
+
+/// The ways in which two states with numbered names can show that they are one.
+const EVIDENCE: [fn(&State, &State) -> bool; 3] =
+    [|old, new| old.shares(new, |it| it.inputs), |old, new| old.shares(new, |it| it.own), State::has_readers_of];
+
+/// Lists the states among `all` that [are relatives](are_relatives) of `state`.
+fn family<'a>(all: impl IntoIterator<Item = &'a State>, state: &State) -> Vec<&'a State> {
+    all.into_iter().filter(|it| are_relatives(it, state)).collect()
+}
+
+/// Returns whether the name of `state` is one of a numbered series in either of the two `versions`.
+fn is_numbered(versions: [&[State]; 2], state: &State) -> bool {
+    let is_series =
+        |all: Vec<&State>| all.len() > 1 && (state.is_unnamed() || all.iter().any(|it| it.name == state.stem()));
+    versions.into_iter().any(|all| is_series(family(all, state)))
+}
+
+/// Returns whether two states have the same name. The number of an unnamed operator is no part of it.
+fn are_namesakes(old: &State, new: &State) -> bool {
+    old.name == new.name || new.is_unnamed() && are_relatives(old, new)
 }
 
 /// Returns whether the names of two states of one kind differ at most in a number.
@@ -100,6 +87,13 @@ struct Pairs<'a> {
 }
 
 impl<'a> Pairs<'a> {
+    fn set(&mut self, new: usize, predecessor: Predecessor) {
+        self.found[new] = predecessor;
+        if let Some(old) = predecessor.position() {
+            self.is_open[old] = false;
+        }
+    }
+
     fn open_old(&self) -> Vec<(usize, &'a State)> {
         self.old.iter().enumerate().filter(|(at, _)| self.is_open[*at]).collect()
     }
@@ -120,15 +114,54 @@ impl<'a> Pairs<'a> {
     /// Pairs the remaining states that `fit` each other, and no third one.
     fn add(&mut self, fit: impl Fn(&State, &State) -> bool) {
         for (old, new) in self.sole_candidates(fit) {
-            (self.found[new], self.is_open[old]) = (Predecessor::Found(old), false);
+            self.set(new, Predecessor::Found(old));
         }
     }
 
-    /// Pairs states like [`Self::add`], but only those with the same name.
-    fn add_namesakes(&mut self, fit: impl Fn(&State, &State) -> bool) {
-        for (old, new) in self.sole_candidates(fit) {
+    /// Pairs the states whose content is unchanged: those with the same name, and then those whose numbers have changed.
+    fn add_unchanged(&mut self) {
+        let versions @ [olds, news] = [self.old, self.new];
+        let has_twin = |it: &State| {
+            let has_two = |all| family(all, it).iter().filter(|other| other.has_content_of(it)).count() > 1;
+            is_numbered(versions, it) && versions.into_iter().any(has_two)
+        };
+        let is_equal =
+            |old: &State, new: &State| old.has_content_of(new) && (!has_twin(new) || old.has_readers_of(new));
+        self.add(|old, new| old.name == new.name && is_equal(old, new));
+        // The author may have numbered a `let`, so it follows its content only if all of its series have merely changed places.
+        let has_moved =
+            |old: &&State| family(news, old).iter().any(|new| old.has_content_of(new) && old.has_readers_of(new));
+        let is_reordered = |it: &State| is_numbered([olds; 2], it) && family(olds, it).iter().all(has_moved);
+        self.add(|old, new| are_relatives(old, new) && is_equal(old, new) && (new.is_unnamed() || is_reordered(new)));
+    }
+
+    /// Refuses the namesakes of which one has the content of a state with another name.
+    fn refuse_contested(&mut self) {
+        let moved = self.candidates(|old, new| old.has_content_of(new) && !are_namesakes(old, new));
+        for (old, new) in self.candidates(are_namesakes) {
+            if moved.iter().any(|it| it.0 == old || it.1 == new) {
+                self.set(new, Predecessor::Ambiguous(old));
+            }
+        }
+    }
+
+    /// Pairs the changed states with numbered names for which all [`EVIDENCE`] that distinguishes them agrees, and then the last one.
+    fn add_numbered(&mut self) {
+        let links =
+            EVIDENCE.map(|fits| self.sole_candidates(|old, new| are_relatives(old, new) && fits(old, new))).concat();
+        let (olds, news) = (self.open_old(), self.open_new());
+        for &(at, to) in &links {
+            let (old, new) = (&self.old[at], &self.new[to]);
+            // An added or removed state shifts the numbers of the others.
+            let [before, after] = [&olds, &news].map(|open| family(open.iter().map(|it| it.1), old).len());
+            let is_agreed = before == after && links.iter().all(|it| (it.0 == at) == (it.1 == to));
+            if is_agreed && (old.name == new.name || new.is_unnamed() && old.shares(new, |it| it.inputs)) {
+                self.set(to, Predecessor::Found(at));
+            }
+        }
+        for (old, new) in self.sole_candidates(are_relatives) {
             if self.old[old].name == self.new[new].name {
-                (self.found[new], self.is_open[old]) = (Predecessor::Found(old), false);
+                self.set(new, Predecessor::Found(old));
             }
         }
     }
@@ -143,7 +176,7 @@ impl<'a> Pairs<'a> {
     /// Marks the remaining states that `fit` as ambiguous.
     fn refuse(&mut self, fit: impl Fn(&State, &State) -> bool) {
         for (old, new) in self.candidates(fit) {
-            (self.found[new], self.is_open[old]) = (Predecessor::Ambiguous(old), false);
+            self.set(new, Predecessor::Ambiguous(old));
         }
     }
 

@@ -20,8 +20,8 @@ use suki_runtime_base::{Address, ProcessArgs, data_directory};
 const PREFIX: &str = "suki-run-";
 /// The directory in a run directory with a newer build of the stored plan.
 const PREVIOUS: &str = "previous";
-/// The file beside the executables that [`RunDirectory::mark_follows_source`] creates.
-const FOLLOWS_SOURCE: &str = ".follows-source";
+/// The file beside the executables that [`RunDirectory::force_drops`] creates.
+const DROPS: &str = ".drops";
 /// The name of the load driver's executable.
 pub const CLIENT: &str = "client";
 /// The file in a data directory with the text of its plan.
@@ -151,27 +151,23 @@ impl RunDirectory {
         Some(self.path.join(PREVIOUS)).filter(|path| self.generation.get() == 0 && path.exists())
     }
 
-    /// Records that the executables continue data which a program has written without a plan.
-    ///
-    /// A migration then knows that no state was merged, although snapshots of 0.1.5 and earlier do not show that.
+    /// Makes the migrations to the current executables drop these `names`, even if their processes see no reason for that.
     #[doc(hidden)]
-    pub fn mark_follows_source(&self) -> Result<()> {
-        let path = self.bin().join(FOLLOWS_SOURCE);
-        std::fs::write(&path, "").context("write", &path)
+    pub fn force_drops(&self, names: &[String]) -> Result<()> {
+        let path = self.bin().join(DROPS);
+        std::fs::write(&path, names.join("\n")).context("write", &path)
     }
 
-    /// Returns whether [`RunDirectory::mark_follows_source`] applies to the current executables.
-    pub(crate) fn follows_source(&self) -> bool {
-        self.bin().join(FOLLOWS_SOURCE).exists()
+    /// Returns the names that [`RunDirectory::force_drops`] has recorded.
+    pub(crate) fn forced_drops(&self) -> Vec<String> {
+        drops_in(&self.bin())
     }
 
     /// Installs executables in a new [`RunDirectory::bin`]. The previous ones remain, for processes that still run them.
     pub(crate) fn install_next(&self, from: &Path, names: &[String]) -> Result<()> {
         self.generation.set(self.generation.get() + 1);
         std::fs::create_dir_all(self.bin()).context("create", self.bin())?;
-        if from.join(FOLLOWS_SOURCE).exists() {
-            self.mark_follows_source()?;
-        }
+        self.force_drops(&drops_in(from))?;
         self.install(from, names)
     }
 
@@ -343,6 +339,11 @@ fn remove_abandoned(parent: &Path) {
             let _ = std::fs::remove_dir_all(entry.path());
         }
     }
+}
+
+/// Reads the file [`DROPS`] in `bin`, if there is one.
+fn drops_in(bin: &Path) -> Vec<String> {
+    std::fs::read_to_string(bin.join(DROPS)).unwrap_or_default().lines().map(Into::into).collect()
 }
 
 #[cfg(test)]

@@ -28,7 +28,7 @@ use std::process::Stdio;
 use std::time::Duration;
 use suki_runtime_base::ProcessArgs;
 pub use suki_runtime_base::control::Outcome;
-use suki_runtime_base::control::{Inspection, Origin, ProcessMigration, SectionHeader, StoredProcess};
+use suki_runtime_base::control::{Inspection, Origin, ProcessMigration, StoredProcess};
 use suki_runtime_base::disk::{Access, File};
 use suki_runtime_base::file_lock::FileLock;
 
@@ -237,8 +237,7 @@ impl Migration<'_> {
                 query::<ProcessMigration>(&bin.join(&it.kind.name), &it.kind.name, &args)
             })
         };
-        let mut dropped =
-            Vec::from_iter(self.context.dir.follows_source().then(|| SectionHeader::UNLISTED.to_string()));
+        let mut dropped = self.context.dir.forced_drops();
         // Dropping applies to a stream that the new program still has only if its state has conflicts, and to what a service cannot keep.
         // It can cause a conflict for another stream.
         loop {

@@ -48,9 +48,15 @@ fn an_edit_needs_a_confirmation_for_a_join_that_a_release_has_narrowed_without_a
     let marked = stored(&program(SOURCE), None, false);
     let unmarked = marked.replace(NARROWED_JOIN, "_");
     assert!(!is_refused(&marked, ""), "the processes decide");
-    let narrowed = check(&unmarked, &program(SOURCE), &StreamChanges::default()).unwrap_or_default();
+    let narrowed = check(&unmarked, &program(SOURCE), &StreamChanges::default()).unwrap_or_default().narrowed;
     let as_written = Stored { plan: program(SOURCE), flags: Flags::new(), certificate: None, basis: None };
     for old in [unmarked, as_written.text(&program(SOURCE), &narrowed)] {
         assert_eq!(["", "pairs", "pairs=pairs"].map(|flag| is_refused(&old, flag)), [true, false, false]);
+        let changes = StreamChanges { drop: vec!["pairs".into()], rename: Vec::new() };
+        let findings = check(&old, &program(&SOURCE.replace("100", "10")), &changes);
+        assert!(
+            findings.is_ok_and(|it| it.drops.contains(&changes.drop[0])),
+            "no process would see a reason to drop it"
+        );
     }
 }

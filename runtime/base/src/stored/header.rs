@@ -76,7 +76,7 @@ impl SectionHeader {
     /// If its states were converted, its `key` is the hash of the old ones, and its `meaning` that of the new ones.
     pub const SERVICE: &str = "service";
 
-    /// The mark of data whose plan may have changed states without listing them, as in 0.1.5 and earlier. A supervisor drops it like
+    /// The mark of data whose plan may have changed states without listing them, as in 0.1.5 and earlier. The command line drops it like
     /// a stream if the old program has run as written.
     #[doc(hidden)]
     pub const UNLISTED: &str = "(unlisted)";

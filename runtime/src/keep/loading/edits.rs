@@ -57,7 +57,9 @@ impl Loading {
                 taken.outcome = if is_equal || old.meaning == state.meaning { Outcome::Same } else { Outcome::Changed };
                 let name = || taken.stream.name.clone();
                 self.same_inputs.extend((is_assigned || old.shares(state, |it| it.inputs)).then(name));
-                self.same_keys.extend((is_assigned || is_equal && old.hashes.is_some()).then(name));
+                // Another flag may be needed to move the state, so only one with the new name twice confirms its key.
+                let is_confirmed = self.renamed.contains(&(state.name.clone(), state.name.clone()));
+                self.same_keys.extend((is_confirmed || is_equal && old.hashes.is_some()).then(name));
                 changed_key_functions(old, state).iter().for_each(|warning| taken.warn(warning));
             }
             stored
@@ -66,7 +68,7 @@ impl Loading {
                 .filter(|_| title.part.is_empty())
                 .for_each(|warning| taken.warn(warning));
             if self.dropped.contains(&title.name) {
-                taken.outcome = Outcome::Dropped;
+                (taken.outcome, taken.why) = (Outcome::Dropped, String::new());
             } else if let Some(why) = held.iter().find_map(|at| refusals[*at].clone()) {
                 (taken.outcome, taken.why, taken.has_conflicts) = (Outcome::Refused, why, true);
             }

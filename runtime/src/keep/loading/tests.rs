@@ -197,6 +197,8 @@ fn a_flag_confirms_a_changed_key_but_not_another_quorum() {
     static FIELD: Stream = Stream { key: "|x| x.index, 2 votes", meaning: 2, ..OLD };
     static SIZE: Stream = Stream { key: "|x| x.slot, 3 votes", meaning: 2, ..OLD };
     let is_kept = |new| [false, true].map(|flag| edited([(&OLD, "[]"), (new, "[]")], flag).0 == Outcome::Changed);
+    static RENAMED: Stream = Stream { name: "ballots", ..FIELD };
+    assert_eq!(edited([(&OLD, "[]"), (&RENAMED, "[]")], true).0, Outcome::Refused, "the flag only moves the state");
     assert_eq!([&VARIABLE, &FIELD, &SIZE].map(is_kept), [[true, true], [false, true], [false, false]]);
 }
 

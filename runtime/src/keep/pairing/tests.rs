@@ -57,6 +57,7 @@ fn a_name_and_a_content_with_different_successors_are_refused() {
     check("a:fx", "a:fy a_2:fx", "? -");
     check("a:fx b:fy", "a:fy", "?");
     check("a:fx b:fy", "a:fy b:fx", "? ?");
+    check("tier:fxa tier_2:fyb", "tier:fya tier_2:fxb", "? ?");
     check("all_scan:fx", "all_scan:fy first:fx", "? -");
 }
 
@@ -82,6 +83,11 @@ fn a_number_alone_does_not_identify_a_changed_state() {
     check("sums:fx sums_2:fy", "sums:gx sums_2:gy", "sums sums_2");
     check("sums:fx sums_2:gy", "sums:fz sums_2:gw", "sums sums_2");
     check("sums:fx sums_2:fy", "sums:fx sums_2:gz", "sums sums_2");
+    check("tier:fxa tier_2:fyb", "tier:fza tier_2:fwb", "tier tier_2");
+    check("all_scan:fx all_scan_2:fy", "all_scan:gy all_scan_2:gx", "all_scan_2 all_scan");
+    check("all_scan:fx", "all_scan:gx all_scan_2:fy", "? -");
+    check("all_scan:gx all_scan_2:fy", "all_scan:fx", "?");
+    check("all_scan:fx all_scan_2:gy", "all_scan:gx all_scan_2:fy", "? ?");
     check("sums:fx sums_2:fy", "sums:gy sums_2:gx", "? ?");
     check("sums:fx sums_2:fy", "sums:fz sums_2:fw", "? ?");
 }

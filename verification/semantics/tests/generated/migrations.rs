@@ -420,11 +420,13 @@ fn a_new_use_of_a_flow_does_not_inherit_a_removed_one() {
 }
 
 #[test]
-fn uses_of_a_flow_may_change_their_closures_or_their_places() {
+fn uses_of_a_flow_may_change_their_closures_and_their_places() {
     let (old, changed) = ("let all = x.T.union(y.T);", format!("{}{}", STAGES[0], TALLY.replace("+= 1", "+= 2")));
     check(version(old), "let all = y.T.union(x.T);", "x<x y<y");
     check(version(old), &format!("let all = x{changed}.union(y{changed});"), "x<x y<y");
-    check(version(old), &format!("let all = y{changed}.union(x{changed});"), "only a number distinguishes");
+    check(version(old), &format!("let all = y{changed}.union(x{changed});"), "x<x y<y");
+    let other = format!("let all = x{}.T.union(x{changed});", STAGES[1]);
+    check(version("let all = x.T;"), &other, "only a number distinguishes");
 }
 
 #[test]
