@@ -25,7 +25,9 @@ const SOUND_DEFAULTS: [(&str, &[&str]); 3] = [
         "They ask for an operator by its name, for its own parameters.",
         &[
             "ir/src/check/bound.rs::quorum_frees",
+            "verification/src/states.rs::persists_partial_results",
             "verification/src/states.rs::readers",
+            "verification/src/states.rs::unmatched",
             "ir/src/check/bound.rs::redundant_uniques",
             "ir/src/check/connector.rs::lines",
             "ir/src/check/constraint.rs::behind",
