@@ -167,6 +167,19 @@ impl Wiring {
     }
 }
 
+/// Returns `plan` with each `scan` as its program has it, and without the operators of its locks.
+#[doc(hidden)]
+pub fn remove(plan: &Program) -> Program {
+    let (wirings, mut plain) = (Wiring::all(plan), plan.clone());
+    let added = Vec::from_iter(wirings.iter().filter(|it| it.bypass(&mut plain).is_some()).flat_map(Wiring::added));
+    let ids = Vec::from_iter(plan.operator_ids().filter(|id| !added.contains(id)));
+    plain.operators = ids.iter().map(|id| plain.operator(*id).clone()).collect();
+    for input in plain.operators.iter_mut().flat_map(|operator| &mut operator.inputs) {
+        *input = OperatorId::new(ids.partition_point(|id| id < input));
+    }
+    plain
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -58,7 +58,8 @@ pub struct Stored {
 impl Stored {
     /// Returns the source that the stored plan `basis` stands for, if the checker accepts it as a plan for `program`.
     pub fn source_in(basis: &str, program: &Program) -> Option<Program> {
-        Some(Self::parse(basis, program, &Flags::new()).ok()??.plan.without_placement())
+        let plan = Self::parse(basis, program, &Flags::new()).ok()??.plan;
+        Some(suki_ir::canonicalize(suki_ir::locks::remove(&plan).without_placement()))
     }
 
     /// Returns the plan in `data` if it is a plan for `program`, and if `flags` are empty or those that it was made for.

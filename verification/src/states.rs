@@ -119,7 +119,11 @@ fn unmatched(source: &States<'_>, plan: &States<'_>, equal: &[(OperatorId, Opera
     let mut refusals = Vec::new();
     for (id, name) in plan.names.iter().filter(|(id, _)| !plan.persists_partial_results(**id)) {
         let op = &plan.program.operator(*id).op;
-        let why = match source.names.iter().find(|(_, written)| *written == name) {
+        // A source that is itself a plan may have both parts of a handler.
+        let role = |op: &Op| HandlerPart::of(op).map(|part| part.role);
+        let is_other_part =
+            |it: OperatorId| role(&source.program.operator(it).op).is_some_and(|it| Some(it) != role(op));
+        let why = match source.names.iter().find(|(it, written)| *written == name && !is_other_part(**it)) {
             Some((written, _)) => difference(*id, *written),
             // Combiners and barriers add operators that remember nothing beyond their tick.
             None => (has_state(op, &plan.streams[id.index()]) || HandlerPart::of(op).is_some())

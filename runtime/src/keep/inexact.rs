@@ -6,7 +6,7 @@
 
 use super::KeepError;
 use super::identity::{self, State};
-use super::pairing::Predecessor;
+use super::pairing::{Predecessor, sole};
 use super::sections::Saved;
 use crate::control::SectionHeader;
 use serde::Deserialize;
@@ -97,15 +97,16 @@ pub(super) struct Stored {
     absent: Vec<State>,
     /// Whether the plan is from 0.1.5 or earlier, and so may have changed states without listing them.
     is_unlisted: bool,
+    /// Whether unnamed states have the names of the plan's statements, as in 0.1.6 and earlier.
+    has_plan_names: bool,
 }
 
 impl Stored {
     /// Reads the states in `files`. If the old program is known to have run `as_written`, they are exact.
     pub fn read(files: &mut [Saved], as_written: bool) -> Result<Self, KeepError> {
-        let listed = match State::saved(files, identity::SECTION)? {
-            None => State::saved(files, LINEAGES)?,
-            current => current,
-        };
+        let current = State::saved(files, identity::SECTION)?;
+        let has_plan_names = current.is_none() && !as_written;
+        let listed = if current.is_some() { current } else { State::saved(files, LINEAGES)? };
         let marked = files.iter_mut().map(incomplete_states).collect::<Result<Vec<_>, _>>()?.concat();
         let is_unlisted = !as_written && (listed.is_none() || marked.iter().any(|it| it == SectionHeader::UNLISTED));
         let listed = listed.unwrap_or_default();
@@ -113,11 +114,27 @@ impl Stored {
         let mut operators = State::of_sections(sections, &listed);
         operators.iter_mut().for_each(|it| it.inexact.is_incomplete = marked.contains(&it.name));
         let (states, absent) = with_omitted(operators, &listed).into_iter().partition(|it| it.section.is_some());
-        Ok(Self { states, absent, is_unlisted })
+        Ok(Self { states, absent, is_unlisted, has_plan_names })
     }
 
-    /// Gives a copy to each new state that a plan of 0.1.5 or earlier may have merged with another.
-    pub fn copy_merged(&self, new: &[State], found: &mut [Predecessor]) {
+    /// Adds the predecessors that an old plan has hidden.
+    ///
+    /// It may have moved an unnamed state to another statement, which its nearest operators and its readers then identify. A plan of
+    /// 0.1.5 or earlier may also have merged equal states, each of which gets a copy.
+    pub fn complete(&self, new: &[State], found: &mut [Predecessor]) {
+        let is_left = |old: &usize| self.has_plan_names && found.iter().all(|it| it.position() != Some(*old));
+        let open = |old| (0..new.len()).filter(|at| found[*at] == Predecessor::None).map(move |at| (old, at));
+        let fits = |(old, new): (&State, &State)| {
+            old.has_kind_of(new)
+                && old.is_unnamed()
+                && new.is_unnamed()
+                && old.meaning == new.meaning
+                && old.has_readers_of(new)
+        };
+        let all = (0..self.states.len()).filter(is_left).flat_map(open);
+        for (old, at) in sole(Vec::from_iter(all.filter(|(old, at)| fits((&self.states[*old], &new[*at]))))) {
+            found[at] = Predecessor::Found(old);
+        }
         for (at, state) in new.iter().enumerate().filter(|_| self.is_unlisted) {
             let mut twins = new.iter().zip(&*found).filter(|(it, _)| it.has_kind_of(state) && it.has_content_of(state));
             if let (Predecessor::None, Some(old)) = (found[at], twins.find_map(|(_, found)| found.position())) {

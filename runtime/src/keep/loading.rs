@@ -288,8 +288,11 @@ impl Loading {
         Some(format!("the program no longer has `{name}`: `suki-opt upgrade --drop {name}` discards its state"))
     }
 
-    /// What has become of each state.
-    pub fn into_taken(self) -> Vec<StateMigration> {
+    /// Returns what has become of each state. The parts of a split handler have its name, which the flags of a migration take.
+    pub fn into_taken(mut self) -> Vec<StateMigration> {
+        for StateMigration { stream, .. } in &mut self.taken {
+            stream.name = PartKey::of(&stream.key).and_then(PartKey::handler).unwrap_or(&stream.name).into();
+        }
         self.taken
     }
 

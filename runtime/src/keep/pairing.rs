@@ -51,6 +51,12 @@ pub(super) fn pair(
     pairs.found
 }
 
+/// Returns the pairs of positions that share neither with another pair.
+pub(super) fn sole(pairs: Vec<(usize, usize)>) -> Vec<(usize, usize)> {
+    let is_sole = |it: &(usize, usize)| pairs.iter().filter(|other| other.0 == it.0 || other.1 == it.1).count() == 1;
+    pairs.iter().copied().filter(is_sole).collect()
+}
+
 /// The ways in which two states with numbered names can show that they are one.
 const EVIDENCE: [fn(&State, &State) -> bool; 3] =
     [|old, new| old.shares(new, |it| it.inputs), |old, new| old.shares(new, |it| it.own), State::has_readers_of];
@@ -113,7 +119,7 @@ impl<'a> Pairs<'a> {
 
     /// Pairs the remaining states that `fit` each other, and no third one.
     fn add(&mut self, fit: impl Fn(&State, &State) -> bool) {
-        for (old, new) in self.sole_candidates(fit) {
+        for (old, new) in sole(self.candidates(fit)) {
             self.set(new, Predecessor::Found(old));
         }
     }
@@ -148,7 +154,7 @@ impl<'a> Pairs<'a> {
     /// Pairs the changed states with numbered names for which all [`EVIDENCE`] that distinguishes them agrees, and then the last one.
     fn add_numbered(&mut self) {
         let links =
-            EVIDENCE.map(|fits| self.sole_candidates(|old, new| are_relatives(old, new) && fits(old, new))).concat();
+            EVIDENCE.map(|fits| sole(self.candidates(|old, new| are_relatives(old, new) && fits(old, new)))).concat();
         let (olds, news) = (self.open_old(), self.open_new());
         for &(at, to) in &links {
             let (old, new) = (&self.old[at], &self.new[to]);
@@ -159,18 +165,11 @@ impl<'a> Pairs<'a> {
                 self.set(to, Predecessor::Found(at));
             }
         }
-        for (old, new) in self.sole_candidates(are_relatives) {
+        for (old, new) in sole(self.candidates(are_relatives)) {
             if self.old[old].name == self.new[new].name {
                 self.set(new, Predecessor::Found(old));
             }
         }
-    }
-
-    /// Lists the [candidates](Self::candidates) that share no state with another one.
-    fn sole_candidates(&self, fit: impl Fn(&State, &State) -> bool) -> Vec<(usize, usize)> {
-        let all = self.candidates(fit);
-        let is_sole = |it: &(usize, usize)| all.iter().filter(|other| other.0 == it.0 || other.1 == it.1).count() == 1;
-        all.iter().copied().filter(is_sole).collect()
     }
 
     /// Marks the remaining states that `fit` as ambiguous.

@@ -12,6 +12,31 @@ const SOURCE: &str = r#"process a; process b; external clients;
     #[selectivity(0.01)] let large = pairs.filter(|(_, (left, _))| *left > 100);
     clients.output("out", large.map(|x| (ClientId::new(0), x)));"#;
 
+/// The plan splits the handler of the leader.
+const HANDLER: &str = r#"use std::collections::BTreeMap;
+    process leader; cluster voters[2]; external clients;
+    enum Event { Request(ClientId), Vote(u64) }
+    enum Effect { Accept(u64), Chosen(ClientId, u64) }
+    #[derive(Default)] struct Leader { next: u64, open: BTreeMap<u64, ClientId> }
+    let requests = clients.input::<u64>("requests").send(leader).map(|(client, _)| Event::Request(client));
+    let effects: Effect = requests.union(votes.map(|n| Event::Vote(n))).arrival_order()
+        .scan(|| Leader::default(), #[cost_ns(50000)] |state, event, out| match event {
+            Event::Request(client) => {
+                state.next += 1;
+                let n = state.next;
+                state.open.insert(n, client);
+                out.push(Effect::Accept(n));
+            }
+            Event::Vote(n) => {
+                let Some(client) = state.open.remove(&n) else { return };
+                out.push(Effect::Chosen(client, n));
+            }
+        })
+        .unordered();
+    let accepts = effects.filter_map(|it| match it { Effect::Accept(n) => Some(n), _ => None });
+    #[rate(2.0)] let votes: u64 = accepts.broadcast(voters).send(leader).map(|(_, n)| n);
+    clients.output("replies", effects.filter_map(|it| match it { Effect::Chosen(client, n) => Some((client, n)), _ => None }));"#;
+
 fn program(text: &str) -> Program {
     recheck::valid(text).expect("it is valid")
 }
@@ -58,5 +83,24 @@ fn an_edit_needs_a_confirmation_for_a_join_that_a_release_has_narrowed_without_a
             findings.is_ok_and(|it| it.drops.contains(&changes.drop[0])),
             "no process would see a reason to drop it"
         );
+    }
+}
+
+/// Locks and the parts of a handler stand beside the states of the program.
+#[test]
+fn a_stored_plan_with_locks_or_a_split_handler_can_be_planned_again() {
+    let texts = [(include_str!("../../../benches/mechanisms/locks.ir"), "KeyLocks"), (HANDLER, "#[part(")];
+    for (text, mechanism) in texts {
+        let (written, mut options) = (program(text), Options::default().within(8));
+        options.target = options.target.durable();
+        let old = suki_driver::plan(&written, &options).expect("it has a plan");
+        let certificate = Some(old.certificate().clone());
+        let stored =
+            Stored { plan: old.program().clone(), flags: Flags::new(), certificate, basis: None }.text(&written, &[]);
+        let source = Stored::source_in(&stored, &written).expect("the checker accepts it");
+        let new = suki_driver::plan(&source, &options).expect("it has a plan");
+        let count = |plan: &Program| plan.to_string().matches(mechanism).count();
+        assert!(new.refused().is_empty() && new.gain() > 1.5, "{}", new.program());
+        assert!(count(old.program()) > 0 && count(new.program()) == count(old.program()), "{}", new.program());
     }
 }

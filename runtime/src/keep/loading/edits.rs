@@ -26,7 +26,7 @@ impl Loading {
 
         let keeps_name = |it: &State| self.is_same_plan || self.dropped.contains(&it.name);
         let mut found = pair(&stored.states, &new, &self.renamed, keeps_name);
-        stored.copy_merged(&new, &mut found);
+        stored.complete(&new, &mut found);
         self.incomplete = Some(stored.incomplete(&new, &found, self.is_same_plan));
         let refusal = |at: usize| {
             let old = found[at].position().map(|old| &stored.states[old]);

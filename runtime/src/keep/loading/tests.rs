@@ -203,6 +203,30 @@ fn a_flag_confirms_a_changed_key_but_not_another_quorum() {
 }
 
 #[test]
+fn an_edited_state_is_found_under_the_name_that_a_plan_of_a_release_gave_it() {
+    static OLD: Stream = described("all_ticks_1_max", "max", "", "");
+    static NEW: Stream = Stream { name: "replies_max", ..OLD };
+    let list = |name: &str, inputs| {
+        let hashes = serde_json::json!({ "own": 1, "inputs": inputs, "shape": 0 });
+        serde_json::json!([{ "name": name, "location": "server", "op": "max", "hashes": hashes, "readers": 5 }])
+            .to_string()
+    };
+    let outcome = |section: &str| {
+        let mut writer = Writer::in_memory();
+        writer.value(section, &list(OLD.name, 1)).and_then(|()| writer.begin(&(&OLD).into())).expect("it is in memory");
+        writer.entry(&7_u64).and_then(|()| writer.end()).expect("it is in memory");
+        let saved = Saved::of(std::io::Cursor::new(writer.into_bytes())).expect("it has sections");
+        let mut loading = Loading::take_over(vec![saved], 0, &[&NEW]);
+        loading.pair_states(&list(NEW.name, 2)).expect("it is a list");
+        loading.into_taken()[0].outcome
+    };
+    assert_eq!(
+        ["the lineage of states, version 1", crate::keep::identity::SECTION].map(outcome),
+        [Outcome::Same, Outcome::New]
+    );
+}
+
+#[test]
 fn a_changed_function_of_a_key_gets_a_warning() {
     static SUMS: Stream = described("sums", "scan", "|x| shard(x)", "");
     let list = |hash| {

@@ -216,7 +216,10 @@ fn rows(results: &[ProcessMigration], changes: &StreamChanges) -> Vec<Row> {
             (false, WAITING) => (Outcome::Refused, format!("{removed}, and it has elements in flight")),
             (false, _) => (
                 Outcome::Refused,
-                format!("{removed}: `--drop {name}` discards its state, `--rename {name}=NEW` moves it"),
+                match changes.renamed().find(|(was, _)| was == name) {
+                    Some((_, new)) => format!("the new program has no `{}` called `{new}` at this location", header.op),
+                    None => format!("{removed}: `--rename {name}=NEW` moves its state, `--drop {name}` discards it"),
+                },
             ),
         };
         // A state that has its name only at another location, or with another operator, has the same row.
