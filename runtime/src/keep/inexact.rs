@@ -119,7 +119,7 @@ impl Stored {
 
     /// Adds the predecessors that an old plan has hidden.
     ///
-    /// It may have moved an unnamed state to another statement, which its nearest operators and its readers then identify. A plan of
+    /// It may have moved an unnamed state to another statement, which its own operator and its readers then identify. A plan of
     /// 0.1.5 or earlier may also have merged equal states, each of which gets a copy.
     pub fn complete(&self, new: &[State], found: &mut [Predecessor]) {
         let is_left = |old: &usize| self.has_plan_names && found.iter().all(|it| it.position() != Some(*old));
@@ -128,7 +128,7 @@ impl Stored {
             old.has_kind_of(new)
                 && old.is_unnamed()
                 && new.is_unnamed()
-                && old.meaning == new.meaning
+                && old.shares(new, |it| it.own)
                 && old.has_readers_of(new)
         };
         let all = (0..self.states.len()).filter(is_left).flat_map(open);

@@ -208,7 +208,7 @@ fn an_edited_state_is_found_under_the_name_that_a_plan_of_a_release_gave_it() {
     static NEW: Stream = Stream { name: "replies_max", ..OLD };
     let list = |name: &str, inputs| {
         let hashes = serde_json::json!({ "own": 1, "inputs": inputs, "shape": 0 });
-        serde_json::json!([{ "name": name, "location": "server", "op": "max", "hashes": hashes, "readers": 5 }])
+        serde_json::json!([{ "name": name, "location": "server", "op": "max", "meaning": inputs, "hashes": hashes, "readers": 5 }])
             .to_string()
     };
     let outcome = |section: &str| {
