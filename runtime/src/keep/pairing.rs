@@ -29,20 +29,22 @@ impl Predecessor {
     }
 }
 
-/// Returns the predecessor of each new state. `renamed` has the arguments of `--rename`, and `keeps_name` tells for which states the
-/// name decides in any case.
+/// Returns the predecessor of each new state. `renamed` and `dropped` have the arguments of `--rename` and `--drop`. In the same plan,
+/// the name decides in any case.
 pub(super) fn pair(
     old_states: &[State],
     new_states: &[State],
-    renamed: &[(String, String)],
-    keeps_name: impl Fn(&State) -> bool,
+    (renamed, dropped): (&[(String, String)], &[String]),
+    is_same_plan: bool,
 ) -> Vec<Predecessor> {
     let (found, is_open) = (vec![Predecessor::None; new_states.len()], vec![true; old_states.len()]);
     let mut pairs = Pairs { old: old_states, new: new_states, found, is_open };
     pairs.assign(renamed);
-    pairs.add(|old, new| old.name == new.name && keeps_name(new));
+    pairs.add(|old, new| old.name == new.name && is_same_plan);
     pairs.add_unchanged();
     pairs.refuse_contested();
+    // Dropping one of two contested states does not decide the other.
+    pairs.add(|old, new| old.name == new.name && dropped.contains(&new.name));
     pairs.add(|old, new| old.name == new.name && !is_numbered([old_states, new_states], new));
     pairs.add_numbered();
     pairs.refuse(|old, new| old.name == new.name);

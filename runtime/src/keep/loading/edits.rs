@@ -24,8 +24,7 @@ impl Loading {
         let titles = Vec::from_iter(others.chain(own.iter().cloned()));
         let new = with_omitted(State::of_sections(titles.iter().map(|it| (it, 0)), &listed), &listed);
 
-        let keeps_name = |it: &State| self.is_same_plan || self.dropped.contains(&it.name);
-        let mut found = pair(&stored.states, &new, &self.renamed, keeps_name);
+        let mut found = pair(&stored.states, &new, (&self.renamed, &self.dropped), self.is_same_plan);
         stored.complete(&new, &mut found);
         self.incomplete = Some(stored.incomplete(&new, &found, self.is_same_plan));
         let refusal = |at: usize| {
@@ -127,7 +126,7 @@ fn ambiguity(old: &State, state: &State, olds: &[State], news: &[State]) -> Stri
         }
         (None, None) => ("only a number distinguishes it from another changed state".into(), format!("OLD={name}")),
     };
-    format!("{cause}: decide with `--rename {was}={name}` or `--rename {other}`")
+    format!("{cause}: keep the entries under this name with `--rename {was}={name}`, or move them with `--rename {other}`")
 }
 
 /// Returns the reason for a refusal if an edit of its inputs changes whether a state frees its keys.

@@ -17,7 +17,7 @@ fn states(text: &str) -> Vec<State> {
 fn check_with(old: &str, new: &str, renamed: &[(&str, &str)], expected: &str) {
     let (old, renamed) =
         (states(old), Vec::from_iter(renamed.iter().map(|(old, new)| (old.to_string(), new.to_string()))));
-    let found = pair(&old, &states(new), &renamed, |_| false).into_iter().map(|found| match found {
+    let found = pair(&old, &states(new), (&renamed, &[]), false).into_iter().map(|found| match found {
         Predecessor::None => "-",
         Predecessor::Ambiguous(_) => "?",
         Predecessor::Found(at) | Predecessor::Assigned(at) => &old[at].name,
@@ -96,4 +96,10 @@ fn a_number_alone_does_not_identify_a_changed_state() {
 fn equal_numbered_states_are_distinguished_by_their_readers() {
     check("all_scan:fxa all_scan_2:fxb", "all_scan:fxb all_scan_2:fxa", "all_scan_2 all_scan");
     check("all_scan:fxa all_scan_2:fxb", "all_scan:fxc all_scan_2:fxd", "? ?");
+}
+
+#[test]
+fn dropping_one_of_two_swapped_states_leaves_the_other_refused() {
+    let found = pair(&states("a:fx b:fy"), &states("a:fy b:fx"), (&[], &["a".into()]), false);
+    assert_eq!(found[1], Predecessor::Ambiguous(1));
 }

@@ -209,18 +209,11 @@ fn rows(results: &[ProcessMigration], changes: &StreamChanges) -> Vec<Row> {
     let is_lost =
         |header: &SectionHeader| !["deal", "first_tick"].contains(&header.op.as_str()) && !is_migrated(header);
     for (header, _) in old.values().filter(|(header, _)| is_lost(header) && entries(header) > 0) {
-        let (name, removed) = (&header.name, "the new program does not have this stream");
+        let name = &header.name;
         let is_dropped = changes.drop.contains(name) || header.is_obsolete(old.values().map(|(header, _)| *header));
-        let (outcome, why) = match (is_dropped, header.part.as_str()) {
-            (true, _) => (Outcome::Dropped, String::new()),
-            (false, WAITING) => (Outcome::Refused, format!("{removed}, and it has elements in flight")),
-            (false, _) => (
-                Outcome::Refused,
-                match changes.renamed().find(|(was, _)| was == name) {
-                    Some((_, new)) => format!("the new program has no `{}` called `{new}` at this location", header.op),
-                    None => format!("{removed}: `--rename {name}=NEW` moves its state, `--drop {name}` discards it"),
-                },
-            ),
+        let (outcome, why) = match is_dropped {
+            true => (Outcome::Dropped, String::new()),
+            false => (Outcome::Refused, lack_of_successor(header, &rows, changes)),
         };
         // A state that has its name only at another location, or with another operator, has the same row.
         let is_namesake =
@@ -252,7 +245,7 @@ fn rows(results: &[ProcessMigration], changes: &StreamChanges) -> Vec<Row> {
         let is_within =
             |name: &str| name.strip_prefix(was).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'));
         // A state that the old plan has merged is stored under the name of another.
-        let is_continued = states().any(|it| it.stream.name == new && it.before.is_some());
+        let is_continued = rows.iter().any(|row| row.name == new && row.was.is_some());
         if !is_continued && !old.values().any(|(header, _)| is_within(&header.name)) {
             let (place, why) = ("--rename".into(), "the old program has no state for a stream with this name".into());
             rows.push(Row { name: was.into(), place, outcome: Outcome::Refused, why, ..Row::default() });
@@ -261,26 +254,49 @@ fn rows(results: &[ProcessMigration], changes: &StreamChanges) -> Vec<Row> {
     rows
 }
 
+/// Describes why none of the `rows` continues the old state with this `header`.
+fn lack_of_successor(header: &SectionHeader, rows: &[Row], changes: &StreamChanges) -> String {
+    let (name, removed) = (&header.name, "the new program does not have this stream");
+    let assigned = changes.renamed().find(|(was, _)| was == name).map(|(_, new)| new);
+    let successor = assigned.unwrap_or(name);
+    let rival = rows.iter().find(|row| row.name == successor && row.location == header.location && row.op == header.op);
+    let remedy = format!("`--rename {name}=NEW` moves its state, `--drop {name}` discards it");
+    match (rival, assigned) {
+        _ if header.part == WAITING => format!("{removed}, and it has elements in flight"),
+        (Some(rival), _) if rival.outcome != Outcome::New => {
+            format!("the new `{successor}` continues the old `{}` instead: {remedy}", rival.was.as_ref().unwrap_or(&rival.name))
+        }
+        (_, Some(new)) => format!("the new program has no `{}` called `{new}` at this location", header.op),
+        (_, None) => format!("{removed}: {remedy}"),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    /// Returns the reasons for refusals if the new `all` continues the old state `was`, and all `old` states have entries.
+    fn reasons(old: &[&str], was: &str, rename: &[&str]) -> Vec<String> {
+        let header = |name: &str| SectionHeader { name: name.into(), op: "scan".into(), ..Default::default() };
+        let (stream, before, why) = (header("all"), Some(header(was)), String::new());
+        let taken = vec![StateMigration { stream, before, outcome: Outcome::Same, why, entries: 1, has_conflicts: false }];
+        let before = old.iter().map(|name| (header(name), 1)).collect();
+        let changes = StreamChanges { drop: Vec::new(), rename: rename.iter().map(ToString::to_string).collect() };
+        let found = rows(&[ProcessMigration { process: "a/0/0".into(), taken, before, clients: 0 }], &changes);
+        found.into_iter().filter(|row| row.outcome == Outcome::Refused).map(|row| row.why).collect()
+    }
+
     #[test]
     fn a_removed_state_is_refused_although_another_gets_its_name() {
-        let header =
-            |name: &str, meaning| SectionHeader { name: name.into(), op: "scan".into(), meaning, ..Default::default() };
-        let (stream, before) = (header("all", 2), Some(header("all_2", 2)));
-        let taken = vec![StateMigration {
-            stream,
-            before,
-            outcome: Outcome::Same,
-            why: String::new(),
-            entries: 1,
-            has_conflicts: false,
-        }];
-        let before = vec![(header("all", 1), 1), (header("all_2", 2), 1)];
-        let found =
-            rows(&[ProcessMigration { process: "a/0/0".into(), taken, before, clients: 0 }], &StreamChanges::default());
-        assert_eq!(Vec::from_iter(found.iter().map(|row| row.outcome)), [Outcome::Same, Outcome::Refused]);
+        for (was, rename) in [("all_2", &[][..]), ("all", &["all_2=all"])] {
+            let found = reasons(&["all", "all_2"], was, rename);
+            let expected = format!("the new `all` continues the old `{was}` instead");
+            assert!(found.len() == 1 && found[0].starts_with(&expected), "{found:?}");
+        }
+    }
+
+    #[test]
+    fn a_misspelled_rename_is_refused_although_its_target_keeps_its_own_state() {
+        assert_eq!(reasons(&["all"], "all", &["lal=all"]), ["the old program has no state for a stream with this name"]);
     }
 }
