@@ -222,7 +222,7 @@ fn an_edited_state_is_found_under_the_name_that_a_plan_of_a_release_gave_it() {
     };
     assert_eq!(
         ["the lineage of states, version 1", crate::keep::identity::SECTION].map(outcome),
-        [Outcome::Same, Outcome::New]
+        [Outcome::Changed, Outcome::New]
     );
 }
 
