@@ -126,7 +126,9 @@ fn ambiguity(old: &State, state: &State, olds: &[State], news: &[State]) -> Stri
         }
         (None, None) => ("only a number distinguishes it from another changed state".into(), format!("OLD={name}")),
     };
-    format!("{cause}: keep the entries under this name with `--rename {was}={name}`, or move them with `--rename {other}`")
+    format!(
+        "{cause}: keep the entries under this name with `--rename {was}={name}`, or move them with `--rename {other}`"
+    )
 }
 
 /// Returns the reason for a refusal if an edit of its inputs changes whether a state frees its keys.

@@ -264,7 +264,10 @@ fn lack_of_successor(header: &SectionHeader, rows: &[Row], changes: &StreamChang
     match (rival, assigned) {
         _ if header.part == WAITING => format!("{removed}, and it has elements in flight"),
         (Some(rival), _) if rival.outcome != Outcome::New => {
-            format!("the new `{successor}` continues the old `{}` instead: {remedy}", rival.was.as_ref().unwrap_or(&rival.name))
+            format!(
+                "the new `{successor}` continues the old `{}` instead: {remedy}",
+                rival.was.as_ref().unwrap_or(&rival.name)
+            )
         }
         (_, Some(new)) => format!("the new program has no `{}` called `{new}` at this location", header.op),
         (_, None) => format!("{removed}: {remedy}"),
@@ -279,7 +282,8 @@ mod tests {
     fn reasons(old: &[&str], was: &str, rename: &[&str]) -> Vec<String> {
         let header = |name: &str| SectionHeader { name: name.into(), op: "scan".into(), ..Default::default() };
         let (stream, before, why) = (header("all"), Some(header(was)), String::new());
-        let taken = vec![StateMigration { stream, before, outcome: Outcome::Same, why, entries: 1, has_conflicts: false }];
+        let taken =
+            vec![StateMigration { stream, before, outcome: Outcome::Same, why, entries: 1, has_conflicts: false }];
         let before = old.iter().map(|name| (header(name), 1)).collect();
         let changes = StreamChanges { drop: Vec::new(), rename: rename.iter().map(ToString::to_string).collect() };
         let found = rows(&[ProcessMigration { process: "a/0/0".into(), taken, before, clients: 0 }], &changes);
@@ -297,6 +301,9 @@ mod tests {
 
     #[test]
     fn a_misspelled_rename_is_refused_although_its_target_keeps_its_own_state() {
-        assert_eq!(reasons(&["all"], "all", &["lal=all"]), ["the old program has no state for a stream with this name"]);
+        assert_eq!(
+            reasons(&["all"], "all", &["lal=all"]),
+            ["the old program has no state for a stream with this name"]
+        );
     }
 }
