@@ -1,5 +1,6 @@
 //! The files of a workspace.
 
+use suki_physical::assignment::Assignment;
 use crate::manifest;
 use crate::plan::Plan;
 use crate::{
@@ -59,7 +60,9 @@ pub(crate) fn files(plan: &Plan, form: Form) -> Files {
     if matches!(form, Form::Processes | Form::Served | Form::Library) {
         add("README.md".into(), readme::file(plan, form));
     }
-    add("manifest.json".into(), manifest::of(plan).json());
+    let manifest = manifest::of(plan);
+    let assignment = Assignment::of(plan.written(), &manifest);
+    add("manifest.json".into(), assignment.json_with(&manifest));
     add(plan.source.name.to_string(), plan.source.text.to_string());
     let (dependencies, _) = suki_ir::dependencies(plan.program);
     let named: String = dependencies.iter().map(|one| format!("{} = {}\n", one.name, one.requirement)).collect();
@@ -125,7 +128,7 @@ pub(crate) fn files(plan: &Plan, form: Form) -> Files {
     }
     // The platforms cannot create, replace or add members yet.
     if has_processes && !plan.program.has_rejoin() {
-        for (path, text) in deploy::files(plan.written(), &manifest::of(plan), client::exists(plan)) {
+        for (path, text) in deploy::files(plan.written(), (&manifest, &assignment), client::exists(plan)) {
             add(path, text);
         }
     }

@@ -67,9 +67,9 @@ pub struct RoleEstimate {
     pub members: u32,
     /// The number of partitions of each member.
     pub parts: u32,
-    /// The number of machines: one for each instance, except for root processes that run on the machine of a partition.
+    /// The number of machines. One that several roles share counts for the first that has a core of its own there.
     pub machines: u64,
-    /// The CPU time of the hottest instance per unit of workload, including a root process on the same machine.
+    /// The CPU time of the hottest instance per unit of workload, including a root process on the same core.
     pub load_ns: f64,
     /// The load of the hottest instance relative to the hottest of all roles, from 0 to 1.
     pub load: f64,
@@ -111,7 +111,8 @@ pub fn estimate_within(
     machines_max: u32,
 ) -> Estimate {
     let rates = rates_by(program, streams, vocabulary, profile);
-    let roles = Roles::of(program, streams);
+    let mut roles = Roles::of(program, streams);
+    roles.machines = crate::machines_on(program, streams, target);
     let connections = &sharing(program, streams, &rates, target, flush);
     let keys = &KeySpread::of_plan(program, streams, vocabulary, &rates, target);
     let durability = &suki_ir::durability::Durability::of(program, streams);
@@ -129,7 +130,7 @@ pub fn estimate_within(
     };
     let target = &with_turn_rate(&stated);
     let mut costs = Costs { target, ..stated };
-    let machines = roles.machines(target);
+    let machines = roles.machine_counts();
     let instances: u64 = machines.iter().sum();
     let spare = machines_max.saturating_sub(u32::try_from(instances).unwrap_or(u32::MAX)).max(1);
     let gateway = Gateway::of(program, &rates, target);
@@ -238,7 +239,7 @@ fn alignment(&Costs { program, streams, rates, keys, .. }: &Costs) -> Option<Ass
 /// processes.
 fn price_per_hour(program: &Program, target: &Target, roles: &Roles, gateways: u32) -> Option<f64> {
     let request = |at: &LocationId| &program.location(program.family(*at)).wishes;
-    let prices = roles.roles.iter().zip(roles.machines(target)).map(|(role, machines)| {
+    let prices = roles.roles.iter().zip(roles.machine_counts()).map(|(role, machines)| {
         let placed = role.locations.iter().map(request).find(|request| request.region.is_some());
         let price = |member| target.price_per_hour_in(placed.and_then(|request| request.region_of(member)));
         let members = if placed.is_some_and(|request| request.regions().count() > 1) { role.members } else { 1 };

@@ -20,6 +20,7 @@ mod bytes;
 mod cases;
 mod charge;
 mod cloud;
+mod cores;
 mod counts;
 mod deprecated;
 mod edge;
@@ -64,6 +65,8 @@ pub use assumption::Assumption;
 pub use base::Load;
 pub use bytes::element_bytes;
 pub use cloud::{Cloud, Provider};
+#[doc(hidden)]
+pub use cores::{LOOPBACK_DELAY_NS, machines_on, usable_cores};
 pub use counts::Counts;
 #[allow(deprecated)]
 pub use deprecated::{Says, restate, says};

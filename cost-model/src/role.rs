@@ -1,6 +1,7 @@
 //! Groups locations into roles, and counts their instances and machines.
 
 use crate::{Isolation, LocalShare, Rate, Target};
+use suki_ir::machines::{Machine, Processes, busy_locations};
 use suki_ir::{AffinityKind, LocationId, LocationKind, Op, OperatorId, Program, Stream};
 
 /// A set of locations that run in the same processes: one location, or a fused group.
@@ -14,7 +15,7 @@ pub(crate) struct Role {
     pub parts: u32,
     /// The number of operators that run in this role.
     pub operators: usize,
-    /// The role whose first partitions share their machines with this root process.
+    /// The role whose first partitions share their cores with this root process.
     pub host: Option<usize>,
 }
 
@@ -22,26 +23,19 @@ pub(crate) struct Role {
 pub(crate) struct Roles {
     pub roles: Vec<Role>,
     by_location: Vec<Option<usize>>,
+    /// The machines of the roles, if they are known and separate.
+    pub machines: Vec<Machine>,
 }
 
 impl Roles {
     pub fn of(program: &Program, streams: &[Stream]) -> Self {
         let mut operators = vec![0; program.locations.len()];
-        let mut used = vec![false; program.locations.len()];
-        for id in program.operator_ids() {
-            if let Some(at) = lives_at(program, streams, id) {
-                operators[at.index()] += 1;
-                used[at.index()] = true;
-            }
-            if let Op::Read { at, .. } = program.operator(id).op {
-                used[program.family(at).index()] = true;
-            }
-            if let Some(to) = program.operator(id).op.target() {
-                used[to.index()] = true;
-            }
+        let used = busy_locations(program, streams);
+        for at in program.operator_ids().filter_map(|id| lives_at(program, streams, id)) {
+            operators[at.index()] += 1;
         }
         let groups = program.groups(AffinityKind::Fuse);
-        let mut roles = Roles { roles: Vec::new(), by_location: vec![None; program.locations.len()] };
+        let mut roles = Roles { roles: Vec::new(), by_location: vec![None; program.locations.len()], machines: Vec::new() };
         for id in program.location_ids() {
             if roles.by_location[id.index()].is_some() || program.location(id).kind == LocationKind::External {
                 continue;
@@ -75,20 +69,37 @@ impl Roles {
         roles
     }
 
-    /// Returns each root process that shares a machine, with the role of the helper there. There are none on a single-machine target,
+    /// Returns each root process that shares a core, with the role of the helper there. There are none on a single-machine target,
     /// where every process has its own share of the cores.
     pub fn sharing(&self, target: &Target) -> impl Iterator<Item = (usize, usize)> + '_ {
         let has_machines = target.isolation == Isolation::Machine;
         self.roles.iter().enumerate().filter(move |_| has_machines).filter_map(|(root, role)| Some((root, role.host?)))
     }
 
-    /// Returns the number of machines of each role. A shared machine counts for the helper.
-    pub fn machines(&self, target: &Target) -> Vec<u64> {
-        let mut machines: Vec<u64> = self.roles.iter().map(|it| u64::from(it.members) * u64::from(it.parts)).collect();
-        for (root, host) in self.sharing(target) {
-            machines[root] = machines[root].saturating_sub(self.roles[host].members.into());
+    /// Returns the number of machines of each role. A shared machine counts for the first role that has a core there. On a single-machine
+    /// target, each process counts.
+    pub fn machine_counts(&self) -> Vec<u64> {
+        if self.machines.is_empty() {
+            return self.roles.iter().map(|it| u64::from(it.members) * u64::from(it.parts)).collect();
         }
-        machines
+        let mut counts = vec![0; self.roles.len()];
+        for Machine { members, processes, .. } in &self.machines {
+            if let Some(role) = processes.iter().filter(|it| it.has_core).find_map(|it| self.role_of(it)) {
+                counts[role] += u64::from(members.end.min(self.roles[role].members).saturating_sub(members.start));
+            }
+        }
+        counts
+    }
+
+    /// Returns the role of some processes, or `None` if they are idle.
+    pub fn role_of(&self, processes: &Processes) -> Option<usize> {
+        processes.locations.iter().find_map(|at| self.role(*at))
+    }
+
+    /// Returns the share of the partitions of `at` that a member runs on `machine`. It is 0 if the machine uses only one core.
+    pub fn share_on(&self, machine: &Machine, at: LocationId) -> f64 {
+        let here = machine.processes.iter().find(|it| it.locations.contains(&at)).filter(|_| machine.cores() > 1);
+        here.zip(self.role(at)).map_or(0.0, |(it, role)| it.parts.len() as f64 / f64::from(self.roles[role].parts))
     }
 
     /// Returns the role of a location, or `None` for clients and unused locations.

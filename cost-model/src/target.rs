@@ -41,7 +41,7 @@ pub struct Target {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Isolation {
-    /// Every process has its own machine.
+    /// Every fault domain has its own machines.
     Machine,
     /// All processes share the cores of one machine, as in development.
     Process,
@@ -53,7 +53,7 @@ pub enum Isolation {
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Machine {
-    /// The number of cores. Processes are single-threaded, so more than one helps only if processes share the machine.
+    /// The number of cores. Processes are single-threaded, so each core can run one more of them.
     #[serde(deserialize_with = "positive")]
     pub cores: f64,
     /// The fraction of one core that a process may use, above 0, at most 1.

@@ -4,7 +4,8 @@
 use crate::Bound;
 use crate::charge::{Costs, What};
 use crate::latency::around_ns;
-use suki_ir::Fact;
+use suki_ir::machines::Machine;
+use suki_ir::{Fact, Kind, LocationId};
 
 /// An upper bound on the throughput that more CPU cannot raise.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -27,30 +28,67 @@ pub(crate) fn ceiling(costs: &Costs) -> Option<Ceiling> {
 }
 
 /// Returns the ceiling set by the busiest network link. Links are full duplex, so each direction has the whole bandwidth.
+///
+/// The processes of a machine share its link, and their messages to each other do not use it.
 fn network(costs: &Costs) -> Option<Ceiling> {
     let ns_per_byte = costs.target.network_ns_per_byte()?;
-    let mut bytes = vec![[0.0; 2]; costs.roles.roles.len()];
+    let (roles, traffic) = (costs.roles, traffic(costs));
+    let of_machine = |machine: &Machine| {
+        let (mut bytes, mut by_role) = ([0.0; 2], Vec::new());
+        for (role, processes) in machine.processes.iter().filter_map(|it| Some((roles.role_of(it)?, it))) {
+            let mut own = 0.0;
+            for it in &traffic[role] {
+                let busy = (processes.parts.len() as f64 * it.imbalance).min(f64::from(roles.roles[role].parts).max(it.imbalance));
+                let sent = it.bytes * busy * (1.0 - it.neighbor.map_or(0.0, |at| roles.share_on(machine, at)));
+                (bytes[it.direction], own) = (bytes[it.direction] + sent, own + sent);
+            }
+            by_role.extend(processes.has_core.then_some((role, own)));
+        }
+        let (role, _) = by_role.into_iter().max_by(|one, other| one.1.total_cmp(&other.1))?;
+        Some((role, bytes[0].max(bytes[1])))
+    };
+    let most = roles.machines.iter().filter_map(of_machine).max_by(|one, other| one.1.total_cmp(&other.1).then(one.0.cmp(&other.0)));
+    let (role, bytes) = most.filter(|(_, bytes)| *bytes > 0.0)?;
+    Some(Ceiling { per_s: 1e9 / (bytes * ns_per_byte), bound: Bound::Network, role })
+}
+
+/// The bytes that one operator makes a process send or receive.
+#[derive(Clone, Copy)]
+struct Traffic {
+    /// The average over the partitions of the hottest member, per unit of workload.
+    bytes: f64,
+    /// The factor by which the hottest partition exceeds that average.
+    imbalance: f64,
+    /// 0 for sending, and 1 for receiving.
+    direction: usize,
+    /// The location at the other end, if it belongs to the same member.
+    neighbor: Option<LocationId>,
+}
+
+/// Lists the traffic of each role.
+fn traffic(costs: &Costs) -> Vec<Vec<Traffic>> {
+    let mut all = vec![Vec::new(); costs.roles.roles.len()];
     for charge in costs.charges().iter().filter(|charge| !charge.is_by_time) {
         let (Some(role), Some(message)) = (costs.roles.role(charge.at), costs.message(charge.operator)) else {
             continue;
         };
-        let (direction, each) = match charge.what {
+        let operator = costs.program.operator(charge.operator);
+        let (direction, each, other) = match charge.what {
             What::Work | What::Log => continue,
-            What::Send => (0, message.bytes),
+            What::Send => (0, message.bytes, charge.operator),
             What::Receive => {
-                let sent = costs.program.operator(charge.operator).inputs[0];
-                (1, if message.leaves_process { costs.rates.bytes[sent.index()] } else { 0.0 })
+                let sent = operator.inputs[0];
+                (1, if message.leaves_process { costs.rates.bytes[sent.index()] } else { 0.0 }, sent)
             }
         };
-        let imbalance = if charge.is_replicated { 1.0 } else { costs.imbalance(charge.at) };
-        bytes[role][direction] += costs.at_instance(charge) * imbalance * each;
+        all[role].push(Traffic {
+            bytes: costs.at_instance(charge) * each,
+            imbalance: if charge.is_replicated { 1.0 } else { costs.imbalance(charge.at) },
+            direction,
+            neighbor: (operator.op.kind() == Kind::Move).then(|| costs.streams[other.index()].at),
+        });
     }
-    for (root, host) in costs.roles.sharing(costs.target) {
-        bytes[host] = [0, 1].map(|direction| bytes[host][direction] + bytes[root][direction]);
-    }
-    let most = bytes.iter().map(|[sent, received]| sent.max(*received)).enumerate();
-    let (role, bytes) = most.max_by(|one, other| one.1.total_cmp(&other.1)).filter(|(_, bytes)| *bytes > 0.0)?;
-    Some(Ceiling { per_s: 1e9 / (bytes * ns_per_byte), bound: Bound::Network, role })
+    all
 }
 
 /// Returns a ceiling for each cycle with an `#[in_flight]` limit.

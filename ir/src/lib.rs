@@ -57,6 +57,8 @@ pub mod limits;
 mod location;
 #[doc(hidden)]
 pub mod locks;
+#[doc(hidden)]
+pub mod machines;
 pub mod membership;
 #[doc(hidden)]
 pub mod omitted;

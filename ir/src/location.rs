@@ -50,7 +50,7 @@ pub struct Wishes {
     /// `#[striped]`, on a helper: consecutive integer keys go to different partitions, so that few keys spread evenly.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub striped: bool,
-    /// `#[with_root]`, on a helper: its first partition shares a machine with the root process.
+    /// `#[with_root]`, on a helper: its first partition shares a core with the root process.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub with_root: bool,
 }

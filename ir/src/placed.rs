@@ -42,7 +42,7 @@ fn without_placement(plan: &Program) -> Program {
         span: affinity.span,
     });
     let mut logic = Program {
-        docs: plan.docs.clone(),
+        docs: plan.docs.iter().filter(|line| !crate::machines::describes_machines(line)).cloned().collect(),
         items: plan.items.clone(),
         locations: plan.locations.iter().filter(|location| !is_helper(&location.kind)).cloned().collect(),
         ticks: plan.ticks.iter().map(|tick| Tick { at: renumbered.location(tick.at), ..tick.clone() }).collect(),

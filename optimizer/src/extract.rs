@@ -10,6 +10,8 @@
 //! 4. `sweep` evaluates the most promising combinations as whole plans, for one number of machines after the other.
 //! 5. `staircase` applies the objective to the resulting steps. A larger budget only adds steps, so throughput never falls.
 //!
+//! These steps count a machine for each process. If machines have several cores, `problem::cores` converts the results.
+//!
 //! If the bound is still far above the best plan, the domains are solved again for the budget alone. `capacity` then drops all
 //! placements that cannot be faster than that plan.
 
@@ -92,7 +94,7 @@ impl Extracted {
 pub fn extract(relaxation: &Relaxation, task: &Task) -> Option<Extracted> {
     use crate::bound_checker::{Case, Claim, Proof};
     let Staircase { steps, bounds, has_withheld, ended, .. } = Staircase::of(relaxation, task, LABELS_MAX, true)?;
-    let (constraints, budget) = (&task.constraints, relaxation.problem.machines.instances_max.into());
+    let (constraints, budget) = (&task.constraints, relaxation.problem.machines_max());
     let chosen = choose(steps.iter(), constraints, |step| Some((steps[step].found.score.clone(), ())))?;
     let (shape, bound) = (&steps[chosen.position].found.shape, bounds.figure(constraints, budget));
     let sharing = &relaxation.sharing;

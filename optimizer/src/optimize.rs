@@ -4,8 +4,8 @@
 
 mod advice;
 mod as_written;
+mod assignment;
 mod candidate;
-
 mod fusions;
 mod given;
 mod numbering;

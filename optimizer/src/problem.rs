@@ -11,6 +11,7 @@ mod calls;
 mod certain;
 mod channels;
 mod compile;
+mod cores;
 mod cycles;
 mod domains;
 mod ids;
@@ -36,9 +37,11 @@ pub struct Problem {
     pub hosts: IdVec<HostId, Host>,
     /// The key distribution of each host. If it is empty, all are even.
     pub keys: IdVec<HostId, suki_cost_model::KeySpread>,
-    /// For each partitioned helper, the root process that may share the machine of its first partition, or [`HostId::NONE`]. If it is
+    /// For each partitioned helper, the root process that may share the core of its first partition, or [`HostId::NONE`]. If it is
     /// empty, none may.
     pub(crate) root_of: IdVec<HostId, HostId>,
+    /// For each host, the number of processes that may share one machine of its fault domain. If it is empty, none may.
+    pub(crate) usable_cores: Vec<u32>,
     /// The wake-ups of each root process in `root_of`, by its helper.
     pub(crate) idle_roots: IdVec<HostId, suki_cost_model::IdleRoot>,
     /// True if the prices assume that one member gets all messages of a frequent `demux`, because it is not declared as balanced.

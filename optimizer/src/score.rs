@@ -19,7 +19,7 @@ use sizing::Sizing;
 pub struct Score {
     /// The throughput in units of workload per second, or 0 if the plan does not fit the budget.
     pub per_s: f64,
-    /// The total number of machines.
+    /// The total number of machines, if each has one core.
     pub machines: u64,
     /// The median latency from request to response at low load, or 0 if the goal does not depend on it.
     pub latency_ns: f64,
@@ -180,7 +180,7 @@ impl Tally {
     }
 
     /// Returns the number of members of each host's process. It is 0 for unused hosts, and for those that run in another host's process.
-    fn members(&self, problem: &Problem) -> IdVec<HostId, u32> {
+    pub(crate) fn members(&self, problem: &Problem) -> IdVec<HostId, u32> {
         let mut members = IdVec::filled(0, problem.hosts.len());
         for (host, _) in problem.hosts.iter().zip(&self.sites).filter(|(_, sites)| **sites > 0) {
             let of_process = &mut members[host.process];

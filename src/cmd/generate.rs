@@ -5,6 +5,7 @@ use crate::args::{Form, Search};
 use crate::problem::Problem;
 use crate::ui::Ui;
 use std::path::PathBuf;
+use suki_supervisor::run::Which;
 
 /// Generate the Rust workspace of the plan that `suki-opt plan` shows, and print its summary
 ///
@@ -25,6 +26,10 @@ pub struct Args {
     #[arg(long = "as", value_name = "WHAT")]
     form: Option<Form>,
 
+    /// Whether to generate the plan, or the program as written, which is the baseline for a comparison
+    #[arg(long, value_name = "WHICH", default_value = "optimised")]
+    plan: Which,
+
     /// The planning flags.
     #[command(flatten)]
     search: Search,
@@ -35,7 +40,11 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     // Explicit flags take precedence over the defaults of `--emit rust`.
     let search =
         Search { flush: Some(args.search.flush()), routed: !args.search.fixed_addresses, ..args.search.clone() };
-    plan::run(&plan::Args::for_workspace(&args.file, &args.directory, args.form, search), ui)?;
+    let planning = plan::Args::for_workspace(&args.file, &args.directory, args.form, search);
+    match args.plan {
+        Which::Optimised => plan::run(&planning, ui)?,
+        Which::Source => plan::generate_as_written(&planning, ui)?,
+    }
     ui.say(&format!("wrote the workspace; {} explains how to run it", args.directory.join("README.md").display()));
     Ok(())
 }

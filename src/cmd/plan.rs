@@ -13,13 +13,13 @@ use crate::planning::recheck;
 use crate::planning::request::FileRequest;
 use crate::problem::Problem;
 use crate::report::{Limit, Report, Suggestion};
-use crate::text::counted;
+use crate::text::{Text, counted};
 use crate::ui::{PlanPage, Ui, html, machines};
 use deliver::Made;
 use std::path::{Path, PathBuf};
 use suki_driver::costed::Cost;
 use suki_driver::{CheckedPlan, CostedProgram, explain, front};
-use suki_ir::view;
+use suki_ir::{Program, view};
 
 /// Find a plan that spreads a program over more machines, and print its summary or generate its code
 ///
@@ -83,6 +83,33 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     if args.watch { watch::watch(args, ui, || once(args, &emits, ui)) } else { once(args, &emits, ui) }
 }
 
+/// Writes the workspace of the file as it is written, without a search.
+pub fn generate_as_written(args: &Args, ui: &Ui) -> Result<(), Problem> {
+    let emits = deliver::places(args)?;
+    let source = read::source(args.file())?;
+    let program = read::usable(&source, "generate code for", ui)?;
+    deliver::deliver(&emits[0], &workspace(&program, &source, &source.name, args, ui)?, args.file(), ui)
+}
+
+/// Generates the workspace of `program`, which was parsed from `text`. `name` is that of the user's file.
+fn workspace(program: &Program, text: &Text, name: &str, args: &Args, ui: &Ui) -> Result<Made, Problem> {
+            let form = args.form.unwrap_or(Form::Programs);
+            if program.has_rejoin() && form == Form::Programs {
+                ui.warning(
+                    "the workspace has no `deploy/`: files for Compose, Kubernetes or systemd cannot create `#[rejoin]` members",
+                    "use `suki-opt deploy` or `suki-opt run`; its README.md shows how to start the processes yourself",
+                );
+            } else if let Some(why) = suki_codegen::deploy::static_obstacle(program).filter(|_| form == Form::Programs)
+            {
+                ui.say(&format!(
+                    "the workspace has no files for Compose or Kubernetes, because {why}; use `suki-opt deploy`"
+                ));
+            }
+            let mut files = generate::planned(program, text, form, &cache::root(), ui)?;
+            cache::tell_apart(&read::stem(Path::new(name)), &mut files);
+            Ok(Made::Workspace(files))
+}
+
 fn once(args: &Args, emits: &[Emit], ui: &Ui) -> Result<(), Problem> {
     if args.as_placed {
         return as_placed::run(args, emits, ui);
@@ -132,21 +159,7 @@ fn product(kind: Product, plan: &CheckedPlan, file: &FileRequest, args: &Args, u
         Product::Terraform => terraform::file(plan, &read::stem(Path::new(file.name())), ui)?,
         Product::Rust => {
             let (program, text) = as_text(plan, file.source(), "generate code for", ui)?;
-            let form = args.form.unwrap_or(Form::Programs);
-            if program.has_rejoin() && form == Form::Programs {
-                ui.warning(
-                    "the workspace has no `deploy/`: files for Compose, Kubernetes or systemd cannot create `#[rejoin]` members",
-                    "use `suki-opt deploy` or `suki-opt run`; its README.md shows how to start the processes yourself",
-                );
-            } else if let Some(why) = suki_codegen::deploy::static_obstacle(&program).filter(|_| form == Form::Programs)
-            {
-                ui.say(&format!(
-                    "the workspace has no files for Compose or Kubernetes, because {why}; use `suki-opt deploy`"
-                ));
-            }
-            let mut files = generate::planned(&program, &text, form, &cache::root(), ui)?;
-            cache::tell_apart(&read::stem(Path::new(file.name())), &mut files);
-            return Ok(Made::Workspace(files));
+            return workspace(&program, &text, file.name(), args, ui);
         }
     }))
 }

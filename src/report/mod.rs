@@ -2,6 +2,7 @@
 //!
 //! Tools read these types as JSON: fields are added, never changed or removed.
 
+mod assignment;
 mod basis;
 mod edits;
 mod explanation;
@@ -16,6 +17,7 @@ mod restatement;
 mod suggestion;
 pub mod words;
 
+pub use assignment::MachineGroup;
 pub use basis::{plan_hash, why_uncountable};
 pub use edits::Edit;
 pub use explanation::{Explanation, RunnerUp};

@@ -47,6 +47,8 @@ pub struct Report {
     pub gain: Option<f64>,
     /// Where the plan's operators are.
     pub locations: Vec<Location>,
+    /// The machines of the plan with their processes. It is empty unless the plan uses several cores of a machine.
+    pub assignment: Vec<super::MachineGroup>,
     /// Where locations stand that name no region, and where else they could.
     pub regions: Vec<ChosenRegion>,
     /// The rules that the plan uses, in the order of the rule table.
@@ -193,6 +195,7 @@ impl Report {
             after: Figures::of(&planned),
             gain: finite(outcome.after.throughput_per_s / outcome.before.throughput_per_s),
             locations: locations(&planned, &outcome.certificate),
+            assignment: super::MachineGroup::all(&planned, &plan.options().target),
             regions: plan.request().regions().to_vec(),
             rules: outcome.rules.clone(),
             assumptions: outcome.assumptions.iter().map(Assumption::to_string).collect(),

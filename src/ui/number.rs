@@ -61,6 +61,15 @@ pub fn count(number: usize, one: &str, many: &str) -> String {
     format!("{} {}", grouped(number as u64), if number == 1 { one } else { many })
 }
 
+/// Describes the CPU of one machine of a target, as in `4 cores` or `5 % of a core`.
+pub fn cpu(machine: &suki_cost_model::Machine) -> String {
+    match (machine.cores as usize, machine.process_share()) {
+        (cores, 1.0) => count(cores, "core", "cores"),
+        (..2, share) => format!("{} of a core", percent(share)),
+        (cores, share) => format!("{cores} cores at {}", percent(share)),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -1,6 +1,6 @@
 //! The plan for people: one screen, the same text for the same program.
 
-use super::number::{bytes, count, grouped, per_hour, per_s, percent, time};
+use super::number::{bytes, count, cpu, grouped, per_hour, per_s, percent, time};
 use super::paint::Paint;
 use super::table::{INDENT, Table, flush_left, right, section, table};
 use super::{Render, json};
@@ -55,6 +55,9 @@ fn page(planned: &CheckedPlan, report: &Report, verbose: bool, paint: Paint) -> 
     let titled = |row: usize, line: &str| if row == 0 { paint.bold(line) } else { line.to_string() };
     section(&mut page, &steps(planned, report), plain);
     section(&mut page, &locations(planned, report), titled);
+    if !report.assignment.is_empty() {
+        section(&mut page, &assignment(report), titled);
+    }
     section(&mut page, &figures(planned, report), |row, line| {
         if row == 1 && pays(report) { paint.good(line) } else { titled(row, line) }
     });
@@ -192,7 +195,8 @@ fn placed(planned: &CheckedPlan, report: &Report) -> String {
 
 fn locations(planned: &CheckedPlan, report: &Report) -> Table {
     let mut table = table();
-    let (_, many) = instance(planned);
+    let is_shared = !report.assignment.is_empty();
+    let many = if is_shared { "processes" } else { instance(planned).1 };
     table.set_header(["location", many, "load", "->", many, "load", ""]);
     if let Some((before, after)) = report.before.gateway.zip(report.after.gateway) {
         let [before, after] = [before, after].map(|gateway| [instances(1, gateway.instances), percent(gateway.load)]);
@@ -206,13 +210,13 @@ fn locations(planned: &CheckedPlan, report: &Report) -> Table {
             Some(own) if own.source != before.name => {
                 row.extend(["".into(), "".into(), "".into(), format!("with {}", own.source)]);
             }
-            Some(own) => row.extend(after(own)),
+            Some(own) => row.extend(after(own, is_shared)),
             None => row.extend(["".into(), "-".into(), "".into(), "all of its work moved".into()]),
         }
         table.add_row(row);
         for helper in family.into_iter().filter(|after| after.kind != Kind::Source) {
             let mut row = vec![format!("+ {}", helper.name), "-".into(), String::new()];
-            row.extend(after(helper));
+            row.extend(after(helper, is_shared));
             table.add_row(row);
         }
     }
@@ -221,9 +225,21 @@ fn locations(planned: &CheckedPlan, report: &Report) -> Table {
     table
 }
 
-/// The right half of a row.
-fn after(location: &Location) -> [String; 4] {
-    if location.machines == 0 {
+/// Lists the machines of a plan that uses several cores of some.
+fn assignment(report: &Report) -> Table {
+    let mut table = table();
+    table.set_header(["machines", "processes on each"]);
+    for group in &report.assignment {
+        table.add_row([grouped(group.machines), group.to_string()]);
+    }
+    right(&mut table, &[0]);
+    flush_left(&mut table);
+    table
+}
+
+/// Returns the right half of a row. If machines are shared, it counts processes.
+fn after(location: &Location, is_shared: bool) -> [String; 4] {
+    if location.machines == 0 && !is_shared {
         return [String::new(), "-".into(), percent(location.load), "shares a machine with a helper".into()];
     }
     let how = match location.key_names.as_slice() {
@@ -255,11 +271,13 @@ fn figures(planned: &CheckedPlan, report: &Report) -> Table {
     let (_, many) = instance(planned);
     let mut table = table();
     table.set_header(["predicted", "before", "after", ""]);
+    let target = &planned.options().target;
+    let machine = (target.isolation == Isolation::Machine).then(|| format!("with {} each", cpu(&target.machine)));
     let rows = [
         ["throughput".into(), per_s(before.throughput_per_s), per_s(after.throughput_per_s), gain(report)],
         ["median latency".into(), time(before.latency_ns_p50), time(after.latency_ns_p50), String::new()],
         ["network".into(), network(before), network(after), String::new()],
-        [many.into(), grouped(before.machines), grouped(after.machines), String::new()],
+        [many.into(), grouped(before.machines), grouped(after.machines), machine.unwrap_or_default()],
     ];
     let asks_price = planned.goal().objective == Objective::Price || planned.goal().price_per_hour_max.is_some();
     let [cost, costs] = [before, after].map(|figures| per_hour(figures.price_per_hour));
@@ -268,7 +286,7 @@ fn figures(planned: &CheckedPlan, report: &Report) -> Table {
     for row in rows.into_iter().chain(price).chain([last]) {
         table.add_row(row);
     }
-    right(&mut table, &[1, 2, 3]);
+    right(&mut table, &[1, 2]);
     flush_left(&mut table);
     table
 }

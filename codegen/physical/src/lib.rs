@@ -9,6 +9,8 @@
 //! **Out of scope**: token generation, I/O, key lineage, and the order of evaluation within a tick. The reference semantics and
 //! the certificate checker must not use this crate, because a mistake here affects both back ends and only they can reveal it.
 
+#[doc(hidden)]
+pub mod assignment;
 mod channel;
 pub mod fingerprint;
 mod history;

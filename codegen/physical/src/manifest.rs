@@ -95,7 +95,7 @@ pub struct ResourceRequest {
     /// Whether the program explicitly requests a disk for the whole state.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub durable: bool,
-    /// Whether partition 0 of each member shares its machine with the member's root process.
+    /// Whether partition 0 of each member shares its core with the member's root process.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub with_root: bool,
 }

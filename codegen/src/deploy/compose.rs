@@ -19,8 +19,9 @@ fn volume(manifest: &Manifest, it: &Instance) -> String {
     }
 }
 
-pub(super) fn file(name: &str, image: &str, manifest: &Manifest, has_client: bool) -> Value {
-    let members = json!(format!("./membership.toml:{MEMBERSHIP}:ro"));
+/// Returns the file, whose containers read the membership from the file `addresses` beside it.
+pub(super) fn file((name, image): (&str, &str), addresses: &str, manifest: &Manifest, has_client: bool) -> Value {
+    let members = json!(format!("./{addresses}:{MEMBERSHIP}:ro"));
     let has_data = |it: &Instance| it.kind.wishes.durable || it.kind.has_logs(manifest);
     let mut services: Map<String, Value> = Map::new();
     for it in manifest.instances() {

@@ -30,6 +30,7 @@ use crate::workspace::Files;
 use serde_json::Value;
 use suki_ir::{Program, ask, connectors};
 use suki_physical::Ending;
+use suki_physical::assignment::Assignment;
 use suki_runtime_base::{Address, ProcessArgs};
 
 /// The port for other instances and clients.
@@ -77,7 +78,7 @@ pub fn static_obstacle(program: &Program) -> Option<&'static str> {
 }
 
 /// Returns the files that can run `program`.
-pub(crate) fn files(program: &Program, manifest: &Manifest, has_client: bool) -> Files {
+pub(crate) fn files(program: &Program, (manifest, assignment): (&Manifest, &Assignment), has_client: bool) -> Files {
     let mut programs: Vec<&str> = manifest.processes.iter().map(|process| process.name.as_str()).collect();
     programs.extend(has_client.then_some("client"));
     let file = |name: &str, text: String| (format!("deploy/{name}"), text);
@@ -88,11 +89,14 @@ pub(crate) fn files(program: &Program, manifest: &Manifest, has_client: bool) ->
     let mut files = Files::from([
         file("Dockerfile", dockerfile(&programs)),
         file("Dockerfile.dockerignore", dockerignore(manifest)),
-        file("membership.toml", membership(manifest, compose::host)),
+        file("membership.toml", membership(manifest, assignment)),
     ]);
     if static_obstacle(program).is_none() {
+        // Each container has an address of its own, even if the plan shares machines.
+        let addresses = if assignment.machines.is_empty() { "membership.toml" } else { "compose-membership.toml" };
         files.extend([
-            file("compose.json", written(&compose::file(&name, &image, manifest, has_client))),
+            file(addresses, membership(manifest, &Assignment::default())),
+            file("compose.json", written(&compose::file((&name, &image), addresses, manifest, has_client))),
             file("kubernetes.json", written(&list)),
         ]);
     }
@@ -102,9 +106,15 @@ pub(crate) fn files(program: &Program, manifest: &Manifest, has_client: bool) ->
     files
 }
 
-/// The addresses of all instances.
-fn membership(manifest: &Manifest, host: impl Fn(&Instance) -> String) -> String {
-    let line = |it: Instance| format!("{:?} = \"{}:{PORT}\"\n", it.name(), host(&it));
+/// Returns the addresses of all instances. Those that share a machine have consecutive ports.
+fn membership(manifest: &Manifest, assignment: &Assignment) -> String {
+    let line = |it: Instance| {
+        let (host, position) = match assignment.place_of(&it.name()) {
+            Some((machine, position)) => (host_name(&machine.name.replace('/', "_"), names::LABEL_MAX), position),
+            None => (compose::host(&it), 0),
+        };
+        format!("{:?} = \"{host}:{}\"\n", it.name(), usize::from(PORT) + position)
+    };
     format!("[addresses]\n{}", manifest.instances().map(line).collect::<String>())
 }
 

@@ -4,9 +4,9 @@
 //! operator it waits for a majority, which is also the median if each request needs only one member.
 
 use super::{min_common_rate, waits_for};
-use crate::Target;
 use crate::charge::Costs;
 use crate::region::Route;
+use crate::{LOOPBACK_DELAY_NS, Target};
 use std::collections::BTreeSet;
 use suki_ir::{Kind, LocationId, Op, OperatorId, Program};
 
@@ -23,6 +23,9 @@ fn between_ns(target: &Target, from: &str, to: &str) -> f64 {
 
 /// Returns the delay of those messages of `id` that a request waits for.
 pub(super) fn delay_ns(costs: &Costs, id: OperatorId) -> f64 {
+    if is_within_machine(costs, id) {
+        return LOOPBACK_DELAY_NS;
+    }
     let Some(Route { senders, receivers }) = Route::of(costs.program, costs.streams, costs.rates, id) else {
         return costs.target.link.delay_ns_p50;
     };
@@ -38,6 +41,13 @@ pub(super) fn delay_ns(costs: &Costs, id: OperatorId) -> f64 {
         nth(senders.iter().zip(&lags_ns).map(|(from, lag)| lag + between_ns(costs.target, from, to)).collect(), heard)
     };
     nth(receivers.into_iter().map(arrival_ns).collect(), reached).max(0.0)
+}
+
+/// Returns whether `id` is an exchange whose senders and receivers are all on one machine.
+fn is_within_machine(&Costs { program, streams, roles, .. }: &Costs, id: OperatorId) -> bool {
+    let operator = program.operator(id);
+    let has_ends = |machine| [operator.inputs[0], id].iter().all(|it| roles.share_on(machine, streams[it.index()].at) == 1.0);
+    operator.op.kind() == Kind::Move && roles.machines.iter().any(has_ends)
 }
 
 /// Returns how much later than its [`delay_ns`] each sender received the broadcast that `answer` follows, if there is one.

@@ -2,7 +2,7 @@
 
 use super::{Charge, Charges, Prices, SharedCalls, is_outside};
 use crate::volume::Volume;
-use suki_cost_model::{
+use suki_cost_model::{LOOPBACK_DELAY_NS, usable_cores, 
     Calls, Flush, LocalShare, LogCost, MessageCalls, MessageCost, Peer, Rate, Routing, connections, gateway_delay_ns,
     link_delay_ns, op_ns, turn_calls,
 };
@@ -183,7 +183,9 @@ impl Charges {
         let (program, target) = (prices.encoded.program(), prices.target);
         let is_synced = matches!(choice.means, Implementation::Enter(_)) && prices.encoded.waits_for_sync(site.stream);
         let logged_at = ends.leaves_process.then(|| self.logs_for(site.place.role));
-        let link_ns = if ends.leaves_process { link_delay_ns(program, target, from, to) } else { 0.0 }
+        let may_be_near = choice.means == Implementation::Move && usable_cores(program, target, from) > 1;
+        let distance_ns = if may_be_near { LOOPBACK_DELAY_NS } else { link_delay_ns(program, target, from, to) };
+        let link_ns = if ends.leaves_process { distance_ns } else { 0.0 }
             + LogCost::wait_ns(program, target, is_synced.then_some(from), logged_at);
         // An output carries the delay of the gateway for both directions.
         let gateway_ns =

@@ -80,31 +80,32 @@ impl<'a> Decomposition<'a> {
         Some(Self { relaxation, context, partition, mask, exports, frontiers })
     }
 
-    /// Divides `machines` so that the least `figure` of any domain is highest.
-    pub fn allot(&mut self, machines: usize, figure: impl Fn(&Row) -> f64) -> Allotment {
+    /// Divides `machines`, each of which has so many `cores`, so that the least `figure` of any domain is highest.
+    pub fn allot(&mut self, machines: usize, cores: usize, figure: impl Fn(&Row) -> f64) -> Allotment {
+        let figure = |frontier: &mut Frontier, machines: usize| figure(frontier.row_on(machines, cores));
         let mut instances = vec![0; self.frontiers.len()];
-        let mut figures: Vec<f64> = self.frontiers.iter_mut().map(|frontier| figure(frontier.row(0))).collect();
+        let mut figures: Vec<f64> = self.frontiers.iter_mut().map(|frontier| figure(frontier, 0)).collect();
         let mut spare = machines;
         while let Some(slowest) = (0..figures.len()).min_by(|one, other| figures[*one].total_cmp(&figures[*other])) {
             let (frontier, now) = (&mut self.frontiers[slowest], figures[slowest]);
             let mut more = (1..=spare).take_while(|_| now.is_finite());
-            let Some(more) = more.find(|more| figure(frontier.row(instances[slowest] + more)) > now) else { break };
+            let Some(more) = more.find(|more| figure(frontier, instances[slowest] + more) > now) else { break };
             (instances[slowest], spare) = (instances[slowest] + more, spare - more);
-            figures[slowest] = figure(frontier.row(instances[slowest]));
+            figures[slowest] = figure(frontier, instances[slowest]);
         }
         let per_s = figures.into_iter().fold(f64::INFINITY, f64::min);
         for (frontier, instances) in self.frontiers.iter_mut().zip(&mut instances) {
-            *instances = (0..*instances).find(|fewer| figure(frontier.row(*fewer)) >= per_s).unwrap_or(*instances);
+            *instances = (0..*instances).find(|fewer| figure(frontier, *fewer) >= per_s).unwrap_or(*instances);
         }
         Allotment { per_s, instances }
     }
 
-    /// Returns an upper bound on the throughput of plans with the given number of machines.
-    pub fn bound_per_s(&mut self, machines: usize) -> f64 {
+    /// Returns an upper bound on the throughput of plans with the given number of machines, each with so many `cores`.
+    pub fn bound_per_s(&mut self, machines: usize, cores: usize) -> f64 {
         let target = self.relaxation.problem.machines;
         let total_ns = || self.frontiers.iter().map(Frontier::least_total_ns).fold(0.0, |sum, ns| sum + ns);
         let of_cores = if target.is_one_box { 1e9 * target.cores / total_ns() } else { f64::INFINITY };
-        self.allot(machines, |row| row.bound_per_s).per_s.min(of_cores)
+        self.allot(machines, cores, |row| row.bound_per_s).per_s.min(of_cores)
     }
 
     /// Returns an upper bound for `machines` that is at least `per_s`, from the placements that may be faster than that.

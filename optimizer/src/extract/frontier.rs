@@ -207,6 +207,11 @@ impl<'a> Frontier<'a> {
         &self.rows[instances / self.stride]
     }
 
+    /// Returns the row for so many `machines`, each of which runs at most `cores` instances of one member.
+    pub fn row_on(&mut self, machines: usize, cores: usize) -> &Row {
+        self.row(machines / self.stride * self.stride * cores)
+    }
+
     /// Returns the entries for `instances`, and for one step more and fewer.
     pub fn entries_near(&mut self, instances: usize) -> Vec<Entry> {
         let counts = [instances, instances + self.stride, instances.saturating_sub(self.stride)];

@@ -23,8 +23,12 @@ const SAME: f64 = 1e-6;
 /// A plan that is better than all with fewer machines.
 #[derive(Clone)]
 pub(crate) struct Step {
-    /// The smallest budget that offers it. The plan may use fewer machines.
+    /// The smallest number of processes that offers it. The plan may use fewer.
     pub level: u64,
+    /// The smallest number of machines that offers it.
+    pub budget: u64,
+    /// The fewest machines for its processes.
+    pub machines: u64,
     pub found: Scored,
     /// The least share of this plan's throughput that a plan needs to be preferred because it has fewer machines.
     share_min: f64,
@@ -34,7 +38,13 @@ impl Step {
     pub fn new(problem: &Problem, level: u64, found: Scored) -> Self {
         // More processes on one machine compete for its cores, so each must earn its gain.
         let share_min = if problem.machines.is_one_box { 0.0 } else { 1.0 - SPARED_MAX };
-        Self { level, found, share_min }
+        let machines = problem.machines_of(&found.shape.plan, &found.score);
+        Self { level, budget: machines.max(level.div_ceil(problem.cores_max())), machines, found, share_min }
+    }
+
+    /// Returns its estimated score, with machines in place of processes.
+    pub fn promise(&self) -> Score {
+        Score { machines: self.machines, ..self.found.score.clone() }
     }
 }
 
@@ -133,7 +143,7 @@ impl Staircase {
                 staircase.merge(other);
             }
         }
-        let budget = relaxation.problem.machines.instances_max.into();
+        let budget = relaxation.problem.machines_max();
         let fastest = staircase.steps.iter().map(|step| step.found.score.per_s).fold(0.0, f64::max);
         if tightens && fastest < staircase.bounds.per_s(budget) * (1.0 - LOOSE) {
             let effort = if task.exact_work_max > 0 { Effort::FULL } else { Effort::BRIEF };
@@ -154,7 +164,7 @@ impl Staircase {
 
 /// Returns the sort key of a plan. The preferred plan has the lowest key.
 ///
-/// For throughput, each machine of `level` must earn its gain. A plan that a larger budget adds has a higher level than all
+/// For throughput, each process of `level` must earn its gain. A plan that a larger budget adds has a higher level than all
 /// earlier ones, so it can only win by being faster. Below `per_s_min`, which only rises with the budget, machines do not count.
 fn preference(score: &Score, level: u64, constraints: &Constraints, per_s_min: f64) -> (i64, i64, Rank) {
     let rank = score.rank(constraints);
@@ -198,7 +208,7 @@ pub(crate) fn choose<'s, T>(
     let promises = steps
         .iter()
         .enumerate()
-        .map(|(at, step)| (preference(&step.found.score, step.level, constraints, per_s_min), at));
+        .map(|(at, step)| (preference(&step.promise(), step.level, constraints, per_s_min), at));
     let mut promises: Vec<_> = promises.collect();
     promises.sort_unstable();
     let mut best = None;

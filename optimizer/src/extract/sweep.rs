@@ -89,7 +89,7 @@ pub(super) fn sweep(
     let (processes, shares) = (Processes::of(problem), relaxation.sharing.equal());
     let start = without_helpers(relaxation)?;
     let fewest = relaxation.tally(&start).instances(problem, &IdVec::filled(1, problem.hosts.len()));
-    let mut plain = Best::new(relaxation, task, &processes, fewest.min(budget));
+    let mut plain = Best::new(relaxation, task, &processes, fewest.min(problem.machines_max()));
     plain.offer(&plain.shape(start));
     plain.climb(Aim::Balance);
     plain.climb(Aim::Simplify);
@@ -128,8 +128,11 @@ pub(super) fn sweep(
             }
         }
         bounds.per_s.extend(is_swept.then_some(bound_per_s));
+        if problem.cores_max() > 1 && steps[steps.len() - 1].machines > problem.machines_max() + LOOKAHEAD {
+            break;
+        }
     }
-    steps.retain(|step| step.level <= budget);
+    steps.retain(|step| step.budget <= problem.machines_max());
     let last = &steps[steps.len() - 1].found.score;
     let is_complete = !sweep.is_cancelled() && budget <= last_swept;
     if is_complete
@@ -139,7 +142,9 @@ pub(super) fn sweep(
     {
         bounds.latency_ns = last.latency_ns;
     }
-    if tightens && is_complete && !task.constraints.needs_latency() && !problem.machines.is_one_box {
+    if problem.cores_max() > 1 {
+        bounds.per_s = sweep.bounds_by_machines(problem.machines_max().min(last_swept), &bounds);
+    } else if tightens && is_complete && !task.constraints.needs_latency() && !problem.machines.is_one_box {
         sweep.tighten(&mut bounds, last.per_s, budget);
     }
     let (count, undivided) = (steps.len(), undivided(relaxation, &steps));
@@ -324,7 +329,20 @@ impl<'a> Sweep<'a> {
 
     fn bound_per_s(&mut self, machines: usize) -> f64 {
         let decomposition = self.whole.as_mut().or(self.first.as_mut());
-        decomposition.map_or(f64::INFINITY, |it| it.decomposition.bound_per_s(machines))
+        decomposition.map_or(f64::INFINITY, |it| it.decomposition.bound_per_s(machines, 1))
+    }
+
+    /// Converts the `bounds` for each number of processes to those for each number of machines with several cores.
+    fn bounds_by_machines(&mut self, machines_max: u64, bounds: &Bounds) -> Vec<f64> {
+        let cores = self.context.relaxation.problem.cores_max();
+        // Only separate domains show that the spare cores of one are of no use to another.
+        let mut separate = self.whole.as_ref().and_then(|_| self.decompose(&BTreeSet::new()));
+        let mut domains = separate.as_mut().or(self.first.as_mut()).map(|it| &mut it.decomposition);
+        let bound = |machines: u64| {
+            let own = domains.as_mut().map_or(f64::INFINITY, |it| it.bound_per_s(machines as usize, cores as usize));
+            own.min(bounds.per_s(machines * cores))
+        };
+        (0..=machines_max).map(bound).collect()
     }
 
     /// Lowers the bounds up to `budget` if they are far above the `fastest` plan. It adds no step, so the plans stay independent of

@@ -66,10 +66,11 @@ impl Staircase {
                 best.offer(&shape).then_some(best.found).flatten().map(|found| Step::new(problem, level, found)),
             );
         }
-        steps.retain(|Step { level, found, .. }| {
+        steps.retain(|Step { level, budget, found, .. }| {
             let rivals = self.steps.iter().filter(|other| other.level <= *level).map(|other| &other.found.score);
             let mut rivals = rivals.filter(|other| other.keeps(&task.constraints));
-            is_worth(problem, task, plain, &found.score)
+            *budget <= problem.machines_max()
+                && is_worth(problem, task, plain, &found.score)
                 && rivals.all(|other| other.per_s * GAIN_MIN <= found.score.per_s)
         });
         steps
@@ -97,8 +98,8 @@ impl Staircase {
                 costs.reduce(|one, other| [0, 1].map(|at| one[at].min(other[at]))).unwrap_or_default();
             (longest_ns, total_ns) = (longest_ns.max(hottest_ns), total_ns + own_ns);
         }
-        let per_s = |machines: usize| 1e9 * problem.machines.share / longest_ns.max(total_ns / machines as f64);
-        let per_s = (0..=problem.machines.instances_max as usize).map(per_s).collect();
+        let per_s = |processes: u64| 1e9 * problem.machines.share / longest_ns.max(total_ns / processes as f64);
+        let per_s = (0..=problem.machines_max()).map(|machines| per_s(machines * problem.cores_max())).collect();
         self.bounds.widen(&Bounds { per_s, ..Bounds::of(relaxation, task) });
     }
 }

@@ -15,7 +15,7 @@ use crate::score::Score;
 use crate::stop::Stop;
 use egg::Id;
 use std::rc::Rc;
-use suki_cost_model::{Assumption, Estimate, Flush, annotate_by, estimate_within};
+use suki_cost_model::{Assumption, Estimate, Flush, annotate_by};
 use suki_ir::scope::keeps_ends;
 use suki_ir::{Diagnostic, LocationId, OperatorId, Program, Span, Stream};
 use suki_rewrites::analyses::space::{Selection, Space};
@@ -188,7 +188,7 @@ impl Planner<'_> {
             && without.machines <= with.machines
             && faster_below(without.machines).is_none();
         // A larger budget must not lower the throughput, so a faster plan of the next smaller one must be replaced too.
-        let levels = found.steps.iter().chain(&restricted.steps).map(|(step, _)| step.level);
+        let levels = found.steps.iter().chain(&restricted.steps).map(|(step, _)| step.budget);
         let last_level = levels.filter(|level| *level <= budget.into()).max()?;
         let is_replaced = |(plan, budget)| {
             self.has_relay(&plan, relays) && self.replacement(&plan, budget, searches, source).is_some()
@@ -207,7 +207,7 @@ impl Planner<'_> {
         let (constraints, budget) = (Constraints::from(goal), u64::from(machines_max));
         let too_few = || Failure::Budget { budget: machines_max, needed: before.machines };
         let Found { steps, bounds, has_withheld, ended } = found;
-        let steps: Vec<_> = steps.iter().filter(|(step, _)| step.level <= budget).collect();
+        let steps: Vec<_> = steps.iter().filter(|(step, _)| step.budget <= budget).collect();
         let is_source_an_option = goal.objective == Objective::Throughput && source.keeps(goal, machines_max).is_ok();
         // Moving the operators of an epoch changes its stages, which is not worth a small gain.
         let per_s_min = before.throughput_per_s * if source.program.has_scopes() { GAIN_MIN } else { 1.0 };
@@ -217,11 +217,11 @@ impl Planner<'_> {
             if priced_operators > PRICED_OPERATORS_MAX && !step.found.shape.is_plain {
                 return None;
             }
-            let mut written = self.write(step, fusion, source)?;
+            let mut written = self.write(step, fusion, source, machines_max)?;
             priced_operators += written.plan.operators.len();
             if !written.errors.is_empty() {
                 // The caller reports the errors, and searches again without their cause.
-                return Some((step.found.score.clone(), written));
+                return Some((step.promise(), written));
             }
             if is_source_an_option && written.estimate.throughput_per_s < per_s_min {
                 if !step.found.shape.is_plain || !fusion.fused.is_empty() {
@@ -288,7 +288,7 @@ impl Planner<'_> {
 
     /// Decodes and prices a step. Returns `None` if it sends a message twice, blocks the end of the input,
     /// merges partial results where they are made, or gives one partition to a helper that needs several.
-    fn write(&self, step: &Step, fusion: &Fusion, source: &AsWritten<'_>) -> Option<DecodedPlan> {
+    fn write(&self, step: &Step, fusion: &Fusion, source: &AsWritten<'_>, budget: u32) -> Option<DecodedPlan> {
         let encoded = &self.saturated.encoded;
         let (space, derivations) = (self.saturated.space_or(&fusion.numbered), &self.saturated.derivations);
         let selection = &step.found.shape.plan.selection(&fusion.problem);
@@ -335,8 +335,7 @@ impl Planner<'_> {
             }
             annotate_by(&mut plan, &streams, items, profile, &carried);
             crate::charge::state_signal_rates(&mut plan, &streams, profile, step.found.score.per_s);
-            let machines = u32::try_from(step.found.score.machines).unwrap_or(u32::MAX);
-            let estimate = estimate_within(&plan, &streams, items, profile, self.target, self.goal.flush, machines);
+            let estimate = self.assign_machines(&mut plan, (&streams, items), step.machines, budget);
             Some(DecodedPlan { plan, streams, certificate, estimate, fused, made_of, errors: Vec::new() })
         })
     }

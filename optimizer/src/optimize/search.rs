@@ -136,7 +136,10 @@ impl Planner<'_> {
                         self.solve(&fusion, constraints, |relaxation, task| found.allow_any_helpers(relaxation, task));
                     }
                     steps.extend(found.steps.into_iter().map(|step| (step, fusion.clone())).chain(numbered));
-                    tightest.get_or_insert_with(|| found.bounds.clone()).tighten(&found.bounds);
+                    // The weights also charge the messages that stay within a machine, so they give no bound if there may be any.
+                    if fusion.problem.cores_max() == 1 || network == NetworkWeights::default() {
+                        tightest.get_or_insert_with(|| found.bounds.clone()).tighten(&found.bounds);
+                    }
                     has_withheld |= found.has_withheld;
                     if ended != Stop::Time && found.ended != Stop::LocalOptimum {
                         ended = found.ended;
@@ -196,7 +199,7 @@ impl Planner<'_> {
         let mut steps = Vec::new();
         for base in &found.undivided {
             let (selection, spare) =
-                (base.plan.selection(&fusion.problem), u64::from(self.machines_max).saturating_sub(base.machines));
+                (base.plan.selection(&fusion.problem), u64::from(fusion.problem.machines.instances_max).saturating_sub(base.machines));
             for numbered in Numbering::new(&self.saturated, &selection).plans(&price, spare) {
                 let fusion = Rc::new(self.priced(grouping, network, Some(Rc::new(numbered))));
                 let faster = self
@@ -214,7 +217,8 @@ impl Planner<'_> {
             if self.purpose.is_hypothetical() {
                 return relaxation.latency_least_ns(plan);
             }
-            let plan = self.decode(fusion, &plan.selection(&fusion.problem), score).0.program;
+            let mut plan = self.decode(fusion, &plan.selection(&fusion.problem), score).0.program;
+            self.use_all_cores(&mut plan);
             self.inference.of(&plan, |streams, _, items| {
                 // At low load each message has its own calls.
                 estimate_by(&plan, &streams, items, self.profile, self.target, Flush::Each).latency_ns_p50

@@ -11,7 +11,7 @@ use crate::skew::unbalanced_demuxes;
 use egg::Id;
 use rustc_hash::{FxHashMap, FxHashSet};
 use suki_cost_model::limits::LATENCY_RATE_MIN;
-use suki_cost_model::{Flush, Gateway, IdleRoot, Isolation, KeySpread, Target};
+use suki_cost_model::{usable_cores, Flush, Gateway, IdleRoot, Isolation, KeySpread, Target};
 use suki_ir::{Kind, Op, Program};
 use suki_rewrites::analyses::space::{Choice, Site, Space};
 use suki_rewrites::analyses::{Encoded, epochs, lineage};
@@ -29,7 +29,7 @@ pub struct Source<'a> {
     pub space: &'a Space,
     /// The costs of the choices in the space.
     pub charges: &'a Charges,
-    /// The maximum number of instances in a plan.
+    /// The maximum number of machines in a plan.
     pub machines_max: u32,
     /// True if no message may be sent from two places, even if that would balance the load.
     pub sends_once: bool,
@@ -57,8 +57,9 @@ impl Problem {
             members: encoded.program().members(role.domain()),
             is_split: role.is_split(),
         };
+        let cores = Vec::from_iter(charges.roles.iter().map(|it| usable_cores(encoded.program(), target, it.domain())));
         let machines = Machines {
-            instances_max: machines_max,
+            instances_max: machines_max.saturating_mul(cores.iter().copied().max().unwrap_or(1)),
             share: machine.process_share() * prices.network.capacity(),
             cores: machine.cores,
             is_one_box: target.isolation != Isolation::Machine,
@@ -66,6 +67,7 @@ impl Problem {
         };
         let hosts = charges.roles.iter().zip(&charges.process).map(host).collect();
         let mut problem = Problem::new(hosts, machines);
+        problem.usable_cores = cores;
         let keys = KeySpread::with_types(encoded.program(), encoded.streams());
         problem.keys = charges.roles.iter().map(|role| keys[role.domain().index()]).collect();
         problem.assumes_skew =

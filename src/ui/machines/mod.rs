@@ -4,10 +4,12 @@
 mod arrows;
 mod layout;
 
-use super::number::{grouped, per_s, percent};
+use crate::report::MachineGroup;
+use super::number::{count, cpu, per_s, percent};
 use arrows::Arrow;
 use layout::{HEIGHT_PX, MARGIN_PX, Point, WIDTH_PX};
 use std::fmt::Write;
+use suki_cost_model::Isolation;
 use suki_driver::machines::{MachineKind, Machines, Messages};
 use suki_driver::{CheckedPlan, CostedProgram};
 
@@ -22,6 +24,10 @@ text{font:13px system-ui,-apple-system,Segoe UI,Helvetica,Arial,sans-serif;fill:
 
 /// Height of a title.
 const TITLE_PX: f64 = 34.0;
+/// The height of a line that lists the processes of a machine.
+const LINE_PX: f64 = 18.0;
+/// The mean width of a character in such a line.
+const CHARACTER_PX: f64 = 7.0;
 /// Messages for each request below which there is no arrow: elections, heartbeats.
 const SELDOM: f64 = 0.02;
 /// Load from which on a bar is that of the bottleneck.
@@ -31,28 +37,41 @@ const HOT: f64 = 0.995;
 pub fn svg(plan: &CheckedPlan) -> String {
     let sides = [("as written", CostedProgram::source(plan)), ("planned", CostedProgram::plan(plan))];
     let (mut width, mut height, mut body) = (0.0_f64, 0.0, String::new());
+    let target = &plan.options().target;
     for (name, costed) in &sides {
         let machines = Machines::of(costed).without_rare(SELDOM);
         let boxes = layout::boxes(&machines);
         let arrows = arrows::route(&boxes, &machines.messages);
         let rate = per_s(Some(costed.estimate.throughput_per_s).filter(|rate| rate.is_finite()));
-        let count = costed.estimate.machines;
-        let plural = if count == 1 { "machine" } else { "machines" };
-        let title = format!("{name}: {rate} on {} {plural}, predicted", grouped(count));
+        let title = format!("{name}: {rate} on {}, predicted", count(costed.estimate.machines as usize, "machine", "machines"));
         let _ = writeln!(body, "<g transform=\"translate(0 {height:.0})\">");
         let _ = writeln!(body, "<text class=\"title\" x=\"16\" y=\"26\">{title}</text>");
-        let _ = writeln!(body, "<g transform=\"translate(0 {TITLE_PX:.0})\">");
-        machines.kinds.iter().zip(&boxes).for_each(|(kind, middle)| machine(&mut body, kind, *middle));
+        let (groups, mut top) = (MachineGroup::all(costed, target), TITLE_PX);
+        for group in &groups {
+            let line = format!("{}: {group}", count(group.machines as usize, "machine", "machines"));
+            let _ = writeln!(body, "<text x=\"16\" y=\"{:.0}\">{}</text>", top + 12.0, escaped(&line));
+            (top, width) = (top + LINE_PX, width.max(2.0 * MARGIN_PX + CHARACTER_PX * line.len() as f64));
+        }
+        let _ = writeln!(body, "<g transform=\"translate(0 {top:.0})\">");
+        for (kind, middle) in machines.kinds.iter().zip(&boxes) {
+            let role = costed.estimate.roles.iter().find(|role| role.name == kind.name).filter(|_| !groups.is_empty());
+            machine(&mut body, kind, role.map(|role| u64::from(role.members) * u64::from(role.parts)), *middle);
+        }
         connections(&mut body, &arrows, &machines.messages);
         body.push_str("</g>\n</g>\n");
         let corners = boxes.iter().map(|(x, y)| (x + WIDTH_PX / 2.0, y + HEIGHT_PX / 2.0));
         let extremes = corners.chain(arrows.iter().map(|arrow| arrow.at(0.5)));
         let (right, bottom) = extremes.fold((0.0, 0.0), |(right, bottom), (x, y)| (x.max(right), y.max(bottom)));
         width = width.max(right + MARGIN_PX);
-        height += bottom + MARGIN_PX + TITLE_PX;
+        height += bottom + MARGIN_PX + top;
     }
     let (width, legend) = (width.max(430.0), "numbers: messages per request (rare ones omitted); bars: load");
     let _ = writeln!(body, "<text class=\"what\" x=\"16\" y=\"{:.0}\">{legend}</text>", height + 10.0);
+    if target.isolation == Isolation::Machine {
+        height += LINE_PX;
+        let machine = format!("a machine of {} has {}", escaped(&target.name), cpu(&target.machine));
+        let _ = writeln!(body, "<text class=\"what\" x=\"16\" y=\"{:.0}\">{machine}</text>", height + 10.0);
+    }
     height += 24.0;
     format!(
         "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {width:.0} {height:.0}\" width=\"{width:.0}\" \
@@ -62,8 +81,8 @@ pub fn svg(plan: &CheckedPlan) -> String {
     )
 }
 
-/// A box: name, number, load.
-fn machine(text: &mut String, kind: &MachineKind, (x, y): Point) {
+/// Draws a box with a name and a load. It shows the number of machines, or that of the `processes` if machines are shared.
+fn machine(text: &mut String, kind: &MachineKind, processes: Option<u64>, (x, y): Point) {
     let (left, top) = (x - WIDTH_PX / 2.0, y - HEIGHT_PX / 2.0);
     let class = if kind.helps.is_some() { "box new" } else { "box" };
     let _ = writeln!(
@@ -72,14 +91,13 @@ fn machine(text: &mut String, kind: &MachineKind, (x, y): Point) {
     );
     let name = escaped(&suki_ir::view::in_short(&kind.name, 24));
     let _ = writeln!(text, "<text class=\"name\" x=\"{:.0}\" y=\"{:.0}\">{name}</text>", left + 12.0, top + 23.0);
-    let what = match (kind.count, &kind.helps) {
-        (None, _) => "outside".to_string(),
-        (Some(0), _) => "on a helper's machine".to_string(),
-        (Some(1), None) => "1 machine".to_string(),
-        (Some(1), Some(of)) => format!("1 machine for {of}"),
-        (Some(count), None) => format!("{} machines", grouped(count)),
-        (Some(count), Some(of)) => format!("{} machines for {of}", grouped(count)),
+    let amount = match (processes, kind.count) {
+        (Some(processes), _) => count(processes as usize, "process", "processes"),
+        (None, None) => "outside".to_string(),
+        (None, Some(0)) => "on a helper's machine".to_string(),
+        (None, Some(machines)) => count(machines as usize, "machine", "machines"),
     };
+    let what = kind.helps.as_ref().map_or(amount.clone(), |of| format!("{amount} for {of}"));
     let what = escaped(&suki_ir::view::in_short(&what, 28));
     let _ = writeln!(text, "<text class=\"what\" x=\"{:.0}\" y=\"{:.0}\">{what}</text>", left + 12.0, top + 41.0);
     if kind.count.is_none() {

@@ -60,7 +60,7 @@ impl<'a> Combinations<'a> {
 
     fn offer_within(&mut self, best: &mut Best, detours: u32) -> Option<Promise> {
         let machines = best.machines as usize + self.shared;
-        let allotment = self.decomposition.allot(machines, |row| row.best(detours).map_or(0.0, |entry| entry.per_s));
+        let allotment = self.decomposition.allot(machines, 1, |row| row.best(detours).map_or(0.0, |entry| entry.per_s));
         if allotment.per_s == 0.0 || allotment.per_s < best.per_s_to_beat() * (1.0 - 1e-9) {
             return None;
         }
