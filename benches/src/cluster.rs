@@ -11,7 +11,7 @@ use crate::run::{Location, Quotas, Run};
 use crate::spinner::Spinner;
 use crate::usage::{Snapshot, Usage};
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::{Duration, Instant};
 
@@ -22,7 +22,7 @@ pub(crate) const GATEWAY: &str = "gateway";
 const LAST_LINES: usize = 5;
 
 /// The longest time for which servers run without quotas while they connect to each other.
-const START_UP_MAX: Duration = Duration::from_secs(5);
+pub(crate) const START_UP_MAX: Duration = Duration::from_secs(5);
 
 /// The processes to measure.
 #[derive(Clone, Debug)]
@@ -96,8 +96,7 @@ pub fn measure_with_memory(cluster: &Cluster, options: &RunOptions<'_>) -> Resul
         location.unread_bytes = unread;
         location.utilisation = pauses::of_available(location.utilisation, paused.as_secs_f64() / seconds);
     }
-    let busiest = locations.iter().max_by(|one, other| one.utilisation.total_cmp(&other.utilisation));
-    let bottleneck = busiest.cloned().unwrap_or_default();
+    let bottleneck = busiest(&locations);
     let load_average = load_average()?;
     let memory_bytes = servers.iter().map(Process::peak_memory_bytes).sum();
     Ok((Run { outcome, locations, bottleneck, client_cores, core_speed, load_average, kept_by }, memory_bytes))
@@ -202,13 +201,18 @@ fn log(cluster: &Cluster, spec: &Spec) -> Result<Stdio, Error> {
 }
 
 fn last_log_lines(cluster: &Cluster, name: &str) -> String {
-    let text = fs::read(cluster.logs.join(name)).unwrap_or_default();
+    last_lines(&cluster.logs.join(name))
+}
+
+/// Returns the end of a log, with each line indented on a new line.
+pub(crate) fn last_lines(log: &Path) -> String {
+    let text = fs::read(log).unwrap_or_default();
     let text = String::from_utf8_lossy(&text);
     let lines: Vec<&str> = text.lines().collect();
     lines[lines.len().saturating_sub(LAST_LINES)..].iter().map(|line| format!("\n  {line}")).collect()
 }
 
-fn location(spec: &Spec, used: &Usage, seconds: f64) -> Location {
+pub(crate) fn location(spec: &Spec, used: &Usage, seconds: f64) -> Location {
     let quota = spec.quota.map(|quota| quota.share());
     Location {
         name: spec.label(),
@@ -220,6 +224,11 @@ fn location(spec: &Spec, used: &Usage, seconds: f64) -> Location {
         periods_throttled: used.periods_throttled,
         unread_bytes: 0,
     }
+}
+
+/// Returns the location with the highest utilisation.
+pub(crate) fn busiest(locations: &[Location]) -> Location {
+    locations.iter().max_by(|one, other| one.utilisation.total_cmp(&other.utilisation)).cloned().unwrap_or_default()
 }
 
 /// Counts the quota of a shared machine once, and adds the utilisation of its guest to that of its host.

@@ -13,14 +13,17 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use suki_physical::manifest::{HTTP_LOAD, Instance, Manifest};
 use suki_runtime_base::rejoin::Identity;
-use suki_runtime_base::{Address, ProcessArgs};
+use suki_runtime_base::{Address, CpuAccount, ProcessArgs};
+
+/// The name of the membership in the folder of a run.
+pub(crate) const MEMBERSHIP: &str = "at";
 
 /// A generated workspace that has been built.
 #[derive(Clone, Debug)]
 pub struct Generated {
-    programs: PathBuf,
-    manifest: Manifest,
-    mode: Mode,
+    pub(crate) programs: PathBuf,
+    pub(crate) manifest: Manifest,
+    pub(crate) mode: Mode,
 }
 
 /// The way in which the processes of a [`Generated`] workspace run. The default is volatile, unencrypted and without gateways.
@@ -39,14 +42,20 @@ pub struct Mode {
     pub gateway: String,
     /// The executable of a Rust program, which acts as all others. Its plan file has the extension `plan`.
     pub rust: Option<PathBuf>,
+    /// Makes processes that throttle themselves imitate slow cores, whose latencies include no wait for a quota.
+    pub slow_cores: bool,
 }
 
 /// The folders of one run, which are removed when this is dropped.
 #[derive(Debug)]
-pub struct Scratch {
+pub struct Scratch(Folders);
+
+/// The paths of one run.
+#[derive(Clone, Debug, serde::Serialize, serde::Deserialize)]
+pub(crate) struct Folders {
     /// The folder with addresses and logs.
-    folder: PathBuf,
-    data: PathBuf,
+    pub folder: PathBuf,
+    pub data: PathBuf,
 }
 
 impl Generated {
@@ -62,6 +71,12 @@ impl Generated {
         Ok(Generated { programs: programs.into(), manifest, mode: Mode::default() })
     }
 
+    /// Returns the directory of its compiled programs.
+    #[must_use]
+    pub fn programs(&self) -> &Path {
+        &self.programs
+    }
+
     /// Returns its mode for modification.
     pub fn mode_mut(&mut self) -> &mut Mode {
         &mut self.mode
@@ -73,7 +88,7 @@ impl Generated {
         !self.manifest.logs.is_empty()
     }
 
-    /// Returns the number of emulated machines, including gateways.
+    /// Returns the number of emulated cores, including those of gateways.
     #[must_use]
     pub fn locations(&self) -> usize {
         self.manifest.founders().filter(|it| self.manifest.host_of(it).is_none()).count() + self.mode.gateways as usize
@@ -85,38 +100,19 @@ impl Generated {
     /// Their files cannot be created.
     pub fn cluster(&self, quota: Option<Quota>, load: &Load) -> Result<(Cluster, Scratch), Error> {
         let scratch = Scratch::make(self.mode.data.as_deref().or(self.mode.logs.as_deref()))?;
-        let args = ProcessArgs {
-            membership: scratch.folder.join("at"),
-            listen: Some(Address::Tcp("127.0.0.1:0".into())),
-            flush: load.flush.parse().map_err(Error::Side)?,
-            data: Some(scratch.data.clone()),
-            scratch: Some(scratch.folder.clone()),
-            ..ProcessArgs::default()
-        };
-        let has_identity = |it: &Instance<'_>| self.mode.data.is_some() && it.kind.durable && it.kind.rejoin.is_some();
-        for founder in self.manifest.founders().filter(has_identity) {
-            Identity::founder().create(&scratch.data, &founder.name()).map_err(Error::file(&scratch.data))?;
+        let folders = &scratch.0;
+        for founder in self.founders_with_identity() {
+            Identity::founder().create(&folders.data, &founder).map_err(Error::file(&folders.data))?;
         }
         let instances = self.manifest.founders().zip(free_addresses(self.manifest.founders().count()));
         let processes = instances.map(|(instance, admin)| {
-            let name_of = |it: Instance<'_>| format!("{}-{}-{}", it.kind.name, it.member, it.part);
-            let Instance { kind, member, part } = instance;
-            let (name, host) = (name_of(instance), self.manifest.host_of(&instance).map(name_of));
-            let args = ProcessArgs {
-                member,
-                part,
-                admin: Some(Address::Tcp(admin.to_string())),
-                durable: (kind.durable || kind.rejoin.is_some()) && self.mode.data.is_some(),
-                tls: self.mode.tls.as_ref().map(|tls| tls.join(&name)),
-                ..args.clone()
-            };
-            let (program, args) = self.command(Some(&kind.name), args.to_args());
-            Spec { name, role: kind.roles.join("+"), program, args, quota, host, admin: Some(admin) }
+            Ok(Spec { quota, ..self.process(instance, "127.0.0.1:0", Some(admin), load, folders)? })
         });
+        let mut servers = processes.collect::<Result<Vec<_>, Error>>()?;
         let addresses = free_addresses(self.mode.gateways as usize);
-        let gateways = addresses.iter().enumerate().map(|(number, address)| {
-            let listen = flags(&[("--listen", &address.to_string()), ("--scratch", &scratch.path(""))]);
-            let (program, args) = self.command(None, [self.connection_flags(&scratch), listen].concat());
+        servers.extend(addresses.iter().enumerate().map(|(number, address)| {
+            let listen = flags(&[("--listen", &address.to_string()), ("--scratch", &folders.path(""))]);
+            let (program, args) = self.command(None, [self.connection_flags(folders), listen].concat());
             Spec {
                 name: format!("gateway-{number}"),
                 role: crate::cluster::GATEWAY.into(),
@@ -126,33 +122,72 @@ impl Generated {
                 host: None,
                 admin: None,
             }
-        });
-        let cluster = Cluster {
-            servers: processes.chain(gateways).collect(),
-            client: self.client(load, &addresses, &scratch),
-            logs: scratch.path("log").into(),
+        }));
+        let mut client = self.client(load, 0, &addresses, folders);
+        if load.check_share > 0.0 {
+            client.args.extend(flags(&[("--data", &folders.data.display().to_string())]));
+        }
+        Ok((Cluster { servers, client, logs: folders.path("log").into() }, scratch))
+    }
+
+    /// Lists the names of the processes that need the identity of a founder in their data directory.
+    pub(crate) fn founders_with_identity(&self) -> impl Iterator<Item = String> {
+        let has_identity = |it: &Instance<'_>| self.mode.data.is_some() && it.kind.durable && it.kind.rejoin.is_some();
+        self.manifest.founders().filter(has_identity).map(|it| it.name())
+    }
+
+    /// Describes the process of an `instance`, without a quota.
+    pub(crate) fn process(
+        &self,
+        instance: Instance<'_>,
+        listen: &str,
+        admin: Option<SocketAddr>,
+        load: &Load,
+        folders: &Folders,
+    ) -> Result<Spec, Error> {
+        let name_of = |it: Instance<'_>| format!("{}-{}-{}", it.kind.name, it.member, it.part);
+        let Instance { kind, member, part } = instance;
+        let (name, host) = (name_of(instance), self.manifest.host_of(&instance).map(name_of));
+        let args = ProcessArgs {
+            member,
+            part,
+            membership: folders.folder.join(MEMBERSHIP),
+            listen: Some(Address::Tcp(listen.into())),
+            admin: admin.map(|admin| Address::Tcp(admin.to_string())),
+            flush: load.flush.parse().map_err(Error::Side)?,
+            data: Some(folders.data.clone()),
+            durable: (kind.durable || kind.rejoin.is_some()) && self.mode.data.is_some(),
+            tls: self.mode.tls.as_ref().map(|tls| tls.join(&name)),
+            scratch: Some(folders.folder.clone()),
+            ..ProcessArgs::default()
         };
-        Ok((cluster, scratch))
+        let (program, args) = self.command(Some(&kind.name), args.to_args());
+        Ok(Spec { name, role: kind.roles.join("+"), program, args, quota: None, host, admin })
     }
 
     /// Returns the program and the arguments that start the executable `name`, or the gateway if there is none.
     fn command(&self, name: Option<&str>, args: Vec<String>) -> (PathBuf, Vec<String>) {
-        let Some(rust) = &self.mode.rust else { return (self.programs.join(name.unwrap_or(&self.mode.gateway)), args) };
-        let (plan, rust) = (format!("SUKI_PLAN={}", rust.with_extension("plan").display()), rust.display().to_string());
-        let before = match name {
-            Some(name) => [plan, format!("SUKI_PROCESS={name}"), rust],
-            None => [plan, rust, "gateway".into()],
-        };
-        ("env".into(), before.into_iter().chain(args).collect())
+        let mut before = Vec::from_iter(self.mode.slow_cores.then(|| format!("{}=1", CpuAccount::SLOW_CORE_VARIABLE)));
+        let program = self.mode.rust.clone().unwrap_or_else(|| self.programs.join(name.unwrap_or(&self.mode.gateway)));
+        if let Some(rust) = &self.mode.rust {
+            before.push(format!("SUKI_PLAN={}", rust.with_extension("plan").display()));
+            before.extend(name.map(|name| format!("SUKI_PROCESS={name}")));
+        } else if before.is_empty() {
+            return (program, args);
+        }
+        before.push(program.display().to_string());
+        before.extend((self.mode.rust.is_some() && name.is_none()).then(|| "gateway".into()));
+        ("env".into(), [before, args].concat())
     }
 
     /// Returns the flags with which a client or a gateway reaches the processes.
-    fn connection_flags(&self, scratch: &Scratch) -> Vec<String> {
+    fn connection_flags(&self, folders: &Folders) -> Vec<String> {
         let tls = self.mode.tls.iter().flat_map(|tls| ["--tls".into(), tls.join("client").display().to_string()]);
-        ["--membership".into(), scratch.path("at")].into_iter().chain(tls).collect()
+        ["--membership".into(), folders.path(MEMBERSHIP)].into_iter().chain(tls).collect()
     }
 
-    fn client(&self, load: &Load, gateways: &[SocketAddr], scratch: &Scratch) -> Spec {
+    /// Describes a load driver. Its `identity` separates its clients and requests from those of other drivers.
+    pub(crate) fn client(&self, load: &Load, identity: usize, gateways: &[SocketAddr], folders: &Folders) -> Spec {
         let mut args = flags(&[
             ("--flush", load.flush),
             ("--connections", &load.connections.to_string()),
@@ -161,17 +196,14 @@ impl Generated {
             ("--warm-up", &load.warm_up_s.to_string()),
             ("--seconds", &load.seconds.to_string()),
             ("--check-share", &load.check_share.to_string()),
-            ("--identity", "0"),
-            ("--scratch", &scratch.path("")),
+            ("--identity", &identity.to_string()),
+            ("--scratch", &folders.path("")),
         ]);
         if let Some(rate_per_s) = load.rate_per_s {
             args.extend(flags(&[("--rate", &rate_per_s.to_string())]));
         }
-        if load.check_share > 0.0 {
-            args.extend(flags(&[("--data", &scratch.data.display().to_string())]));
-        }
         let (name, destination) = match gateways {
-            [] => ("client", self.connection_flags(scratch)),
+            [] => ("client", self.connection_flags(folders)),
             _ => (HTTP_LOAD, vec![gateways.iter().map(ToString::to_string).collect::<Vec<_>>().join(",")]),
         };
         let (program, args) = self.command(Some(name), [destination, args].concat());
@@ -197,26 +229,37 @@ impl Scratch {
     fn make(data: Option<&Path>) -> Result<Self, Error> {
         static MADE: AtomicU64 = AtomicU64::new(0);
         let name = format!("suki-cluster-{}-{}", std::process::id(), MADE.fetch_add(1, Ordering::Relaxed));
-        let folder = std::env::temp_dir().join(&name);
-        let scratch = Scratch { data: data.map_or(folder.join("data"), |data| data.join(name + "-data")), folder };
+        let scratch = Scratch(Folders::new(&std::env::temp_dir(), &name, data));
         // A killed run with the same process ID may have left its state.
-        let _ = fs::remove_dir_all(&scratch.data);
-        for path in [&scratch.folder.join("at"), &scratch.data] {
+        let _ = fs::remove_dir_all(&scratch.0.data);
+        for path in [&scratch.0.folder.join(MEMBERSHIP), &scratch.0.data] {
             fs::create_dir_all(path).map_err(Error::file(path))?;
         }
         Ok(scratch)
-    }
-
-    fn path(&self, name: &str) -> String {
-        self.folder.join(name).display().to_string()
     }
 }
 
 impl Drop for Scratch {
     fn drop(&mut self) {
-        // A failure only leaves files behind.
+        self.0.remove();
+    }
+}
+
+impl Folders {
+    /// Returns the paths of the run `name` in `parent`. The state is below `data` if that is given.
+    pub fn new(parent: &Path, name: &str, data: Option<&Path>) -> Self {
+        let folder = parent.join(name);
+        Self { data: data.map_or(folder.join("data"), |data| data.join(format!("{name}-data"))), folder }
+    }
+
+    /// Removes them. A failure only leaves files behind.
+    pub fn remove(&self) {
         let _ = fs::remove_dir_all(&self.data);
         let _ = fs::remove_dir_all(&self.folder);
+    }
+
+    fn path(&self, name: &str) -> String {
+        self.folder.join(name).display().to_string()
     }
 }
 
@@ -251,7 +294,7 @@ mod tests {
         assert_eq!(generated.locations(), 7);
         assert!(cluster.client.args.join(" ").contains("--flush each --connections 2 --outstanding 3 --think 0.02"));
         assert!(cluster.client.args.join(" ").ends_with("--rate 70.5"));
-        let path = scratch.folder.clone();
+        let path = scratch.0.folder.clone();
         assert!(path.join("at").is_dir());
         drop(scratch);
         assert!(!path.exists());

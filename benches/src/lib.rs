@@ -3,7 +3,7 @@
 //! **Scope**: the criterion benches in `benches/` (`plan`: planning, `text`: parsing, `runtime`: frames and
 //! turns), run by `cargo bench -p suki-benches`; clusters on one machine ([`cluster`]), in which each location is a
 //! process with its own CPU quota, with validity checks that reject unreliable runs ([`validity`]) and paired runs
-//! ([`pairs`]), for `suki-opt bench` and for `suki-cluster`; programs in `programs/`.
+//! ([`pairs`]), for `suki-opt bench` and for `suki-cluster`; the same runs on other hosts; programs in `programs/`.
 //! **Out of scope**: the baselines (`suki-baselines`), predictions (`suki-cost-model`), and building programs
 //! (`suki-opt`).
 
@@ -25,6 +25,8 @@ pub mod pin;
 pub mod ports;
 pub mod process;
 pub mod quota;
+#[doc(hidden)]
+pub mod remote;
 pub mod report;
 pub mod run;
 pub mod spinner;

@@ -6,7 +6,7 @@ use crate::process::Process;
 use std::time::Instant;
 
 /// The usage of one process.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Usage {
     /// Time on a CPU.
     pub cpu_ns: u64,

@@ -68,6 +68,13 @@ pub fn is_unsaturated(run: &Run) -> bool {
     run.bottleneck.utilisation < utilisation_min(run)
 }
 
+/// Describes a load driver that may have limited the run.
+#[must_use]
+pub fn busy_client(run: &Run) -> Option<String> {
+    (run.client_cores > CLIENT_CORES_MAX)
+        .then(|| format!("the client used {:.2} cores: {CLIENT_IS_BUSY}", run.client_cores))
+}
+
 fn utilisation_min(run: &Run) -> f64 {
     match run.kept_by {
         Quotas::Processes => SLOW_CPU_UTILISATION_MIN,
@@ -120,9 +127,7 @@ fn faults(run: &Run, cores: usize, paced: bool) -> Vec<String> {
             run.bottleneck.name
         ));
     }
-    if run.client_cores > CLIENT_CORES_MAX {
-        faults.push(format!("the client used {:.2} cores: {CLIENT_IS_BUSY}", run.client_cores));
-    }
+    faults.extend(busy_client(run));
     let wanted = run.quotas_cores() + if cores > 1 { 0.0 } else { run.client_cores };
     if wanted > QUOTAS_CORES_MAX {
         faults.push(format!("the processes need {wanted:.2} of their shared core, more than {QUOTAS_CORES_MAX}"));

@@ -1,6 +1,5 @@
 //! The files of a workspace.
 
-use suki_physical::assignment::Assignment;
 use crate::manifest;
 use crate::plan::Plan;
 use crate::{
@@ -8,6 +7,7 @@ use crate::{
     transducer,
 };
 use std::collections::BTreeMap;
+use suki_physical::assignment::Assignment;
 
 /// Generated files: path relative to the workspace, and text.
 pub type Files = BTreeMap<String, String>;

@@ -61,7 +61,8 @@ mod tests {
             let program = suki_ir::parse(&format!("{attributes} process p;")).0;
             usable_cores(&program, target, LocationId(0))
         };
-        let all = ["", "#[machine(\"n2-standard-4\")]", "#[machine(\"e2-small\")]", "#[cpu(2.0)]", "#[memory_mib(9000)]"];
+        let all =
+            ["", "#[machine(\"n2-standard-4\")]", "#[machine(\"e2-small\")]", "#[cpu(2.0)]", "#[memory_mib(9000)]"];
         assert_eq!(all.map(|it| cores(it, &four_cores())), [4, 4, 1, 1, 1]);
         assert_eq!(cores("", &four_cores().durable()), 3);
         assert_eq!(["loopback", "emulated-cluster"].map(|name| cores("", &Target::shipped(name).unwrap())), [1, 1]);

@@ -35,7 +35,8 @@ impl Roles {
             operators[at.index()] += 1;
         }
         let groups = program.groups(AffinityKind::Fuse);
-        let mut roles = Roles { roles: Vec::new(), by_location: vec![None; program.locations.len()], machines: Vec::new() };
+        let mut roles =
+            Roles { roles: Vec::new(), by_location: vec![None; program.locations.len()], machines: Vec::new() };
         for id in program.location_ids() {
             if roles.by_location[id.index()].is_some() || program.location(id).kind == LocationKind::External {
                 continue;

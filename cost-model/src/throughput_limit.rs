@@ -38,7 +38,8 @@ fn network(costs: &Costs) -> Option<Ceiling> {
         for (role, processes) in machine.processes.iter().filter_map(|it| Some((roles.role_of(it)?, it))) {
             let mut own = 0.0;
             for it in &traffic[role] {
-                let busy = (processes.parts.len() as f64 * it.imbalance).min(f64::from(roles.roles[role].parts).max(it.imbalance));
+                let busy = (processes.parts.len() as f64 * it.imbalance)
+                    .min(f64::from(roles.roles[role].parts).max(it.imbalance));
                 let sent = it.bytes * busy * (1.0 - it.neighbor.map_or(0.0, |at| roles.share_on(machine, at)));
                 (bytes[it.direction], own) = (bytes[it.direction] + sent, own + sent);
             }
@@ -47,7 +48,11 @@ fn network(costs: &Costs) -> Option<Ceiling> {
         let (role, _) = by_role.into_iter().max_by(|one, other| one.1.total_cmp(&other.1))?;
         Some((role, bytes[0].max(bytes[1])))
     };
-    let most = roles.machines.iter().filter_map(of_machine).max_by(|one, other| one.1.total_cmp(&other.1).then(one.0.cmp(&other.0)));
+    let most = roles
+        .machines
+        .iter()
+        .filter_map(of_machine)
+        .max_by(|one, other| one.1.total_cmp(&other.1).then(one.0.cmp(&other.0)));
     let (role, bytes) = most.filter(|(_, bytes)| *bytes > 0.0)?;
     Some(Ceiling { per_s: 1e9 / (bytes * ns_per_byte), bound: Bound::Network, role })
 }

@@ -17,6 +17,15 @@ use suki_supervisor::{IoContext, StopSignal, stored_manifest};
 /// With these, a host that is gone or asks for a password causes an error instead of an endless wait.
 const SSH_OPTIONS: [&str; 4] = ["-T", "-oBatchMode=yes", "-oConnectTimeout=10", "-oServerAliveInterval=10"];
 
+/// Returns the command that passes `line` to the shell of a `destination`. All three of its streams are pipes.
+#[doc(hidden)]
+pub fn ssh(destination: &str, line: &str) -> Command {
+    let mut ssh = Command::new("ssh");
+    ssh.args(SSH_OPTIONS).args(["--", destination, line]);
+    ssh.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    ssh
+}
+
 /// A data directory on another host.
 #[derive(Clone, Copy, Debug)]
 pub struct Host<'a> {
@@ -47,9 +56,7 @@ impl Host<'_> {
     fn attach(&self, action: &str) -> Result<Child> {
         // The shell of the host parses the command.
         let line = format!("suki-opt pod {action} '{}'", self.data.to_string_lossy().replace('\'', r"'\''"));
-        let mut ssh = Command::new("ssh");
-        ssh.args(SSH_OPTIONS).args(["--", self.name, &line]);
-        Ok(ssh.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().context("start", "ssh")?)
+        Ok(ssh(self.name, &line).spawn().context("start", "ssh")?)
     }
 
     fn error(&self, output: &str) -> Error {

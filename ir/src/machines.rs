@@ -184,7 +184,10 @@ mod tests {
     #[test]
     fn a_machine_has_one_process_unless_the_plan_and_the_target_allow_more() {
         for (cores, cores_max) in [(1, 4), (4, 1)] {
-            assert_eq!(described("helper h of c[2]", AT_ROOT, cores, cores_max), ["2 x c0..1", "2 x h0..1", "2 x h1..2"]);
+            assert_eq!(
+                described("helper h of c[2]", AT_ROOT, cores, cores_max),
+                ["2 x c0..1", "2 x h0..1", "2 x h1..2"]
+            );
         }
     }
 

@@ -7,6 +7,9 @@
 //! The kernel stops a running process only at its next tick, and makes it pay for the excess later. With a tick of 4 ms and a quota of
 //! 1 ms, a busy process therefore runs for 3 ms at a time on average. The throttle allows that excess on every kernel, because the length
 //! of a burst decides the size of batches, and so the measured gain.
+//!
+//! Latencies under such a quota are mostly waits for the next burst. To measure latencies, the throttle imitates a slow core instead: a
+//! process sleeps before it writes, until that core would have finished its work.
 
 use crate::cpu_time::{CpuAccount, monotonic_ns, process_cpu_ns};
 use std::io;
@@ -20,6 +23,9 @@ const SLICE_NS_MIN: u64 = 1_000_000;
 
 /// The time by which a burst exceeds the quota: half a tick at 250 Hz.
 const EXCESS_NS: u64 = 2_000_000;
+
+/// The shortest sleep of a slow core. A smaller debt is paid later, because a sleep takes CPU time too.
+const SLOW_CORE_SLEEP_NS_MIN: f64 = 100_000.0;
 
 /// The longest sleep before a process checks whether its debt was canceled.
 const SLEEP_NS_MAX: u64 = 100_000_000;
@@ -37,6 +43,10 @@ pub struct CpuThrottle {
     /// The time at which all charges are paid for.
     paid_at_ns: u64,
     account: Option<CpuAccount>,
+    /// Whether it imitates a slow core, which has no bursts.
+    is_slow_core: bool,
+    /// The time by which the last sleep of a slow core was too long. It pays for the next work.
+    overslept_ns: u64,
 }
 
 impl CpuThrottle {
@@ -49,8 +59,29 @@ impl CpuThrottle {
             };
             CpuAccount::open(path.as_ref()).inspect_err(warn).ok()
         });
-        let slice_ns = SLICE_NS_MIN.max((PERIOD_NS_MIN as f64 * share) as u64) + EXCESS_NS;
-        CpuThrottle { share, slice_ns, charged_ns: used_ns(), next_check_ns: 0, paid_at_ns: 0, account }
+        let is_slow_core = std::env::var_os(CpuAccount::SLOW_CORE_VARIABLE).is_some();
+        let slice_ns = match is_slow_core {
+            true => (SLOW_CORE_SLEEP_NS_MIN * share) as u64,
+            false => SLICE_NS_MIN.max((PERIOD_NS_MIN as f64 * share) as u64) + EXCESS_NS,
+        };
+        let charged_ns = used_ns();
+        CpuThrottle {
+            share,
+            slice_ns,
+            charged_ns,
+            next_check_ns: 0,
+            paid_at_ns: 0,
+            account,
+            is_slow_core,
+            overslept_ns: 0,
+        }
+    }
+
+    /// Sleeps until a slow core would have computed the messages that are about to be written.
+    pub(crate) fn before_write(&mut self) {
+        if self.is_slow_core {
+            self.throttle();
+        }
     }
 
     /// Sleeps if the process has used up its quota. Only the calling thread sleeps, so it must be the one that gives the others their work.
@@ -71,6 +102,11 @@ impl CpuThrottle {
             None => charge(self.paid_at_ns),
         };
         self.sleep();
+        if self.is_slow_core {
+            self.overslept_ns = monotonic_ns().saturating_sub(self.paid_at_ns.max(now_ns));
+            // A slow core would not have spent CPU time on the sleep.
+            self.charged_ns = used_ns();
+        }
     }
 
     /// Returns the time at which `unpaid_ns` of CPU time is paid for, given the time at which earlier charges are.
@@ -78,7 +114,8 @@ impl CpuThrottle {
     /// Time spent waiting, also for a shared core, pays for at most one period. An idle process therefore cannot save up its quota.
     fn paid_at(&self, earlier_ns: u64, unpaid_ns: u64, now_ns: u64) -> u64 {
         let cost_ns = |cpu_ns: u64| (cpu_ns as f64 / self.share) as u64;
-        let start_ns = earlier_ns.max(now_ns.saturating_sub(unpaid_ns).saturating_sub(cost_ns(self.slice_ns)));
+        let start_ns =
+            earlier_ns.max(now_ns.saturating_sub(unpaid_ns + self.overslept_ns).saturating_sub(cost_ns(self.slice_ns)));
         start_ns.saturating_add(cost_ns(unpaid_ns))
     }
 
@@ -129,6 +166,14 @@ mod tests {
     fn an_idle_process_saves_up_one_period_at_most() {
         check(0.05, 0, 1, 999);
         check(0.05, 0, 10, 1_170);
+    }
+
+    #[test]
+    fn a_slow_core_takes_its_time_for_work_after_a_pause() {
+        let paid_at = |overslept_ns| {
+            CpuThrottle { slice_ns: 0, overslept_ns, ..CpuThrottle::new(0.05) }.paid_at(0, MS, 1_000 * MS) / MS
+        };
+        assert_eq!([0, 3 * MS].map(paid_at), [1_019, 1_016]);
     }
 
     #[test]

@@ -72,6 +72,14 @@ impl Core {
         }
     }
 
+    /// Sleeps before the writes of a turn, if the process emulates a slow core.
+    #[inline]
+    pub fn throttle_writes(&self) {
+        if let Some(throttle) = &self.throttle {
+            throttle.borrow_mut().before_write();
+        }
+    }
+
     /// Borrows the network for one call that needs several of its parts.
     #[inline]
     pub fn with_net<T>(&self, work: impl FnOnce(&mut Net) -> T) -> T {

@@ -41,7 +41,7 @@ const TASKS: &[(&str, &[Entry])] = &[
             "examples/store.ir --http 8080 --data data",
             "examples/paxos.ir --seconds 10 --kill proposers/0/0",
         ]),
-        ("bench", "Measure a program against its plans", &["examples/paxos.ir --flush turn"]),
+        ("bench", "Measure a program against its plans", &["examples/paxos.ir --flush turn", "app.ir --hosts hosts.toml"]),
         ("tune", "Fit the cost model to a program, and keep its fastest plan", &["app.ir --budget 12"]),
         ("profile", "Measure a program's rates and costs, for --profile", &["app.ir --out app.profile.toml"]),
         ("calibrate", "Measure this machine, for --target", &["--out here.toml"]),

@@ -1,8 +1,9 @@
-//! `suki-opt bench`: a program beside its plans, in pairs of runs on an honest cluster.
+//! `suki-opt bench`: a program beside its plans, in pairs of runs on emulated machines or on the user's hosts.
 
 mod arguments;
 mod cell;
 mod costs;
+mod hosts;
 mod kept;
 mod machine;
 mod measure;
@@ -30,6 +31,7 @@ use crate::text::Text;
 use crate::ui::Ui;
 pub use arguments::Args;
 pub use cell::Cell;
+use hosts::{HostsFile, Probed};
 pub use page::headline;
 use report::Report;
 use std::sync::Once;
@@ -80,6 +82,7 @@ pub struct Bench<'a> {
     /// The directory for the state of a program that declares durable locations, if the flags name none.
     _state: Option<Scratch>,
     rust: Option<Compiled>,
+    hosts: Option<Probed>,
     asked: StopSignal,
     ui: &'a Ui,
     /// Prints the mode and the CPUs only in the first round of `tune`.
@@ -93,6 +96,7 @@ impl<'a> Bench<'a> {
         let asked = StopSignal::listen()?;
         let rust = Compiled::ask(&args.file, true, ui)?;
         kept::check(args)?;
+        let hosts = args.hosts.as_deref().map(HostsFile::read).transpose()?;
         let mut args = args.clone();
         if args.profile.is_none() && args.rates.is_none() {
             args.profile = args.kept_plan().map(|folder| folder.join(kept::PROFILE));
@@ -112,8 +116,10 @@ impl<'a> Bench<'a> {
         });
         // Such a program is planned and predicted with the cost of its logs, so it must be measured with them.
         let needs_state = args.data.is_none() && file.request.program().names_durable();
-        let state = needs_state.then(|| Scratch::new("bench")).transpose()?;
-        args.data = args.data.or_else(|| state.as_ref().map(|state| state.path().into()));
+        let state = (needs_state && hosts.is_none()).then(|| Scratch::new("bench")).transpose()?;
+        if needs_state {
+            args.data = Some(state.as_ref().map_or(suki_benches::remote::STORE.into(), |state| state.path().into()));
+        }
         setup::prepare_directories(&args, ui)?;
         if !read::is_driven(file.request.program()) {
             return Err(Problem::could_not_run(format!("cannot measure {}: it has no workload", file.name()))
@@ -125,12 +131,24 @@ impl<'a> Bench<'a> {
                 "give the closures of `drive` a `#[weight(..)]`, or correct the `#[rate(..)]` of the inputs",
             );
         }
+        let hosts = hosts.map(|hosts| setup::probe(hosts, &args, &mut file, &asked, ui)).transpose()?;
         if Rates::are_counted(args.rates, args.profile.as_ref()) {
             file.count_rates(Profile::Dev, &asked)?;
         }
         let announcements = [Once::new(), Once::new()];
-        let mut bench =
-            Self { file, args, purpose, supplied, measured_costs: 0, _state: state, rust, asked, ui, announcements };
+        let mut bench = Self {
+            file,
+            args,
+            purpose,
+            supplied,
+            measured_costs: 0,
+            _state: state,
+            rust,
+            hosts,
+            asked,
+            ui,
+            announcements,
+        };
         bench.measure_costs()?;
         Ok(bench)
     }
@@ -155,14 +173,18 @@ impl<'a> Bench<'a> {
 
     /// Returns the plan for each budget and flush policy.
     pub fn plan(&mut self) -> Result<Vec<Cell>, Problem> {
-        cell::cells(&self.args, &mut self.file, self.supplied.as_ref(), &self.asked, self.ui)
+        let cells = cell::cells(&self.args, &mut self.file, self.supplied.as_ref(), &self.asked, self.ui)?;
+        if let Some(hosts) = self.hosts.as_ref().map(Probed::file) {
+            cells.iter().try_for_each(|cell| hosts.check_count("the plan", cell.optimised.machines))?;
+        }
+        Ok(cells)
     }
 
     /// Builds the source and the plans, and measures them in pairs.
     pub fn measure(&self, cells: &[Cell]) -> Result<Report, Problem> {
-        let Self { file, args, rust, asked, ui, announcements: [mode, cpus], .. } = self;
+        let Self { file, args, rust, hosts, asked, ui, announcements: [mode, cpus], .. } = self;
         setup::check_share(args, cells)?;
-        if !ui.is_short() {
+        if !ui.is_short() && hosts.is_none() {
             mode.call_once(|| ui.say(&setup::mode(args, cells)));
         }
         let folder = RunDirectory::new()?;
@@ -175,7 +197,9 @@ impl<'a> Bench<'a> {
         if setup::has_quotas(args, cells) {
             cpus.call_once(|| setup::announce_cpus(ui));
         }
-        Ok(Report::new(self, measure::all(args, self.purpose, cells, &sides, asked, ui)?))
+        let target = &file.request.options().target;
+        let session = hosts.as_ref().map(|hosts| hosts.install(&sides, target, asked, ui)).transpose()?;
+        Ok(Report::new(self, measure::all(args, self.purpose, cells, (&sides, session.as_ref()), asked, ui)?))
     }
 
     /// Saves the plans that were found, records their files in the report, and writes the files that the flags ask for.

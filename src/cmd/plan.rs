@@ -93,21 +93,18 @@ pub fn generate_as_written(args: &Args, ui: &Ui) -> Result<(), Problem> {
 
 /// Generates the workspace of `program`, which was parsed from `text`. `name` is that of the user's file.
 fn workspace(program: &Program, text: &Text, name: &str, args: &Args, ui: &Ui) -> Result<Made, Problem> {
-            let form = args.form.unwrap_or(Form::Programs);
-            if program.has_rejoin() && form == Form::Programs {
-                ui.warning(
+    let form = args.form.unwrap_or(Form::Programs);
+    if program.has_rejoin() && form == Form::Programs {
+        ui.warning(
                     "the workspace has no `deploy/`: files for Compose, Kubernetes or systemd cannot create `#[rejoin]` members",
                     "use `suki-opt deploy` or `suki-opt run`; its README.md shows how to start the processes yourself",
                 );
-            } else if let Some(why) = suki_codegen::deploy::static_obstacle(program).filter(|_| form == Form::Programs)
-            {
-                ui.say(&format!(
-                    "the workspace has no files for Compose or Kubernetes, because {why}; use `suki-opt deploy`"
-                ));
-            }
-            let mut files = generate::planned(program, text, form, &cache::root(), ui)?;
-            cache::tell_apart(&read::stem(Path::new(name)), &mut files);
-            Ok(Made::Workspace(files))
+    } else if let Some(why) = suki_codegen::deploy::static_obstacle(program).filter(|_| form == Form::Programs) {
+        ui.say(&format!("the workspace has no files for Compose or Kubernetes, because {why}; use `suki-opt deploy`"));
+    }
+    let mut files = generate::planned(program, text, form, &cache::root(), ui)?;
+    cache::tell_apart(&read::stem(Path::new(name)), &mut files);
+    Ok(Made::Workspace(files))
 }
 
 fn once(args: &Args, emits: &[Emit], ui: &Ui) -> Result<(), Problem> {

@@ -1,4 +1,4 @@
-//! The commands that `suki-opt deploy`, `status`, `member` and `backup` run inside pods, or on plain hosts.
+//! The commands that `suki-opt deploy`, `status`, `member`, `backup` and `bench` run inside pods, or on plain hosts.
 
 mod job;
 mod member;
@@ -93,6 +93,8 @@ enum Action {
     RollOut,
     /// Run the `admin` command of a Rust service
     Admin,
+    /// Start and sample the processes of `bench --hosts`, as standard input directs
+    Bench,
 }
 
 /// Runs the action.
@@ -143,6 +145,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
         Action::Admit => wait_until_admitted(args.upgrade.as_deref().unwrap_or_default(), ui)?,
         Action::RollOut => super::deploy::base::roll_out(ui)?,
         Action::Admin => super::admin::run_in_pod(&args.member.command)?,
+        Action::Bench => suki_benches::remote::agent::serve(ui.stream()).context("serve", "the measurement")?,
         Action::Start => args.member.start(data, ui)?,
         Action::Job => job::run(&args.member, data, &args.shared.clone().unwrap_or_default(), ui)?,
         Action::Create => args.member.create(data)?,

@@ -71,7 +71,7 @@ pub fn is_generated(source: &Text) -> bool {
 }
 
 /// The text of `path`; `-` is standard input. `help` is for those who name a file that is not there, nor any like it.
-fn text_of(path: &Path, help: &str) -> Result<Text, Problem> {
+pub fn text_of(path: &Path, help: &str) -> Result<Text, Problem> {
     let name = if path == Path::new("-") { stdin_name() } else { path.display().to_string() };
     let bytes = bytes(path).map_err(|error| {
         let problem = Problem::could_not_run(format!("could not read {name}: {}", reason(&error)));

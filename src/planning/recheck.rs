@@ -97,7 +97,8 @@ pub fn recheck(
 /// # Errors
 /// Returns the checker's objections to the `known` certificate, if it has got that far.
 pub fn proof(source: &Program, stored: &Program, known: Option<Certificate>) -> Result<Certificate, Vec<String>> {
-    let is_written = |line: &&String| !suki_physical::describes_state(line) && !suki_ir::machines::describes_machines(line);
+    let is_written =
+        |line: &&String| !suki_physical::describes_state(line) && !suki_ir::machines::describes_machines(line);
     let docs = |of: &Program| Vec::from_iter(of.docs.iter().filter(is_written).cloned());
     // A plan that splits a handler adds the types of its messages, which the checker validates.
     if (docs(source), &source.workload) != (docs(stored), &stored.workload) || !stored.items.starts_with(&source.items)

@@ -31,7 +31,9 @@ impl MachineGroup {
         let mut all: Vec<Self> = Vec::new();
         for machine in &machines {
             let processes = Vec::from_iter(machine.processes.iter().filter_map(|it| {
-                let role = roles.iter().find(|role| it.locations.iter().any(|at| role_includes(&role.name, &program.location(*at).name)))?;
+                let role = roles.iter().find(|role| {
+                    it.locations.iter().any(|at| role_includes(&role.name, &program.location(*at).name))
+                })?;
                 Some(ProcessGroup { location: role.name.clone(), count: it.parts.len() })
             }));
             let count = machine.members.len() as u64;

@@ -1,4 +1,4 @@
-//! Line charts as SVG: axes from zero, round numbers beside them, one colour for each line.
+//! Line charts as SVG, with linear or logarithmic axes and one color for each line.
 
 use super::number::grouped;
 use std::fmt::Write;
@@ -28,22 +28,25 @@ pub struct Chart {
 pub struct Line {
     name: String,
     points: Vec<(f64, f64)>,
+    /// The text beside each point, if there is any.
+    labels: Vec<String>,
     is_dashed: bool,
 }
 
 impl Line {
     /// Through these points from left to right; those that are no numbers are left out.
     pub fn new(name: String, points: impl IntoIterator<Item = (f64, f64)>) -> Self {
-        let mut line = Self::in_order(name, points);
-        line.points.sort_by(|one, other| one.0.total_cmp(&other.0).then(one.1.total_cmp(&other.1)));
-        line.points.dedup();
-        line
+        let mut points = Vec::from_iter(points.into_iter().filter(|(x, y)| x.is_finite() && y.is_finite()));
+        points.sort_by(|one, other| one.0.total_cmp(&other.0).then(one.1.total_cmp(&other.1)));
+        points.dedup();
+        Line { name, points, labels: Vec::new(), is_dashed: false }
     }
 
-    /// Connects the finite points in the given order, so the line may bend back.
-    pub fn in_order(name: String, points: impl IntoIterator<Item = (f64, f64)>) -> Self {
-        let points = points.into_iter().filter(|(x, y)| x.is_finite() && y.is_finite()).collect();
-        Line { name, points, is_dashed: false }
+    /// Connects labeled points in the given order, so the line may bend back. It omits points that logarithmic axes cannot show.
+    pub fn labeled(name: String, points: impl IntoIterator<Item = ((f64, f64), String)>) -> Self {
+        let (points, labels) =
+            points.into_iter().filter(|((x, y), _)| x.ln().is_finite() && y.ln().is_finite()).unzip();
+        Line { name, points, labels, is_dashed: false }
     }
 
     /// With dashes.
@@ -53,11 +56,19 @@ impl Line {
 }
 
 impl Chart {
-    /// The picture.
+    /// Draws the chart with axes that begin at zero.
     pub fn svg(&self) -> String {
-        let most =
-            |of: fn(&(f64, f64)) -> f64| self.lines.iter().flat_map(|line| &line.points).map(of).fold(0.0, f64::max);
-        let (x, y) = (Axis::to(most(|point| point.0)), Axis::to(most(|point| point.1)));
+        self.draw(|values| Axis::to(values.iter().copied().fold(0.0, f64::max)))
+    }
+
+    /// Draws the chart with logarithmic axes.
+    pub fn logarithmic_svg(&self) -> String {
+        self.draw(Axis::logarithmic)
+    }
+
+    fn draw(&self, axis: fn(&[f64]) -> Axis) -> String {
+        let (xs, ys): (Vec<f64>, Vec<f64>) = self.lines.iter().flat_map(|line| &line.points).copied().unzip();
+        let (x, y) = (axis(&xs), axis(&ys));
         let mut svg = format!(
             "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {WIDTH} {HEIGHT}\" font-family=\"sans-serif\" \
              font-size=\"12\">\n<rect width=\"100%\" height=\"100%\" fill=\"white\"/>\n"
@@ -123,8 +134,15 @@ fn draw(svg: &mut String, line: &Line, number: usize, x: &Axis, y: &Axis) {
         "<polyline points=\"{}\" fill=\"none\" stroke=\"{colour}\" stroke-width=\"2\"{dashes}/>",
         points.join(" ")
     );
-    for point in &line.points {
+    for (position, point) in line.points.iter().enumerate() {
         let (at, height) = (across(x.share(point.0)), down(y.share(point.1)));
+        if let Some(label) = line.labels.get(position) {
+            // Neighboring lines have their labels on opposite sides.
+            let (dx, dy, anchor) = if number.is_multiple_of(2) { (-5.0, -5.0, "end") } else { (5.0, 12.0, "start") };
+            let style = format!("text-anchor=\"{anchor}\" font-size=\"10\" fill=\"{colour}\"");
+            let _ =
+                writeln!(svg, "<text x=\"{:.1}\" y=\"{:.1}\" {style}>{}</text>", at + dx, height + dy, escaped(label));
+        }
         let _ = writeln!(svg, "<circle cx=\"{at:.1}\" cy=\"{height:.1}\" r=\"3.5\" fill=\"{colour}\"/>");
     }
     let (left, top) = (WIDTH - MARGIN[2] + 14.0, MARGIN[1] + 18.0 * number as f64 + 6.0);
@@ -142,37 +160,56 @@ fn down(share: f64) -> f64 {
     HEIGHT - MARGIN[3] - share * (HEIGHT - MARGIN[1] - MARGIN[3])
 }
 
-/// From zero to a round number, in round steps.
-struct Axis {
-    most: f64,
-    step: f64,
+/// An axis between round numbers.
+enum Axis {
+    /// From zero to `most`.
+    Linear { most: f64, step: f64 },
+    /// Between two powers of ten, given by their exponents.
+    Logarithmic { first: i32, last: i32 },
 }
 
 impl Axis {
     fn to(most: f64) -> Self {
         if most <= 0.0 {
-            return Axis { most: 1.0, step: 1.0 };
+            return Axis::Linear { most: 1.0, step: 1.0 };
         }
         let rough = most / TICKS;
         let power = 10_f64.powf(rough.log10().floor());
         let step = [1.0, 2.0, 5.0, 10.0].map(|step| step * power).into_iter().find(|step| *step >= rough);
         let step = step.unwrap_or(10.0 * power);
-        Axis { most: (most / step).ceil() * step, step }
+        Axis::Linear { most: (most / step).ceil() * step, step }
+    }
+
+    fn logarithmic(values: &[f64]) -> Self {
+        let first = values.iter().map(|value| value.log10().floor() as i32).min().unwrap_or(0);
+        Axis::Logarithmic {
+            first,
+            last: values.iter().map(|value| value.log10().ceil() as i32).fold(first + 1, i32::max),
+        }
     }
 
     fn ticks(&self) -> Vec<f64> {
-        let count = (self.most / self.step).round() as u32;
-        (0..=count).map(|number| f64::from(number) * self.step).collect()
+        match *self {
+            Axis::Linear { most, step } => {
+                (0..=(most / step).round() as u32).map(|number| f64::from(number) * step).collect()
+            }
+            Axis::Logarithmic { first, last } => (first..=last).map(|exponent| 10_f64.powi(exponent)).collect(),
+        }
     }
 
     fn share(&self, value: f64) -> f64 {
-        value / self.most
+        match *self {
+            Axis::Linear { most, .. } => value / most,
+            Axis::Logarithmic { first, last } => (value.log10() - f64::from(first)) / f64::from(last - first),
+        }
     }
 
     fn number(&self, tick: f64) -> String {
-        match self.step {
-            step if step >= 1.0 => grouped(tick.round() as u64),
-            step => format!("{tick:.*}", (-step.log10()).ceil() as usize),
+        let step = if let Axis::Linear { step, .. } = *self { step } else { tick };
+        if step >= 1.0 {
+            grouped(tick.round() as u64)
+        } else {
+            format!("{tick:.*}", (-step.log10() - 1e-9).ceil() as usize)
         }
     }
 }
@@ -195,6 +232,15 @@ mod tests {
         check(17_410.0, &["0", "5,000", "10,000", "15,000", "20,000"]);
         check(0.23, &["0.00", "0.05", "0.10", "0.15", "0.20", "0.25"]);
         check(0.0, &["0", "1"]);
+    }
+
+    #[test]
+    fn logarithmic_axes_span_powers_of_ten() {
+        let points = [(100.0, 0.02), (0.0, 1.0), (10_000.0, 0.1)].map(|point| (point, format!("at {}", point.0)));
+        let svg = Chart { title: "t".into(), x: "x", y: "y", lines: vec![Line::labeled("a".into(), points)] }
+            .logarithmic_svg();
+        assert!(svg.contains("points=\"90.0,263.7 530.0,40.0\"") && !svg.contains(">at 0<"), "{svg}");
+        assert!([">1,000<", ">0.01<", ">0.1<", ">at 10000<"].iter().all(|text| svg.contains(text)), "{svg}");
     }
 
     #[test]

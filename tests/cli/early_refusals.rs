@@ -30,6 +30,27 @@ fn flags_and_paths_are_checked_first() {
 }
 
 #[test]
+fn too_few_hosts_and_other_systems_are_refused() {
+    let bin = crate::support::fresh("early-refusals-ssh");
+    std::fs::create_dir(&bin).expect("it is new");
+    // This `ssh` runs its command here, where `uname` reports another architecture.
+    for (name, script) in
+        [("ssh", r#"echo welcome; for line; do :; done; eval "$line""#), ("uname", "echo Linux s390x")]
+    {
+        crate::support::copy_executable(&scratch(name, format!("#!/bin/sh\n{script}")), &bin.join(name));
+    }
+    let hosts = scratch("two-servers.toml", "servers = ['a', 'b']\nclients = ['c']").display().to_string();
+    for (args, message) in [
+        ("examples/voting.ir", "examples/voting.ir needs 4 machines, but "),
+        ("examples/echo.ir --budget 3", "--budget 3 needs 3 machines"),
+        ("examples/echo.ir", "a runs Linux s390x, but the executables are built for Linux "),
+    ] {
+        let mut bench = without_compiler("early-refusals", &["bench", "--hosts", &hosts]);
+        run(bench.args(args.split(' ')).env("PATH", format!("{}:/usr/bin:/bin", bin.display()))).exits(2, message);
+    }
+}
+
+#[test]
 fn kept_executables_replace_no_other_files() {
     let keep = tempfile::tempdir().expect("a directory can be created");
     std::fs::create_dir(keep.path().join("source")).expect("it is new");

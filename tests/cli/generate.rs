@@ -24,6 +24,15 @@ fn the_workspace_has_the_plan_of_the_summary() {
 }
 
 #[test]
+fn the_source_is_generated_without_helpers() {
+    for (which, has_helpers) in [("source", false), ("optimised", true)] {
+        let out = fresh("generate-baseline");
+        suki_opt(&["generate", "examples/voting.ir", &out.to_string_lossy(), "--plan", which]).succeeds();
+        assert_eq!(read(&out.join("manifest.json")).contains("helper"), has_helpers, "{which}");
+    }
+}
+
+#[test]
 fn a_directory_with_other_files_is_refused() {
     let out = fresh("generate-occupied");
     std::fs::create_dir(&out).expect("it can be created");

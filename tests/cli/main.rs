@@ -12,6 +12,7 @@ mod calibrate;
 mod caveats;
 mod certificate;
 mod certificates;
+mod cores;
 mod diff;
 mod early_refusals;
 mod editors;

@@ -105,6 +105,11 @@ fn kept_executables_are_measured_again() {
     }
     let plot = std::fs::read_to_string(plot).expect("it was written");
     assert!(plot.matches("<polyline").count() == 2 && plot.matches("<circle").count() >= 10, "{plot}");
+    for side in ["source", "optimised"] {
+        let loads = found[side]["lighter_loads_in_flight"].as_array().expect("it is a list");
+        assert_eq!(loads[..4], [1, 4, 16, 60], "{side}");
+    }
+    assert!(first.stdout.lines().next().is_some_and(|line| line.contains(" in flight, and the source ")), "{first:?}");
     let saved = std::fs::read_to_string(found["plan_file"].as_str().expect("it is a path")).expect("it was saved");
     assert!(saved.contains("helper "), "{saved}");
 
@@ -313,6 +318,7 @@ fn tune_refuses_flags_that_give_no_single_result() {
         ["--plan", "a.ir"],
         ["--baseline", "kept"],
         ["--plot", "a.svg"],
+        ["--hosts", "hosts.toml"],
     ] {
         let run = suki_opt(&["tune", "examples/voting.ir", flag, value]);
         assert!(run.code == 2 && run.stderr.contains("cannot run `tune`") && run.stderr.contains(flag), "{run:?}");

@@ -9,6 +9,7 @@ mod ask;
 mod atoms;
 mod backup;
 mod bench;
+mod bench_hosts;
 mod cache;
 mod campaign;
 mod counterexamples;

@@ -14,7 +14,7 @@ pub struct Machine {
     pub processes: Vec<String>,
 }
 
-/// The assignment of a plan that uses several cores of a machine. It is empty for any other plan.
+/// The machines of a plan.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Assignment {
     /// The machines of the members that run when the service is created.
@@ -23,17 +23,22 @@ pub struct Assignment {
 }
 
 impl Assignment {
-    /// Returns the assignment of `plan`, whose processes the `manifest` names.
+    /// Returns the assignment of `plan`, whose processes the `manifest` names. It is empty unless the plan shares machines.
     pub fn of(plan: &Program, manifest: &Manifest) -> Self {
         if !plan.docs.iter().any(|line| suki_ir::machines::describes_machines(line)) {
             return Self::default();
         }
+        Self::on(&machines(plan, &suki_ir::infer(plan).0, |_| u32::MAX), plan, manifest)
+    }
+
+    /// Names the processes on the `machines` of `plan`, even if each machine has only one.
+    pub fn on(machines: &[suki_ir::machines::Machine], plan: &Program, manifest: &Manifest) -> Self {
         let names = |Processes { locations, parts, .. }: &Processes, member| {
             let kind = manifest.processes.iter().find(|kind| kind.roles.contains(&plan.location(locations[0]).name));
             Vec::from_iter(parts.clone().filter_map(|part| Some(Instance { kind: kind?, member, part }.name())))
         };
         let mut all = Vec::new();
-        for machine in machines(plan, &suki_ir::infer(plan).0, |_| u32::MAX) {
+        for machine in machines {
             all.extend(machine.members.clone().map(|member| Machine {
                 name: format!("{}/{member}/{}", plan.location(machine.domain).name, machine.number),
                 processes: machine.processes.iter().flat_map(|it| names(it, member)).collect(),

@@ -11,6 +11,7 @@ use crate::manifest::{Instance, Manifest};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
+use suki_physical::assignment::Assignment;
 
 /// The label `suki-opt/plan` of pods that run nothing while their states are exchanged.
 pub const PAUSED: &str = "paused";
@@ -200,7 +201,7 @@ impl Deployment {
         let within = self.namespace.as_ref().map_or(String::new(), |namespace| format!(".{namespace}.svc"));
         let host = |it: &Instance| format!("{}-0.{}{within}", self.set_name(&it.name()), self.name);
         let data = object([
-            ("membership.toml", Some(json!(super::membership(manifest, host)))),
+            ("membership.toml", Some(json!(super::membership(manifest, &Assignment::default(), host)))),
             ("manifest.json", Some(json!(manifest.json()))),
             (PLAN, self.plan.as_ref().map(|text| json!(text))),
         ]);

@@ -89,13 +89,13 @@ pub(crate) fn files(program: &Program, (manifest, assignment): (&Manifest, &Assi
     let mut files = Files::from([
         file("Dockerfile", dockerfile(&programs)),
         file("Dockerfile.dockerignore", dockerignore(manifest)),
-        file("membership.toml", membership(manifest, assignment)),
+        file("membership.toml", membership(manifest, assignment, compose::host)),
     ]);
     if static_obstacle(program).is_none() {
         // Each container has an address of its own, even if the plan shares machines.
         let addresses = if assignment.machines.is_empty() { "membership.toml" } else { "compose-membership.toml" };
         files.extend([
-            file(addresses, membership(manifest, &Assignment::default())),
+            file(addresses, membership(manifest, &Assignment::default(), compose::host)),
             file("compose.json", written(&compose::file((&name, &image), addresses, manifest, has_client))),
             file("kubernetes.json", written(&list)),
         ]);
@@ -106,12 +106,12 @@ pub(crate) fn files(program: &Program, (manifest, assignment): (&Manifest, &Assi
     files
 }
 
-/// Returns the addresses of all instances. Those that share a machine have consecutive ports.
-fn membership(manifest: &Manifest, assignment: &Assignment) -> String {
+/// Returns the addresses of all instances. Those that share a machine have consecutive ports, and any other has its `own_host`.
+fn membership(manifest: &Manifest, assignment: &Assignment, own_host: impl Fn(&Instance) -> String) -> String {
     let line = |it: Instance| {
         let (host, position) = match assignment.place_of(&it.name()) {
             Some((machine, position)) => (host_name(&machine.name.replace('/', "_"), names::LABEL_MAX), position),
-            None => (compose::host(&it), 0),
+            None => (own_host(&it), 0),
         };
         format!("{:?} = \"{host}:{}\"\n", it.name(), usize::from(PORT) + position)
     };

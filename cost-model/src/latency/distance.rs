@@ -46,7 +46,8 @@ pub(super) fn delay_ns(costs: &Costs, id: OperatorId) -> f64 {
 /// Returns whether `id` is an exchange whose senders and receivers are all on one machine.
 fn is_within_machine(&Costs { program, streams, roles, .. }: &Costs, id: OperatorId) -> bool {
     let operator = program.operator(id);
-    let has_ends = |machine| [operator.inputs[0], id].iter().all(|it| roles.share_on(machine, streams[it.index()].at) == 1.0);
+    let has_ends =
+        |machine| [operator.inputs[0], id].iter().all(|it| roles.share_on(machine, streams[it.index()].at) == 1.0);
     operator.op.kind() == Kind::Move && roles.machines.iter().any(has_ends)
 }
 

@@ -2,9 +2,9 @@
 
 use super::{Charge, Charges, Prices, SharedCalls, is_outside};
 use crate::volume::Volume;
-use suki_cost_model::{LOOPBACK_DELAY_NS, usable_cores, 
-    Calls, Flush, LocalShare, LogCost, MessageCalls, MessageCost, Peer, Rate, Routing, connections, gateway_delay_ns,
-    link_delay_ns, op_ns, turn_calls,
+use suki_cost_model::{
+    Calls, Flush, LOOPBACK_DELAY_NS, LocalShare, LogCost, MessageCalls, MessageCost, Peer, Rate, Routing, connections,
+    gateway_delay_ns, link_delay_ns, op_ns, turn_calls, usable_cores,
 };
 use suki_ir::{Closure, LocationId, Op, Program, Span};
 use suki_rewrites::analyses::space::{Choice, Site, Space};

@@ -26,7 +26,8 @@ impl Planner<'_> {
         budget: u32,
     ) -> Estimate {
         let (profile, target, goal) = (self.profile, self.target, self.goal);
-        let estimate = |plan: &Program, machines| estimate_within(plan, streams, items, profile, target, goal.flush, machines);
+        let estimate =
+            |plan: &Program, machines| estimate_within(plan, streams, items, profile, target, goal.flush, machines);
         self.use_all_cores(plan);
         let mut best = estimate(plan, u32::try_from(fewest).unwrap_or(u32::MAX));
         let is_too_slow = |it: &Estimate| goal.throughput_per_s_min.is_some_and(|least| it.throughput_per_s < least);

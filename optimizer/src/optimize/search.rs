@@ -198,8 +198,10 @@ impl Planner<'_> {
         };
         let mut steps = Vec::new();
         for base in &found.undivided {
-            let (selection, spare) =
-                (base.plan.selection(&fusion.problem), u64::from(fusion.problem.machines.instances_max).saturating_sub(base.machines));
+            let (selection, spare) = (
+                base.plan.selection(&fusion.problem),
+                u64::from(fusion.problem.machines.instances_max).saturating_sub(base.machines),
+            );
             for numbered in Numbering::new(&self.saturated, &selection).plans(&price, spare) {
                 let fusion = Rc::new(self.priced(grouping, network, Some(Rc::new(numbered))));
                 let faster = self

@@ -11,7 +11,7 @@ use crate::skew::unbalanced_demuxes;
 use egg::Id;
 use rustc_hash::{FxHashMap, FxHashSet};
 use suki_cost_model::limits::LATENCY_RATE_MIN;
-use suki_cost_model::{usable_cores, Flush, Gateway, IdleRoot, Isolation, KeySpread, Target};
+use suki_cost_model::{Flush, Gateway, IdleRoot, Isolation, KeySpread, Target, usable_cores};
 use suki_ir::{Kind, Op, Program};
 use suki_rewrites::analyses::space::{Choice, Site, Space};
 use suki_rewrites::analyses::{Encoded, epochs, lineage};

@@ -16,6 +16,10 @@ impl CpuAccount {
     /// The environment variable with the path of the account that a `CpuThrottle` uses.
     pub const VARIABLE: &str = "SUKI_CPU_ACCOUNT";
 
+    /// The environment variable that makes a `CpuThrottle` imitate a slow core instead of a control group.
+    #[doc(hidden)]
+    pub const SLOW_CORE_VARIABLE: &str = "SUKI_SLOW_CORE";
+
     const MARKER: [u8; 8] = *b"sukicpu1";
 
     /// Opens an existing file.

@@ -140,6 +140,8 @@ where
     let cpu_ns = thread_cpu_ns() - cpu_ns;
     emit(report::Event::End);
     shared.driver.borrow_mut().enter(Phase::Settle);
+    wait(&shared, load.warm_up, &mut emit, |driver| !driver.keeps_asking).await;
+    shared.driver.borrow_mut().keeps_asking = false;
     let mut idle = IdleTime::new(load.settle);
     wait(&shared, Duration::MAX, &mut emit, |driver| driver.waiting() == 0 || idle.is_too_long(driver)).await;
     if load.identity.is_none() {
@@ -150,7 +152,10 @@ where
     let tally = driver.finish();
     let groups = driver.program.atomic();
     let data = load.data.as_deref().filter(|_| !groups.is_empty());
-    let atomic = data.map(|folder| logs::agreement(driver.program.plan(), groups, folder));
+    let atomic = match crate::team::size() {
+        Some(_) => (!groups.is_empty()).then(|| Verdict::Unknown("the logs are on different hosts".into())),
+        None => data.map(|folder| logs::agreement(driver.program.plan(), groups, folder)),
+    };
     Ok(Outcome { figures: std::mem::take(&mut driver.figures), cpu_ns, tally, atomic })
 }
 

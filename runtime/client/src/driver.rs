@@ -60,6 +60,8 @@ pub(super) struct Driver<P: Program, S: Spec> {
     /// By process: whether it has no sessions, since it is not durable.
     is_volatile: Vec<bool>,
     phase: Phase,
+    /// Whether requests continue after the measurement, for the sake of other drivers.
+    pub keeps_asking: bool,
     /// Answers in one wave. With many outstanding requests each process handles one step of all of them before the next
     /// step, so answers arrive in waves, and a part of a wave does not represent the rate.
     wave: u64,
@@ -127,14 +129,16 @@ where
         };
         let clients = (0..count).map(client).collect();
         let checker = Some(Checker::start(spec, load.check_share)?);
-        let shared = Shared::new(program.invariants(), program.deliveries());
+        let is_alone = crate::team::size().is_none_or(|drivers| drivers < 2);
+        let shared = Shared::new(if is_alone { program.invariants() } else { Vec::new() }, program.deliveries());
         Ok(Self {
             program,
             figures: Figures::new(),
             is_volatile: vec![false; routes.places.len()],
             routes,
             phase: Phase::Connect,
-            wave: if load.rate_per_s.is_some() { 1 } else { count * u64::from(load.outstanding) },
+            keeps_asking: !is_alone,
+            wave: if load.rate_per_s.is_some() || !is_alone { 1 } else { count * u64::from(load.outstanding) },
             clients,
             think_times: ThinkTimes::new(load.connections, load.think, load.seed),
             dirty: Vec::new(),
@@ -293,7 +297,8 @@ where
     }
 
     fn is_asking(&self) -> bool {
-        !matches!(self.phase, Phase::Connect | Phase::Settle) && !self.has_asked_all() && self.program.drives()
+        let is_over = self.phase == Phase::Settle && !self.keeps_asking;
+        self.phase != Phase::Connect && !is_over && !self.has_asked_all() && self.program.drives()
     }
 
     /// Sends a request of a script; returns false if too many are outstanding.

@@ -7,7 +7,7 @@ use super::json;
 use super::load::{Load, USAGE};
 use super::program::Program;
 use super::report::{Event, Report};
-use super::script;
+use super::{script, team};
 use crate::log;
 use std::process::ExitCode;
 
@@ -64,12 +64,15 @@ where
         outputs.iter().for_each(|line| log::product(line));
         return Ok(is_complete);
     }
-    let is_json = load.json;
+    let (is_json, is_divisible) = (load.json, team::is_divisible(&program));
     let outcome = drive(program, spec, load, |event| {
         if is_json {
             log::product(&json::write(&event));
         }
     })?;
+    if team::size().is_some() {
+        log::product(&json::write(&team::Distribution::new(&outcome.figures, is_divisible)));
+    }
     let report = Report::of(&outcome);
     let is_right = report.is_right();
     log::product(&json::write(&Event::Result(Box::new(report))));

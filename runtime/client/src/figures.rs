@@ -126,6 +126,11 @@ impl Figures {
         Duration::from_nanos(self.measured_ns.1 - self.measured_ns.0)
     }
 
+    /// Lists each recorded latency with its number of requests.
+    pub(crate) fn latencies_ns(&self) -> impl Iterator<Item = (u64, u64)> {
+        self.latency_ns.iter_recorded().map(|it| (it.value_iterated_to(), it.count_at_value()))
+    }
+
     /// Their latencies.
     pub fn latency_ns(&self) -> Latency {
         let at = |quantile| self.latency_ns.value_at_quantile(quantile);

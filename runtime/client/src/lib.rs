@@ -31,6 +31,7 @@ mod session;
 #[cfg(feature = "simulation")]
 #[doc(hidden)]
 pub mod simulated;
+mod team;
 mod think;
 mod timeouts;
 mod transfers;

@@ -97,6 +97,7 @@ fn turn(core: &Core) -> bool {
             // Only a sync is worth a turn whose elements no longer fit into the processor's cache.
             let bytes_max = if net.cx.counters.syncs > 0 { TURN_BYTES_MAX } else { READ_BYTES_MAX };
             timed(core, bytes_max, || step(node, net));
+            core.throttle_writes();
             net.flush();
             sync_journal(node, net);
         }

@@ -7,7 +7,7 @@ use std::str::FromStr;
 use suki_benches::quota::Quota;
 use suki_runtime_base::limits::CLIENTS_MAX;
 
-/// Benchmark a program against its plans, in paired runs on this machine with a CPU quota for each emulated machine
+/// Benchmark a program against its plans, in paired runs on emulated machines or on your own hosts
 #[derive(Clone, Debug, clap::Args)]
 #[group(id = "bench")]
 pub struct Args {
@@ -22,6 +22,10 @@ pub struct Args {
     /// Compare with these executables instead of the program as written: a subdirectory that --keep has written
     #[arg(long, value_name = "DIR")]
     pub baseline: Option<PathBuf>,
+
+    /// Measure on the servers and client hosts that this file lists, through `ssh`, and plan for their cores
+    #[arg(long, value_name = "FILE.toml", conflicts_with_all = ["http", "share", "slow_cpu"])]
+    pub hosts: Option<PathBuf>,
 
     /// Machine budgets; one plan is measured for each [default: the target's limit or 20, if the load driver can saturate that]
     #[arg(long, value_name = "N,..", value_delimiter = ',', value_parser = clap::value_parser!(u32).range(1..))]
@@ -53,13 +57,13 @@ pub struct Args {
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..))]
     pub pairs: u32,
 
-    /// CPU quota of each emulated machine as a fraction of a core, or 0 for none [default: derived from the target]
+    /// CPU quota of each emulated core as a fraction of a core, or 0 for none [default: derived from the target]
     #[arg(long, value_name = "Q", value_parser = quota)]
     pub share: Option<f64>,
 
-    /// Machines and network to plan for [default: emulated-cluster, or loopback without a quota]
+    /// Machines and network to plan for [default: emulated-cluster, loopback without a quota, or the hosts]
     #[arg(long, value_name = "NAME|FILE.toml")]
-    target: Option<String>,
+    pub target: Option<String>,
 
     /// Rates and costs measured by `suki-opt profile`
     #[arg(long, value_name = "FILE.toml")]
@@ -106,7 +110,7 @@ pub struct Args {
     #[arg(long, value_name = "DIR")]
     pub keep: Option<PathBuf>,
 
-    /// Also measure lighter loads, and plot latency over throughput for both sides
+    /// Also measure both sides under equal loads, from one request in flight upwards, and plot latency over throughput
     #[arg(long, value_name = "FILE.svg", conflicts_with = "rate")]
     pub plot: Option<PathBuf>,
 
@@ -145,8 +149,8 @@ impl Args {
 
     /// The target's name or file.
     pub fn target(&self) -> &str {
-        let usual = if self.share == Some(0.0) { "loopback" } else { "emulated-cluster" };
-        self.target.as_deref().unwrap_or(usual)
+        let local = if self.share == Some(0.0) { "loopback" } else { "emulated-cluster" };
+        self.target.as_deref().unwrap_or(if self.hosts.is_some() { super::hosts::ASSUMED_TARGET } else { local })
     }
 }
 
@@ -190,6 +194,11 @@ impl Clients {
             outstanding: outstanding.clamp(1.0, OUTSTANDING_MAX).round() as u32,
             think_ms: (think_s * 1e3).round() as u32,
         }
+    }
+
+    /// Returns the mean number of requests that wait for a reply at a throughput. The others are in their think time.
+    pub fn in_flight(self, per_s: f64) -> f64 {
+        (f64::from(self.connections) * f64::from(self.outstanding) - per_s * f64::from(self.think_ms) / 2e3).max(1.0)
     }
 
     /// Distributes the requests over enough clients to keep so many partitions busy, each of which serves its own clients.
@@ -296,6 +305,12 @@ mod tests {
         check(1_170.0, When::Each, 0.025, 50, 5, 0);
         check(0.0, When::Each, 0.05, 50, 1, 0);
         check(f64::INFINITY, When::Turn, 0.05, 10, 40_000, 40);
+    }
+
+    #[test]
+    fn requests_in_their_think_time_are_not_in_flight() {
+        let in_flight = |think_ms| Clients { connections: 10, outstanding: 480, think_ms }.in_flight(40_000.0);
+        assert_eq!([0, 40].map(in_flight), [4_800.0, 4_000.0]);
     }
 
     #[test]

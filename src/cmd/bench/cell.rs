@@ -8,7 +8,7 @@ use crate::report::plan_hash;
 use crate::text::counted;
 use crate::ui::Ui;
 use suki_benches::quota::Quota;
-use suki_cost_model::{Estimate, Isolation, RoleUsage, partitions_by_client, usage};
+use suki_cost_model::{Estimate, Isolation, RoleUsage, machines_on, partitions_by_client, usage};
 use suki_driver::{CheckedPlan, Options, PlacedProgram};
 use suki_ir::Program;
 use suki_supervisor::StopSignal;
@@ -32,6 +32,8 @@ pub struct Cell {
     pub share: f64,
     /// Whether each process has a share of its own on its target: fault domains are machines.
     pub divides: bool,
+    /// The number of cores that the plan uses, which exceeds that of its machines if these have several.
+    pub cores: u64,
     /// The number of partitions over which the plan distributes its clients.
     pub client_partitions: u32,
     /// The number of partitions for which the other side gets clients.
@@ -51,8 +53,11 @@ impl Cell {
         let Options { profile, target, .. } = file.request.options();
         let [(source, before), (plan, after)] = sides;
         let [source_streams, streams] = [source, plan].map(|program| suki_ir::infer(program).0);
+        let machines = machines_on(plan, &streams, target);
+        let further_cores = machines.iter().map(|it| it.members.len() as u64 * u64::from(it.cores().saturating_sub(1)));
         Cell {
             budget,
+            cores: after.machines + further_cores.sum::<u64>(),
             plan_hash: plan_hash(plan),
             rates: file.rates(),
             flush,
@@ -87,6 +92,11 @@ impl Cell {
             (self.source, self.source_client_partitions) = (self.optimised.clone(), self.client_partitions);
         }
         self.source.machines = machines + u64::from(self.source.gateways());
+    }
+
+    /// Returns whether the plan uses several cores of a machine.
+    pub fn shares_machines(&self) -> bool {
+        self.cores > self.optimised.machines
     }
 
     /// Returns the largest share of a core at which the load driver can saturate the plan, but at least [`SHARE_MIN`].
@@ -155,7 +165,11 @@ pub fn cells(
                 continue;
             }
             let plan = asked.interruptible(|| {
-                if saturates && budget.is_none() { drivable_plan(file, *flush, ui) } else { file.plan() }
+                if saturates && budget.is_none() && args.hosts.is_none() {
+                    drivable_plan(file, *flush, ui)
+                } else {
+                    file.plan()
+                }
             })?;
             let sides = [(plan.source(), plan.before()), (plan.program(), plan.after())];
             cells.push(Cell::new(file, plan.outcome().machines_max, *flush, sides));

@@ -14,6 +14,7 @@ use suki_codegen::{HTTP_LOAD, Source, client_crates, compiled_manifest};
 use suki_cost_model::TunedProfile;
 use suki_driver::Options;
 use suki_ir::Program;
+use suki_physical::assignment::Assignment;
 
 /// The program from which the executables of a directory were built. Release 0.1.5 did not write it.
 pub const PLAN: &str = "plan.ir";
@@ -49,6 +50,10 @@ pub fn open(folder: &Path) -> Result<Generated, Problem> {
 /// Counts the machines of a directory as a plan does: a root process has none if it is idle, or if it runs beside a partition.
 pub fn machines(folder: &Path) -> Result<u64, Problem> {
     let manifest = workspace::manifest(folder)?;
+    let plan = folder.join(PLAN).exists().then(|| program(folder)).transpose()?;
+    if let Some(shared) = plan.map(|plan| Assignment::of(&plan, &manifest).machines).filter(|it| !it.is_empty()) {
+        return Ok(shared.len() as u64);
+    }
     let has_work = |role: &String| {
         manifest.channels.iter().any(|it| it.from == *role || it.to == *role)
             || manifest.timers.iter().any(|it| it.role == *role)
@@ -74,7 +79,9 @@ pub fn check(args: &Args) -> Result<(), Problem> {
             }
         };
         require("manifest.json", "name a subdirectory that `bench --keep DIR` has written, such as DIR/source")?;
-        if flag == "--plan" {
+        if args.hosts.is_some() {
+            require(PLAN, "--hosts needs executables of release 0.1.6 or later")?;
+        } else if flag == "--plan" {
             require(PLAN, "pass the executables of an earlier release with --baseline")?;
         }
         let keep = args.keep.as_ref().and_then(|keep| keep.canonicalize().ok());
@@ -120,6 +127,11 @@ pub fn save(from: &Path, to: &Path, ui: &Ui) -> Result<(), Problem> {
         ui.warning(&format!("{} was renamed to {copy}", stale.display()), "it belongs to an earlier Rust program");
     }
     Ok(())
+}
+
+/// Reads the program in `folder` without repeating its warnings.
+pub fn program(folder: &Path) -> Result<Program, Problem> {
+    Ok(read::program(&read::source(&folder.join(PLAN))?).program)
 }
 
 /// Reads the plan of the executables in `folder`, with the workload that they were built with.

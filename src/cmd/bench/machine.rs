@@ -21,10 +21,8 @@ impl Machine {
     /// What the system says; empty where it says nothing.
     pub fn this() -> Self {
         let text = |path: &str| std::fs::read_to_string(path).unwrap_or_default();
-        let info = text("/proc/cpuinfo");
-        let cpu = info.lines().find_map(|line| line.strip_prefix("model name")?.split_once(": "));
         Machine {
-            cpu: cpu.map_or_else(String::new, |(_, name)| name.trim().to_string()),
+            cpu: suki_benches::remote::agent::cpu_model(),
             cores: std::thread::available_parallelism().map_or(0, usize::from),
             kernel: text("/proc/sys/kernel/osrelease").trim().to_string(),
             kernel_tick_ns: suki_benches::cgroup::kernel_tick().map(|tick| tick.as_nanos() as u64),

@@ -1,6 +1,7 @@
 //! The pairs of runs.
 
 use super::arguments::{Clients, Offered};
+use super::hosts::Session;
 use super::measured::{Details, Measured};
 use super::progress::{Progress, Runs};
 use super::saturation::{self, Trial};
@@ -14,6 +15,7 @@ use suki_benches::generated::Generated;
 use suki_benches::load::{Load, Outcome};
 use suki_benches::pairs::{Pair, Spread, compare};
 use suki_benches::quota::Quota;
+use suki_benches::remote::Installed;
 use suki_benches::run::Run;
 use suki_benches::{Error, pin, validity};
 use suki_supervisor::StopSignal;
@@ -24,12 +26,15 @@ const SINGLE_REQUEST_S: f64 = 0.5;
 /// The share of `--rate` below which a side is overloaded.
 const ANSWERED_MIN: f64 = 0.9;
 
-/// Measures each cell under each load.
+/// The time for which the first trial on hosts is predicted to keep requests in flight, times four.
+const FIRST_IN_FLIGHT_S: f64 = 0.008;
+
+/// Measures each cell under each load, on the hosts of a `session` if there is one.
 pub fn all<'a>(
     args: &Args,
     purpose: Purpose,
     cells: &'a [Cell],
-    sides: &Sides,
+    (sides, session): (&Sides, Option<&Session<'_>>),
     asked: &StopSignal,
     ui: &Ui,
 ) -> Result<Vec<Measured<'a>>, Problem> {
@@ -52,8 +57,14 @@ pub fn all<'a>(
                     remaining -= 1;
                     let mut name = cell::label(cell.budget, cell.flush.as_str());
                     name.extend((loads.len() > 1).then(|| format!(", load {} of {}", nth + 1, loads.len())));
-                    One { args, purpose, name, cell, clients, rate_per_s, asked, progress, remaining }
-                        .measure([&source, &plan])?
+                    let remote = session.map(|it| Remote {
+                        session: it,
+                        sides: [&it.source, &it.plans[sides.of_cell[number]]],
+                        drivers: 1,
+                    });
+                    let sides = [source, plan];
+                    One { args, purpose, name, cell, sides, remote, clients, rate_per_s, asked, progress, remaining }
+                        .measure()?
                 }
             };
             progress.print(&format!("at most {}", page::summary(&report::Cell::new(args, &one))));
@@ -68,12 +79,23 @@ fn each<T: Copy>(given: &[T]) -> Vec<Option<T>> {
     if given.is_empty() { vec![None] } else { given.iter().copied().map(Some).collect() }
 }
 
+/// The two sides of a comparison on hosts.
+#[derive(Clone, Copy)]
+struct Remote<'a> {
+    session: &'a Session<'a>,
+    sides: [&'a Installed; 2],
+    /// The largest number of load drivers in a run.
+    drivers: usize,
+}
+
 struct One<'a, 'b> {
     args: &'b Args,
     purpose: Purpose,
     /// The name of the comparison in progress lines.
     name: String,
     cell: &'a Cell,
+    sides: [Generated; 2],
+    remote: Option<Remote<'b>>,
     /// None: as many as fit the throughput.
     clients: Option<Offered>,
     rate_per_s: Option<f64>,
@@ -84,12 +106,17 @@ struct One<'a, 'b> {
 }
 
 impl<'a> One<'a, '_> {
-    fn measure(&self, sides: [&Generated; 2]) -> Result<Measured<'a>, Problem> {
-        let Self { args, cell, rate_per_s, .. } = *self;
+    fn measure(mut self) -> Result<Measured<'a>, Problem> {
+        let checked = self.choose_drivers().map_err(|error| self.problem(error))?;
+        let Self { args, cell, rate_per_s, remote, .. } = self;
         let problem = |error| self.problem(error);
-        let mut quota = self.quota(sides[0].locations().max(sides[1].locations()))?;
+        let mut quota = self.quota(self.sides[0].locations().max(self.sides[1].locations()))?;
         let cores = pin::cores().map_err(problem)?.len();
-        let faults = |pair: &Pair| validity::faults_of_pair(pair, cores, rate_per_s.is_some());
+        let faults = |pair: &Pair| {
+            let busy =
+                [&pair.base, &pair.other].into_iter().filter_map(validity::busy_client).filter(|_| remote.is_some());
+            Vec::from_iter(validity::faults_of_pair(pair, cores, rate_per_s.is_some()).into_iter().chain(busy))
+        };
         let (pairs, run_s) = (args.pairs as usize, args.warm_up + args.seconds());
         let mut later = Runs::default().and(2 * pairs * self.remaining, run_s);
         for (count, seconds) in self.latency_runs() {
@@ -99,11 +126,13 @@ impl<'a> One<'a, '_> {
             self.latency_runs().iter().fold(runs, |runs, (count, seconds)| runs.and(2 * count, args.warm_up + seconds))
         };
         let mut clients = self.clients(quota);
-        let chooses_load = self.clients.and_then(Offered::fixed).is_none() && rate_per_s.is_none() && quota.is_some();
-        if let Some(quota) = quota.as_mut().filter(|_| chooses_load) {
+        let chooses_load = self.clients.and_then(Offered::fixed).is_none()
+            && rate_per_s.is_none()
+            && (quota.is_some() || remote.is_some());
+        if chooses_load {
             let (trials, trial_s) = self.trials();
             later = later.and(2 * trials * self.remaining, args.warm_up + trial_s);
-            clients = self.saturate(sides, quota, with_latencies(later).and(2 * pairs, run_s)).map_err(problem)?;
+            clients = self.saturate(&mut quota, with_latencies(later).and(2 * pairs, run_s)).map_err(problem)?;
         }
         let (runs, clients) = (std::cell::Cell::new(0), clients.map(std::cell::Cell::new));
         let memory = RefCell::new(Vec::new());
@@ -113,9 +142,10 @@ impl<'a> One<'a, '_> {
             let total = pairs.max(done / 2 + 1);
             let what = format!("{}: {}, {}", self.name, page::pair(done / 2 + 1, pairs), self.args.sides()[side]);
             self.progress.start_run(&what, run_s, with_latencies(later).and(2 * total - done - 1, run_s));
-            let (run, bytes) = self.run(sides[side], quota, &self.load(clients[side].get(), args.seconds()))?;
+            let (run, bytes) = self.run(side, quota, &self.load(clients[side].get(), args.seconds()))?;
             memory.borrow_mut().extend(bytes.map(|bytes| (run.outcome.clone(), bytes as f64)));
-            if chooses_load && !args.keep_unsound {
+            // On hosts, the network may be the bottleneck, so an idle process is no reason for a higher load.
+            if chooses_load && !args.keep_unsound && (remote.is_none() || validity::is_overloaded(&run)) {
                 clients[side].set(saturation::corrected(clients[side].get(), &run));
             }
             Ok(run)
@@ -138,10 +168,46 @@ impl<'a> One<'a, '_> {
                     None => saturation::overload(loads[side], per_s, args.is_deployed(), chooses_load),
                 };
             }
-            self.measure_latencies(sides, quota, loads, later, &mut details).map_err(problem)?;
+            self.measure_latencies(quota, loads, later, &mut details).map_err(|error| self.problem(error))?;
         }
         let [clients, plan_clients] = loads;
-        Ok(Measured { cell, clients, plan_clients, rate_per_s, quota, comparison, details, unsound, same_as: None })
+        let load_drivers =
+            remote.map_or(1, |it| it.drivers.min(clients.connections.max(plan_clients.connections) as usize));
+        Ok(Measured {
+            cell,
+            clients,
+            plan_clients,
+            rate_per_s,
+            quota,
+            load_drivers,
+            checked,
+            comparison,
+            details,
+            unsound,
+            same_as: None,
+        })
+    }
+
+    /// Uses a load driver for each core of the client hosts, if the workloads allow that.
+    ///
+    /// None of several drivers sees a whole history. Each side is therefore checked first, in a run with one driver, whose results are returned.
+    fn choose_drivers(&mut self) -> Result<Vec<Outcome>, Error> {
+        let cores = |it: &Remote<'_>| it.session.hosts.clients.iter().map(|host| host.cores).sum::<usize>();
+        let Some(remote) = self.remote.filter(|it| cores(it) > 1) else { return Ok(Vec::new()) };
+        self.progress.print(&format!("{}: checking the histories with one load driver", self.name));
+        let mut checked = Vec::new();
+        for (side, clients) in self.clients(None).into_iter().enumerate() {
+            let run = remote.session.hosts.measure(remote.sides[side], &self.load(clients, self.args.seconds()), 1)?;
+            check(side, &run.run.outcome)?;
+            if !run.is_divisible {
+                self.progress
+                    .print(&format!("{}: this workload cannot be divided, so it gets one load driver", self.name));
+                return Ok(Vec::new());
+            }
+            checked.push(run.run.outcome);
+        }
+        self.remote = Some(Remote { drivers: cores(&remote), ..remote });
+        Ok(checked)
     }
 
     /// Returns the number of runs for each side and their measured duration, for the plot and for the single request.
@@ -152,24 +218,21 @@ impl<'a> One<'a, '_> {
         ]
     }
 
-    /// Measures loads below the `full` ones, and a single request without quotas. The sides alternate, because the core's speed drifts.
+    /// Measures the loads of the plot, and a single request without quotas. The sides alternate, because the core's speed drifts.
     fn measure_latencies(
-        &self,
-        sides: [&Generated; 2],
+        &mut self,
         quota: Option<Quota>,
         full: [Clients; 2],
         later: Runs,
         details: &mut [Details; 2],
     ) -> Result<(), Error> {
+        self.sides.iter_mut().for_each(|side| side.mode_mut().slow_cores = quota.is_some());
         let run = |what: &str, side: usize, quota, load: Load, left: usize| {
             let run_s = load.warm_up_s + load.seconds;
             self.progress.start_run(&format!("{}: {what}", self.name), run_s, later.and(left, run_s));
-            let outcome = self.run(sides[side], quota, &load)?.0.outcome;
+            let outcome = self.run(side, quota, &load)?.0.outcome;
             // A program that waits for full batches leaves a light load unanswered.
-            let complaints = Outcome { lost: 0, ..outcome.clone() }.complaints();
-            if !complaints.is_empty() {
-                return Err(Error::Wrong { which: ["base", "other"][side], complaints });
-            }
+            check(side, &Outcome { lost: 0, ..outcome.clone() })?;
             if outcome.lost > 0 {
                 let (side, Load { connections, outstanding, .. }) = (self.args.sides()[side], load);
                 self.progress.print(&format!(
@@ -177,14 +240,22 @@ impl<'a> One<'a, '_> {
                     self.name
                 ));
             }
-            Ok((outcome.lost == 0 && outcome.measured > 0).then_some(outcome))
+            Ok::<_, Error>((outcome.lost == 0 && outcome.measured > 0).then_some(outcome))
         };
         let [(points, point_s), (singles, single_s)] = self.latency_runs();
-        let lighter = full.map(saturation::lighter_loads);
-        for step in 0..2 * points {
-            let (side, left) = (step % 2, 2 * (points + singles) - step - 1);
-            let Some(clients) = lighter[side].get(step / 2) else { continue };
-            details[side].lighter_loads.extend(run("lighter loads", side, quota, self.load(*clients, point_s), left)?);
+        let loads = if points > 0 { saturation::curve_loads(full) } else { Vec::new() };
+        for step in 0..2 * loads.len() {
+            let (side, clients, left) = (step % 2, loads[step / 2], 2 * (loads.len() + singles) - step - 1);
+            let (Details { lighter_loads, lighter_loads_in_flight, .. }, total) =
+                (&mut details[side], clients.connections * clients.outstanding);
+            // A load far above the full one would only make the clients retry.
+            if total / 2 > full[side].connections.saturating_mul(full[side].outstanding) {
+                continue;
+            }
+            if let Some(outcome) = run("the loads of the plot", side, quota, self.load(clients, point_s), left)? {
+                lighter_loads.push(outcome);
+                lighter_loads_in_flight.push(total);
+            }
         }
         for (side, details) in details.iter_mut().enumerate().take(2 * singles) {
             let load = Load {
@@ -199,7 +270,7 @@ impl<'a> One<'a, '_> {
 
     /// Returns the usual number of trial runs for each side, and their measured duration.
     fn trials(&self) -> (usize, f64) {
-        if self.args.is_deployed() {
+        if self.args.is_deployed() || self.remote.is_some() {
             (saturation::CLIMB_TRIALS, self.args.seconds().min(4.0))
         } else {
             // A rough throughput is enough, because these trials are not compared with each other.
@@ -208,29 +279,24 @@ impl<'a> One<'a, '_> {
     }
 
     /// Returns the load that saturates each side. Lowers a default `quota` while the load driver cannot saturate the plan.
-    fn saturate(&self, sides: [&Generated; 2], quota: &mut Quota, later: Runs) -> Result<[Clients; 2], Error> {
+    fn saturate(&self, quota: &mut Option<Quota>, later: Runs) -> Result<[Clients; 2], Error> {
         let (trials, seconds) = self.trials();
         let plan_clients = loop {
-            let (clients, run) =
-                self.saturate_side(sides, 1, *quota, later.and(trials, self.args.warm_up + seconds))?;
-            let Some(lower) = saturation::drivable(*quota, &run).filter(|_| self.args.share.is_none()) else {
+            let (clients, run) = self.saturate_side(1, *quota, later.and(trials, self.args.warm_up + seconds))?;
+            let Some(lower) =
+                quota.and_then(|quota| saturation::drivable(quota, &run)).filter(|_| self.args.share.is_none())
+            else {
                 break clients;
             };
-            *quota = lower;
+            *quota = Some(lower);
             let share = lower.share();
             self.progress.print(&format!("{}: the load driver is too busy, so the share is now {share:.3}", self.name));
         };
-        Ok([self.saturate_side(sides, 0, *quota, later)?.0, plan_clients])
+        Ok([self.saturate_side(0, *quota, later)?.0, plan_clients])
     }
 
     /// Returns the load that saturates one side, and the trial run in which the load driver was busiest.
-    fn saturate_side(
-        &self,
-        sides: [&Generated; 2],
-        side: usize,
-        quota: Quota,
-        later: Runs,
-    ) -> Result<(Clients, Run), Error> {
+    fn saturate_side(&self, side: usize, quota: Option<Quota>, later: Runs) -> Result<(Clients, Run), Error> {
         let (mut trials_left, seconds) = self.trials();
         let run_s = self.args.warm_up + seconds;
         let what = format!("{}: finding the load that saturates the {}", self.name, self.args.sides()[side]);
@@ -238,7 +304,7 @@ impl<'a> One<'a, '_> {
         let trial = |clients| {
             trials_left = trials_left.saturating_sub(1);
             self.progress.start_run(&what, run_s, later.and(trials_left, run_s));
-            let (run, _) = self.run(sides[side], Some(quota), &self.load(clients, seconds))?;
+            let (run, _) = self.run(side, quota, &self.load(clients, seconds))?;
             let trial = Trial {
                 per_s: run.outcome.throughput_per_s,
                 core_speed: run.core_speed.unwrap_or(1.0),
@@ -249,19 +315,23 @@ impl<'a> One<'a, '_> {
             }
             Ok(trial)
         };
-        let predicted = self.clients(Some(quota))[side];
-        let clients = if self.args.is_deployed() {
-            saturation::climb(predicted, trial)?
-        } else {
-            saturation::settle(predicted, self.cell.flush, quota, trial)?
+        let predicted = self.clients(quota)[side];
+        let clients = match quota.filter(|_| !self.args.is_deployed()) {
+            Some(quota) => saturation::settle(predicted, self.cell.flush, quota, trial)?,
+            None => saturation::climb(predicted, self.args.is_deployed(), trial)?,
         };
         Ok((clients, busiest))
     }
 
     /// Runs one side, and also returns its peak memory.
-    fn run(&self, side: &Generated, quota: Option<Quota>, load: &Load) -> Result<(Run, Option<u64>), Error> {
+    fn run(&self, side: usize, quota: Option<Quota>, load: &Load) -> Result<(Run, Option<u64>), Error> {
+        if let Some(Remote { session, sides, drivers }) = self.remote {
+            return session.hosts.measure(sides[side], load, drivers).map(|it| (it.run, it.memory_bytes));
+        }
+        let mut side = self.sides[side].clone();
+        let slow_cpu = self.args.slow_cpu || side.mode_mut().slow_cores;
         let (cluster, _scratch) = side.cluster(quota, load)?;
-        measure_with_memory(&cluster, &RunOptions { slow_cpu: self.args.slow_cpu, stop: &|| self.asked.received() })
+        measure_with_memory(&cluster, &RunOptions { slow_cpu, stop: &|| self.asked.received() })
     }
 
     fn load(&self, clients: Clients, seconds: f64) -> Load {
@@ -283,6 +353,14 @@ impl<'a> One<'a, '_> {
         let connections = clients.map(|it| it.connections);
         match (clients.and_then(Offered::fixed), quota) {
             (Some(given), _) => [given; 2],
+            (None, None) if self.remote.is_some() => {
+                let drivers = self.remote.map_or(1, |it| it.drivers as u32);
+                let connections = connections.unwrap_or(Clients::WITHOUT_QUOTAS.connections.max(drivers));
+                [&cell.source, &cell.optimised].map(|side| {
+                    let outstanding = side.throughput_per_s * FIRST_IN_FLIGHT_S / f64::from(connections);
+                    Clients { connections, outstanding: 1, think_ms: 0 }.with_outstanding(outstanding as u32)
+                })
+            }
             (None, None) => {
                 let usual = Clients::WITHOUT_QUOTAS;
                 [Clients { connections: connections.unwrap_or(usual.connections), ..usual }; 2]
@@ -308,7 +386,7 @@ impl<'a> One<'a, '_> {
         match self.args.share {
             Some(0.0) => Ok(None),
             Some(share) => Quota::of_core(share).map(Some).map_err(problem),
-            None if self.cell.divides => {
+            None if self.cell.divides && self.remote.is_none() => {
                 Quota::of_core(Quota::for_locations(locations).share().min(self.cell.share_max()))
                     .map(Some)
                     .map_err(problem)
@@ -333,4 +411,10 @@ impl<'a> One<'a, '_> {
             | Error::Stopped(_) => Problem::could_not_run(error.to_string()),
         }
     }
+}
+
+/// Fails if the `outcome` of a side has incorrect results.
+fn check(side: usize, outcome: &Outcome) -> Result<(), Error> {
+    let complaints = outcome.complaints();
+    if complaints.is_empty() { Ok(()) } else { Err(Error::Wrong { which: ["base", "other"][side], complaints }) }
 }

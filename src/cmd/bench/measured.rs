@@ -17,6 +17,8 @@ pub struct Details {
     pub overloaded: Option<String>,
     /// The runs of `--plot`, by ascending load.
     pub lighter_loads: Vec<Outcome>,
+    /// The number of requests in flight in each of those runs.
+    pub lighter_loads_in_flight: Vec<u32>,
 }
 
 /// The measurements of one benchmark configuration under one load.
@@ -32,6 +34,10 @@ pub struct Measured<'a> {
     pub rate_per_s: Option<f64>,
     /// The CPU quota of each process.
     pub quota: Option<Quota>,
+    /// The largest number of load drivers in a run.
+    pub load_drivers: usize,
+    /// The runs with a single driver that check the histories, if the pairs have several drivers.
+    pub checked: Vec<Outcome>,
     /// The pairs.
     pub comparison: Comparison,
     /// Further observations of the source and of the plan.

@@ -80,14 +80,16 @@ fn conclusion(report: &Report) -> String {
         return format!("No pair of runs of {} was valid.", report.program);
     };
     format!(
-        "The {} of {} serves {} requests per second on {}, and the {} {} on {}: a gain of {:.2}x{}.",
+        "The {} of {} serves {} requests per second on {} with {} in flight, and the {} {} on {} with {}: a gain of {:.2}x{}.",
         if report.cells.len() > 1 { "fastest plan" } else { "plan" },
         report.program,
         grouped(cell.optimised_per_s.round() as u64),
         counted(cell.optimised.machines as usize, if cell.share.is_some() { "emulated machine" } else { "machine" }),
+        grouped(cell.optimised.in_flight.round() as u64),
         report.base(),
         grouped(cell.source_per_s.round() as u64),
         cell.source.machines,
+        grouped(cell.source.in_flight.round() as u64),
         cell.ratio.median,
         caveats(cell)
     )
@@ -116,20 +118,23 @@ fn distinct_sides(report: &Report) -> impl Iterator<Item = (&Cell, &'static str,
     cells.flat_map(|cell| [(cell, report.base(), &cell.source), (cell, "plan", &cell.optimised)])
 }
 
-/// Draws the chart of `--plot`: a curve for each side, from its lightest load to that of the pairs.
+/// Draws the chart of `--plot`: a curve for each side, whose points are labeled with their requests in flight.
 pub fn plot(report: &Report) -> String {
     let lines = distinct_sides(report).map(|(cell, name, side)| {
-        let lighter = side.details.lighter_loads.iter().map(|it| (it.throughput_per_s, it.latency_ns));
-        let points = lighter.chain([(side.per_s.median, side.latency_ns)]).map(|(x, y)| (x, y.p50 as f64 / 1e6));
+        let runs = side.details.lighter_loads.iter().zip(&side.details.lighter_loads_in_flight);
+        let points =
+            runs.map(|(it, load)| ((it.throughput_per_s, it.latency_ns.p50 as f64 / 1e6), grouped((*load).into())));
         let name = match flushes(report).len() {
             1 => format!("{name}, {}", counted(side.machines as usize, "machine")),
             _ => format!("{name} on {}, {}", side.machines, cell.flush),
         };
-        Line::in_order(name, points)
+        Line::labeled(name, points)
     });
-    let emulated = if report.cells.iter().any(|cell| cell.share.is_some()) { ", on emulated machines" } else { "" };
+    let share = report.cells.iter().find_map(|cell| cell.share);
+    let emulated = share.map_or_else(String::new, |share| format!(", on emulated cores at {} speed", percent(share)));
     let title = format!("{}: latency by throughput{emulated}", report.program);
-    Chart { title, x: "requests/s", y: "median latency, ms", lines: lines.collect() }.svg()
+    let x = "requests/s; each point is labeled with its requests in flight";
+    Chart { title, x, y: "median latency, ms", lines: lines.collect() }.logarithmic_svg()
 }
 
 /// The report as files, each with the ending of its name: JSON, Markdown, charts.
@@ -202,10 +207,13 @@ fn flushes(report: &Report) -> Vec<&'static str> {
 pub fn headline(report: &Report) -> String {
     let Report { program, target, machine, seconds, pairs_wanted, .. } = report;
     let pairs = if *pairs_wanted == 1 { "one pair".to_string() } else { format!("medians of {pairs_wanted} pairs") };
-    let cores = machine.cores;
+    let place = match &report.hosts {
+        Some(hosts) => format!("{} ({})", hosts.summary(), hosts.servers[0].cpu),
+        None => format!("{} cores ({})", machine.cores, machine.cpu),
+    };
     let modes = [(report.durable, ", durable"), (report.tls, ", with TLS"), (report.http, ", over HTTP")];
     let mode: String = modes.into_iter().filter_map(|(is_used, words)| is_used.then_some(words)).collect();
-    format!("{program} on {cores} cores ({}), planned for {target}{mode}: {pairs} of {seconds} s", machine.cpu)
+    format!("{program} on {place}, planned for {target}{mode}: {pairs} of {seconds} s")
 }
 
 fn cells(report: &Report) -> Vec<Vec<String>> {
@@ -302,8 +310,16 @@ fn notes(report: &Report) -> Vec<String> {
             }
             Quotas::None => "not enforced".into(),
         };
-        notes.push(format!("each machine has {} of a core, {by}", percent(share)));
+        let is_shared = report.cells.iter().any(|cell| cell.cores > cell.optimised.machines);
+        notes.push(format!(
+            "each {}machine has {} of a core, {by}",
+            if is_shared { "core of a " } else { "" },
+            percent(share)
+        ));
         notes.push("latencies under load include waiting for that quota; the single request ran without quotas".into());
+    }
+    if let Some(drivers) = report.cells.iter().map(|cell| cell.load_drivers).max().filter(|drivers| *drivers > 1) {
+        notes.push(format!("{drivers} load drivers shared the clients; histories and invariants were checked in a separate run with one"));
     }
     notes.extend(report.baseline.iter().map(|folder| format!("the baseline is {folder}")));
     for (cell, name, side) in distinct_sides(report) {
@@ -349,7 +365,12 @@ fn notes(report: &Report) -> Vec<String> {
             notes.push(format!("{which}: NOT VERIFIED, no wrong reply was found but a check is undecided: {first}"));
         }
     }
-    if report.cells.iter().any(|cell| !cell.undecided.is_empty()) {
+    if report
+        .cells
+        .iter()
+        .flat_map(|cell| &cell.undecided)
+        .any(|why| report.hosts.is_none() || why.starts_with("linearizable"))
+    {
         notes.push("to decide the check, lower the load with --clients or --rate, spread the workload over more keys, or give `linearizable` its `place` argument".into());
     }
     notes.extend(report.cells.iter().filter(|_| report.baseline.is_none()).find_map(|Cell { source, .. }| {

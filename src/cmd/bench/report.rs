@@ -1,6 +1,7 @@
 //! What was measured, beside what was predicted, as tools read it.
 
 use super::arguments::Clients;
+use super::hosts::Inventory;
 use super::machine::Machine;
 use super::measured::{Details, Measured};
 use super::{Args, Bench, cell};
@@ -10,7 +11,7 @@ use crate::service::compiled::Compiled;
 use serde::Serialize;
 use std::path::Path;
 use suki_benches::cpus::Cpus;
-use suki_benches::load::Latency;
+use suki_benches::load::{Latency, Outcome};
 use suki_benches::pairs::Spread;
 use suki_benches::run::{Quotas, Role, Run, median_roles as middle, mode as most_often};
 use suki_benches::validity;
@@ -42,6 +43,8 @@ pub struct Report {
     pub http: bool,
     /// Where it was measured.
     pub machine: Machine,
+    /// The hosts that took the place of that machine; null without `--hosts`.
+    pub hosts: Option<Inventory>,
     /// How long each run was measured.
     pub seconds: f64,
     /// How long each run went on before.
@@ -73,7 +76,11 @@ pub struct Cell {
     pub plan_clients: Clients,
     /// Requests per second of all clients, answered or not; null: a new one for each answer.
     pub rate_per_s: Option<f64>,
-    /// The share of a core of each machine; null: no quota.
+    /// The number of processes that shared the clients.
+    pub load_drivers: usize,
+    /// The number of cores that the plan uses on its machines.
+    pub cores: u64,
+    /// The share of a core of each emulated core; null: no quota.
     pub share: Option<f64>,
     /// How the share was kept.
     pub quotas: Quotas,
@@ -114,12 +121,14 @@ pub struct Cell {
 /// One side of a cell.
 #[derive(Clone, Debug, Serialize)]
 pub struct Side {
-    /// Processes, including gateways.
+    /// Machines, including gateways.
     pub machines: u64,
     /// HTTP gateways.
     pub gateways: u32,
     /// Requests per second.
     pub per_s: Spread,
+    /// The mean number of requests in flight.
+    pub in_flight: f64,
     /// The median requests per second, divided by the machines.
     pub per_machine_per_s: f64,
     /// Memory, overload, and latencies at lighter loads.
@@ -154,6 +163,7 @@ impl Report {
             tls: args.tls,
             http: args.http,
             machine: Machine::this(),
+            hosts: bench.hosts.as_ref().map(|it| it.inventory.clone()),
             seconds: args.seconds(),
             warm_up_s: args.warm_up,
             pairs_wanted: args.pairs,
@@ -181,7 +191,9 @@ impl Report {
             notes.extend(cell.rejected.first().cloned());
         }
         let has_fault = |end: &str| lacking.iter().flat_map(|cell| &cell.rejected).any(|why| why.ends_with(end));
-        let help = if has_fault(validity::REPLIES_DO_NOT_WAIT) {
+        let help = if has_fault(validity::CLIENT_IS_BUSY) && self.hosts.is_some() {
+            "the load drivers cannot keep up; add client hosts, or pass --keep-unsound to measure what they can drive"
+        } else if has_fault(validity::REPLIES_DO_NOT_WAIT) {
             "the replies outrun the rest of the work; derive them from the results of the slow process, or set a load with --rate"
         } else if has_fault(validity::CLIENT_IS_BUSY) {
             "the load driver cannot keep up with this plan; lower --budget or --share"
@@ -195,8 +207,19 @@ impl Report {
 impl Cell {
     /// Summarizes the pairs of one comparison.
     pub(super) fn new(args: &Args, measured: &Measured<'_>) -> Self {
-        let Measured { cell, clients, plan_clients, rate_per_s, quota, comparison, details, unsound, same_as } =
-            measured;
+        let Measured {
+            cell,
+            clients,
+            plan_clients,
+            rate_per_s,
+            quota,
+            comparison,
+            details,
+            unsound,
+            same_as,
+            load_drivers,
+            checked,
+        } = measured;
         let ratio = comparison.ratio();
         let predicted = finite(cell.optimised.throughput_per_s / cell.source.throughput_per_s);
         // Where requests come at a pace of their own, no prediction of the most that is possible applies.
@@ -212,7 +235,13 @@ impl Cell {
                 ..source
             };
         }
-        let optimised = Side::new(&comparison.other(), &details[1], &cell.optimised, &cell.optimised_usage, scale);
+        let mut optimised = Side::new(&comparison.other(), &details[1], &cell.optimised, &cell.optimised_usage, scale);
+        for (side, clients) in [(&mut source, clients), (&mut optimised, plan_clients)] {
+            side.in_flight = match rate_per_s {
+                Some(_) => (side.per_s.median * side.latency_ns.p50 as f64 / 1e9).max(1.0),
+                None => clients.in_flight(side.per_s.median),
+            };
+        }
         let runs = comparison.pairs.iter().flat_map(|pair| [&pair.base, &pair.other]);
         Cell {
             budget: cell.budget,
@@ -220,6 +249,8 @@ impl Cell {
             clients: *clients,
             plan_clients: *plan_clients,
             rate_per_s: *rate_per_s,
+            load_drivers: *load_drivers,
+            cores: cell.cores,
             share: quota.map(|quota| quota.share()),
             quotas: comparison.pairs.first().map_or(Quotas::None, |pair| pair.base.kept_by),
             cpus: quota.and_then(|_| Cpus::chosen().ok()),
@@ -239,7 +270,7 @@ impl Cell {
             optimised,
             rejected: comparison.rejected.clone(),
             unsound: unsound.clone(),
-            undecided: runs.flat_map(|run| run.outcome.undecided()).collect(),
+            undecided: runs.map(|run| &run.outcome).chain(checked).flat_map(Outcome::undecided).collect(),
             same_as_budget: same_as.map(|cell| cell.budget),
         }
     }
@@ -256,6 +287,7 @@ impl Side {
             machines: predicted.machines,
             gateways: predicted.gateways(),
             per_s,
+            in_flight: 0.0,
             per_machine_per_s: per_s.median / predicted.machines as f64,
             details: details.clone(),
             predicted_per_s: finite(predicted.throughput_per_s * scale),

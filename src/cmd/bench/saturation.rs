@@ -43,8 +43,11 @@ const DRIVER_CORES: f64 = 0.75;
 /// The smallest quota to which [`drivable`] lowers a share. Its period is 100 ms, and a longer one makes clients retry.
 const SHARE_MIN: f64 = 0.01;
 
-/// The largest number of [`lighter_loads`].
-pub const CURVE_POINTS: usize = 7;
+/// The usual number of loads of a curve.
+pub const CURVE_POINTS: usize = 9;
+
+/// The factor between two loads of a curve.
+const CURVE_FACTOR: u32 = 4;
 
 /// The result of a trial run.
 #[derive(Clone, Copy)]
@@ -140,12 +143,16 @@ fn in_flight_s(clients: Clients, per_s: f64) -> f64 {
 /// Returns the load with the highest throughput, found by doubling a quarter of the `predicted` one.
 ///
 /// A process that syncs or serves HTTP uses its whole quota even at a low load, in many small turns. Requests then wait for a
-/// quota at every hop, so the time for which they are in flight is not known in advance.
-pub fn climb<E>(predicted: Clients, mut run: impl FnMut(Clients) -> Result<Trial, E>) -> Result<Clients, E> {
+/// quota at every hop, so the time for which they are in flight is not known in advance. Neither is it on real hosts.
+pub fn climb<E>(
+    predicted: Clients,
+    is_deployed: bool,
+    mut run: impl FnMut(Clients) -> Result<Trial, E>,
+) -> Result<Clients, E> {
     let clients = quarter_of(predicted);
     // With shorter pauses the requests would travel as one convoy, for which even the bottleneck would wait.
     let think_ms = |in_flight_s: f64| predicted.think_ms.max((in_flight_s * 500.0) as u32);
-    double((clients, run(clients)?), IN_FLIGHT_S_MAX, think_ms, run)
+    double((clients, run(clients)?), in_flight_s_max(is_deployed), think_ms, run)
 }
 
 /// Returns the load for the next run of a side. It changes only if `clients` made `run` invalid.
@@ -173,20 +180,31 @@ pub fn drivable(quota: Quota, run: &Run) -> Option<Quota> {
 /// Long queues lower the throughput before any client retries, so the runs are valid but the ratio may be wrong. A load that
 /// `is_found` lies at the end of that range on purpose, so it gets a margin for noise.
 pub fn overload(clients: Clients, per_s: f64, is_deployed: bool, is_found: bool) -> Option<String> {
-    let limit_s = if is_deployed { IN_FLIGHT_S_MAX } else { DIRECT_IN_FLIGHT_S_MAX };
+    let limit_s = in_flight_s_max(is_deployed);
     let seconds = in_flight_s(clients, per_s);
     (seconds > limit_s * if is_found { 2.0 } else { 1.0 })
         .then(|| format!("kept each request in flight for {seconds:.2} s, more than {limit_s} s"))
 }
 
-/// Returns the loads for a curve that ends at `full`, in ascending order. Each is half of the next.
-pub fn lighter_loads(full: Clients) -> Vec<Clients> {
-    let loads = (1..=CURVE_POINTS).rev().map(|halvings| {
-        let total = (u64::from(full.connections) * u64::from(full.outstanding)) >> halvings;
-        let connections = total.min(full.connections.into());
-        Some(Clients { connections: connections as u32, outstanding: total.checked_div(connections)? as u32, ..full })
-    });
-    loads.flatten().collect()
+/// Returns the loads for the curves of two sides whose `full` loads are known, from a single request upwards.
+///
+/// Both sides get the same clients, without think time, so that the number of requests in flight is exact.
+pub fn curve_loads(full: [Clients; 2]) -> Vec<Clients> {
+    let clients = full[0].connections.max(full[1].connections);
+    let most = full.iter().map(|it| it.connections.saturating_mul(it.outstanding)).max().unwrap_or(1);
+    let load = |total: u32| {
+        let connections = total.min(clients);
+        Clients { connections, outstanding: 1, think_ms: 0 }.with_outstanding(total / connections)
+    };
+    let totals = std::iter::successors(Some(1_u32), |total| total.checked_mul(CURVE_FACTOR));
+    let mut loads = Vec::from_iter(totals.take_while(|total| *total < most).chain([most]).map(load));
+    loads.dedup();
+    loads
+}
+
+/// Returns the longest mean time for which a load should keep requests in flight.
+pub fn in_flight_s_max(is_deployed: bool) -> f64 {
+    if is_deployed { IN_FLIGHT_S_MAX } else { DIRECT_IN_FLIGHT_S_MAX }
 }
 
 fn quarter_of(clients: Clients) -> Clients {
@@ -200,7 +218,7 @@ mod tests {
     /// Returns the load that [`climb`] finds if the service peaks at `peak` and trial number `slow` runs at a third of the speed.
     fn climbed(peak: u32, slow: usize) -> u32 {
         let mut trials = 0;
-        let found = climb(Clients { connections: 10, outstanding: 40, think_ms: 0 }, |clients| {
+        let found = climb(Clients { connections: 10, outstanding: 40, think_ms: 0 }, true, |clients| {
             trials += 1;
             let per_s = 100.0 * f64::from(clients.outstanding.min(peak * peak / clients.outstanding));
             Ok::<_, ()>(Trial {
@@ -221,10 +239,10 @@ mod tests {
     }
 
     #[test]
-    fn a_curve_drops_clients_only_when_each_has_one_request() {
-        let loads = lighter_loads(Clients { connections: 10, outstanding: 4, think_ms: 0 });
-        let loads = Vec::from_iter(loads.iter().map(|it| (it.connections, it.outstanding)));
-        assert_eq!(loads, [(1, 1), (2, 1), (5, 1), (10, 1), (10, 2)]);
+    fn both_curves_get_the_same_loads_from_one_request_upwards() {
+        let loads = curve_loads([4, 30].map(|outstanding| Clients { connections: 10, outstanding, think_ms: 40 }));
+        let loads = Vec::from_iter(loads.iter().map(|it| (it.connections, it.outstanding, it.think_ms)));
+        assert_eq!(loads, [(1, 1, 0), (4, 1, 0), (10, 1, 0), (10, 6, 0), (10, 25, 0), (10, 30, 0)]);
     }
 
     #[test]
@@ -304,7 +322,7 @@ mod tests {
 
     #[test]
     fn noise_that_hides_the_gain_of_a_doubling_does_not_end_the_search() {
-        let found = climb(Clients { connections: 10, outstanding: 40, think_ms: 0 }, |clients| {
+        let found = climb(Clients { connections: 10, outstanding: 40, think_ms: 0 }, true, |clients| {
             let per_s = 1_000.0 * f64::from(clients.outstanding).powf(0.1);
             Ok::<_, ()>(Trial { per_s, core_speed: if clients.outstanding == 10 { 0.88 } else { 1.0 }, is_idle: false })
         });
@@ -313,7 +331,7 @@ mod tests {
 
     #[test]
     fn a_trial_that_a_slow_core_has_hardly_affected_does_not_end_the_search() {
-        let found = climb(Clients { connections: 10, outstanding: 40, think_ms: 0 }, |clients| {
+        let found = climb(Clients { connections: 10, outstanding: 40, think_ms: 0 }, true, |clients| {
             let per_s = 1_000.0 * f64::from(clients.outstanding.min(40)).sqrt();
             Ok::<_, ()>(Trial { per_s, core_speed: if clients.outstanding == 10 { 0.4 } else { 1.0 }, is_idle: false })
         });
@@ -329,7 +347,7 @@ mod tests {
     #[test]
     fn no_trial_keeps_requests_in_flight_until_they_time_out() {
         let mut loads = Vec::new();
-        let found = climb(Clients { connections: 10, outstanding: 40, think_ms: 0 }, |clients| {
+        let found = climb(Clients { connections: 10, outstanding: 40, think_ms: 0 }, true, |clients| {
             loads.push(clients.outstanding);
             Ok::<_, ()>(Trial { per_s: 400.0 + 5.0 * f64::from(clients.outstanding), core_speed: 1.0, is_idle: false })
         });

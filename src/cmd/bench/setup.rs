@@ -1,8 +1,10 @@
-//! Checks the flags against this host and the plans, and describes how machines will be emulated. All checks precede the build.
+//! Checks the flags against the hosts and the plans, and describes how machines will be emulated. All checks precede the build.
 
+use super::hosts::{HostsFile, Probed};
 use super::{Args, Cell};
 use crate::build::scratch::Scratch;
 use crate::output::destination::{check_directory, check_file};
+use crate::planning::request::FileRequest;
 use crate::problem::Problem;
 use crate::ui::Ui;
 use crate::ui::number::percent;
@@ -11,10 +13,13 @@ use suki_benches::calibrate::is_in_memory;
 use suki_benches::cgroup;
 use suki_benches::cpus::Cpus;
 use suki_benches::validity::QUOTAS_CORES_MAX;
+use suki_driver::PlacedProgram;
+use suki_supervisor::StopSignal;
 
 /// Creates the directories that the flags name, and checks that they can be written.
 pub fn prepare_directories(args: &Args, ui: &Ui) -> Result<(), Problem> {
-    for (flag, folder) in [("--out", &args.out), ("--data", &args.data), ("--keep", &args.keep)] {
+    let data = args.data.clone().filter(|_| args.hosts.is_none());
+    for (flag, folder) in [("--out", &args.out), ("--data", &data), ("--keep", &args.keep)] {
         let Some(folder) = folder else { continue };
         check_directory(flag, folder)?;
         std::fs::create_dir_all(folder).map_err(|error| Problem::cannot_write(folder, &error))?;
@@ -26,13 +31,17 @@ pub fn prepare_directories(args: &Args, ui: &Ui) -> Result<(), Problem> {
             return Err(problem.help("give it a name that ends in `.svg`"));
         }
     }
-    args.data.iter().for_each(|data| warn_if_in_memory(data, ui));
+    data.iter().for_each(|data| warn_if_in_memory(data, ui));
     Ok(())
 }
 
 /// Returns a directory in the cache for the logs of a program, if they would otherwise be in a temporary directory in memory.
 pub fn log_directory(args: &Args, has_logs: bool, ui: &Ui) -> Result<Option<Scratch>, Problem> {
-    if args.data.is_some() || !has_logs || !is_in_memory(&suki_supervisor::RunDirectory::parent()) {
+    if args.data.is_some()
+        || args.hosts.is_some()
+        || !has_logs
+        || !is_in_memory(&suki_supervisor::RunDirectory::parent())
+    {
         return Ok(None);
     }
     Scratch::new("bench").inspect(|scratch| warn_if_in_memory(scratch.path(), ui)).map(Some)
@@ -47,13 +56,35 @@ fn warn_if_in_memory(folder: &Path, ui: &Ui) {
     }
 }
 
-/// Refuses a `--share` at which the machines of a plan do not fit on their core, because every run would be rejected.
+/// Checks that the listed `hosts` can run the program, and makes them the target of its `file`.
+pub fn probe(
+    hosts: HostsFile,
+    args: &Args,
+    file: &mut FileRequest,
+    asked: &StopSignal,
+    ui: &Ui,
+) -> Result<Probed, Problem> {
+    let source =
+        PlacedProgram::new(file.request.program(), file.request.options()).map_err(|error| file.problem(error))?;
+    hosts.check_count(file.name(), source.source().estimate.machines)?;
+    args.budget.iter().try_for_each(|budget| hosts.check_count(&format!("--budget {budget}"), (*budget).into()))?;
+    let hosts = Probed::new(hosts, asked, ui)?;
+    file.request.change(|options| hosts.adapt(&mut options.target, args.target.is_some()));
+    hosts.check(&file.request.options().target, asked)?;
+    if !ui.is_short() {
+        ui.say(&format!("measuring on {}", hosts.inventory.summary()));
+    }
+    Ok(hosts)
+}
+
+/// Refuses a `--share` at which the processes of a plan do not fit on their core, because every run would be rejected.
 pub fn check_share(args: &Args, cells: &[Cell]) -> Result<(), Problem> {
-    let machines = cells.iter().map(|cell| cell.source.machines.max(cell.optimised.machines)).max().unwrap_or(1);
-    let share_max = QUOTAS_CORES_MAX / machines as f64;
+    let cores = cells.iter().map(|cell| cell.cores.max(cell.source.machines)).max().unwrap_or(1);
+    let share_max = QUOTAS_CORES_MAX / cores as f64;
     match args.share {
         Some(share) if share > share_max && !args.keep_unsound => Err(Problem::could_not_run(format!(
-            "cannot measure with --share {share}: {machines} machines would need more than {} of the core that they share",
+            "cannot measure with --share {share}: {cores} {} would need more than {} of the core that they share",
+            if cells.iter().any(Cell::shares_machines) { "emulated cores" } else { "machines" },
             percent(QUOTAS_CORES_MAX)
         ))
         .help(format!("lower --share to {} or less, or lower --budget", (share_max * 1e3).floor() / 1e3))),
@@ -63,7 +94,7 @@ pub fn check_share(args: &Args, cells: &[Cell]) -> Result<(), Problem> {
 
 /// Returns whether the processes of any cell have quotas.
 pub fn has_quotas(args: &Args, cells: &[Cell]) -> bool {
-    args.share.map_or_else(|| cells.iter().any(|cell| cell.divides), |share| share > 0.0)
+    args.hosts.is_none() && args.share.map_or_else(|| cells.iter().any(|cell| cell.divides), |share| share > 0.0)
 }
 
 /// Describes how quotas will be enforced.

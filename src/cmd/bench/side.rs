@@ -13,6 +13,7 @@ use std::path::Path;
 use suki_benches::generated::Generated;
 use suki_codegen::{HTTP_LOAD, client_crates, served_with_load_driver};
 use suki_ir::Program;
+use suki_physical::assignment::Assignment;
 use suki_supervisor::{RunDirectory, StopSignal};
 
 /// The validity of the certificates, which outlasts any measurement.
@@ -69,7 +70,7 @@ pub fn build(
     let side = |program: &Program, text: &Text, which: &str| {
         let own = folder.path().join(which);
         match rust {
-            Some(rust) => install(&rust.with_plan(&written, program)?, &own)?,
+            Some(rust) => install(&rust.with_plan(&written, program)?, program, &own)?,
             None => compile.build_with(program, text, which, &own, |it| select_features(args, it), &http)?,
         }
         kept::describe(&own, &program.to_string(), file.request.options())?;
@@ -101,10 +102,12 @@ pub fn select_features(args: &Args, building: &mut Building) {
 }
 
 /// Writes a Rust program with its plan and its manifest to `own`.
-fn install(rust: &Compiled, own: &Path) -> Result<(), Problem> {
+fn install(rust: &Compiled, plan: &Program, own: &Path) -> Result<(), Problem> {
     std::fs::create_dir_all(own)
         .and_then(|()| std::fs::copy(&rust.path, own.join(kept::RUST_PROGRAM)))
         .and_then(|_| std::fs::write(own.join(kept::RUST_PLAN), &rust.plan))
-        .and_then(|()| std::fs::write(own.join("manifest.json"), rust.manifest.json()))
+        .and_then(|()| {
+            std::fs::write(own.join("manifest.json"), Assignment::of(plan, &rust.manifest).json_with(&rust.manifest))
+        })
         .map_err(|error| Problem::cannot_write(own, &error))
 }

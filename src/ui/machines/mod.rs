@@ -4,8 +4,8 @@
 mod arrows;
 mod layout;
 
-use crate::report::MachineGroup;
 use super::number::{count, cpu, per_s, percent};
+use crate::report::MachineGroup;
 use arrows::Arrow;
 use layout::{HEIGHT_PX, MARGIN_PX, Point, WIDTH_PX};
 use std::fmt::Write;
@@ -43,7 +43,8 @@ pub fn svg(plan: &CheckedPlan) -> String {
         let boxes = layout::boxes(&machines);
         let arrows = arrows::route(&boxes, &machines.messages);
         let rate = per_s(Some(costed.estimate.throughput_per_s).filter(|rate| rate.is_finite()));
-        let title = format!("{name}: {rate} on {}, predicted", count(costed.estimate.machines as usize, "machine", "machines"));
+        let title =
+            format!("{name}: {rate} on {}, predicted", count(costed.estimate.machines as usize, "machine", "machines"));
         let _ = writeln!(body, "<g transform=\"translate(0 {height:.0})\">");
         let _ = writeln!(body, "<text class=\"title\" x=\"16\" y=\"26\">{title}</text>");
         let (groups, mut top) = (MachineGroup::all(costed, target), TITLE_PX);
