@@ -43,10 +43,14 @@ impl Decoder<'_> {
         let origin =
             |operator: &Operator| self.origins.iter().find(|it| it.plan.0 == operator.span.start).map(|it| it.source);
         let source = self.rewriting.as_ref().map_or(self.encoded, |it| &it.encoded).program();
+        let locks = suki_ir::locks::Wiring::all(&self.plan);
+        // The stream of a `scan` with locks comes from the operator that unwraps its results.
+        let stream =
+            |at: u32| self.streams[locks.iter().find(|it| it.scan.0 == at).map_or(at, |it| it.results.0) as usize];
         let state_name = |operator: &Operator| {
             let name = match origin(operator).filter(|id| self.encoded.is_inside.get(id.index()) == Some(&true)) {
                 Some(id) => self.encoded.state_names.get(&id).filter(|_| source.operator(id).op == operator.op),
-                None => self.names.state_name(self.encoded, &operator.op, self.streams[operator.span.start as usize]?),
+                None => self.names.state_name(self.encoded, &operator.op, stream(operator.span.start)?),
             };
             Some((operator.span.start, name?)).filter(|_| HandlerPart::of(&operator.op).is_none())
         };
