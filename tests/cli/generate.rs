@@ -28,7 +28,7 @@ fn the_source_is_generated_without_helpers() {
     for (which, has_helpers) in [("source", false), ("optimised", true)] {
         let out = fresh("generate-baseline");
         suki_opt(&["generate", "examples/voting.ir", &out.to_string_lossy(), "--plan", which]).succeeds();
-        assert_eq!(read(&out.join("manifest.json")).contains("helper"), has_helpers, "{which}");
+        assert_eq!(read(&out.join("manifest.json")).contains("leader_part"), has_helpers, "{which}");
     }
 }
 

@@ -29,7 +29,7 @@ fn pools(file: &Path, target: &str, kind: &str) -> Vec<Value> {
 }
 
 #[test]
-fn there_is_a_node_for_each_process() {
+fn there_is_a_node_for_each_machine() {
     let nodes = |file: &str, target: &str, machines: &str| {
         let made = suki_opt(&[file, "--target", target, "--max-machines", machines, "--emit", "terraform"]);
         serde_json::from_str::<Value>(&made.stdout).expect("it is JSON")["resource"].take()
@@ -131,7 +131,7 @@ fn pods_ask_for_the_nodes_that_are_described() {
     let list: Value = serde_json::from_str(&made.stdout).expect("it is JSON");
     let sets: Vec<&Value> =
         list["items"].as_array().expect("it has items").iter().filter(|it| it["kind"] == "StatefulSet").collect();
-    assert_eq!(sets.len(), 4);
+    assert_eq!(sets.len(), 7, "three participants, and four processes on the machine of the leader");
     for set in sets {
         let selector = &set["spec"]["template"]["spec"]["nodeSelector"];
         assert_eq!(selector["node.kubernetes.io/instance-type"], "m6i.xlarge");
