@@ -1,7 +1,7 @@
 //! Starts the processes of a cluster, measures them, and ends them.
 
 use crate::Error;
-use crate::backlog::unread_bytes;
+use crate::backlog::Queues;
 use crate::cpus::Cpus;
 use crate::load::{Events, Outcome};
 use crate::machines::Machines;
@@ -165,7 +165,8 @@ fn drive<'a>(
         for (used, charge) in used.iter_mut().zip(charges) {
             used.cpu_ns = used.cpu_ns.saturating_sub(charge.as_nanos() as u64);
         }
-        let unread = unread_bytes(servers.iter().map(Process::id));
+        let queues = Queues::read(servers.iter().map(Process::id));
+        let unread = queues.unread_bytes([&queues]);
         let outcome = events.outcome(&mut || poll(servers, &mut pauses))?;
         Ok(Driven { outcome, seconds, paused, used, unread, core_speed })
     })();

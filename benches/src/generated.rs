@@ -186,7 +186,7 @@ impl Generated {
         ["--membership".into(), folders.path(MEMBERSHIP)].into_iter().chain(tls).collect()
     }
 
-    /// Describes a load driver. Its `identity` separates its clients and requests from those of other drivers.
+    /// Describes a load driver. Its `identity` separates its clients, requests and random numbers from those of other drivers.
     pub(crate) fn client(&self, load: &Load, identity: usize, gateways: &[SocketAddr], folders: &Folders) -> Spec {
         let mut args = flags(&[
             ("--flush", load.flush),
@@ -197,6 +197,7 @@ impl Generated {
             ("--seconds", &load.seconds.to_string()),
             ("--check-share", &load.check_share.to_string()),
             ("--identity", &identity.to_string()),
+            ("--seed", &identity.to_string()),
             ("--scratch", &folders.path("")),
         ]);
         if let Some(rate_per_s) = load.rate_per_s {

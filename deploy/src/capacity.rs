@@ -1,6 +1,6 @@
 //! Fits a plan to the nodes of a cluster, and predicts the throughput that remains.
 //!
-//! The cost model assumes a machine for each process. With fewer nodes, [`fit`] chooses the processes that share one, and lowers
+//! Each machine of a plan should be a node. With fewer nodes, [`fit`] chooses the machines that share one, and lowers
 //! the CPU requests until all pods can be scheduled. The scheduler treats the choice as a preference, so [`review`] checks the
 //! result after the rollout.
 
@@ -91,6 +91,8 @@ struct Pod {
     process: Option<String>,
     /// Whether the prediction has a machine for it, which a spare gateway has not.
     is_predicted: bool,
+    /// The name of its machine, if the plan shares machines.
+    machine: Option<String>,
     /// The cluster and the fault domain of a process. Gateways count as the members of a cluster without a name.
     cluster: String,
     family: String,
@@ -102,6 +104,10 @@ struct Pod {
 }
 
 impl Pod {
+    fn shares_machine_with(&self, other: &Pod) -> bool {
+        self.machine.is_some() && self.machine == other.machine
+    }
+
     fn conflicts_with(&self, other: &Pod) -> bool {
         self.cluster == other.cluster && self.family != other.family
     }
@@ -115,12 +121,14 @@ fn pods(deployment: &Deployment, manifest: &Manifest, demand: &Demand) -> Vec<Po
         *requests.entry(machine_owner(manifest, it).name()).or_default() +=
             requested_cores(&set["spec"]["template"]["spec"]);
     }
+    let planned = deployment.planned_machines(manifest);
     let processes = all.iter().filter(|(it, _)| requests.contains_key(&it.name())).map(|(it, set)| {
         let template = &set["spec"]["template"];
         let label = |key: &str| template["metadata"]["labels"][key].as_str().unwrap_or_default().to_string();
         Pod {
             process: Some(it.name()),
             is_predicted: true,
+            machine: planned.get(&it.name()).cloned(),
             cluster: label(HOME_LABEL),
             family: label(FAMILY_LABEL),
             member: it.member,
@@ -133,6 +141,7 @@ fn pods(deployment: &Deployment, manifest: &Manifest, demand: &Demand) -> Vec<Po
     let gateways = (0..count).map(|member| Pod {
         process: None,
         is_predicted: member < demand.gateways,
+        machine: None,
         cluster: String::new(),
         family: member.to_string(),
         member,
@@ -146,7 +155,8 @@ fn pods(deployment: &Deployment, manifest: &Manifest, demand: &Demand) -> Vec<Po
 /// The index of each pod's node.
 type Assignment = Vec<Option<usize>>;
 
-/// Assigns each pod to the least loaded node that has no other member of its cluster, or else the fewest.
+/// Assigns each pod to a node that has no other member of its cluster, or else the fewest. Among these, it takes the node of its machine in
+/// the plan, or else the least loaded one.
 ///
 /// Nodes in `avoided` are not used. Free CPU only breaks ties, so the groups do not change when other workloads come and go.
 fn assign(pods: &[Pod], nodes: &Nodes, avoided: &[usize]) -> Assignment {
@@ -171,7 +181,8 @@ fn assign(pods: &[Pod], nodes: &Nodes, avoided: &[usize]) -> Assignment {
         let cost = |node: &usize| {
             let conflicts = hosted[*node].iter().filter(|other| other.conflicts_with(&pods[at]));
             let members = conflicts.map(|other| &other.family).collect::<BTreeSet<_>>().len();
-            (members, hosted[*node].iter().map(|other| (other.cores * 1e6) as u64 + 1).sum::<u64>())
+            let is_planned = hosted[*node].iter().any(|other| other.shares_machine_with(&pods[at]));
+            (members, !is_planned, hosted[*node].iter().map(|other| (other.cores * 1e6) as u64 + 1).sum::<u64>())
         };
         if let Some(node) = candidates(&pods[at]).into_iter().min_by_key(cost) {
             hosted[node].push(&pods[at]);
@@ -197,8 +208,9 @@ fn assess(pods: &[Pod], nodes: &Nodes, assignment: &Assignment) -> Placement {
     let is_exposed = |(pod, node): &(&Pod, &Option<usize>)| {
         node.is_some() && processes().any(|(other, there)| there == *node && other.conflicts_with(pod))
     };
+    let is_first = |(at, pod): &(usize, &Pod)| !pods[..*at].iter().any(|other| other.shares_machine_with(pod));
     Placement {
-        machines: pods.iter().filter(|pod| pod.is_predicted).count(),
+        machines: pods.iter().enumerate().filter(is_first).filter(|(_, pod)| pod.is_predicted).count(),
         nodes: assignment.iter().flatten().collect::<BTreeSet<_>>().len(),
         throughput: tightest(pods, nodes, assignment, |pod| pod.cores).map_or(1.0, |(_, fraction)| fraction),
         exposed: processes().filter(is_exposed).map(|(pod, _)| pod.cluster.clone()).collect(),

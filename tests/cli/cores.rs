@@ -38,6 +38,18 @@ fn large_commands_are_limited_by_the_network_of_each_machine() {
 }
 
 #[test]
+fn the_assignment_is_no_part_of_the_hash_that_processes_compare() {
+    let shared =
+        suki_opt(&[&["plan", "examples/voting.ir", "--emit", "ir"][..], &FOUR_CORES].concat()).succeeds().stdout;
+    let apart = shared.replace("(format 1): 4 for", "(format 1): 2 for");
+    assert_ne!(apart, shared);
+    let hash = |text| {
+        suki_codegen::compiled_manifest(&suki_ir::parse(text).0, suki_codegen::Source { name: "v.ir", text }).hash
+    };
+    assert_eq!(hash(&shared), hash(&apart));
+}
+
+#[test]
 fn the_manifest_and_the_membership_follow_the_assignment() {
     let out = fresh("generate-cores");
     suki_opt(

@@ -40,8 +40,11 @@ fn too_few_hosts_and_other_systems_are_refused() {
         crate::support::copy_executable(&scratch(name, format!("#!/bin/sh\n{script}")), &bin.join(name));
     }
     let hosts = scratch("two-servers.toml", "servers = ['a', 'b']\nclients = ['c']").display().to_string();
+    let echo = std::fs::read_to_string(crate::support::root().join("examples/echo.ir")).expect("it exists");
+    let idle = scratch("idle-echo.ir", echo + "cluster spare[2];").display().to_string();
     for (args, message) in [
         ("examples/voting.ir", "examples/voting.ir needs 4 machines, but "),
+        (idle.as_str(), "needs 3 machines"),
         ("examples/echo.ir --budget 3", "--budget 3 needs 3 machines"),
         ("examples/echo.ir", "a runs Linux s390x, but the executables are built for Linux "),
     ] {

@@ -3,9 +3,9 @@
 //! It leaves nothing running. It ends its processes when its input closes or stays silent, and they end by themselves if it is killed.
 
 use super::STORE;
-use super::protocol::{Command, Description, Launch, Output, Reply, Request, Used};
+use super::protocol::{Command, Description, Launch, Output, Reply, Request, Sample};
 use crate::Error;
-use crate::backlog::unread_bytes;
+use crate::backlog::Queues;
 use crate::cluster::last_lines;
 use crate::generated::Folders;
 use crate::ports::free_addresses;
@@ -157,13 +157,9 @@ impl Agent {
         let now = Snapshot::now(&Vec::from_iter(&self.servers))?;
         let (seconds, usages) = now.since(self.sample.as_ref().unwrap_or(&now));
         self.sample = Some(now);
-        let unread = unread_bytes(self.servers.iter().map(Process::id));
-        let servers = self.servers.iter().zip(usages).zip(unread).map(|((server, usage), unread_bytes)| Used {
-            usage,
-            unread_bytes,
-            peak_memory_bytes: server.peak_memory_bytes(),
-        });
-        Ok(Reply::Sample { seconds, servers: servers.collect() })
+        let queues = Queues::read(self.servers.iter().map(Process::id));
+        let memory_bytes = self.servers.iter().map(Process::peak_memory_bytes).sum();
+        Ok(Reply::Sample(Sample { seconds, usages, queues, memory_bytes }))
     }
 }
 

@@ -2,6 +2,7 @@
 //!
 //! Both ends are the same executable, so the format needs no version.
 
+use crate::backlog::Queues;
 use crate::generated::Folders;
 use crate::usage::Usage;
 use serde::{Deserialize, Serialize};
@@ -31,7 +32,7 @@ pub(super) enum Reply {
     Description(Description),
     IsConnected(bool),
     Outputs(Vec<Output>),
-    Sample { seconds: f64, servers: Vec<Used> },
+    Sample(Sample),
 }
 
 /// The properties of a host.
@@ -76,10 +77,12 @@ pub(super) struct Output {
     pub exit: Option<String>,
 }
 
-/// The usage of a server.
+/// The usage of the servers of a host.
 #[derive(Serialize, Deserialize)]
-pub(super) struct Used {
-    pub usage: Usage,
-    pub unread_bytes: u64,
-    pub peak_memory_bytes: Option<u64>,
+pub(super) struct Sample {
+    pub seconds: f64,
+    pub usages: Vec<Usage>,
+    pub queues: Queues,
+    /// The sum of their peak resident sets.
+    pub memory_bytes: Option<u64>,
 }

@@ -2,12 +2,12 @@
 
 use super::drivers::{self, Driver, Stage};
 use super::launch::Layout;
-use super::protocol::{Reply, Request};
+use super::protocol::{Reply, Request, Sample};
 use super::{Connection, Host, Hosts, Installed, ask_all, unexpected};
 use crate::Error;
 use crate::cluster::{START_UP_MAX, busiest, location};
 use crate::load::Load;
-use crate::run::Run;
+use crate::run::{Location, Run};
 use std::time::{Duration, Instant};
 
 /// The time between two polls of the load drivers. It limits the delay of the samples.
@@ -49,31 +49,38 @@ impl<C: Connection> Hosts<C> {
         let mut drivers = vec![Driver::default(); loads.len()];
         let mut wait = |is_over: &dyn Fn(&[Driver]) -> bool| self.follow(&mut drivers, &identities, is_over);
         wait(&|all| all.iter().all(|it| it.stage >= Stage::Measuring))?;
-        ask(servers, || Request::Sample)?;
+        self.sample()?;
         wait(&|all| all.iter().any(|it| it.stage >= Stage::Settling))?;
-        let samples = ask(servers, || Request::Sample)?;
+        let samples = self.sample()?;
         wait(&|all| all.iter().all(|it| it.stage == Stage::Finished))?;
         self.stop()?;
 
         let mut run = Run { outcome: drivers::sum(&drivers), ..Run::default() };
-        let (mut memory, mut sampled_s) = (Vec::new(), 0.0);
-        for ((host, specs), sample) in servers.iter().zip(&specs).zip(samples) {
-            let Reply::Sample { seconds, servers: used } = sample else { return Err(unexpected(&host.connection)) };
-            sampled_s += seconds / servers.len() as f64;
-            for (spec, used) in specs.iter().zip(used) {
-                run.locations.push(crate::run::Location {
-                    unread_bytes: used.unread_bytes,
-                    ..location(spec, &used.usage, seconds)
-                });
-                memory.push(used.peak_memory_bytes);
+        for (specs, sample) in specs.iter().zip(&samples) {
+            let unread = sample.queues.unread_bytes(samples.iter().map(|it| &it.queues));
+            for ((spec, usage), unread_bytes) in specs.iter().zip(&sample.usages).zip(unread) {
+                run.locations.push(Location { unread_bytes, ..location(spec, usage, sample.seconds) });
             }
         }
+        let sampled_s = samples.iter().map(|it| it.seconds).sum::<f64>() / samples.len() as f64;
         // The costs of each request are those between the samples, which lie within the measurements of all drivers.
         (run.outcome.seconds, run.outcome.measured) =
             (sampled_s, (run.outcome.throughput_per_s * sampled_s).ceil() as u64);
         run.bottleneck = busiest(&run.locations);
         run.client_cores = drivers.iter().map(Driver::cores).fold(0.0, f64::max);
-        Ok(HostRun { run, memory_bytes: memory.into_iter().sum(), is_divisible: drivers[0].is_divisible })
+        Ok(HostRun {
+            run,
+            memory_bytes: samples.iter().map(|it| it.memory_bytes).sum(),
+            is_divisible: drivers[0].is_divisible,
+        })
+    }
+
+    /// Samples all hosts, beginning with the servers.
+    fn sample(&self) -> Result<Vec<Sample>, Error> {
+        let replies = self.all().zip(ask(self.all(), || Request::Sample)?);
+        replies
+            .map(|(host, reply)| if let Reply::Sample(it) = reply { Ok(it) } else { Err(unexpected(&host.connection)) })
+            .collect()
     }
 
     /// Distributes so many `drivers` over the client hosts in turn, one for each core. Returns the identities of each host's drivers.

@@ -12,13 +12,15 @@ use suki_ir::locks::{LockedScan, Wiring};
 use suki_ir::state::{Items, hash_tokens, types_and_constants};
 use suki_ir::{HASH_START, LocationId, Op, OperatorId, hash_text};
 
-/// Returns the hash of the canonical text of a plan, without the `#[agree]` facts that no process reads.
+/// Returns the hash of the canonical text of a plan, without the `#[agree]` facts and the assignment to machines, which no process reads.
 ///
 /// Release 0.1.5 may have migrated an index of IDs behind a barrier to the wrong partitions. Such a plan therefore has another hash
 /// than in that release, so that its stored state is migrated once more. So has a plan that locks many keys, because the replay of
 /// that release's logs would send other messages than their receivers have logged.
 pub fn plan(plan: &PhysicalPlan) -> u64 {
-    let (written, hash) = (plan.written(), hash_text(HASH_START, &plan.written().without_agreement().to_string()));
+    let (written, mut hashed) = (plan.written(), plan.written().without_agreement());
+    hashed.docs.retain(|line| !suki_ir::machines::describes_machines(line));
+    let hash = hash_text(HASH_START, &hashed.to_string());
     let is_affected =
         suki_ir::unique_ids::scans(written).into_iter().any(|id| suki_ir::barrier::is_behind_barrier(written, id));
     let mut locked = written.operators.iter().filter_map(|operator| LockedScan::of(&operator.op));

@@ -9,6 +9,8 @@ use super::names::{LABEL_MAX, host_name};
 use crate::manifest::{Instance, Manifest, ProcessEntry};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
+use std::collections::BTreeMap;
+use suki_physical::assignment::Assignment;
 
 /// The label that identifies the process of a pod.
 pub(super) const INSTANCE_LABEL: &str = "suki-opt/instance";
@@ -148,6 +150,14 @@ fn affinity(near: &[Term], far: &[Term]) -> Value {
 }
 
 impl Deployment {
+    /// Returns for each process the first one on its machine, as in [`Self::machines`]. The result is empty unless the plan shares machines.
+    #[doc(hidden)]
+    pub fn planned_machines(&self, manifest: &Manifest) -> BTreeMap<String, String> {
+        let Some(plan) = &self.plan else { return BTreeMap::new() };
+        let Assignment { machines } = Assignment::of(&suki_ir::parse(plan).0, manifest);
+        machines.iter().flat_map(|it| it.processes.iter().map(|name| (name.clone(), it.processes[0].clone()))).collect()
+    }
+
     /// Returns the labels that the scheduling rules and the disruption budgets select.
     pub(super) fn placement_labels(&self, manifest: &Manifest, it: &Instance) -> [(&'static str, String); 4] {
         let home = home(manifest, &it.kind.name);

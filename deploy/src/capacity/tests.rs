@@ -32,6 +32,28 @@ fn every_node_is_used_and_members_share_one_only_if_they_must() {
 }
 
 #[test]
+fn the_processes_of_a_planned_machine_get_a_node_together() {
+    let mut plan = suki_ir::parse(VOTING).0;
+    suki_ir::machines::assign(&mut plan, |_, _| 4);
+    let manifest = suki_codegen::compiled_manifest(&plan, suki_codegen::Source { name: "v.ir", text: VOTING });
+    let mut deployment = Deployment { plan: Some(plan.to_string()), ..Deployment::new("v", "v:1") };
+    let planned = deployment.planned_machines(&manifest);
+    let count = BTreeSet::from_iter(planned.values()).len();
+    let node = |at: usize| Node { name: at.to_string(), labels: json!({}), free_cores: 4.0, free_mib: 1e6 };
+    let nodes = Nodes { all: (0..count).map(node).collect(), can_grow: false };
+    let placement = fit(&mut deployment, &manifest, &Demand::default(), &nodes);
+    assert!(
+        count < deployment.machines.len() && (placement.machines, placement.nodes) == (count, count),
+        "{placement:?}"
+    );
+    assert!(
+        deployment.machines.iter().all(|(process, first)| planned[process] == planned[first]),
+        "{:?}",
+        deployment.machines
+    );
+}
+
+#[test]
 fn requests_shrink_to_a_small_cluster_unless_it_can_grow() {
     let (deployment, placement) = fitted(&[2.0], false);
     let processes = placement.machines;

@@ -207,8 +207,12 @@ impl<'a> Frontier<'a> {
         &self.rows[instances / self.stride]
     }
 
-    /// Returns the row for so many `machines`, each of which runs at most `cores` instances of one member.
+    /// Returns the row for so many `machines`, each of which runs at most `cores` instances of one member, or as many as the domain may use.
     pub fn row_on(&mut self, machines: usize, cores: usize) -> &Row {
+        let metric = &self.scope.metric;
+        let usable =
+            || metric.hosts.iter().map(|host| metric.problem.usable_cores_of(*host) as usize).max().unwrap_or(1);
+        let cores = if cores > 1 { cores.min(usable()) } else { 1 };
         self.row(machines / self.stride * self.stride * cores)
     }
 

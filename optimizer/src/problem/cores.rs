@@ -13,6 +13,11 @@ impl Problem {
         self.usable_cores.iter().copied().max().unwrap_or(1).into()
     }
 
+    /// Returns the number of processes that may share a machine with `host`. A gateway has no entry, and shares none.
+    pub(crate) fn usable_cores_of(&self, host: HostId) -> u32 {
+        self.usable_cores.get(host.index()).copied().unwrap_or(1)
+    }
+
     /// Returns the number of machines that a plan may use.
     pub(crate) fn machines_max(&self) -> u64 {
         u64::from(self.machines.instances_max) / self.cores_max()
@@ -28,8 +33,7 @@ impl Problem {
         let mut machines = 0;
         for domain in 0..domains.members.len() as u32 {
             let hosts = Vec::from_iter(self.hosts.ids().filter(|host| domains.of_host[*host] == domain));
-            // A gateway has no entry, and shares no machine.
-            let usable = hosts.iter().map(|host| self.usable_cores.get(host.index()).copied().unwrap_or(1)).min();
+            let usable = hosts.iter().map(|host| self.usable_cores_of(*host)).min();
             let mut start = 0;
             for end in BTreeSet::from_iter(hosts.iter().map(|host| members[*host]).filter(|members| *members > 0)) {
                 let cores: u64 = hosts.iter().filter(|host| members[**host] >= end).map(cores_of).sum();

@@ -123,9 +123,9 @@ impl Probed {
         &self.file
     }
 
-    /// Limits `target` to the number of servers. Unless the user has chosen it, it also gets their cores.
-    pub fn adapt(&self, target: &mut Target, is_chosen: bool) {
-        let servers = self.inventory.servers.len() as u32;
+    /// Limits `target` to the servers that are not `reserved`. Unless the user has chosen it, it also gets their cores.
+    pub fn adapt(&self, target: &mut Target, reserved: u32, is_chosen: bool) {
+        let servers = self.inventory.servers.len() as u32 - reserved;
         target.machines_max = Some(target.machines_max.filter(|_| is_chosen).map_or(servers, |most| most.min(servers)));
         if !is_chosen {
             (target.name, target.cloud, target.machine.price_per_hour) = (self.file.name.clone(), None, None);

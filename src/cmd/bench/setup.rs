@@ -13,6 +13,7 @@ use suki_benches::calibrate::is_in_memory;
 use suki_benches::cgroup;
 use suki_benches::cpus::Cpus;
 use suki_benches::validity::QUOTAS_CORES_MAX;
+use suki_cost_model::machines_on;
 use suki_driver::PlacedProgram;
 use suki_supervisor::StopSignal;
 
@@ -66,10 +67,16 @@ pub fn probe(
 ) -> Result<Probed, Problem> {
     let source =
         PlacedProgram::new(file.request.program(), file.request.options()).map_err(|error| file.problem(error))?;
-    hosts.check_count(file.name(), source.source().estimate.machines)?;
-    args.budget.iter().try_for_each(|budget| hosts.check_count(&format!("--budget {budget}"), (*budget).into()))?;
+    let (source, target) = (source.source(), &file.request.options().target);
+    let machines = machines_on(source.program, &source.streams, target).iter().map(|it| it.members.len() as u64).sum();
+    hosts.check_count(file.name(), machines)?;
+    // A location without operators counts for no budget, but its process needs a server too.
+    let idle = u64::saturating_sub(machines, source.estimate.machines);
+    args.budget
+        .iter()
+        .try_for_each(|budget| hosts.check_count(&format!("--budget {budget}"), u64::from(*budget) + idle))?;
     let hosts = Probed::new(hosts, asked, ui)?;
-    file.request.change(|options| hosts.adapt(&mut options.target, args.target.is_some()));
+    file.request.change(|options| hosts.adapt(&mut options.target, idle as u32, args.target.is_some()));
     hosts.check(&file.request.options().target, asked)?;
     if !ui.is_short() {
         ui.say(&format!("measuring on {}", hosts.inventory.summary()));

@@ -97,6 +97,7 @@ impl Args {
             ));
         }
         deployment.machine.clone_from(&prediction.machine);
+        deployment.machines = deployment.planned_machines(manifest);
         if cluster.is_none() && self.cluster.context.is_none() {
             return Ok(Capacity { demand, expected: None });
         }
