@@ -13,11 +13,12 @@ mod run;
 use crate::Error;
 use crate::generated::Generated;
 pub use protocol::Description;
-use protocol::{Reply, Request};
+use protocol::{Launch, Reply, Request};
 pub use run::HostRun;
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 use std::ops::RangeInclusive;
+use std::path::Path;
 
 /// The directory with the executables, and with the files of the current run.
 pub const STORE: &str = ".cache/suki-bench";
@@ -93,6 +94,15 @@ impl<C: Connection> Hosts<C> {
         let others =
             |host: &Host<C>| self.servers.iter().filter(|it| it.address != host.address).map(addresses).collect();
         ask_all(self.all().map(|it| (&it.connection, Request::Connect(others(it)))))?;
+        self.stop()
+    }
+
+    /// Checks that each server can keep its state below `data`.
+    ///
+    /// # Errors
+    /// Names the first directory that cannot be created.
+    pub fn check_data(&self, data: &Path) -> Result<(), Error> {
+        ask_all(self.servers.iter().map(|it| (&it.connection, Request::Start(Launch::new(Some(data))))))?;
         self.stop()
     }
 

@@ -175,7 +175,8 @@ impl<'a> Bench<'a> {
     pub fn plan(&mut self) -> Result<Vec<Cell>, Problem> {
         let cells = cell::cells(&self.args, &mut self.file, self.supplied.as_ref(), &self.asked, self.ui)?;
         if let Some(hosts) = self.hosts.as_ref().map(Probed::file) {
-            cells.iter().try_for_each(|cell| hosts.check_count("the plan", cell.optimised.machines))?;
+            let advice = "; a server runs only as many processes as it has cores";
+            cells.iter().try_for_each(|cell| hosts.check_count("the plan", cell.optimised.machines, advice))?;
         }
         Ok(cells)
     }

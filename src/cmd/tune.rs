@@ -81,7 +81,7 @@ fn check(args: &bench::Args) -> Result<(), Problem> {
         (args.baseline.is_some(), "prices are fitted to the program as written", "remove --baseline"),
         (args.plot.is_some(), "it measures no latencies", "remove --plot"),
         (args.keep.is_some(), "it keeps no executables", "remove --keep"),
-        (args.hosts.is_some(), "it measures on this machine", "remove --hosts"),
+        (args.hosts.is_some(), "only `bench` measures on other hosts", "remove --hosts"),
     ];
     match refusals.into_iter().find(|(applies, ..)| *applies) {
         Some((_, cause, fix)) => Err(Problem::could_not_run(format!("cannot run `tune`: {cause}")).help(fix)),

@@ -159,5 +159,8 @@ fn unusable_hosts_are_refused_before_the_build() {
     check(&with("{ ssh = 'host2', address = '10.78.0.99' }"), "host2: cannot listen on 10.78.0.99:7000");
     check(&with("{ ssh = 'host2', address = '127.0.0.1' }"), "host1: cannot connect to 127.0.0.1:7000");
     check(&(with("'host2'") + "port = 21"), "cannot listen on 10.78.0.1:22");
+    fs::write(hosts.dir.join("hosts.toml"), with("'host2'")).expect("it is ours");
+    run(hosts.bench(&["examples/echo.ir", "--data", "/dev/null/data"]).env("CARGO", "/bin/false"))
+        .exits(2, "--data must name a directory");
     hosts.assert_clean();
 }

@@ -13,6 +13,16 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use suki_runtime_base::load::DRIVERS_VARIABLE;
 
+impl Launch {
+    /// Returns a launch that only creates the folders of a new run, with its state below `data` if that is given.
+    pub fn new(data: Option<&Path>) -> Self {
+        // Hosts may share their home directory, also with other measurements.
+        let folders = Folders::new(Path::new(STORE), &format!("run-{:016x}", RandomState::new().hash_one(0)), data);
+        let (files, links, founders, servers, drivers) = Default::default();
+        Self { folders, files, links, founders, servers, drivers }
+    }
+}
+
 /// The processes of one side on the hosts.
 pub(super) struct Layout<'a> {
     side: &'a Installed,
@@ -36,7 +46,7 @@ impl<'a> Layout<'a> {
 
     /// Returns the launch of the `processes` of one machine, and their descriptions.
     pub fn machine(&self, processes: &[String], load: &Load) -> Result<(Launch, Vec<Spec>), Error> {
-        let (mut launch, remote) = self.empty();
+        let (mut launch, remote) = self.empty(self.side.generated.mode.data.as_deref());
         let mut specs = Vec::new();
         for instance in remote.manifest.founders().filter(|it| processes.contains(&it.name())) {
             let listen = self.addresses[instance.name().as_str()].to_string();
@@ -55,7 +65,7 @@ impl<'a> Layout<'a> {
 
     /// Returns the launch of the load drivers with these `identities`. `loads` has the load of every driver.
     pub fn drivers(&self, identities: &[usize], loads: &[Load]) -> Result<Launch, Error> {
-        let (mut launch, remote) = self.empty();
+        let (mut launch, remote) = self.empty(None);
         launch.files.extend(self.certificate(&remote, "client")?);
         for &identity in identities {
             let Spec { program, args, .. } = remote.client(&loads[identity], identity, &[], &launch.folders);
@@ -67,19 +77,19 @@ impl<'a> Layout<'a> {
     }
 
     /// Returns a launch without processes, and the workspace as its host sees it.
-    fn empty(&self) -> (Launch, Generated) {
+    fn empty(&self, data: Option<&Path>) -> (Launch, Generated) {
         let mut remote = self.side.generated.clone();
-        // Hosts may share their home directory, also with other measurements.
-        let name = format!("run-{:016x}", RandomState::new().hash_one(0));
-        let folders = Folders::new(Path::new(STORE), &name, remote.mode.data.as_deref());
+        let mut launch = Launch::new(data);
+        let folders = &launch.folders;
         remote.programs = folders.folder.join("bin");
         remote.mode.rust = remote.mode.rust.as_deref().and_then(Path::file_name).map(|name| remote.programs.join(name));
         remote.mode.tls = remote.mode.tls.as_ref().map(|_| folders.folder.join("tls"));
         let lines =
             self.addresses.iter().map(|(name, address)| format!("{} = \"{address}\"\n", serde_json::json!(name)));
-        let files = vec![(folders.folder.join(MEMBERSHIP), format!("[addresses]\n{}", String::from_iter(lines)))];
-        let links = self.side.files.iter().map(|(name, stored)| (remote.programs.join(name), stored.clone())).collect();
-        (Launch { folders, files, links, founders: Vec::new(), servers: Vec::new(), drivers: Vec::new() }, remote)
+        launch.files = vec![(folders.folder.join(MEMBERSHIP), format!("[addresses]\n{}", String::from_iter(lines)))];
+        launch.links =
+            self.side.files.iter().map(|(name, stored)| (remote.programs.join(name), stored.clone())).collect();
+        (launch, remote)
     }
 
     /// Returns the TLS files of the process `name`, with their paths on its host.

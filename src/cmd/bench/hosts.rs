@@ -13,6 +13,7 @@ use serde::Serialize;
 use ssh::{Ssh, Upload};
 use std::collections::BTreeMap;
 use std::net::IpAddr;
+use std::path::Path;
 use suki_benches::Error;
 use suki_benches::generated::Generated;
 use suki_benches::remote::{self, Hosts, Installed};
@@ -67,8 +68,8 @@ pub struct Session<'a> {
 }
 
 impl HostsFile {
-    /// Fails if there are fewer servers than the `machines` that `what` needs.
-    pub fn check_count(&self, what: &str, machines: u64) -> Result<(), Problem> {
+    /// Fails if there are fewer servers than the `machines` that `what` needs. `advice` follows the advice to add hosts.
+    pub fn check_count(&self, what: &str, machines: u64, advice: &str) -> Result<(), Problem> {
         if machines <= self.servers.len() as u64 {
             return Ok(());
         }
@@ -77,7 +78,7 @@ impl HostsFile {
             self.name,
             counted(self.servers.len(), "server")
         );
-        Err(Problem::could_not_run(why).help("add hosts to `servers`; two fault domains never share one"))
+        Err(Problem::could_not_run(why).help(format!("add hosts to `servers`{advice}")))
     }
 }
 
@@ -129,12 +130,12 @@ impl Probed {
         target.machines_max = Some(target.machines_max.filter(|_| is_chosen).map_or(servers, |most| most.min(servers)));
         if !is_chosen {
             (target.name, target.cloud, target.machine.price_per_hour) = (self.file.name.clone(), None, None);
-            target.machine.cores = self.inventory.servers.iter().map(|it| it.cores).min().unwrap_or(1) as f64;
+            target.machine.cores = self.inventory.cores_min() as f64;
         }
     }
 
-    /// Checks that the hosts can serve as machines of `target`, and that they reach each other on all ports that a plan may use.
-    pub fn check(&self, target: &Target, asked: &StopSignal) -> Result<(), Problem> {
+    /// Checks that the hosts can serve as machines of `target` with state in `data`, and that they reach each other on all ports that a plan may use.
+    pub fn check(&self, target: &Target, data: Option<&Path>, asked: &StopSignal) -> Result<(), Problem> {
         if target.isolation != Isolation::Machine {
             let why = format!("--target: {} describes a single machine, but --hosts needs several", target.name);
             return Err(Problem::could_not_run(why).help("remove --target, or set `isolation = \"machine\"` in it"));
@@ -146,9 +147,13 @@ impl Probed {
             return Err(Problem::could_not_run(format!("the processes would need the ports {first} to {last}"))
                 .help(format!("plan for fewer cores, {fix}")));
         }
-        let help =
-            format!("check the addresses, and open the TCP ports {first} to {last} of the servers to all hosts, {fix}");
-        self.connect(asked)?.check_ports(&(first..=last as u16)).map_err(explained(&help))
+        let help = format!(
+            "each server must have its address, and the TCP ports {first} to {last} must be free and open to all hosts; fix that, {fix}"
+        );
+        let hosts = self.connect(asked)?;
+        hosts.check_ports(&(first..=last as u16)).map_err(explained(&help))?;
+        let help = "--data must name a directory that each server can create or write to";
+        data.map_or(Ok(()), |data| hosts.check_data(data)).map_err(explained(help))
     }
 
     /// Copies the executables of all `sides` to the hosts, and connects to these.
@@ -162,7 +167,7 @@ impl Probed {
         let mut uploads = BTreeMap::new();
         let mut install = |side| {
             let side = installed(side, target, &mut uploads)?;
-            self.file.check_count("the measurement", side.machines.len() as u64).map(|()| side)
+            self.file.check_count("the measurement", side.machines.len() as u64, "").map(|()| side)
         };
         let (source, plans) = (install(&sides.source)?, sides.plans.iter().map(install).collect::<Result<_, _>>()?);
         if !ui.is_short() {
@@ -190,6 +195,11 @@ impl Probed {
 }
 
 impl Inventory {
+    /// Returns the cores of the smallest server.
+    pub fn cores_min(&self) -> usize {
+        self.servers.iter().map(|it| it.cores).min().unwrap_or(1)
+    }
+
     /// Describes the hosts, as in `8 servers with 4 cores each and 1 client host with 4 cores`.
     pub fn summary(&self) -> String {
         let describe = |hosts: &[Host], what| {

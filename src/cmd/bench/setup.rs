@@ -69,15 +69,22 @@ pub fn probe(
         PlacedProgram::new(file.request.program(), file.request.options()).map_err(|error| file.problem(error))?;
     let (source, target) = (source.source(), &file.request.options().target);
     let machines = machines_on(source.program, &source.streams, target).iter().map(|it| it.members.len() as u64).sum();
-    hosts.check_count(file.name(), machines)?;
+    hosts.check_count(file.name(), machines, "; two fault domains never share one")?;
     // A location without operators counts for no budget, but its process needs a server too.
     let idle = u64::saturating_sub(machines, source.estimate.machines);
-    args.budget
-        .iter()
-        .try_for_each(|budget| hosts.check_count(&format!("--budget {budget}"), u64::from(*budget) + idle))?;
+    args.budget.iter().try_for_each(|budget| {
+        hosts.check_count(&format!("--budget {budget}"), u64::from(*budget) + idle, ", or lower --budget")
+    })?;
     let hosts = Probed::new(hosts, asked, ui)?;
     file.request.change(|options| hosts.adapt(&mut options.target, idle as u32, args.target.is_some()));
-    hosts.check(&file.request.options().target, asked)?;
+    hosts.check(&file.request.options().target, args.data.as_deref(), asked)?;
+    let (assumed, found) = (file.request.options().target.machine.cores, hosts.inventory.cores_min());
+    if assumed > found as f64 {
+        ui.warning(
+            &format!("the target has machines with {assumed} cores, but a server has only {found}"),
+            "remove --target, or correct its `cores`",
+        );
+    }
     if !ui.is_short() {
         ui.say(&format!("measuring on {}", hosts.inventory.summary()));
     }

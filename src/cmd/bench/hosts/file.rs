@@ -5,7 +5,6 @@ use crate::problem::{Line, Problem};
 use crate::text::Text;
 use serde::Deserialize;
 use std::net::IpAddr;
-use std::num::NonZeroU16;
 use std::path::Path;
 use toml::{Spanned, Value};
 
@@ -41,7 +40,7 @@ pub struct Entry {
 struct Fields {
     servers: Spanned<Vec<Spanned<Value>>>,
     clients: Spanned<Vec<Spanned<Value>>>,
-    port: Option<NonZeroU16>,
+    port: Option<Spanned<i64>>,
 }
 
 impl HostsFile {
@@ -74,15 +73,22 @@ impl HostsFile {
                     return Err(problem(offset, &format!("{:?} is no destination for ssh", entry.ssh)));
                 }
                 if seen.contains(&entry.ssh) {
-                    return Err(problem(offset, &format!("{} is listed twice", entry.ssh)));
+                    return Err(problem(
+                        offset,
+                        &format!("{} is listed twice, but a host is either one server or one client host", entry.ssh),
+                    ));
                 }
                 seen.push(entry.ssh.clone());
                 Ok(entry)
             };
             list.into_inner().into_iter().map(entry).collect()
         };
+        let port = |port: Spanned<i64>| {
+            let problem = || problem(port.span().start, "invalid port").help("use a number from 1 to 65535");
+            u16::try_from(*port.as_ref()).ok().filter(|port| *port > 0).ok_or_else(problem)
+        };
         let (servers, clients) = (entries(fields.servers)?, entries(fields.clients)?);
-        Ok(Self { name: name.clone(), servers, clients, port: fields.port.map_or(DEFAULT_PORT, u16::from) })
+        Ok(Self { name: name.clone(), servers, clients, port: fields.port.map_or(Ok(DEFAULT_PORT), port)? })
     }
 }
 

@@ -61,8 +61,8 @@ impl<'a> Ssh<'a> {
     /// Starts a `script`, which has no single quote.
     fn start(host: &'a str, script: &str, input: Stdio, asked: &'a StopSignal) -> Result<Self, Error> {
         let errors = tempfile::tempfile().map_err(Error::file(std::env::temp_dir()))?;
-        // The login shell may have another syntax.
-        let mut ssh = suki_deploy::hosts::ssh(host, &format!("exec sh -c '{script}'"));
+        // The login shell may have another syntax, and starts in `/` if the home directory is missing.
+        let mut ssh = suki_deploy::hosts::ssh(host, &format!("exec sh -c 'cd && {script}'"));
         // Ctrl-C does not reach its process group, so this process can wait until the host has cleaned up.
         let child = errors.try_clone().and_then(|errors| ssh.stdin(input).stderr(errors).process_group(0).spawn());
         let mut child = child.map_err(|source| Error::Start { program: "ssh".into(), source })?;
