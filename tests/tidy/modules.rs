@@ -4,7 +4,7 @@ use super::{root, sources};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The modules of `ir`, and which of the others each may use. All other files there are the program as data, and use none.
-const MODULES_OF_IR: [(&str, &[&str]); 14] = [
+const MODULES_OF_IR: [(&str, &[&str]); 15] = [
     ("text", &[]),
     ("json", &["text"]),
     // Messages quote expressions as they are printed.
@@ -12,6 +12,7 @@ const MODULES_OF_IR: [(&str, &[&str]); 14] = [
     ("delivery", &[]),
     ("locks", &["text"]),
     ("dataflow", &["check", "delivery"]),
+    ("machines", &["dataflow"]),
     ("state", &["text"]),
     ("unique_ids", &["state"]),
     ("omitted", &["check", "state"]),

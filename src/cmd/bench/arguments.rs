@@ -150,9 +150,12 @@ impl Args {
     /// The target's name or file.
     pub fn target(&self) -> &str {
         let local = if self.share == Some(0.0) { "loopback" } else { "emulated-cluster" };
-        self.target.as_deref().unwrap_or(if self.hosts.is_some() { super::hosts::ASSUMED_TARGET } else { local })
+        self.target.as_deref().unwrap_or(if self.hosts.is_some() { HOSTS_TARGET } else { local })
     }
 }
+
+/// The target whose prices and network the hosts of `--hosts` are assumed to have.
+const HOSTS_TARGET: &str = "gcp-n2-standard-4";
 
 const CONNECTIONS: u32 = 50;
 /// Where messages of a turn share calls, and each process has a small part of a core, and so a small part of the clients.

@@ -21,9 +21,6 @@ use suki_cost_model::{Isolation, Target, machines_on};
 use suki_physical::assignment::Assignment;
 use suki_supervisor::{StopSignal, in_parallel};
 
-/// The target whose prices and network the hosts are assumed to have.
-pub const ASSUMED_TARGET: &str = "gcp-n2-standard-4";
-
 /// The number of connections that are opened at a time. By default, a jump host refuses more than ten logins at a time.
 const LOGINS_MAX: usize = 8;
 
