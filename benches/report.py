@@ -25,7 +25,9 @@ CHART = ROOT / "benches/gains.svg"
 PLOT, PLOTTED = ROOT / "benches/latency.svg", "multipaxos"
 PROGRAMS = ["examples/*.ir", "examples/consensus/single_log.ir", "benches/services/*.ir", "benches/unseen/*.ir"]
 # The rows that are measured in five separate runs of `bench`. The others have one.
-PROTOCOLS = ["multipaxos", "multipaxos, 600 clients", "multipaxos, unbatched", "paxos", "single_log", "store", "two_pc"]
+PROTOCOLS = [
+    "multipaxos", "multipaxos, 4 cores", "multipaxos, 600 clients", "multipaxos, unbatched", "paxos", "single_log", "store", "two_pc"
+]
 # The name, the gain with its range, and the prediction in a line of the table.
 FIGURES = re.compile(r"\| `([^`]+)` \|.*\| ([\d.]+) \[([\d.]+)\.\.([\d.]+)\][^|]*\| ([\d.]+) \(")
 
@@ -56,6 +58,7 @@ def list_rows(suki_opt: str, work: Path) -> list[Row]:
     rows = [Row(file.stem, file, []) for file in files if is_predicted_to_gain(suki_opt, file)]
     return rows + [
         Row("multipaxos, 600 clients", ROOT / "examples/multipaxos.ir", ["--clients", "600", "--warm-up", "2"]),
+        Row("multipaxos, 4 cores", ROOT / "examples/multipaxos.ir", ["--target", "gcp-n2-standard-4", "--budget", "8"]),
         Row("multipaxos, unbatched", ROOT / "examples/multipaxos.ir", ["--flush", "each"]),
         Row("paxos, without root", ROOT / "examples/paxos.ir", ["--slow-cpu"]),
         Row("primary_backup, 4 machines", ROOT / "examples/primary_backup.ir", ["--budget", "4"]),

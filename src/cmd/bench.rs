@@ -35,7 +35,7 @@ use hosts::{HostsFile, Probed};
 pub use page::headline;
 use report::Report;
 use std::sync::Once;
-use suki_ir::Program;
+use suki_ir::{Op, Program};
 use suki_supervisor::{RunDirectory, StopSignal};
 
 /// The smallest ratio that is not printed as 1.00.
@@ -114,6 +114,7 @@ impl<'a> Bench<'a> {
                 options.target = options.target.clone().with_gateway();
             }
         });
+        args.has_logs = file.request.program().operators.iter().any(|it| matches!(it.op, Op::PersistTo { .. }));
         // Such a program is planned and predicted with the cost of its logs, so it must be measured with them.
         let needs_state = args.data.is_none() && file.request.program().names_durable();
         let state = (needs_state && hosts.is_none()).then(|| Scratch::new("bench")).transpose()?;

@@ -45,7 +45,7 @@ pub struct Args {
     #[arg(long, value_name = "R,..", value_delimiter = ',', value_parser = positive)]
     pub rate: Vec<f64>,
 
-    /// Measured duration of each run, in seconds [default: 3, or 10 with --data, --http or --flush each]
+    /// Measured duration of each run, in seconds [default: 3, or 10 with logs, --data, --http or --flush each]
     #[arg(long, value_name = "S", value_parser = seconds)]
     seconds: Option<f64>,
 
@@ -117,6 +117,10 @@ pub struct Args {
     /// Directory for the JSON and Markdown reports, the charts and the measured plans
     #[arg(long, value_name = "DIR")]
     pub out: Option<PathBuf>,
+
+    /// Whether the program syncs the logs of `persist_to`, even if its processes are not durable.
+    #[arg(skip)]
+    pub has_logs: bool,
 }
 
 impl Args {
@@ -139,7 +143,7 @@ impl Args {
 
     /// Returns whether requests wait for syncs or gateways, which under a quota can take over a second.
     pub fn is_deployed(&self) -> bool {
-        self.data.is_some() || self.http
+        self.data.is_some() || self.has_logs || self.http
     }
 
     /// Returns the measured duration of each run. Slow modes need longer to outweigh their start.

@@ -146,7 +146,7 @@ impl<'a> One<'a, '_> {
             memory.borrow_mut().extend(bytes.map(|bytes| (run.outcome.clone(), bytes as f64)));
             // On hosts, the network may be the bottleneck, so an idle process is no reason for a higher load.
             if chooses_load && !args.keep_unsound && (remote.is_none() || validity::is_overloaded(&run)) {
-                clients[side].set(saturation::corrected(clients[side].get(), &run));
+                clients[side].set(saturation::corrected(clients[side].get(), &run, args.is_deployed()));
             }
             Ok(run)
         };

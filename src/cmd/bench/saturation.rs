@@ -156,10 +156,14 @@ pub fn climb<E>(
 }
 
 /// Returns the load for the next run of a side. It changes only if `clients` made `run` invalid.
-pub fn corrected(clients: Clients, run: &Run) -> Clients {
+///
+/// A process may be idle for another reason than a lack of requests, so the load never rises to one that counts as an [`overload`].
+pub fn corrected(clients: Clients, run: &Run, is_deployed: bool) -> Clients {
     let outstanding = if validity::is_overloaded(run) {
         clients.outstanding - clients.outstanding.div_ceil(4)
-    } else if validity::is_unsaturated(run) {
+    } else if validity::is_unsaturated(run)
+        && in_flight_s(clients, run.outcome.throughput_per_s) < in_flight_s_max(is_deployed)
+    {
         clients.outstanding + clients.outstanding.div_ceil(4)
     } else {
         clients.outstanding
@@ -247,12 +251,14 @@ mod tests {
 
     #[test]
     fn a_load_that_made_a_run_invalid_is_corrected() {
-        let next = |(retried, utilisation)| {
+        let next = |(retried, utilisation, per_s)| {
             let mut run = Run::default();
+            run.outcome.throughput_per_s = per_s;
             (run.outcome.requests, run.outcome.retried, run.bottleneck.utilisation) = (100, retried, utilisation);
-            corrected(Clients { connections: 10, outstanding: 40, think_ms: 0 }, &run).outstanding
+            corrected(Clients { connections: 10, outstanding: 40, think_ms: 0 }, &run, false).outstanding
         };
-        assert_eq!([(0, 1.0), (30, 1.0), (30, 0.5), (0, 0.5)].map(next), [40, 30, 30, 50]);
+        let runs = [(0, 1.0, 4e3), (30, 1.0, 4e3), (30, 0.5, 4e3), (0, 0.5, 4e3), (0, 0.5, 900.0)];
+        assert_eq!(runs.map(next), [40, 30, 30, 50, 40]);
     }
 
     #[test]
