@@ -4,7 +4,7 @@ use super::{root, sources};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The modules of `ir`, and which of the others each may use. All other files there are the program as data, and use none.
-const MODULES_OF_IR: [(&str, &[&str]); 15] = [
+const MODULES_OF_IR: [(&str, &[&str]); 16] = [
     ("text", &[]),
     ("json", &["text"]),
     // Messages quote expressions as they are printed.
@@ -13,6 +13,7 @@ const MODULES_OF_IR: [(&str, &[&str]); 15] = [
     ("locks", &["text"]),
     ("dataflow", &["check", "delivery"]),
     ("machines", &["dataflow"]),
+    ("placed", &["machines"]),
     ("state", &["text"]),
     ("unique_ids", &["state"]),
     ("omitted", &["check", "state"]),

@@ -231,8 +231,8 @@ fn networks_count_where_messages_are_large() {
     let mut target = Target::shipped("gcp-n2-standard-4").expect("it is shipped");
     // With this price, the CPU of the receivers would limit throughput before the faster network does.
     target.runtime.payload_ns_per_byte = 0.0;
-    for network_bytes_per_s in [1.25e9, 1.25e8] {
-        target.machine.network_bytes_per_s = None;
+    for (cores, network_bytes_per_s) in [(1.0, 1.25e9), (1.0, 1.25e8), (4.0, 1.25e9), (4.0, 1.25e8)] {
+        (target.machine.cores, target.machine.network_bytes_per_s) = (cores, None);
         let blind = plan(&text, &target, &goal);
         target.machine.network_bytes_per_s = Some(network_bytes_per_s);
         let blind = estimate(&blind.plan, &blind.streams, &Profile::default(), &target, goal.flush);
@@ -240,8 +240,8 @@ fn networks_count_where_messages_are_large() {
         assert_eq!(found.before.bound, Bound::Network);
         let per_s_min = blind.throughput_per_s.max(1.3 * found.before.throughput_per_s);
         assert!(found.after.throughput_per_s >= per_s_min, "{:?}\n{blind:?}", found.after);
-        // A bound that ignored the network would be many times higher.
-        assert!(found.extraction.gap < 0.06, "{:?}", found.extraction);
+        // A bound that ignored the network would be many times higher. The bound does ignore it if processes can share a machine.
+        assert!(found.extraction.gap < 0.06 || cores > 1.0, "{:?}", found.extraction);
     }
 }
 

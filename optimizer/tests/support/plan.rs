@@ -1,7 +1,7 @@
 //! Plans, queried by the names of their `let`s.
 
 use super::{example, read};
-use suki_cost_model::{Flush, Profile, Target};
+use suki_cost_model::{Flush, Isolation, Profile, Target};
 use suki_ir::{Kind, LocationId, LocationKind, Op, OperatorId, Program, Stream};
 use suki_optimizer::{Failure, Goal, Outcome, optimize};
 
@@ -43,7 +43,12 @@ impl Ask {
     }
 
     pub fn target(&self) -> Target {
-        super::target(self.target)
+        let mut target = super::target(self.target);
+        // These tests count processes. `tests/cli/cores.rs` has plans that share machines.
+        if target.isolation == Isolation::Machine {
+            target.machine.cores = 1.0;
+        }
+        target
     }
 
     pub fn goal(&self) -> Goal {
