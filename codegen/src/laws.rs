@@ -34,7 +34,7 @@ pub struct Laws {
 /// );
 /// let laws = suki_codegen::laws(&program).expect("there is a lattice");
 /// assert_eq!(laws.lattices[0].0, "Flag");
-/// assert!(laws.text.contains("Sample for Flag"));
+/// assert!(laws.text.contains("impl Sample for Flag"));
 /// ```
 pub fn laws(program: &Program) -> Option<Laws> {
     let declared = declared(program);
@@ -151,10 +151,16 @@ fn samples(
         bounded.type_params_mut().for_each(|parameter| parameter.bounds.push(syn::parse_quote!(crate::laws::Sample)));
         let (parameters, _, conditions) = bounded.split_for_impl();
         let (_, arguments, _) = generics.split_for_impl();
+        // Users of `Laws::text` may rely on the short name of the trait, but it must not hide a name of the program.
+        let is_taken = item.to_token_stream().to_string().contains("Sample");
+        let sample = if is_taken { quote!(__Sample) } else { quote!(Sample) };
         samples.push(quote! {
-            impl #parameters crate::laws::Sample for #ident #arguments #conditions {
-                fn any(__random: &mut crate::laws::Random) -> Self { #body }
-            }
+            const _: () = {
+                use crate::laws::Sample as #sample;
+                impl #parameters #sample for #ident #arguments #conditions {
+                    fn any(__random: &mut crate::laws::Random) -> Self { #body }
+                }
+            };
         });
     }
     samples
