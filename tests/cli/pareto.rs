@@ -55,7 +55,9 @@ fn wishes_are_kept() {
     let source_ns = front("4", &[])[0]["latency_ns_p50"].as_f64().expect("it is a number");
     let most = format!("{}ns", source_ns + 1.0);
     let points = front("7", &["--max-latency", &most, "--fixed-addresses"]);
-    assert_eq!((machines(&points, "chosen"), machines(&points, "meets")), (vec![6], vec![4, 5, 6]));
+    // The helpers that add no hop fit on the leader's machine, and all faster plans add one.
+    assert_eq!((machines(&points, "chosen"), machines(&points, "meets")), (vec![4], vec![4]));
+    assert!(points.len() > 1 && points[0]["throughput_per_s"].as_f64() > Some(3e6), "{points:?}");
     let run = suki_opt(&[&ARGS, &["5", "--min-throughput", "1e12"][..]].concat());
     assert!(run.code == 1 && run.stdout.contains("misses a constraint"), "{run:?}");
     assert!(run.stderr.contains("no plan for voting meets all constraints"), "{run:?}");
