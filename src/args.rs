@@ -71,6 +71,11 @@ pub struct Search {
     #[arg(long)]
     pub for_rust: bool,
 
+    /// The executable of that program, if it can count its rates.
+    #[arg(skip)]
+    #[serde(skip)]
+    pub counter: Option<PathBuf>,
+
     /// Whether the plan is for `--as library`, whose user chooses the build profile.
     #[arg(skip)]
     #[serde(skip)]
@@ -122,7 +127,7 @@ pub enum Rates {
 }
 
 impl Rates {
-    /// Returns whether a command that tests a plan counts its rates, given its `--rates` and `--profile`.
+    /// Returns whether a command that counts by default does so, given its `--rates` and `--profile`.
     pub fn are_counted(rates: Option<Rates>, profile: Option<&PathBuf>) -> bool {
         rates.map_or(profile.is_none(), |rates| rates == Rates::Counted)
     }

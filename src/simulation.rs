@@ -251,7 +251,8 @@ fn report_of<T: DeserializeOwned>(
         }
     };
     let said = reader.join().unwrap_or_else(|_| Ok(String::new())).map_err(could_not)?;
-    match (status.code(), serde_json::from_str(&said)) {
+    // The closures of a program may have printed something before.
+    match (status.code(), serde_json::from_str(said.lines().last().unwrap_or_default())) {
         (Some(0 | 1), Ok(shown)) => Ok(shown),
         (Some(2), _) => Err(Problem::could_not_run(said.lines().next().unwrap_or_default())),
         _ => {

@@ -1,4 +1,4 @@
-//! Turns the counts of a simulated run into the rates and sizes of a profile.
+//! Turns the counts of a run into the rates and sizes of a profile.
 
 use crate::annotations::{Annotations, keeps_rate, within_let};
 use crate::bytes::{CLIENT_ID_BYTES, MEMBER_ID_BYTES};
@@ -25,9 +25,17 @@ pub struct Counts {
 struct Totals {
     elements: u64,
     bytes: Option<u64>,
+    #[serde(default)]
+    is_unsettled: bool,
 }
 
 impl Counts {
+    /// Lists the streams whose rate was still changing when the run ended. [`Counts::complete`] gives them no rate.
+    #[doc(hidden)]
+    pub fn unsettled(&self) -> impl Iterator<Item = &str> {
+        self.streams.iter().filter(|(_, totals)| totals.is_unsettled).map(|(name, _)| name.as_str())
+    }
+
     /// Adds the rates and sizes that neither `program` nor `profile` states.
     ///
     /// Returns the streams whose stated rate the run contradicts. The streams after them get no rates, which would undo the statement.
@@ -46,12 +54,22 @@ impl Counts {
             // A tick may read a stream in place, without counting it.
             found.or(stream.clock.is_none().then(Totals::default))
         };
-        let rate = |id| Some(totals(id)?.elements as f64 * requests_per_unit / self.requests.max(1) as f64);
+        let is_unsettled = |id| totals(id).is_some_and(|it| it.is_unsettled);
+        let rate = |id| {
+            let elements = totals(id).filter(|it| !it.is_unsettled)?.elements;
+            Some(elements as f64 * requests_per_unit / self.requests.max(1) as f64)
+        };
         let is_stated = |id: OperatorId| within_let(program, id).any(|at| stated.is_stated(at));
         let counted = |id: OperatorId| {
-            let (name, Totals { elements, bytes }) = (program.operator(id).name.clone()?, totals(id)?);
+            let (name, Totals { elements, bytes, .. }) = (program.operator(id).name.clone()?, totals(id)?);
             let decides = |at| !keeps_rate(&program.operator(at).op) && program.operator(at).op != Op::Union;
-            let rate = rate(id).filter(|_| !is_stated(id) && within_let(program, id).any(decides));
+            // The guess about the variants of a stream is reported only while that stream has no rate.
+            let hides_guess = |rate: f64| {
+                (rate - derived.of(id).total).abs() <= RARE_RATE_MAX
+                    && downstream(program, vec![id]).into_iter().any(is_unsettled)
+            };
+            let rate =
+                rate(id).filter(|it| !is_stated(id) && within_let(program, id).any(decides) && !hides_guess(*it));
             let bytes = bytes.filter(|_| elements > 0 && stated.bytes[id.index()].is_none());
             let bytes =
                 bytes.map(|bytes| (bytes as f64 / elements as f64 - sender_bytes(program, streams, id)).round());

@@ -35,6 +35,7 @@ use hosts::{HostsFile, Probed};
 pub use page::headline;
 use report::Report;
 use std::sync::Once;
+use suki_cost_model::Assumption;
 use suki_ir::{Op, Program};
 use suki_supervisor::{RunDirectory, StopSignal};
 
@@ -133,9 +134,6 @@ impl<'a> Bench<'a> {
             );
         }
         let hosts = hosts.map(|hosts| setup::probe(hosts, &args, &mut file, &asked, ui)).transpose()?;
-        if Rates::are_counted(args.rates, args.profile.as_ref()) {
-            file.count_rates(Profile::Dev, &asked)?;
-        }
         let announcements = [Once::new(), Once::new()];
         let mut bench = Self {
             file,
@@ -150,24 +148,42 @@ impl<'a> Bench<'a> {
             ui,
             announcements,
         };
-        bench.measure_costs()?;
+        bench.measure_basis()?;
         Ok(bench)
     }
 
-    /// Prices the closures by a measurement, unless the flags name the basis of the plan.
-    fn measure_costs(&mut self) -> Result<(), Problem> {
+    /// Counts the rates and prices the closures, unless the flags name the basis of the plan.
+    fn measure_basis(&mut self) -> Result<(), Problem> {
+        let Args { rates, profile, build, .. } = &self.args;
         // Unoptimized closures are out of proportion to the target's prices, unless those are fitted to the same build.
-        let is_comparable = self.args.build != Profile::Dev || self.purpose == Purpose::Tuning;
-        if !is_comparable || self.rust.is_some() || self.args.rates.is_some() || self.args.profile.is_some() {
-            return Ok(());
+        let is_comparable = *build != Profile::Dev || self.purpose == Purpose::Tuning;
+        let runs_source = is_comparable && self.rust.is_none() && rates.is_none() && profile.is_none();
+        let takes_rates = runs_source
+            && self.file.guesses(Assumption::guesses_rate)
+            && costs::shows_rates(self.file.request.program());
+        // Only a simulation sees the sizes of the elements that stay in a process.
+        let skips_simulation = takes_rates && !self.file.guesses(Assumption::guesses_size);
+        if Rates::are_counted(*rates, profile.as_ref()) && !skips_simulation {
+            self.file.count_rates(Profile::Dev, &self.asked)?;
         }
+        if runs_source {
+            self.measure_costs(takes_rates)?;
+        }
+        if skips_simulation && !self.file.is_counted {
+            self.file.count_rates(Profile::Dev, &self.asked)?;
+        }
+        Ok(())
+    }
+
+    /// Runs the source with counters, and adds the results to the profile.
+    fn measure_costs(&mut self, takes_rates: bool) -> Result<(), Problem> {
         // Limits that no plan meets are refused before the build.
         if self.args.share.is_some() || !self.args.budget.is_empty() {
             let cells = self.plan()?;
             setup::check_share(&self.args, &cells)?;
         }
         let assumed = &self.file.request.options().profile;
-        let costs = costs::measure(&self.args, &self.file.source(), assumed, &self.asked, self.ui)?;
+        let costs = costs::measure(&self.args, &self.file.source(), assumed, takes_rates, &self.asked, self.ui)?;
         self.measured_costs = costs.streams.values().map(|it| it.cpu_ns.len() + usize::from(it.bytes.is_some())).sum();
         self.file.add_costs(costs)
     }
@@ -266,6 +282,7 @@ fn rust_request(args: &Args, rust: &Compiled, ui: &Ui) -> Result<FileRequest, Pr
         ui.warning(&format!("{name} was built without optimization"), "use `cargo run --release -- bench`");
     }
     let (program, _) = recheck::programs(name, &described.plan)?;
-    let search = Search { for_rust: true, ..search(args) };
+    // The count comes later, and follows the flags of `bench`.
+    let search = Search { for_rust: true, counter: rust.counter(), rates: Some(Rates::Derived), ..search(args) };
     FileRequest::of(Text::new(format!("{name}.ir"), program.to_string()), &program, &search, ui)
 }

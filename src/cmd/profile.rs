@@ -9,10 +9,9 @@ use crate::input::read;
 use crate::output::{Output, destination};
 use crate::problem::Problem;
 use crate::service::cluster::ClusterArgs;
-use crate::service::counters::{Counted, observe};
+use crate::service::counters::{Counted, Observed, observe};
 use crate::text::Text;
 use crate::ui::Ui;
-use serde_json::Value;
 use std::path::{Path, PathBuf};
 use suki_ir::{OperatorId, Program};
 use suki_supervisor::run::LoadArgs;
@@ -74,7 +73,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     let emit = suki_codegen::counting;
     Compile { file: &args.file, profile: args.build, emit, asked: &asked, ui }
         .build(&program, &source, "profile", &bin)?;
-    let count = |counters: &[(&str, Value)], requests| (Counted::new(&program, counters), requests);
+    let count = |run: &Observed<'_>| (Counted::new(&program, &run.counters), run.requests);
     let (counted, requests) = observe(folder, &name, (args.load.flags(), args.flush), count, &asked, ui)?;
     let how = "from the workload. CPU time is the total of all processes";
     write(args, &counted.profile(&name, requests, how, place(&program, &source))?, ui)

@@ -115,7 +115,10 @@ pub fn usable_with_warnings(source: &Text, verb: &str, ui: &Ui) -> Result<(Progr
     let Reading { program, mut diagnostics, sources, .. } = program(source);
     // The author cannot act on warnings about a generated plan.
     diagnostics.retain(|diagnostic| diagnostic.is_error() || source.planned_from.is_none());
-    ui.diagnostics(&sources, &diagnostics);
+    // A Rust program has printed its warnings itself, with their lines in Rust.
+    if !is_generated(source) || diagnostics.iter().any(|diagnostic| diagnostic.is_error()) {
+        ui.diagnostics(&sources, &diagnostics);
+    }
     match diagnostics.iter().filter(|diagnostic| diagnostic.is_error()).count() {
         0 => Ok((program, diagnostics.len())),
         errors => Err(Problem::failed(format!("could not {verb} {}: {}", source.name, counted(errors, "error")))),

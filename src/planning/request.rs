@@ -5,17 +5,20 @@ use super::{caveats, refused};
 use crate::args::{Rates, Search};
 use crate::build::cargo::Profile;
 use crate::input::read;
-use crate::problem::Problem;
+use crate::problem::{Exit, Problem};
 use crate::report::why_uncountable;
 use crate::simulation;
 use crate::text::{Text, did_you_mean};
 use crate::ui::Ui;
-use std::path::Path;
-use suki_cost_model::{Target, rates};
+use std::path::{Path, PathBuf};
+use suki_cost_model::{Assumption, Counts, Target, rates};
 use suki_driver::{CheckedPlan, Options, PlanError, Request, UnknownMeasurement};
 use suki_ir::{Program, Sources};
 use suki_optimizer::{Failure, Goal};
 use suki_supervisor::StopSignal;
+
+/// The environment variable in which a Rust program passes its executable, if that can count its rates.
+const COUNTER: &str = "SUKI_COUNTER";
 
 /// A program that is to be planned, with the text that it was read from.
 pub struct FileRequest {
@@ -24,8 +27,10 @@ pub struct FileRequest {
     pub request: Request,
     /// The number of warnings that [`FileRequest::read`] has printed.
     pub warnings: usize,
-    /// Whether a simulated run has supplied rates and sizes.
-    is_counted: bool,
+    /// Whether a run has supplied rates.
+    pub is_counted: bool,
+    /// See [`Search::counter`].
+    counter: Option<PathBuf>,
     /// The comparison with the plan summary, if this command has other defaults.
     comparison: Option<caveats::Comparison>,
     ui: Ui,
@@ -57,51 +62,57 @@ impl FileRequest {
         let request = Request::new(program, &options).map_err(|error| problem(error, &source, &options))?;
         request.unknown_measurements().iter().for_each(|unknown| warn(unknown, ui));
         caveats::warn_of_missing_prices(&options, ui);
-        let mut file = Self { source, request, warnings: 0, is_counted: false, comparison: None, ui: *ui };
-        if search.rates == Some(Rates::Counted) {
+        let passed = std::env::var_os(COUNTER).filter(|_| read::is_generated(&source));
+        let counter = search.counter.clone().or(passed.map(PathBuf::from));
+        // A Rust program counts by default, because it needs no build for that.
+        let by_default = counter.is_some() && why_uncountable(program, false).is_none();
+        let mut file = Self { source, request, warnings: 0, is_counted: false, counter, comparison: None, ui: *ui };
+        if Rates::are_counted(search.rates, search.profile.as_ref()) && (by_default || search.rates.is_some()) {
             file.count_rates(Profile::Dev, &StopSignal::default())?;
         }
         let options = Options { profile: file.request.options().profile.clone(), ..options };
         Ok(Self { comparison: caveats::Comparison::new(program, options, search.emit_defaults), ..file })
     }
 
+    /// Returns whether the cost model makes an assumption of the given `kind` about the program.
+    pub fn guesses(&self, kind: fn(&Assumption) -> bool) -> bool {
+        let program = self.request.program();
+        rates(program, &suki_ir::infer(program).0, &self.request.options().profile).assumptions.iter().any(kind)
+    }
+
     /// Replaces guessed rates and sizes by the counts of a simulated run. If that run fails, it warns and keeps the guesses.
     ///
     /// # Errors
-    /// Fails if a signal has arrived.
+    /// Fails if the program does not compile, or if a signal has arrived.
     pub fn count_rates(&mut self, build: Profile, asked: &StopSignal) -> Result<(), Problem> {
-        let (program, options) = (self.request.program().clone(), self.request.options());
-        let streams = suki_ir::infer(&program).0;
-        let assumptions = rates(&program, &streams, &options.profile).assumptions;
-        if !assumptions.iter().any(|it| it.guesses_rate() || it.guesses_size()) {
+        if !self.guesses(|it| it.guesses_rate() || it.guesses_size()) {
             return Ok(());
         }
-        let counts = match why_uncountable(&program, options.goal.keeps_closures) {
-            Some(reason) => Err(reason.to_string()),
-            None => simulation::count(self.source(), build, asked, &self.ui).map_err(|problem| problem.message),
+        let (program, counter) = (self.request.program().clone(), self.counter.as_deref());
+        let counts = match why_uncountable(&program, self.request.options().goal.keeps_closures && counter.is_none()) {
+            Some(reason) => Err(Problem::could_not_run(reason)),
+            None => simulation::count(self.source(), counter, build, asked, &self.ui),
         };
         asked.check()?;
         self.is_counted = counts.is_ok();
         match counts {
-            Ok(counts) => self.request.change(|options| {
-                if let Some(stream) = counts.complete(&mut options.profile, &program, &streams).first() {
-                    let note = "is not that of the workload, so the streams after it keep their derived rates";
-                    self.ui.say(&format!("note: the declared rate of `{stream}` {note}"));
-                }
-            }),
-            Err(why) => {
+            Ok(counts) => self.request.change(|options| add_counts(&mut options.profile, &counts, &program, &self.ui)),
+            Err(problem) if problem.exit == Exit::Failed => return Err(problem),
+            Err(Problem { message: why, .. }) => {
                 self.ui.say(&format!("note: using derived rates, because {} cannot be counted: {why}", self.name()))
             }
         }
         Ok(())
     }
 
-    /// Adds the CPU times and sizes in `costs` to the profile, and prices the program's closures with them.
+    /// Adds the CPU times, rates and sizes in `costs` to the profile, and prices the program's closures with them.
     pub fn add_costs(&mut self, costs: suki_cost_model::Profile) -> Result<(), Problem> {
         let mut options = self.request.options().clone();
         for (stream, measured) in costs.streams {
             let entry = options.profile.streams.entry(stream).or_default();
             (entry.cpu_ns, entry.bytes) = (measured.cpu_ns, measured.bytes.or(entry.bytes));
+            entry.rate = measured.rate.or(entry.rate);
+            self.is_counted |= measured.rate.is_some();
         }
         // The new request does not know that the file had a placement.
         self.source = self.source();
@@ -171,6 +182,21 @@ impl FileRequest {
     /// Why there is no plan, in words of the command line.
     pub fn problem(&self, error: PlanError) -> Problem {
         problem(error, &self.source, self.request.options())
+    }
+}
+
+/// Completes `profile` with the `counts` of a run of `program`, and names the streams whose counts are not used.
+pub fn add_counts(profile: &mut suki_cost_model::Profile, counts: &Counts, program: &Program, ui: &Ui) {
+    if let Some(stream) = counts.complete(profile, program, &suki_ir::infer(program).0).first() {
+        let note = "is not that of the workload, so the streams after it keep their derived rates";
+        ui.say(&format!("note: the declared rate of `{stream}` {note}"));
+    }
+    let unsettled = Vec::from_iter(counts.unsettled()).join("`, `");
+    if !unsettled.is_empty() {
+        ui.warning(
+            &format!("the count has ended before the rate of `{unsettled}` has settled, so it is not used"),
+            "a rate stays a guess unless you declare it with `#[rate(..)]`",
+        );
     }
 }
 

@@ -25,7 +25,7 @@ pub fn plan_hash(plan: &Program) -> String {
 pub fn why_uncountable(program: &Program, is_rust: bool) -> Option<&'static str> {
     let mut clauses = program.workload.iter().flat_map(|workload| &workload.clauses);
     let reasons = [
-        (is_rust, "it is planned as a Rust program"),
+        (is_rust, "only `cargo run -- plan` counts a Rust program, unless it has services"),
         (program.has_scopes(), "it has epochs"),
         (suki_ir::ask::first_callee(program).is_some(), "it asks another program"),
         (!clauses.any(|clause| matches!(clause, Clause::Drive { .. })), "it has no workload"),

@@ -148,7 +148,10 @@ impl Choice<'_> {
             return Ok(Some((own, stored)));
         }
         let source = Text::new(format!("{}.ir", own.described.name), written.to_string());
-        let (.., stored) = self.plan(source, &written, &Search { for_rust: true, ..self.search.clone() }, &edit, ui)?;
+        // A stored plan that stands for the program has other streams than those that the executable counts.
+        let search =
+            Search { for_rust: true, counter: own.counter().filter(|_| edit.basis.is_none()), ..self.search.clone() };
+        let (.., stored) = self.plan(source, &written, &search, &edit, ui)?;
         Ok(Some((own.with_plan(&written, &stored.plan)?, edit.record(&stored, &written))))
     }
 

@@ -47,6 +47,9 @@ pub struct Described {
     /// Whether its gateway has `--threads` and `--slow-cpu`, and it has the load drivers that `bench` starts.
     #[serde(default)]
     pub scales_gateway: bool,
+    /// Whether it can count its rates.
+    #[serde(default)]
+    counts: bool,
     /// The version of the checker that accepted its plan; 0 if the plan has no valid stamp.
     #[serde(default)]
     checker: u32,
@@ -108,6 +111,11 @@ impl Compiled {
         let is_as_written = plan.without_agreement() == written.without_agreement();
         command.arg("describe").args(is_as_written.then_some("--as-written")).env("SUKI_PLAN", file);
         Self::of(self.path.clone(), describe(&mut command, self.data.as_deref())?, self.data.as_deref())
+    }
+
+    /// Returns its path, if it can count its rates.
+    pub fn counter(&self) -> Option<PathBuf> {
+        self.described.counts.then(|| self.path.clone())
     }
 
     /// Returns the number of threads that its gateway needs on this machine, if that is more than one.

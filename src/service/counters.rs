@@ -6,14 +6,14 @@ use crate::args::When;
 use crate::build::workspace;
 use crate::problem::Problem;
 use crate::ui::Ui;
-use serde_json::Value;
+use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 use std::time::Duration;
 use suki_cost_model::limits::CLOSURE_NS_MIN;
-use suki_cost_model::{Measured, Profile, operators_of_lets, rates};
+use suki_cost_model::{Counts, Measured, Profile, operators_of_lets, rates};
 use suki_ir::{Clause, Fact, Kind, Op, OperatorId, Program};
-use suki_supervisor::run::drive;
+use suki_supervisor::run::drive_observed;
 use suki_supervisor::{GroupOptions, ProcessGroup, RunDirectory, StopSignal};
 
 /// Bytes of a frame's header, which are no part of an element.
@@ -27,6 +27,9 @@ const SIGNIFICANT_BYTES_MIN: f64 = 128.0;
 
 /// The most requests for each call of a significant operator. A rarer one has few samples, and those with cold caches.
 const REQUESTS_PER_CALL_MAX: u64 = 100;
+
+/// The relative difference up to which the timed part of a run confirms the rate of the whole run. It may miss one timer event in ten.
+const DRIFT_MAX: f64 = 0.15;
 
 /// Sums over all processes.
 #[derive(Debug, Default)]
@@ -52,8 +55,7 @@ impl Counted {
         counted.sizes = sizes(program, counters).map(|(_, name, bytes)| (name.clone(), rounded(bytes))).collect();
         for id in program.operator_ids() {
             if let Some(name) = &program.operator(id).name {
-                let of = |(_, value): &(&str, Value)| value["streams"][id.index().to_string()].as_u64().unwrap_or(0);
-                counted.elements.insert(name.clone(), counters.iter().map(of).sum());
+                counted.elements.insert(name.clone(), elements(counters.iter().map(|(_, it)| it), id));
             }
         }
         for (kind, value) in counters {
@@ -225,13 +227,48 @@ fn rounded(value: f64) -> f64 {
     (value * 1e4).round() / 1e4
 }
 
-/// Runs the instrumented executables in `folder` under the load driver's `flags`, and passes the counters of each process and the
-/// number of requests to `evaluate`.
+/// Returns the number of elements that the processes with these `counters` have seen on a stream.
+fn elements<'a>(counters: impl IntoIterator<Item = &'a Value>, id: OperatorId) -> u64 {
+    counters.into_iter().filter_map(|it| it["streams"][id.index().to_string()].as_u64()).sum()
+}
+
+/// The results of a run with counters.
+pub struct Observed<'a> {
+    /// The final counters of each process, with the name of its kind.
+    pub counters: Vec<(&'a str, Value)>,
+    /// The number of all requests.
+    pub requests: u64,
+    /// The counters at the start and at the end of the timed part, which follows the warm-up.
+    marks: Vec<Vec<Value>>,
+    /// The number of requests in that part.
+    timed_requests: u64,
+}
+
+impl Observed<'_> {
+    /// Returns the elements of the named streams in the steady state, or `None` if the run has measured nothing.
+    ///
+    /// The totals of the whole run are exact, because no request is in flight at its ends. A stream whose rate has changed since the
+    /// warm-up, such as the misses of a cache, gets that of the timed part.
+    pub fn counts(&self, program: &Program) -> Option<Counts> {
+        let ([begin, end], 1..) = (&self.marks[..], self.timed_requests) else { return None };
+        let streams = program.operator_ids().filter_map(|id| {
+            let all = elements(self.counters.iter().map(|(_, it)| it), id) as f64;
+            let timed = elements(end, id).saturating_sub(elements(begin, id)) as f64;
+            let scaled = timed * self.requests as f64 / self.timed_requests as f64;
+            let steady = if (scaled - all).abs() <= DRIFT_MAX * all { all } else { scaled };
+            let name = program.operator(id).name.as_ref().filter(|_| all > 0.0)?;
+            Some((name, json!({"elements": steady as u64})))
+        });
+        serde_json::from_value(json!({"requests": self.requests, "streams": BTreeMap::from_iter(streams)})).ok()
+    }
+}
+
+/// Runs the instrumented executables in `folder` under the load driver's `flags`, and passes the results to `evaluate`.
 pub fn observe<T>(
     folder: RunDirectory,
     name: &str,
     (flags, flush): (Vec<String>, When),
-    evaluate: impl FnOnce(&[(&str, Value)], u64) -> T,
+    evaluate: impl FnOnce(&Observed<'_>) -> T,
     asked: &StopSignal,
     ui: &Ui,
 ) -> Result<T, Problem> {
@@ -240,9 +277,13 @@ pub fn observe<T>(
     let options = GroupOptions { flush: supervisor::flush_policy(flush), ..GroupOptions::default() };
     let mut group = ProcessGroup::start(&manifest, options, context)?;
     let flags = [flags, supervisor::driver_flags(flush, &context.dir)].concat();
-    let driven = drive(&mut group, &flags, None, ui.live().is_seen())?;
+    let mut marks = Vec::new();
+    let driven = drive_observed(&mut group, &flags, None, ui.live().is_seen(), &mut |group| {
+        marks.extend(group.counters().map(|all| Vec::from_iter(all.into_iter().map(|(_, counters)| counters))));
+    })?;
     let report = Report::new(name, "source", flush, driven, [Duration::ZERO; 2]);
-    let result = group.counters().map(|counters| evaluate(&counters, report.client["requests"].as_u64().unwrap_or(0)));
+    let [requests, timed_requests] = ["requests", "measured"].map(|name| report.client[name].as_u64().unwrap_or(0));
+    let result = group.counters().map(|counters| evaluate(&Observed { counters, requests, marks, timed_requests }));
     group.stop()?;
     report.check()?;
     result.ok_or_else(|| Problem::could_not_run("a process did not report its counters"))
@@ -251,7 +292,6 @@ pub fn observe<T>(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use serde_json::json;
 
     /// Returns the significant cost of a `map` with `attribute`, which took `ns` in each of its `calls` for 10,000 requests.
     fn cost(attribute: &str, calls: u64, ns: u64) -> Option<f64> {
@@ -307,6 +347,23 @@ mod tests {
         assert_eq!(large_sizes("", 500, &counted(300)), []);
         assert_eq!(large_sizes("", 100, &counted(40)), []);
         assert_eq!(large_sizes("#[bytes(40)]", 500, ""), []);
+    }
+
+    #[test]
+    fn the_warm_up_is_not_counted_if_it_has_another_rate() {
+        let (program, _) = suki_ir::parse(
+            r#"process p; external c; let misses = c.input::<u64>("in").send(p).filter(|x| f(x)); c.output("out", misses);
+            workload { drive("in", |i, _| i); }"#,
+        );
+        let rate = |[begin, end, last]: [u64; 3]| {
+            let at = |elements: u64| json!({"streams": {"2": elements}});
+            let marks = vec![vec![at(begin)], vec![at(end)]];
+            let run = Observed { counters: vec![("p", at(last))], requests: 1_000, marks, timed_requests: 500 };
+            let mut profile = Profile::default();
+            run.counts(&program)?.complete(&mut profile, &program, &suki_ir::infer(&program).0);
+            profile.streams["misses"].rate
+        };
+        assert_eq!([rate([200, 210, 210]), rate([500, 960, 1_000])], [Some(0.02), Some(1.0)]);
     }
 
     #[test]

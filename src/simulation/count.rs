@@ -7,21 +7,30 @@ use crate::input::read;
 use crate::problem::Problem;
 use crate::text::Text;
 use crate::ui::Ui;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use suki_cost_model::Counts;
 use suki_supervisor::{RunDirectory, StopSignal};
 
-/// Builds the simulation of the program in `text`, and counts. `simulate` and `verify` reuse the crates that this compiles.
+/// Counts with the `executable` of a Rust program, or else builds the simulation of the program in `text`. `simulate` and `verify` reuse
+/// the crates that this compiles.
 ///
 /// # Errors
 /// Fails if the program does not compile, panics or leaves a request unanswered.
-pub fn count(text: Text, build: Profile, asked: &StopSignal, ui: &Ui) -> Result<Counts, Problem> {
-    let (file, program) = (&PathBuf::from(&text.name), read::program(&text).program);
-    let source = Plan { file, name: "source", key: "source".into(), program, text };
+pub fn count(
+    text: Text,
+    executable: Option<&Path>,
+    build: Profile,
+    asked: &StopSignal,
+    ui: &Ui,
+) -> Result<Counts, Problem> {
     let folder = RunDirectory::new()?;
-    compile(&[source], cache::folder(file, "counting", None), (build, false), &folder, asked, ui)?;
-    let mut command = Command::new(folder.executable(SIMULATION));
+    if executable.is_none() {
+        let (file, program) = (&PathBuf::from(&text.name), read::program(&text).program);
+        let source = Plan { file, name: "source", key: "source".into(), program, text };
+        compile(&[source], cache::folder(file, "counting", None), (build, false), &folder, asked, ui)?;
+    }
+    let mut command = Command::new(executable.unwrap_or(&folder.executable(SIMULATION)));
     command.arg("--count");
     ui.during("counting rates", || report_of(command, &folder, asked))
 }

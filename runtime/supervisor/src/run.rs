@@ -8,7 +8,7 @@ mod drive;
 mod findings;
 
 pub use args::{LoadArgs, RunArgs, Which};
-pub use drive::{Driven, LOAD_DRIVER, drive, fixed_identity, skipped};
+pub use drive::{Driven, LOAD_DRIVER, drive, drive_observed, fixed_identity, skipped};
 pub use findings::Findings;
 
 use crate::request::{Inbox, RemoteFailure, Response};

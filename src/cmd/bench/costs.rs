@@ -1,6 +1,6 @@
-//! Measures the CPU time of closures and the size of large messages before planning.
+//! Measures the CPU time of closures, the rates of streams and the size of large messages before planning.
 //!
-//! The simulation that counts rates cannot do that, because it is short and not optimized. The source is therefore built with
+//! The simulation that counts rates cannot time closures, because it is not optimized. The source is therefore built with
 //! timers, in the workspace of its plain build, so that both share all crates except those of the locations. The result is cached,
 //! so that repeated measurements have the same plan and compile nothing.
 
@@ -9,20 +9,41 @@ use crate::args::When;
 use crate::build::cache;
 use crate::build::compile::Compile;
 use crate::input::read;
+use crate::planning::request::add_counts;
 use crate::problem::Problem;
-use crate::service::counters;
+use crate::report::why_uncountable;
+use crate::service::counters::{self, Observed};
 use crate::text::Text;
 use crate::ui::Ui;
-use serde_json::Value;
 use suki_cost_model::Profile;
+use suki_ir::{Op, Program};
+use suki_runtime_base::limits::STREAMS_COUNTED_MAX;
 use suki_supervisor::{RunDirectory, StopSignal};
 
 /// The flags of the load driver. They give batches as at saturation.
 const LOAD: [&str; 8] = ["--seconds", "1", "--connections", "10", "--outstanding", "100", "--check-share", "0"];
 
-/// Returns the significant costs of the closures in `source`, and the sizes that are far above the `assumed` ones. If the run fails,
-/// it prints a note and returns none.
-pub fn measure(args: &Args, source: &Text, assumed: &Profile, asked: &StopSignal, ui: &Ui) -> Result<Profile, Problem> {
+/// The longest period of a timer whose effects a run of that length shows.
+const PERIOD_MS_MAX: u64 = 100;
+
+/// Returns whether the run shows the rates of all streams of `program`.
+pub fn shows_rates(program: &Program) -> bool {
+    let is_slow = |op: &Op| matches!(op, Op::Interval { period_ms, .. } | Op::Random { period_ms, .. } if *period_ms > PERIOD_MS_MAX);
+    why_uncountable(program, false).is_none()
+        && program.operators.len() <= STREAMS_COUNTED_MAX
+        && !program.operators.iter().any(|it| is_slow(&it.op))
+}
+
+/// Returns the significant costs of the closures in `source`, the sizes that are far above the `assumed` ones, and with `takes_rates`
+/// the rates. If the run fails, it prints a note and returns none.
+pub fn measure(
+    args: &Args,
+    source: &Text,
+    assumed: &Profile,
+    takes_rates: bool,
+    asked: &StopSignal,
+    ui: &Ui,
+) -> Result<Profile, Problem> {
     let program = read::program(source).program;
     if program.operators.iter().all(|it| it.op.closures().is_empty() || it.op.states_cost()) {
         return Ok(Profile::default());
@@ -32,16 +53,21 @@ pub fn measure(args: &Args, source: &Text, assumed: &Profile, asked: &StopSignal
     let path = kept::cache_directory(args, ui)?.join(&name);
     if let Some(costs) = std::fs::read_to_string(&path).ok().and_then(|text| Profile::parse(&text).ok()) {
         if !ui.is_short() {
-            ui.say(&format!("using the costs of closures in {}; delete it to measure them again", path.display()));
+            ui.say(&format!("using the rates and costs in {}; delete it to measure them again", path.display()));
         }
         return Ok(costs);
     }
     let folder = RunDirectory::new()?;
     let compile = Compile { file: &args.file, profile: args.build, emit: suki_codegen::counting, asked, ui };
     compile.build_with(&program, source, kept::SOURCE, &folder.bin(), |it| side::select_features(args, it), &[])?;
-    let evaluate = |counters: &[(&str, Value)], requests| {
-        let mut costs = counters::significant_costs(&program, counters, requests);
-        counters::add_large_sizes(&mut costs, &program, counters, assumed);
+    let evaluate = |run: &Observed<'_>| {
+        let mut costs = counters::significant_costs(&program, &run.counters, run.requests);
+        counters::add_large_sizes(&mut costs, &program, &run.counters, assumed);
+        if let Some(counts) = run.counts(&program).filter(|_| takes_rates) {
+            add_counts(&mut costs, &counts, &program, ui);
+        }
+        // With two significant digits, noise seldom changes a plan.
+        costs.streams.values_mut().for_each(|it| it.rate = it.rate.and_then(|rate| format!("{rate:.1e}").parse().ok()));
         costs
     };
     let measured =

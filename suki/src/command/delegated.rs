@@ -78,6 +78,7 @@ pub(super) fn describe(flow: &Flow, build: Build<'_>, mut arguments: Vec<String>
         "checker": one.annex().and_then(|annex| annex.stamp.as_ref()).map_or(0, |stamp| stamp.checker),
         "tls": cfg!(feature = "tls"), "optimised": !cfg!(debug_assertions),
         "default_plan": default_plan, "scales_gateway": true, "runtime": runtime,
+        "counts": plan::can_count(flow),
     });
     log::product(&described.to_string());
     Ok(())

@@ -39,6 +39,7 @@ Optimizes the program with `suki-opt`, and stores the plan in a `.plan` file bes
 
 --max-machines N    maximum total number of machines
 --target NAME|FILE  machines and network to plan for
+--rates SOURCE      `counted` in a simulation of the workload (the default), or `derived` from the program's text
 --durable           plan for durable processes (`run --data`)
 --gateway           plan for requests over HTTP
 

@@ -103,8 +103,8 @@ fn start(build: begun::Build<'_>) -> ExitCode {
         }
         "check" => {
             warn(&flow);
-            log::product(&format!("{}: no errors, {} warnings", flow.name, flow.warnings.len()));
-            Ok(())
+            let summary = format!("{}: no errors, {} warnings", flow.name, flow.warnings.len());
+            check_text(&flow.name, &flow.program.to_string()).map(|()| log::product(&summary))
         }
         "plan" => {
             warn(&flow);
@@ -131,6 +131,7 @@ fn start(build: begun::Build<'_>) -> ExitCode {
             Err(delegated::call(&flow, &verb, &arguments))
         }
         "backup" | "restore" | "state" | "certificates" => Err(delegated::call(&flow, &verb, &arguments)),
+        "--count" => return plan::count(&flow).unwrap_or_else(failed),
         "describe" => delegated::describe(&flow, build, arguments),
         "" | "help" | "--help" | "-h" => {
             log::product(help::COMMANDS);
@@ -156,6 +157,16 @@ fn failed(failure: Failure) -> ExitCode {
         log::plain(&format!("\n{}", failure.help));
     }
     ExitCode::from(failure.code)
+}
+
+/// Reads the `text` of a program as `suki-opt` does, so that `check` accepts nothing that `plan` cannot read.
+fn check_text(name: &str, text: &str) -> Result<(), Failure> {
+    let found = suki_ir::read(name, text, &mut |_| Err("a flow has no files".into())).diagnostics;
+    let Some(error) = found.iter().find(|found| found.is_error()) else { return Ok(()) };
+    let line = text.bytes().take(error.span.start as usize).filter(|byte| *byte == b'\n').count() + 1;
+    let message = format!("suki-opt cannot read {name}: {} ({})", error.message, error.code.as_str());
+    let help = format!("see line {line} of `cargo run -- ir`; if it is in a closure, move that code into a function");
+    Err(Failure { help, ..Failure::check(message) })
 }
 
 fn warn(flow: &Flow) {
@@ -225,5 +236,20 @@ fn simulate(flow: &Flow, one: &Executable, is_planned: bool, arguments: Vec<Stri
             report.trace.iter().for_each(|line| log::product(line));
             Ok(())
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn check_refuses_a_text_that_plan_cannot_read() {
+        let check = |ty: &str| {
+            let text = format!("process p; external c;\nc.output(\"out\", c.input::<{ty}>(\"in\").send(p));");
+            super::check_text("flow", &text).err()
+        };
+        assert!(check("u64").is_none());
+        let failure = check("Missing").expect("the type is unknown");
+        assert_eq!(failure.message, "suki-opt cannot read flow: unknown type `Missing` (S0045)");
+        assert!(failure.help.contains("line 2"), "{}", failure.help);
     }
 }

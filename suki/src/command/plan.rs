@@ -1,11 +1,12 @@
 //! `plan`: the optimizer is a program of its own, so that nobody has to build it with each program.
 
 use super::kept::{DEFAULT, Kept};
-use super::{FAILED, Failure, source};
+use super::{FAILED, Failure, as_written, source};
 use crate::Flow;
+use crate::clients::Clients;
 use std::io::Write;
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::{Command, ExitCode, Stdio};
 use suki_runtime::log;
 
 /// Names another `suki-opt` than that in the path.
@@ -13,6 +14,9 @@ const OPTIMIZER: &str = "SUKI_OPT";
 
 /// The variable that gives `suki-opt` a name for the program on its standard input.
 const STDIN_NAME: &str = "SUKI_STDIN_NAME";
+
+/// The variable that gives `suki-opt` this executable, which it runs with `--count` if a rate is a guess.
+const COUNTER: &str = "SUKI_COUNTER";
 
 /// The flags that choose neither the machines nor a goal.
 const NEUTRAL_FLAGS: [&str; 4] = ["--durable", "--tls", "--gateway", "--verbose"];
@@ -29,12 +33,26 @@ pub(super) fn missing(optimizer: &Command, error: &std::io::Error) -> Failure {
     Failure::new(format!("could not start {}: {error}", optimizer.get_program().display()), help)
 }
 
+/// Returns whether the rates of the program may be counted. One plan serves all versions of a service, whatever their workloads.
+pub(super) fn can_count(flow: &Flow) -> bool {
+    flow.services.is_none()
+}
+
+/// Prints the elements of each stream in a simulated run, for `suki-opt`. The simulator reads `--count` from the command line.
+pub(super) fn count(flow: &Flow) -> Result<ExitCode, Failure> {
+    let executable = as_written(flow)?;
+    let clients = Clients::new(flow, &executable);
+    let specification = clients.specification();
+    Ok(suki_simulator::main(&executable.simulated(), clients, || specification.clone()))
+}
+
 /// Has `suki-opt` find and check a plan, and returns its text. `emit` is the value of `--emit`, up to the path of that text.
 pub(super) fn find(flow: &Flow, flags: &[String], emit: &str) -> Result<String, Failure> {
     let made = source::plan(flow).with_extension("plan.tmp");
     let emit = format!("{emit}{}", made.display());
     let mut command = optimizer();
     command.args(["-", "--for-rust", "--emit", &emit]).args(flags).env(STDIN_NAME, &flow.name).stdin(Stdio::piped());
+    command.envs(std::env::current_exe().ok().filter(|_| can_count(flow)).map(|own| (COUNTER, own)));
     let mut child = command.spawn().map_err(|error| missing(&command, &error))?;
     if let Some(mut input) = child.stdin.take() {
         // If it ends early, it says itself why.

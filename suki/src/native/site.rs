@@ -1,12 +1,13 @@
 //! An operator under construction at one instance of its place.
 
 use super::builder::{Builder, Mode, Published};
+use super::code::encode;
 use super::data::{Element, Key};
 use super::entry::{Entry, Queue};
 use super::facts::Checking;
 use super::kept::{Kept, Saved};
 use super::open_order::{BeginSiblings, Buffer, Collect};
-use super::push::{Outlet, Push};
+use super::push::{End, Outlet, Push};
 use super::store::{Batch, Slot, Source, Table};
 use super::tick::{Node, Step, Work};
 use std::any::{Any, TypeId};
@@ -16,6 +17,7 @@ use suki_ir::{Op, OperatorId, TickId};
 use suki_physical::Edge;
 use suki_runtime::Net;
 use suki_runtime::op::Groups;
+use suki_simulator::count;
 
 /// What an operator is built with: its readers, its arguments and its state.
 ///
@@ -71,13 +73,27 @@ impl Site<'_, '_> {
         Outlet::new(readers)
     }
 
-    /// Returns the readers that check the facts of the result. Only a simulation has any.
+    /// Returns the readers that check the facts of the result, or count it. Only a simulation has any.
     fn checks<T: Element>(&self) -> Vec<Rc<dyn Push<T>>> {
         let mut readers: Vec<Rc<dyn Push<T>>> = Vec::new();
         for checking in Checking::of(self.builder.shared, self.id) {
             readers.push(Rc::new(checking));
         }
+        if let Some(name) = self.counted_name() {
+            readers.push(Rc::new(End(move |element: &T, _: &mut Net| {
+                count::element(name, &|| {
+                    let mut bytes = Vec::new();
+                    encode(element, &mut bytes).ok().map(|()| bytes.len())
+                });
+            })));
+        }
         readers
+    }
+
+    /// Returns the name of the result, if it has one and this thread counts rates.
+    fn counted_name(&self) -> Option<&'static str> {
+        let name = self.builder.plan.program.operator(self.id).name.as_ref();
+        name.filter(|_| count::is_active()).map(|name| &*name.clone().leak())
     }
 
     /// Where the operator's elements go.

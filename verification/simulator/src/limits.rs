@@ -94,7 +94,17 @@ pub const PATIENCE_MS: u64 = 20_000;
 pub const POLL_MS: u64 = 50;
 /// The distance by which the agreed time may be ahead: a root process and its helper each tolerate a second.
 pub const TIME_LEAD_MS_MAX: u64 = 2_000;
-/// The number of requests whose elements are counted for planning.
+/// The requests in the first round of a counting run.
 pub const COUNTED_REQUESTS: u32 = 2_000;
+/// The requests that each of its ten clients has in flight. Batches cannot be larger than their sum.
+pub const COUNTED_OUTSTANDING: u32 = 100;
+/// The encoded size of all elements of a round after which no further round begins. It limits the memory of the history.
+pub const COUNTED_BYTES_MAX: u64 = 128 << 20;
+/// The difference between the rates of two rounds, in elements per request, that is tolerated in addition to their noise.
+pub const RATE_TOLERANCE: f64 = 0.005;
+/// The shortest time for which a round waits for timers. It covers a program that acts only on every tenth event of a fast timer.
+pub const TIMER_PAUSE_US_MIN: u64 = 1_000_000;
+/// The longest such time, in periods of the fastest timer.
+pub const COUNTING_PAUSE_PERIODS_MAX: u64 = 1_000;
 /// The time after the last answer in which a counting run lets the remaining messages arrive, such as the votes beyond a quorum.
 pub const COUNTING_PAUSE_US: u64 = 5_000;

@@ -6,8 +6,8 @@
 use crate::choices::Choices;
 use crate::faults::{FaultKind, FaultKinds};
 use crate::limits::{
-    CHANGES_MAX, CLIENTS_MAX, FAULTS_BURST_MAX, FAULTS_MAX, OUTSTANDING_MAX, REPLACED_CLIENTS_MAX, STORM_DELAY_PERIODS,
-    STORM_REQUESTS, VISITORS,
+    CHANGES_MAX, CLIENTS_MAX, COUNTED_OUTSTANDING, FAULTS_BURST_MAX, FAULTS_MAX, OUTSTANDING_MAX, REPLACED_CLIENTS_MAX,
+    STORM_DELAY_PERIODS, STORM_REQUESTS, VISITORS,
 };
 use crate::links::Cut;
 use crate::storm::Storm;
@@ -159,7 +159,7 @@ impl Scenario {
             clock_permille: vec![1_000; places],
             clients,
             all_clients: clients,
-            outstanding: 4,
+            outstanding: COUNTED_OUTSTANDING,
             requests: 1,
             think_us: 0,
             clocks_drift: false,

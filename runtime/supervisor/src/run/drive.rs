@@ -33,8 +33,20 @@ pub struct Driven {
 pub fn drive(
     group: &mut ProcessGroup<'_>,
     flags: &[String],
+    fault: Option<(&str, Fault, Duration)>,
+    shows_progress: bool,
+) -> Result<Driven> {
+    drive_observed(group, flags, fault, shows_progress, &mut |_| {})
+}
+
+/// Runs the load driver like [`drive`], and calls `observe` when the measurement begins and when it ends.
+#[doc(hidden)]
+pub fn drive_observed(
+    group: &mut ProcessGroup<'_>,
+    flags: &[String],
     mut fault: Option<(&str, Fault, Duration)>,
     shows_progress: bool,
+    observe: &mut dyn FnMut(&ProcessGroup<'_>),
 ) -> Result<Driven> {
     let context = group.context;
     let mut command = command(&context.dir, flags);
@@ -52,6 +64,9 @@ pub fn drive(
         match lines.recv_timeout(POLL_INTERVAL) {
             Ok(line) => {
                 let event: Value = serde_json::from_str(&line).unwrap_or_default();
+                if matches!(event["event"].as_str(), Some("begin" | "end")) {
+                    observe(group);
+                }
                 match event["event"].as_str() {
                     Some("begin") => {
                         before = group.usage();
