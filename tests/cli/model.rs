@@ -43,7 +43,12 @@ fn spread(name: &str, text: &str, cluster: &str, regions: &str, flags: &[&str]) 
     let text = text
         .replace(&format!("\ncluster {cluster}"), &format!("\n#[region({regions:?})] cluster {cluster}"))
         .replace("\nexternal", &format!("\n#[region({home:?})] external"));
-    plan(name, &text, &[&["--target", "aws-three-regions", "--max-machines", "9"], flags].concat())
+    // Spare cores do not change distances, and searching for their use takes ten times as long.
+    let target = scratch(
+        &format!("model_{name}.toml"),
+        "base = \"aws-three-regions\"\nname = \"one-core\"\n[machine]\ncores = 1\n",
+    );
+    plan(name, &text, &[&["--target", target.to_str().expect("it is UTF-8"), "--max-machines", "9"], flags].concat())
 }
 
 #[test]

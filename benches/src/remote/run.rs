@@ -16,6 +16,9 @@ const DRIVER_INTERVAL: Duration = Duration::from_millis(25);
 /// The time between two polls of all other hosts. It is long, because a poll takes CPU time from the servers.
 const SERVER_INTERVAL: Duration = Duration::from_millis(500);
 
+/// The time that a driver may take to connect, to wait for its last replies and to check its history.
+const OVERTIME_MAX: Duration = Duration::from_secs(300);
+
 /// The result of a run on the hosts.
 pub struct HostRun {
     /// The sum of all drivers. Its `client_cores` are those of the busiest one.
@@ -47,7 +50,8 @@ impl<C: Connection> Hosts<C> {
         let launches = identities.iter().map(|it| layout.drivers(it, &loads)).collect::<Result<Vec<_>, _>>()?;
         ask_all(self.clients.iter().zip(launches).map(|(it, launch)| (&it.connection, Request::Start(launch))))?;
         let mut drivers = vec![Driver::default(); loads.len()];
-        let mut wait = |is_over: &dyn Fn(&[Driver]) -> bool| self.follow(&mut drivers, &identities, is_over);
+        let deadline = Instant::now() + Duration::from_secs_f64(load.warm_up_s + load.seconds) + OVERTIME_MAX;
+        let mut wait = |is_over: &dyn Fn(&[Driver]) -> bool| self.follow(&mut drivers, &identities, deadline, is_over);
         wait(&|all| all.iter().all(|it| it.stage >= Stage::Measuring))?;
         self.sample()?;
         wait(&|all| all.iter().any(|it| it.stage >= Stage::Settling))?;
@@ -103,10 +107,17 @@ impl<C: Connection> Hosts<C> {
         &self,
         drivers: &mut [Driver],
         identities: &[Vec<usize>],
+        deadline: Instant,
         is_over: &dyn Fn(&[Driver]) -> bool,
     ) -> Result<(), Error> {
         let mut polled = Instant::now();
         while !is_over(drivers) {
+            if Instant::now() > deadline {
+                let seconds = OVERTIME_MAX.as_secs();
+                return Err(Error::Side(format!(
+                    "a load driver has not finished {seconds} s after the end of its run"
+                )));
+            }
             std::thread::sleep(DRIVER_INTERVAL);
             if polled.elapsed() >= SERVER_INTERVAL {
                 ask(&self.servers, || Request::Poll)?;
