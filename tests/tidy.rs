@@ -39,7 +39,15 @@ const ARROWS: [(&str, &[&str]); 26] = [
     ("verification", &["suki-ir", "suki-rewrites", "suki-subset"]),
     (
         "optimizer/driver",
-        &["suki-ir", "suki-rewrites", "suki-cost-model", "suki-optimizer", "suki-verification", "suki-physical"],
+        &[
+            "suki-ir",
+            "suki-rewrites",
+            "suki-cost-model",
+            "suki-optimizer",
+            "suki-verification",
+            "suki-physical",
+            "suki-subset",
+        ],
     ),
     ("verification/semantics", &["suki-ir"]),
     ("codegen/calls", &["suki-ir"]),

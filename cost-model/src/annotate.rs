@@ -68,7 +68,7 @@ fn mismatches(
         let within = || within_let(program, id).map(operator);
         let decides = within().any(|it| selects(&it.op)) || operator(id).facts.iter().any(is_about_rate);
         // The share of a variant depends on the other readers of a stream, which a plan may have moved.
-        let is_stateable = operator(id).name.is_some() || selected_variants(&operator(id).op).is_some();
+        let is_stateable = operator(id).name.is_some() || selected_variants(program, &operator(id).op).is_some();
         is_stateable && streams[id.index()].clock.is_none() && !annotated[id.index()] && decides
     };
     let has_wrong_input = |id: OperatorId| {

@@ -1,9 +1,9 @@
 //! Filters that select variants of an enum. Those that read one stream share its rate if the variants of its elements are unknown.
 
+use crate::cases::Items;
 use std::collections::{BTreeMap, BTreeSet};
 use suki_ir::{Kind, Op, OperatorId, Program};
-use syn::parse::ParseStream;
-use syn::{Expr, Pat, Stmt, Token};
+use suki_subset::code::{Code, Expr, Pattern, Statement};
 
 /// Returns the assumed selectivity of each operator that selects some of the variants which the readers of its input select.
 ///
@@ -12,7 +12,7 @@ pub(crate) fn variant_shares(program: &Program, is_stated: impl Fn(OperatorId) -
     let mut by_input: BTreeMap<OperatorId, Vec<(OperatorId, Vec<String>)>> = BTreeMap::new();
     for id in program.operator_ids().filter(|id| !is_stated(*id)) {
         if let Some((input, variants)) =
-            input_before_exchange(program, id).zip(selected_variants(&program.operator(id).op))
+            input_before_exchange(program, id).zip(selected_variants(program, &program.operator(id).op))
         {
             by_input.entry(input).or_default().push((id, variants));
         }
@@ -36,93 +36,69 @@ pub(crate) fn input_before_exchange(program: &Program, id: OperatorId) -> Option
 
 /// Returns the variants that a filter can pass, as `Enum::Variant`, if its closure is a `match`, `if let`, `let else` or
 /// `matches!` that drops all others.
-pub(crate) fn selected_variants(op: &Op) -> Option<Vec<String>> {
+pub(crate) fn selected_variants(program: &Program, op: &Op) -> Option<Vec<String>> {
     let (Op::Filter(closure) | Op::FilterMap(closure) | Op::FlatMap(closure)) = op else { return None };
-    let mut variants = Vec::new();
-    let closure = closure.parsed()?;
-    for pattern in passing_patterns(&closure.body)? {
-        variants.extend(variants_of(&pattern)?);
+    let (code, mut variants) = (&Items::of(program).code, BTreeSet::new());
+    for pattern in passing_patterns(&code.closure(closure)?.body)? {
+        variants.extend(variants_of(code, pattern)?);
     }
-    variants.sort();
-    variants.dedup();
-    (!variants.is_empty()).then_some(variants)
+    (!variants.is_empty()).then(|| Vec::from_iter(variants))
 }
 
 /// Returns patterns of which one must match for `body` to yield anything.
-fn passing_patterns(body: &Expr) -> Option<Vec<Pat>> {
+fn passing_patterns(body: &Expr) -> Option<Vec<&Pattern>> {
     match body {
-        Expr::Match(all) => Some(all.arms.iter().filter(|arm| !drops(&arm.body)).map(|arm| arm.pat.clone()).collect()),
-        Expr::If(test) => match (&*test.cond, &test.else_branch) {
-            (Expr::Let(binding), Some((_, otherwise))) if drops(otherwise) => Some(vec![(*binding.pat).clone()]),
-            _ => None,
-        },
-        Expr::Macro(call) if call.mac.path.is_ident("matches") => {
-            passing_patterns(&call.mac.parse_body_with(expand_matches).ok()?)
-        }
-        Expr::Block(block) => block.block.stmts.iter().find_map(|statement| match statement {
-            Stmt::Local(local) => {
-                let (_, otherwise) = local.init.as_ref()?.diverge.as_ref()?;
-                drops(otherwise).then(|| vec![local.pat.clone()])
+        Expr::Match(_, arms) => Some(arms.iter().filter(|arm| !drops(&arm.body)).map(|arm| &arm.pattern).collect()),
+        Expr::If(condition, _, Some(otherwise)) if drops(otherwise) => {
+            if let Expr::Test(pattern, _) = &**condition {
+                Some(vec![pattern])
+            } else {
+                None
             }
-            Stmt::Expr(result, None) => passing_patterns(result),
-            _ => None,
-        }),
+        }
+        Expr::Block(statements, tail) => {
+            let required = statements.iter().find_map(|statement| match statement {
+                Statement::Let { pattern, otherwise: Some(otherwise), .. } if drops(otherwise) => Some(vec![pattern]),
+                _ => None,
+            });
+            required.or_else(|| passing_patterns(tail.as_ref()?))
+        }
         _ => None,
     }
-}
-
-/// Parses the arguments of `matches!`, and returns its expansion.
-pub(crate) fn expand_matches(input: ParseStream) -> syn::Result<Expr> {
-    let value: Expr = input.parse()?;
-    input.parse::<Token![,]>()?;
-    let pattern = Pat::parse_multi_with_leading_vert(input)?;
-    let guard =
-        input.parse::<Option<Token![if]>>()?.map(|word| input.parse().map(|guard| (word, guard))).transpose()?;
-    input.parse::<Option<Token![,]>>()?;
-    let mut expanded: syn::ExprMatch = syn::parse_quote!(match () {
-        _ => true,
-        _ => false,
-    });
-    (*expanded.expr, expanded.arms[0].pat, expanded.arms[0].guard) = (value, pattern, guard);
-    Ok(expanded.into())
 }
 
 /// Returns whether `result` is `None`, `false` or an empty vector.
 pub(crate) fn drops(result: &Expr) -> bool {
     match result {
-        Expr::Path(path) => path.path.is_ident("None"),
-        Expr::Lit(literal) => matches!(&literal.lit, syn::Lit::Bool(value) if !value.value),
-        Expr::Macro(call) => call.mac.path.is_ident("vec") && call.mac.tokens.is_empty(),
-        Expr::Call(call) => {
-            matches!(&*call.func, Expr::Path(path) if qualified_name(&path.path).is_some_and(|name| name == "Vec::new"))
-        }
-        Expr::Return(result) => result.expr.as_deref().is_some_and(drops),
-        Expr::Block(block) => matches!(block.block.stmts.as_slice(), [Stmt::Expr(result, _)] if drops(result)),
+        Expr::Path(path) => *path == ["None"],
+        Expr::Literal(text, _) => text == "false",
+        Expr::List { items, .. } => items.is_empty(),
+        Expr::Call(callee, _) => callee.to_string().ends_with("Vec::new"),
+        Expr::Return(Some(result)) | Expr::Cast(result, _) => drops(result),
+        Expr::Block(statements, tail) => match (&statements[..], tail.as_deref()) {
+            ([Statement::Expr(result)], None) | ([], Some(result)) => drops(result),
+            _ => false,
+        },
         _ => false,
     }
 }
 
 /// Returns the outermost variants that `pattern` requires, or `None` if it may match any.
-fn variants_of(pattern: &Pat) -> Option<Vec<String>> {
-    let named = |path: &syn::Path| qualified_name(path).map(|name| vec![name]);
+fn variants_of(code: &Code, pattern: &Pattern) -> Option<Vec<String>> {
+    let named = |path: &[String]| {
+        let (owner, name) = code.resolve(path);
+        (!owner.is_empty()).then(|| vec![format!("{owner}::{name}")])
+    };
     match pattern {
-        Pat::Path(variant) => named(&variant.path),
-        Pat::Struct(variant) => named(&variant.path),
-        Pat::TupleStruct(variant) => named(&variant.path).or_else(|| variant.elems.iter().find_map(variants_of)),
-        Pat::Tuple(tuple) => tuple.elems.iter().find_map(variants_of),
-        Pat::Or(any) => any.cases.iter().map(variants_of).collect::<Option<Vec<_>>>().map(|all| all.concat()),
-        Pat::Reference(inner) => variants_of(&inner.pat),
-        Pat::Paren(inner) => variants_of(&inner.pat),
-        Pat::Ident(binding) => variants_of(&binding.subpat.as_ref()?.1),
-        _ => None,
+        Pattern::Fields(path, fields) => {
+            path.as_deref().and_then(named).or_else(|| fields.iter().find_map(|(_, it)| variants_of(code, it)))
+        }
+        Pattern::Or(cases) => Some(cases.iter().map(|it| variants_of(code, it)).collect::<Option<Vec<_>>>()?.concat()),
+        Pattern::Reference(inner) | Pattern::Name { inner: Some(inner), .. } => variants_of(code, inner),
+        Pattern::Name { name, .. } => named(std::slice::from_ref(name)),
+        Pattern::Unplaced(path, _) => named(path.as_ref()?),
+        Pattern::Any | Pattern::Compare(_) | Pattern::Typed(..) => None,
     }
-}
-
-/// Returns the last two segments of a path.
-fn qualified_name(path: &syn::Path) -> Option<String> {
-    let mut segments = path.segments.iter().rev();
-    let (item, owner) = (segments.next()?, segments.next()?);
-    Some(format!("{}::{}", owner.ident, item.ident))
 }
 
 #[cfg(test)]
@@ -132,7 +108,8 @@ mod tests {
 
     #[track_caller]
     fn check(closure: &str, expected: &str) {
-        let found = selected_variants(&Op::FilterMap(Closure::from_canonical(closure, Span::NONE)));
+        let program = suki_ir::parse("enum G { A, B } type H = G; use G::B;").0;
+        let found = selected_variants(&program, &Op::FilterMap(Closure::from_canonical(closure, Span::NONE)));
         assert_eq!(found.unwrap_or_default().join(" "), expected);
     }
 
@@ -144,6 +121,7 @@ mod tests {
         check("|e| { log(&e); if let E::A(x) = e { x } else { Vec::new() } }", "E::A");
         check("|e| { let E::A(x) = e else { return None; }; Some(F::B(x)) }", "E::A");
         check("|e| matches!(e.op, E::A(x) if *x > 0)", "E::A");
+        check("|e| matches!(e, H::A | B)", "G::A G::B");
     }
 
     #[test]

@@ -43,7 +43,7 @@ pub const UNION_INPUTS_MAX: usize = 8;
 pub const UNIONS_PASSED_MAX: usize = 8;
 /// The steps per unit in which plans state rates. A relative change of less than one step is not recorded as a fact.
 pub const RATE_STEPS: f64 = 10_000.0;
-/// The maximum length in bytes of a closure that is rewritten or printed. The checker reads no longer ones.
+/// The maximum size of a closure that is rewritten, in characters outside its names. The checker reads no larger ones.
 pub const REWRITTEN_CLOSURE_MAX: usize = 2_048;
 /// The maximum number of tables in a state that the untyped reader finds a key for.
 pub const TABLES_MAX: usize = 4;

@@ -66,14 +66,17 @@ pub fn try_edits(plan: &CheckedPlan, sources: &Sources, alternative: &Alternativ
     for adds_statements in [false, true] {
         let edits = changes.iter().map(|change| edits(&program, sources, change, adds_statements));
         let Some(edits) = edits.collect::<Option<Vec<_>>>().map(|all| all.concat()) else { break };
-        let planned = read_edited(sources, &edits).and_then(|program| suki_driver::plan(&program, plan.options()).ok());
-        if planned.is_some_and(|it| it.after().throughput_per_s >= THROUGHPUT_SHARE_MIN * alternative.throughput_per_s)
-        {
+        if throughput_with(plan, sources, &edits) >= Some(THROUGHPUT_SHARE_MIN * alternative.throughput_per_s) {
             return Edited::Confirmed(edits);
         }
         result = Edited::Refuted;
     }
     result
+}
+
+/// Checks and plans the edited program with the options of `plan`, and returns its throughput. Every suggested edit is tried in this way.
+pub(super) fn throughput_with(plan: &CheckedPlan, sources: &Sources, edits: &[Edit]) -> Option<f64> {
+    Some(suki_driver::plan(&read_edited(sources, edits)?, plan.options()).ok()?.after().throughput_per_s)
 }
 
 /// Lists the operators that an edit of `id` changes: there is one for each use of its flow.

@@ -7,7 +7,7 @@
 mod counters;
 mod orders;
 
-use super::edits::{Edit, read_edited};
+use super::edits::{Edit, read_edited, throughput_with};
 use suki_driver::reliance::Reliance;
 use suki_driver::{CheckedPlan, explain};
 use suki_ir::Sources;
@@ -44,8 +44,7 @@ pub fn weakest(plan: &CheckedPlan, sources: &Sources) -> Option<(Vec<Restatement
     let per_s = |chosen: &[Option<&Restatement>]| {
         let edits = Some(edits(chosen.iter().flatten().copied())).filter(|edits| !edits.is_empty())?;
         chosen.iter().flatten().all(|it| it.is_supported_by(&edits)).then_some(())?;
-        let planned = suki_driver::plan(&read_edited(sources, &edits)?, plan.options()).ok()?;
-        Some(planned.after().throughput_per_s).filter(|per_s| *per_s >= plan.after().throughput_per_s * GAIN_TOLD_MIN)
+        throughput_with(plan, sources, &edits).filter(|per_s| *per_s >= plan.after().throughput_per_s * GAIN_TOLD_MIN)
     };
     let mut chosen = Vec::from_iter(places.iter().map(|place| place.last()));
     let best = per_s(&chosen)?;

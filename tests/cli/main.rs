@@ -33,6 +33,7 @@ mod plans;
 mod rates;
 mod recheck;
 mod simulate;
+mod spellings;
 #[path = "../support/mod.rs"]
 mod support;
 mod terraform;

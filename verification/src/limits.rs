@@ -10,9 +10,9 @@ pub const UNION_CHILDREN_MAX: usize = 1_000_000;
 pub const WORK_MAX: usize = 100_000_000;
 /// Parts of one key, and their nesting.
 pub const KEY_PARTS_MAX: usize = 64;
-/// Letters of what a run of stages computes, with all closures unfolded.
+/// Characters outside names in what a run of stages computes, with all closures unfolded.
 pub const SPELLING_MAX: usize = 8_192;
-/// Letters of one closure that is unfolded: the stack has to do for as many nested expressions.
+/// Characters outside names in one closure that is unfolded. The stack must suffice for as many nested expressions.
 pub const UNFOLDED_MAX: usize = 4_096;
 /// Operators through which the key of a stream is followed.
 pub const KEYED_DEPTH_MAX: usize = 64;

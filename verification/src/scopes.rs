@@ -65,7 +65,7 @@ pub fn check(
         readers: plan.consumers(),
         closedness: closedness(source, &vocabulary, &mut Memo::default()),
         transparency: Transparency::of(source, &vocabulary),
-        keys: Keys::new(&subset, source, plan),
+        keys: Keys::new(&subset),
         subset: &subset,
     };
     let refuse = |id: OperatorId, reason: String| Refusal::Placement {

@@ -8,8 +8,8 @@
 //! 3. `steady` decides which outcomes occur in steady state, in which every request is answered without a retry.
 //! 4. `traffic` computes the rates of an operator's cases from those of its inputs. `rate.rs` iterates this to a fixed point.
 //!
-//! A wrong rate makes a plan slow, but never incorrect. The reader therefore accepts all of Rust, and guesses where `suki-subset`
-//! would give up.
+//! A wrong rate makes a plan slow, but never incorrect. The reader therefore accepts the approximate code of `suki_subset::code`, and
+//! guesses where the subset's own evaluators would give up.
 
 mod graph;
 mod items;
@@ -21,6 +21,7 @@ mod tests;
 mod traffic;
 mod value;
 
+pub(crate) use items::Items;
 pub(crate) use steady::{Basis, SteadyState};
 pub(crate) use traffic::Traffic;
 pub(crate) use value::Value as Case;

@@ -117,7 +117,7 @@ impl SteadyState {
                 let (mut edges, mut basis) = chooser.edges(from, step);
                 if basis != Basis::Variants {
                     let knows_variant = || {
-                        let selected = selected_variants(op).unwrap_or_default();
+                        let selected = selected_variants(program, op).unwrap_or_default();
                         case.value.has_variant(&|name| selected.iter().any(|it| it.rsplit("::").next() == Some(name)))
                     };
                     let even = stated.variant_share[reader].filter(|_| !knows_variant());
@@ -221,7 +221,7 @@ impl Chooser<'_> {
     /// Returns the share of its input that each of two opposite filters passes: half, or all if only that one leads to a reply.
     fn opposite_shares(&self, stated: &Annotations) -> BTreeMap<OperatorId, f64> {
         let mut shares = BTreeMap::new();
-        for sides in opposite_filters(self.program) {
+        for sides in opposite_filters(self.program, &Items::of(self.program).code) {
             let answers = sides.each_ref().map(|side| {
                 let input = self.graph.cases_of(&self.program.operator(side[0]).inputs);
                 self.graph.leads_to(&self.graph.cases_of(side), &self.replies, &input)

@@ -90,6 +90,13 @@ fn a_quorum_in_a_handler_decides_once() {
     assert_eq!(found.guesses(), 1);
 }
 
+/// The leader sends four asks and four commits, but no vote.
+#[test]
+fn a_demux_within_a_cluster_is_charged_to_the_members_that_send() {
+    let found = nodes("");
+    assert_eq!(found.2.of(found.0.operator(found.id("sent")).inputs[0]).hottest.round(), 8.0);
+}
+
 #[test]
 fn all_forms_of_a_loop_over_peers_agree() {
     for body in [

@@ -20,22 +20,44 @@ struct Flow {
     origins: f64,
     /// The rate of pairs of such a message and a member that has elements for it.
     holders: f64,
+    side: Side,
+}
+
+/// The members of a cluster that have the elements of a case.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+enum Side {
+    #[default]
+    Any,
+    /// The one member to which a `demux` is assumed to send.
+    Leader,
+    /// The members to which that one sends in a loop that skips itself.
+    Followers,
+}
+
+/// Returns the sum of the rates of the cases whose side is `wanted`.
+fn sum_of(flows: &[Flow], wanted: impl Fn(Side) -> bool) -> Rate {
+    flows.iter().filter(|flow| wanted(flow.side)).fold(Rate::ZERO, |sum, flow| sum.plus(flow.rate))
 }
 
 impl Flow {
     fn plus(self, other: Flow) -> Flow {
         let (origins, holders) = (self.origins + other.origins, self.holders + other.holders);
-        Flow { rate: self.rate.plus(other.rate), origins, holders }
+        let side = match (self.side, other.side) {
+            (side, _) if other.rate.total == 0.0 => side,
+            (own, side) if own == side || self.rate.total == 0.0 => side,
+            _ => Side::Any,
+        };
+        Flow { rate: self.rate.plus(other.rate), origins, holders, side }
     }
 
     fn times(self, factor: f64) -> Flow {
-        Flow { rate: self.rate.times(factor), origins: self.origins * factor, holders: self.holders * factor }
+        Flow { rate: self.rate.times(factor), origins: self.origins * factor, holders: self.holders * factor, ..self }
     }
 
     /// Returns the flow at another rate. A lower one removes copies before it removes origins.
     fn at(self, rate: Rate) -> Flow {
         let grown = self.times(ratio(rate.total, self.rate.total).max(1.0));
-        Flow { rate, origins: grown.origins.min(rate.total), holders: grown.holders.min(rate.total) }
+        Flow { rate, origins: grown.origins.min(rate.total), holders: grown.holders.min(rate.total), ..self }
     }
 
     /// Returns the part of the flow at some of its holders.
@@ -64,6 +86,8 @@ pub(crate) struct Traffic<'a> {
     steady: &'a SteadyState,
     /// The share of the conditional replies that are sent.
     reply_share: f64,
+    /// For each stream, whether a `demux` sends it within its cluster.
+    is_sent_within: Vec<bool>,
     flows: Vec<Flow>,
     pub rates: Vec<Rate>,
 }
@@ -80,7 +104,13 @@ impl<'a> Traffic<'a> {
     pub fn new(rules: &'a Rules<'a>, reply_share: f64) -> Self {
         let steady = &rules.steady;
         let flows = vec![Flow::default(); steady.graph.cases.len()];
-        Traffic { rules, steady, reply_share, flows, rates: vec![Rate::ZERO; rules.program.operators.len()] }
+        let (program, mut is_sent_within) = (rules.program, vec![false; rules.program.operators.len()]);
+        for operator in &program.operators {
+            if let (Op::Demux { to, .. }, [sent]) = (&operator.op, &operator.inputs[..]) {
+                is_sent_within[sent.index()] |= program.family(*to) == program.family(rules.streams[sent.index()].at);
+            }
+        }
+        Traffic { rules, steady, reply_share, is_sent_within, flows, rates: vec![Rate::ZERO; program.operators.len()] }
     }
 
     pub fn of(&self, id: OperatorId) -> Rate {
@@ -101,10 +131,18 @@ impl<'a> Traffic<'a> {
     /// Computes the rates of `id` from those of its inputs. If the total is `fixed` or declared, the cases keep their proportions.
     pub fn evaluate(&self, id: OperatorId, fixed: Option<Rate>) -> Update {
         let mut flows = self.pushed(id);
-        let sum = flows.iter().fold(Rate::ZERO, |sum, flow| sum.plus(flow.rate));
+        if self.rules.stated.balanced[id.index()] {
+            flows.iter_mut().for_each(|flow| flow.side = Side::Any);
+        }
+        let mut sum = sum_of(&flows, |_| true);
+        // No member sends both the messages of the leader and the responses to them. Other streams keep the sum, as an upper bound.
+        let [leader, followers] = [Side::Leader, Side::Followers].map(|side| sum_of(&flows, |it| it == side).hottest);
+        let unsent = if self.is_sent_within[id.index()] { leader.min(followers) } else { 0.0 };
+        sum.hottest -= unsent;
         let operator = self.rules.program.operator(id);
-        let decides =
-            matches!(operator.op, Op::Demux { .. }) || selects(&operator.op) && self.steady.basis[id.index()].is_some();
+        let decides = matches!(operator.op, Op::Demux { .. })
+            || unsent > 0.0
+            || selects(&operator.op) && self.steady.basis[id.index()].is_some();
         let has_cases = |input: &OperatorId| !self.cases(*input).is_empty() && !self.rules.is_value(*input);
         let by_cases = (decides && operator.inputs.iter().all(has_cases)).then_some(sum);
         let rate = fixed.unwrap_or_else(|| self.rules.rate(id, by_cases, &|id| self.of(id)));
@@ -115,7 +153,7 @@ impl<'a> Traffic<'a> {
                     total: rate.total * ratio(flow.rate.total, sum.total),
                     hottest: rate.hottest * ratio(flow.rate.hottest, sum.hottest),
                 }),
-                false => Flow { rate: even, origins: even.total, holders: even.total },
+                false => Flow { rate: even, origins: even.total, holders: even.total, side: Side::Any },
             };
         }
         Update { id, rate, flows }
@@ -153,14 +191,20 @@ impl<'a> Traffic<'a> {
         let flow = flow.times(edge.weight);
         let (Rate { total, .. }, origins) = (flow.rate, flow.origins);
         let members = |at| f64::from(self.rules.program.members(at).max(1));
+        let is_within = self.is_sent_within[self.steady.graph.cases[edge.from].stream.index()];
+        let mut side = Side::Leader;
         let receivers = match op {
             Op::Broadcast { to, .. } => {
                 let rate = Rate { total: total * members(*to), hottest: total };
-                return Flow { rate, origins, holders: origins * members(*to) };
+                return Flow { rate, origins, holders: origins * members(*to), side: Side::Any };
             }
             // A loop over the members sends a copy to each.
             Op::Demux { to, .. } => match self.steady.graph.cases[edge.from].value.field("0") {
-                Value::Index(count) => f64::from(count).clamp(1.0, members(*to)),
+                Value::Index(count) => {
+                    let skips_leader = flow.side == Side::Leader && is_within && f64::from(count) < members(*to);
+                    side = if skips_leader { Side::Followers } else { Side::Any };
+                    f64::from(count).clamp(1.0, members(*to))
+                }
                 _ => 1.0,
             },
             Op::Send { .. } => 1.0,
@@ -168,6 +212,6 @@ impl<'a> Traffic<'a> {
             Op::Join { .. } => return flow.times(0.5),
             _ => return flow,
         };
-        Flow { rate: Rate { total, hottest: total / receivers }, origins: origins / receivers, holders: origins }
+        Flow { rate: Rate { total, hottest: total / receivers }, origins: origins / receivers, holders: origins, side }
     }
 }

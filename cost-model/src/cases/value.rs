@@ -1,6 +1,8 @@
 //! Abstract values: the part of a Rust value that the rate analysis knows.
 
+use std::hash::{Hash, Hasher};
 use std::rc::Rc;
+use suki_subset::code::Function;
 
 /// The nesting depth up to which the cases of a stream are distinguished.
 const CASE_DEPTH_MAX: usize = 6;
@@ -37,7 +39,23 @@ pub(crate) enum Value {
     List(Bag),
     /// A mutable vector, as an index into the buffers of an execution path.
     Buffer(usize),
-    Closure(Rc<syn::ExprClosure>),
+    Closure(Callee),
+}
+
+/// A closure or a local function. It equals only itself.
+#[derive(Clone, Debug)]
+pub(crate) struct Callee(pub Rc<Function>);
+
+impl PartialEq for Callee {
+    fn eq(&self, other: &Self) -> bool {
+        Rc::ptr_eq(&self.0, &other.0)
+    }
+}
+
+impl Eq for Callee {}
+
+impl Hash for Callee {
+    fn hash<H: Hasher>(&self, _: &mut H) {}
 }
 
 pub(super) fn numbered(values: impl IntoIterator<Item = Value>) -> Fields {

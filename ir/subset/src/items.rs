@@ -1,6 +1,5 @@
 //! The types, constants and functions that a program declares.
 
-use crate::limits::DEPTH_MAX;
 use crate::lower::{Lowering, is_harmless, name};
 use crate::names::{Names, Resolved};
 use crate::syntax::Function;
@@ -33,7 +32,7 @@ pub(crate) struct Data {
     /// The constructors: the name of a struct, or `Enum::Variant` for each variant.
     pub constructors: Vec<(String, Fields)>,
     pub derives_default: bool,
-    has_own_equality: bool,
+    pub has_own_equality: bool,
     pub is_generic: bool,
     /// Whether a `serde` attribute, an `impl` or the derive of another crate may change its encoding.
     pub has_own_encoding: bool,
@@ -77,6 +76,8 @@ pub(crate) struct Items {
     pub numbers: FxHashMap<String, u64>,
     /// Functions by name, and those of types as `Type::name`.
     functions: FxHashMap<String, Declared>,
+    /// Whether these items come from [`Items::approximate`].
+    is_approximate: bool,
 }
 
 impl Items {
@@ -102,6 +103,19 @@ impl Items {
         all.iter().for_each(|item| items.define(item));
         items.numbers.extend(suki_ir::check::constants(&all));
         items
+    }
+
+    /// Reads the names and types of `all`, as if no `impl` or glob import could change their meaning. No evaluator may use the result.
+    pub fn approximate(all: &[&syn::Item]) -> Self {
+        let mut items = Items { names: Names::of(all, &[]).closed(), is_approximate: true, ..Items::default() };
+        all.iter().for_each(|item| items.declare(item));
+        all.iter().for_each(|item| items.define(item));
+        items
+    }
+
+    /// Returns the type that the standard library or the runtime calls `name`.
+    pub fn standard(&self, name: &str, arguments: Vec<Type>) -> Type {
+        if self.is_approximate { crate::code::similar_type(name, arguments) } else { Type::standard(name, arguments) }
     }
 
     fn declare(&mut self, item: &syn::Item) {
@@ -287,11 +301,9 @@ impl Items {
     pub fn function(&self, path: &str) -> Option<Result<&Function, Unknown>> {
         let declared = self.functions.get(path)?;
         let lowered = declared.lowered.get_or_init(|| match declared.is_certain {
-            true => Lowering::new(self, declared.of.clone()).function(
-                &declared.generics,
-                &declared.signature,
-                &declared.body,
-            ),
+            true => Lowering::new(self, declared.of.clone())
+                .of_function(&declared.generics, &declared.signature, &declared.body)
+                .exact(),
             false => Err(unknown::ATTRIBUTE.at(format_args!("fn {path}"))),
         });
         Some(lowered.as_ref().map_err(Unknown::clone))
@@ -390,7 +402,7 @@ impl Items {
             Ty::Ref(inner) => self.inferred(inner).reference(),
             Ty::Path(name, arguments) => match self.names.resolve_inferred(name) {
                 Resolved::Own(name) if self.data.contains_key(&name) => Type::Own(name),
-                Resolved::Std(name) => Type::standard(&name, all(arguments)),
+                Resolved::Std(name) => self.standard(&name, all(arguments)),
                 _ => Type::Other,
             },
         }
@@ -413,16 +425,6 @@ impl Items {
             Value::If(parts) => inner(&parts[1]).owned().completed(&inner(&parts[2]).owned()),
             Value::Never | Value::Unknown(_) => Type::Other,
         }
-    }
-
-    /// Returns whether values of a type are equal exactly if their encodings are.
-    pub fn is_key(&self, ty: &Type) -> bool {
-        self.is_derived(ty, false, &mut FxHashSet::default(), DEPTH_MAX)
-    }
-
-    /// Returns whether comparing values of a type runs no code of the program or of another crate.
-    pub fn is_comparable(&self, ty: &Type) -> bool {
-        self.is_derived(ty, true, &mut FxHashSet::default(), DEPTH_MAX)
     }
 
     /// Returns whether a type certainly has no interior mutability.
@@ -461,22 +463,6 @@ impl Items {
             }
         }
         false
-    }
-
-    fn is_derived<'a>(&'a self, ty: &'a Type, floats: bool, seen: &mut FxHashSet<&'a str>, depth: u32) -> bool {
-        let Some(depth) = depth.checked_sub(1) else { return false };
-        match ty {
-            Type::Other | Type::Infer => false,
-            Type::Std(Container::HashMap | Container::HashSet | Container::Iterator | Container::Result, _) => false,
-            Type::Float(_) => floats,
-            Type::Own(name) if !seen.insert(name) => true,
-            Type::Own(name) => self.data.get(name).is_some_and(|data| {
-                let mut fields = data.constructors.iter().flat_map(|(_, fields)| fields);
-                // A type with a float derives no `Ord`, and the text of a program in Rust does not show one that is written by hand.
-                !data.has_own_equality && fields.all(|(_, ty)| self.is_derived(ty, false, seen, depth))
-            }),
-            other => other.children().iter().all(|child| self.is_derived(child, floats, seen, depth)),
-        }
     }
 }
 

@@ -4,6 +4,7 @@
 //! evaluator (`eval`). It answers six questions about a closure: which function of the element it computes, which table entries
 //! it accesses, which state partitions can share (`sharing`, `gather`), whether it can panic, whether it emits several elements, and whether its partial results can be merged (`merge`).
 //! `book/src/closures.md` is the specification.
+//! Rates and advice read the same core language through `code`, which approximates where the subset refuses.
 //! **Out of scope**: plans, rules and heuristics. The certificate checker trusts this crate, and the optimizer consults it before
 //! it offers a key, so that both agree.
 //!
@@ -23,6 +24,9 @@
 
 mod arrays;
 mod changes;
+#[doc(hidden)]
+pub mod code;
+mod equality;
 mod eval;
 mod exclusion;
 mod fields;
@@ -40,6 +44,7 @@ mod order;
 mod outputs;
 mod sharing;
 mod split;
+#[doc(hidden)]
 mod syntax;
 mod texts;
 mod types;
@@ -58,6 +63,8 @@ pub use merge::{Combine, FieldPath, field_access};
 pub use monoid::Monoid;
 pub use sharing::{Accumulator, Emits, Sharing};
 pub use split::Accesses;
+#[doc(hidden)]
+pub use texts::text_size;
 pub use types::{Container, Type};
 pub use unknown::Unknown;
 pub use value::Value;
@@ -201,7 +208,8 @@ impl Subset {
         let known = self.closures.borrow().get(text).cloned();
         let lowered = known.unwrap_or_else(|| {
             let parsed = Closure::from_canonical(text, Span::NONE).parsed().ok_or_else(|| unknown::SYNTAX.at(text));
-            let lowered = Rc::new(parsed.and_then(|parsed| lower::Lowering::new(&self.items, None).closure(&parsed)));
+            let lowered =
+                Rc::new(parsed.and_then(|it| lower::Lowering::new(&self.items, None).of_closure(&it).exact()));
             self.closures.borrow_mut().insert(text.into(), lowered.clone());
             lowered
         });

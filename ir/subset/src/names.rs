@@ -65,6 +65,11 @@ impl Names {
         names
     }
 
+    /// Assumes that nothing hides the prelude.
+    pub fn closed(self) -> Self {
+        Self { is_open: false, ..self }
+    }
+
     fn declare(&mut self, item: &syn::Item) {
         let (ident, attributes) = match item {
             syn::Item::Const(item) => (&item.ident, &item.attrs),

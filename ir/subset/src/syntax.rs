@@ -6,10 +6,10 @@ use std::fmt;
 use std::rc::Rc;
 
 /// A path without generic arguments, with `Self` replaced.
-pub(crate) type Path = Vec<String>;
+pub type Path = Vec<String>;
 
 #[derive(Debug)]
-pub(crate) enum Expr {
+pub enum Expr {
     /// A literal in canonical spelling.
     Literal(String, Type),
     Path(Path),
@@ -37,7 +37,8 @@ pub(crate) enum Expr {
     Assign(Option<&'static str>, Box<Expr>, Box<Expr>),
     Cast(Box<Expr>, Type),
     Index(Box<Expr>, Box<Expr>),
-    Range(Option<Box<Expr>>, Option<Box<Expr>>),
+    /// A range, and whether it includes its end.
+    Range(Option<Box<Expr>>, Option<Box<Expr>>, bool),
     Call(Box<Expr>, Vec<Expr>),
     Method {
         receiver: Box<Expr>,
@@ -69,18 +70,18 @@ pub(crate) enum Expr {
     Format(String, Vec<Expr>),
     /// A macro of the standard library that only reads its arguments, and may panic or print.
     Effect(String, Vec<Expr>),
-    /// Any other macro, with the words in its tokens.
+    /// Any other macro, with the words in its tokens. An opaque expression is a macro without a name.
     Macro(String, Vec<String>),
 }
 
 #[derive(Debug)]
-pub(crate) enum Statement {
+pub enum Statement {
     Let { pattern: Pattern, value: Option<Expr>, otherwise: Option<Expr> },
     Expr(Expr),
 }
 
 #[derive(Debug)]
-pub(crate) struct Arm {
+pub struct Arm {
     pub pattern: Pattern,
     pub guard: Option<Expr>,
     pub body: Expr,
@@ -88,13 +89,13 @@ pub(crate) struct Arm {
 
 /// A closure or a function. The first parameter of a method is `self`.
 #[derive(Debug)]
-pub(crate) struct Function {
+pub struct Function {
     /// Whether it has type parameters, which are lowered to [`Type::Infer`].
     pub is_generic: bool,
     pub parameters: Vec<Pattern>,
     pub result: Type,
     pub body: Expr,
-    pub changes: Rc<Changes>,
+    pub(crate) changes: Rc<Changes>,
 }
 
 impl Function {
@@ -105,7 +106,7 @@ impl Function {
 }
 
 #[derive(Debug)]
-pub(crate) enum Pattern {
+pub enum Pattern {
     Any,
     Name {
         name: String,
@@ -120,8 +121,8 @@ pub(crate) enum Pattern {
     Reference(Box<Pattern>),
     Typed(Box<Pattern>, Type),
     Or(Vec<Pattern>),
-    /// Patterns whose positions are not known, as in a slice or behind `..`.
-    Unplaced(Vec<Pattern>),
+    /// Patterns whose positions are not known, as in a slice or behind `..`; with the path of their struct or variant.
+    Unplaced(Option<Path>, Vec<Pattern>),
 }
 
 impl Pattern {
@@ -146,7 +147,7 @@ impl Pattern {
                 Pattern::Name { inner, .. } => inner.as_ref().is_some_and(|inner| inner.contains(is)),
                 Pattern::Fields(_, fields) => fields.iter().any(|(_, pattern)| pattern.contains(is)),
                 Pattern::Reference(inner) | Pattern::Typed(inner, _) => inner.contains(is),
-                Pattern::Or(all) | Pattern::Unplaced(all) => all.iter().any(|pattern| pattern.contains(is)),
+                Pattern::Or(all) | Pattern::Unplaced(_, all) => all.iter().any(|pattern| pattern.contains(is)),
             }
     }
 
@@ -189,7 +190,7 @@ impl Expr {
             Expr::Struct { fields, base, .. } => {
                 fields.iter().map(|(_, value)| value).chain(base.as_deref()).any(inside)
             }
-            Expr::Range(start, end) => start.as_deref().into_iter().chain(end.as_deref()).any(inside),
+            Expr::Range(start, end, _) => start.as_deref().into_iter().chain(end.as_deref()).any(inside),
             Expr::Call(first, arguments) | Expr::Method { receiver: first, arguments, .. } => {
                 inside(first) || arguments.iter().any(inside)
             }
@@ -238,7 +239,7 @@ impl fmt::Display for Expr {
             Expr::Assign(sign, place, _) => write!(f, "{place} {}= ..", sign.unwrap_or_default()),
             Expr::Cast(inner, ty) => write!(f, "{} as {ty}", operand(inner)),
             Expr::Index(base, index) => write!(f, "{base}[{index}]"),
-            Expr::Range(start, end) => {
+            Expr::Range(start, end, _) => {
                 let bound = |bound: &Option<Box<Expr>>| bound.as_deref().map(operand).unwrap_or_default();
                 write!(f, "{}..{}", bound(start), bound(end))
             }

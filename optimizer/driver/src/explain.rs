@@ -1,10 +1,10 @@
 //! Explanations of a plan: the rule behind each placement, the main cost, and changes that would raise throughput.
 
-pub use crate::new_closure::{NewClosure, new_closure};
-use crate::obstacle::is_at_bottleneck;
-pub use crate::obstacle::{Cause, Obstacle, obstacles, scales};
+pub use crate::advice::findings::{Unreadable, barrier_obstacles, combiner_obstacles, unreadable};
+pub use crate::advice::new_closure::{NewClosure, new_closure};
+use crate::advice::obstacle::is_at_bottleneck;
+pub use crate::advice::obstacle::{Cause, Obstacle, obstacles, scales};
 use crate::reliance::Reliance;
-pub use crate::unreadable::{Unreadable, barrier_obstacles, combiner_obstacles, unreadable};
 use crate::{CheckedPlan, CostedProgram, Options, parallel};
 use serde::Serialize;
 use suki_cost_model::{Estimate, role_includes};

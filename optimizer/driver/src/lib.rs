@@ -6,13 +6,12 @@
 //!
 #![doc = include_str!("../embedded/library.md")]
 
+mod advice;
 pub mod costed;
 mod error;
 pub mod explain;
 pub mod front;
 pub mod machines;
-mod new_closure;
-mod obstacle;
 mod options;
 mod parallel;
 mod placed;
@@ -21,7 +20,6 @@ mod regions;
 #[doc(hidden)]
 pub mod reliance;
 mod request;
-mod unreadable;
 
 pub use costed::CostedProgram;
 pub use error::{PlanError, UnknownMeasurement};

@@ -1,6 +1,6 @@
 //! Plans with a checked certificate.
 
-use crate::unreadable::Reasons;
+use crate::advice::findings::Reasons;
 use crate::{Options, PlanError, Request};
 use std::sync::OnceLock;
 use suki_cost_model::Estimate;

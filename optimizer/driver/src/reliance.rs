@@ -9,7 +9,6 @@
 mod classes;
 mod code;
 mod interleave;
-mod items;
 mod library;
 mod locks;
 mod operators;

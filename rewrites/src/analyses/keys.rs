@@ -4,7 +4,6 @@ use super::lineage::{self, Entries, EntryKey};
 use super::view::View;
 use crate::Key;
 use crate::Logical;
-use crate::language::Demand;
 use crate::language::condition::Condition;
 use crate::limits::{KEY_COMPONENTS_MAX, KEY_DEPTH_MAX, KEYS_PER_OPERATOR_MAX};
 use egg::Id;
@@ -12,30 +11,38 @@ use std::rc::Rc;
 use suki_ir::Op;
 use suki_ir::Ty;
 
-/// Returns the group key at `path` in `element`, followed by the parts of it that are valid keys: its nested fields, and then tuples of
-/// several fields.
+/// Lists the valid keys within the group key at `path` in `element`: all of it, its nested fields, and then tuples of several fields.
 ///
 /// A stream that is already partitioned by one of them needs no further exchange.
 pub(crate) fn candidates(view: View<'_>, element: &Ty, path: &[&str]) -> Vec<Key> {
     let group: Vec<String> = path.iter().map(ToString::to_string).collect();
-    // Equal group keys must have equal fields, which a handwritten equality does not guarantee.
-    let Some(ty) = type_at(view, element, &group).filter(|ty| is_key(view, ty)) else { return Vec::new() };
+    let Some(ty) = type_at(view, element, &group) else { return Vec::new() };
+    let is_whole = is_key(view, &ty);
+    let is_valid = |field: &[String], ty: &Ty| {
+        is_key(view, ty) && (is_whole || agrees_in_group(view, element, path, &Key::Path(field.to_vec())))
+    };
     let mut found = vec![(group, ty)];
     let mut level = 0..1;
     for _ in 0..KEY_DEPTH_MAX {
         for position in level.clone() {
             let (path, ty) = found[position].clone();
             for (name, field) in fields(view, &ty) {
-                if is_key(view, &field) && found.len() < KEYS_PER_OPERATOR_MAX {
+                if (is_key(view, &field) || !fields(view, &field).is_empty()) && found.len() < KEYS_PER_OPERATOR_MAX {
                     found.push(([path.clone(), vec![name]].concat(), field));
                 }
             }
         }
         level = level.end..found.len();
     }
+    found.retain(|(field, ty)| is_valid(field, ty));
     let components = found.iter().filter(|(field, _)| field.len() == path.len() + 1);
-    let tuples = proper_subsets(&Vec::from_iter(components.map(|(field, _)| Key::Path(field.clone()))));
-    found.into_iter().map(|(path, _)| Key::Path(path)).chain(tuples).collect()
+    let components = Vec::from_iter(components.map(|(field, _)| Key::Path(field.clone())));
+    // All valid components together stand in for a group key that is not valid.
+    let all = (!is_whole && components.len() > 1).then(|| Key::Tuple(components.clone()));
+    all.into_iter()
+        .chain(found.into_iter().map(|(path, _)| Key::Path(path)))
+        .chain(proper_subsets(&components))
+        .collect()
 }
 
 /// Lists the tuples of at least two `components` but not all, unless there are more than [`KEY_COMPONENTS_MAX`].
@@ -88,9 +95,16 @@ fn is_client_id(view: View<'_>, element: &Ty, key: &Key) -> bool {
     }
 }
 
-/// Returns whether the group key at `path` of the demanded elements may be hashed as a whole. State is split by one of its fields only then.
-pub(crate) fn is_group_key(view: View<'_>, demand: &Demand, path: &[&str]) -> bool {
-    has_key_at(view, demand.stream, path)
+/// Returns whether elements with equal group keys at `path` agree on `key`, which reads nothing else. A handwritten equality, or a type
+/// without a canonical encoding, may prevent that.
+pub(crate) fn agrees_in_group(view: View<'_>, element: &Ty, path: &[&str], key: &Key) -> bool {
+    let group = type_at(view, element, &Vec::from_iter(path.iter().map(ToString::to_string)));
+    group.is_some_and(|ty| is_key(view, &ty)) || view.graph.analysis.lineage.follows_from_equality(element, path, key)
+}
+
+/// Applies [`agrees_in_group`] to the elements of a stream.
+pub(crate) fn keeps_groups(view: View<'_>, stream: Id, path: &[&str], key: &Key) -> bool {
+    agrees_in_group(view, &view.graph[stream].data.stream().element, path, key)
 }
 
 /// Returns whether the field at `path` of a stream's elements may be hashed.

@@ -143,5 +143,5 @@ pub(crate) fn outside_ticks(encoded: &Encoded, facts: &StreamFacts) -> bool {
 
 /// Returns whether state that is keyed by the first component of the demanded elements may be partitioned by `key`.
 pub(crate) fn is_by_group(encoded: &Encoded, demand: &Demand, key: &Key) -> bool {
-    within_group_key(key) && keys::is_group_key(encoded.view(), demand, &["0"])
+    within_group_key(key) && keys::keeps_groups(encoded.view(), demand.stream, &["0"], key)
 }

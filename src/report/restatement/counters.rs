@@ -80,6 +80,12 @@ impl Editor<'_> {
         matches!(expr, Expr::Field(access) if self.is_field(&access.member))
     }
 
+    /// Returns whether an assignment has the form `counter = counter + ..`.
+    fn is_increment(&self, assignment: &syn::ExprAssign) -> bool {
+        self.is_access(&assignment.left)
+            && matches!(&*assignment.right, Expr::Binary(sum) if sum.left == assignment.left)
+    }
+
     fn is_owner(&self, path: &syn::Path) -> bool {
         path.is_ident(&self.counter.owner) || self.is_in_impl && path.is_ident("Self")
     }
@@ -90,6 +96,9 @@ impl Editor<'_> {
             Stmt::Expr(Expr::Binary(it), Some(_))
                 if matches!(it.op, BinOp::AddAssign(_)) && self.is_access(&it.left) =>
             {
+                Some((bytes(statement), &self.text[bytes(&it.left)]))
+            }
+            Stmt::Expr(Expr::Assign(it), Some(_)) if self.is_increment(it) => {
                 Some((bytes(statement), &self.text[bytes(&it.left)]))
             }
             _ => None,
@@ -159,7 +168,7 @@ impl Visit<'_> for Editor<'_> {
     fn visit_expr(&mut self, expr: &Expr) {
         match expr {
             _ if self.is_access(expr) => self.found.mentions.push(bytes(expr)),
-            Expr::Assign(it) => self.found.has_other_form |= self.is_access(&it.left),
+            Expr::Assign(it) => self.found.has_other_form |= self.is_access(&it.left) && !self.is_increment(it),
             Expr::Reference(it) => self.found.has_other_form |= it.mutability.is_some() && self.is_access(&it.expr),
             Expr::Struct(it) if self.is_owner(&it.path) => {
                 if let Some(field) = it.fields.iter().find(|field| self.is_field(&field.member)) {

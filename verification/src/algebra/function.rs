@@ -5,6 +5,7 @@ use crate::limits::{SPELLING_MAX, UNFOLDED_MAX};
 use proc_macro2::{TokenStream, TokenTree};
 use quote::ToTokens;
 use suki_ir::{Closure, Op};
+use suki_subset::text_size;
 use syn::visit_mut::{VisitMut, visit_expr_mut, visit_field_value_mut, visit_pat_ident_mut};
 use syn::{Expr, Member, Pat};
 
@@ -68,7 +69,9 @@ impl Function {
                     break;
                 }
             }
-            if function.result.length() + function.conditions.iter().map(String::len).sum::<usize>() > SPELLING_MAX {
+            if function.result.length() + function.conditions.iter().map(|it| text_size(it)).sum::<usize>()
+                > SPELLING_MAX
+            {
                 return None;
             }
         }
@@ -89,10 +92,10 @@ impl Made {
 
     fn length(&self) -> usize {
         match self {
-            Made::Part(path) => path.iter().map(String::len).sum(),
+            Made::Part(path) => path.len(),
             Made::Tuple(items) => items.iter().map(|item| 1 + item.length()).sum(),
             Made::Record(fields) => fields.len(),
-            Made::Computed(text) => text.len(),
+            Made::Computed(text) => text_size(text),
         }
     }
 
@@ -149,7 +152,7 @@ fn made(expression: Expr) -> Made {
 
 /// The body of a closure for an argument that is `argument`.
 fn applied(closure: &Closure, by_reference: bool, argument: &Made) -> Option<Expr> {
-    let text = Some(closure.text()).filter(|text| text.len() <= UNFOLDED_MAX)?;
+    let text = Some(closure.text()).filter(|text| text_size(text) <= UNFOLDED_MAX)?;
     let Ok(Expr::Closure(closure)) = syn::parse_str::<Expr>(text) else { return None };
     if text.contains(ELEMENT) || !suki_subset::has_plain_names(closure.to_token_stream()) {
         return None;

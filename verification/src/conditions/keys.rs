@@ -2,8 +2,7 @@
 
 use crate::limits;
 use std::cell::RefCell;
-use std::collections::BTreeSet;
-use suki_ir::{Program, Ty};
+use suki_ir::Ty;
 use suki_rewrites::{Distribution, Key};
 use suki_subset::{Passed, Reader, Subset, Value};
 
@@ -12,15 +11,11 @@ pub struct Keys<'a> {
     pub subset: &'a Subset,
     /// The reader for the current element type.
     reader: RefCell<Reader<'a>>,
-    closures: BTreeSet<&'a str>,
 }
 
 impl<'a> Keys<'a> {
-    /// Creates a reader of keys over the items and closures of both programs.
-    pub fn new(subset: &'a Subset, source: &'a Program, plan: &'a Program) -> Self {
-        let operators = source.operators.iter().chain(&plan.operators);
-        let closures = operators.flat_map(|operator| operator.op.closures()).map(|closure| closure.text());
-        Self { subset, reader: RefCell::new(subset.over(&Ty::Unknown)), closures: closures.collect() }
+    pub fn new(subset: &'a Subset) -> Self {
+        Self { subset, reader: RefCell::new(subset.over(&Ty::Unknown)) }
     }
 
     /// Sets the type of the elements that all following keys are applied to.
@@ -28,7 +23,7 @@ impl<'a> Keys<'a> {
         self.reader.replace(self.subset.over(element));
     }
 
-    /// Checks that a claimed key is small. Its closures are never run, only read, and must be short unless a program contains them.
+    /// Checks that a claimed key is small. Its closures are never run, only read within the limits of the subset.
     pub fn is_admissible(&self, distribution: &Distribution) -> Result<(), String> {
         let Distribution::Hash(key) = distribution else { return Ok(()) };
         let (mut open, mut parts) = (vec![key], 0);
@@ -37,10 +32,8 @@ impl<'a> Keys<'a> {
             match key {
                 Key::Path(path) => parts += path.len(),
                 Key::Tuple(keys) => open.extend(keys),
-                Key::Closure(closure) if self.closures.contains(closure.text()) => {}
-                Key::Closure(closure) if closure.text().len() <= limits::UNFOLDED_MAX && closure.parsed().is_some() => {
-                }
-                Key::Closure(_) => return Err("the key is a closure that neither program contains".into()),
+                Key::Closure(closure) if closure.parsed().is_some() => {}
+                Key::Closure(_) => return Err("the key is no closure".into()),
             }
             if parts + open.len() > limits::KEY_PARTS_MAX {
                 return Err("KEY_PARTS_MAX is exceeded".into());
@@ -157,6 +150,16 @@ impl<'a> Keys<'a> {
     pub fn canonical(&self, key: &Key) -> Result<(), String> {
         let hashable = self.reader.borrow().hashable(&self.of(key, &Value::Element)?);
         hashable.map_err(|unknown| format!("`{key}` does not have a valid key type: {unknown}"))
+    }
+
+    /// Checks that elements of type `element` agree on `key` if their values of `group` are equal. The key reads nothing else.
+    pub fn keeps_groups(&self, element: &Ty, group: &Value, key: &Key) -> Result<(), String> {
+        let reader = self.subset.over(element);
+        let value = Keys { subset: self.subset, reader: reader.clone().into() }.apply(key, &Value::Element);
+        if reader.hashable(group).is_ok() || reader.follows_from_equality(group, &value) {
+            return Ok(());
+        }
+        Err(format!("`{}` is not a valid key type: equal values may differ in `{key}`", reader.type_of(group)))
     }
 
     /// Checks that equality of a type is equality of its encoding.

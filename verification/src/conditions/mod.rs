@@ -74,7 +74,7 @@ pub fn check(
         return 0;
     }
     let claims = certificate.placements.iter().map(|placement| &placement.distribution).collect();
-    let (keys, dependencies) = (Keys::new(subset, source, plan), Dependencies::new(logic, votes));
+    let (keys, dependencies) = (Keys::new(subset), Dependencies::new(logic, votes));
     let heard = groups::heard_in_order(logic);
     let idle_ticks = idle_ticks(plan, view.streams, subset);
     let placing = Placing {

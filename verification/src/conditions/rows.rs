@@ -24,8 +24,8 @@ impl Placing<'_> {
                 self.quorum(id, key.text())
             }
             Op::Unique => {
-                self.keys.canonical_type(&self.stream(id).element)?;
-                self.same_key(id)
+                self.same_key(id)?;
+                self.keys.keeps_groups(&self.stream(id).element, &Value::Element, self.hash(id)?)
             }
             Op::Scan { .. } if rule == crate::locks::RULE => self.locked(id),
             Op::Scan { init, step } if self.stream(id).shape != Shape::Keyed => {
@@ -172,20 +172,23 @@ impl Placing<'_> {
         for side in &self.inputs(id)[..2] {
             self.keys.over(&self.stream(*side).element);
             self.keys.same_over(self.hash(*side)?, &expected, key)?;
-            self.keys.canonical_type(&self.keys.first(&self.stream(*side).element))?;
+            self.keys.keeps_groups(&self.stream(*side).element, &Value::Element.field("0"), key)?;
         }
         Ok(())
     }
 
     /// All votes for a key, each `(member, vote)`, are where the key goes.
     fn quorum(&self, id: OperatorId, closure: &str) -> Result<(), String> {
-        self.keys.canonical_type(&self.stream(id).element)?;
         let votes = self.hash(self.inputs(id)[0])?;
         let key = match self.distribution(id) {
             // Each key is complete at one part, which the key itself need not tell.
-            Distribution::Any => return self.determined_by_quorum(id, votes, closure),
+            Distribution::Any => {
+                self.keys.canonical_type(&self.stream(id).element)?;
+                return self.determined_by_quorum(id, votes, closure);
+            }
             _ => self.hash(id)?,
         };
+        self.keys.keeps_groups(&self.stream(id).element, &Value::Element, key)?;
         let before = self.keys.of(votes, &Value::Element)?;
         self.keys.pulled_back(key, &self.keys.borrowed(closure, &Value::Element.field("1")), &before)
     }
@@ -205,7 +208,7 @@ impl Placing<'_> {
             return Err(WHOLE.into());
         }
         self.same_key(id)?;
-        self.keys.canonical_type(&self.keys.first(&self.stream(input).element))?;
+        self.keys.keeps_groups(&self.stream(input).element, &Value::Element.field("0"), self.hash(id)?)?;
         self.keys.determined_by_first(self.hash(id)?)
     }
 
@@ -216,7 +219,7 @@ impl Placing<'_> {
             return Err("global state or a global choice is partitioned".into());
         }
         self.same_key(id)?;
-        self.keys.canonical_type(&self.keys.first(&self.stream(input).element))?;
+        self.keys.keeps_groups(&self.stream(input).element, &Value::Element.field("0"), self.hash(id)?)?;
         self.keys.determined_by_first(self.hash(id)?)
     }
 }

@@ -1,58 +1,46 @@
 //! The evaluation of calls: of the program's functions, of closures, and of the common parts of the standard library.
 
 use super::{Members, Path, Reader};
-use crate::cases::items::{Function, is_capitalized, last_names};
-use crate::cases::value::{Fields, Value, numbered};
-use crate::variants::expand_matches;
-use syn::punctuated::Punctuated;
-use syn::{Expr, FnArg, Token};
+use crate::cases::items::is_capitalized;
+use crate::cases::value::{Callee, Fields, Value, numbered};
+use suki_subset::code::{Expr, Function};
 
 /// The number of nested calls that are entered. It ends recursion.
 const CALLS_MAX: usize = 8;
 
-impl Path {
-    /// Returns the last two segments of `name`, with `Self` replaced by its type.
-    pub(super) fn resolve(&self, name: &syn::Path) -> (String, String) {
-        let resolved = |name: String| match (name == "Self").then(|| self.local("Self")) {
-            Some(Some(Value::State(owner))) => owner.to_string(),
-            _ => name,
-        };
-        let (owner, name) = last_names(name);
-        (resolved(owner), resolved(name))
-    }
-}
+/// The name of a variable that marks an active call.
+const CALL: &str = "()";
 
 impl Reader<'_> {
-    pub(super) fn construct(&self, name: &syn::Path, fields: Fields, path: &Path) -> Value {
-        let (owner, name) = path.resolve(name);
+    pub(super) fn construct(&self, name: &[String], fields: Fields) -> Value {
+        let (owner, name) = self.items.code.resolve(name);
         let kind = if self.items.is_variant(&owner, &name) { Value::Variant } else { Value::Record };
         kind(name.into(), fields)
     }
 
-    pub(super) fn call(&self, call: &syn::ExprCall, path: Path) -> Vec<Path> {
-        self.with_operands(&Vec::from_iter(&call.args), path, &|arguments, path| match &*call.func {
-            Expr::Path(callee) => self.call_named(&callee.path, arguments, path),
+    pub(super) fn call(&self, callee: &Expr, arguments: &[Expr], path: Path) -> Vec<Path> {
+        self.with_operands(&Vec::from_iter(arguments), path, &|arguments, path| match callee {
+            Expr::Path(callee) => self.call_named(callee, arguments, path),
             callee => self.with_operands(&[callee], path, &|it, path| self.apply(&it[0], arguments.clone(), path)),
         })
     }
 
-    fn call_named(&self, callee: &syn::Path, arguments: Vec<Value>, path: Path) -> Vec<Path> {
-        let (owner, name) = path.resolve(callee);
-        if let Some(function @ Value::Closure(_)) = path.local(&name).filter(|_| owner.is_empty()).cloned() {
-            return self.apply(&function, arguments, path);
+    fn call_named(&self, callee: &[String], arguments: Vec<Value>, path: Path) -> Vec<Path> {
+        if let Value::Closure(Callee(function)) = self.named(callee, &path) {
+            return self.enter(&function, arguments, path);
         }
-        let ty = if is_capitalized(&owner) { owner.as_str() } else { "" };
-        if let Some(function) = self.items.function(&name, arguments.len(), &|owner| owner == ty) {
+        let (owner, name) = self.items.code.resolve(callee);
+        if let Some(function) = self.items.function(&name, arguments.len(), &|it| it == owner) {
             return self.enter(function, arguments, path);
         }
         let value = match (owner.as_str(), name.as_str(), arguments.as_slice()) {
-            _ if is_capitalized(&name) => self.construct(callee, numbered(arguments), &path),
+            _ if is_capitalized(&name) => self.construct(callee, numbered(arguments)),
             (_, "self_id", []) => Value::OwnId,
             ("Vec" | "VecDeque", "new" | "with_capacity" | "default", _) => Value::List(Vec::new()),
             (_, "once", [item]) => Value::List(vec![(item.clone(), 1)]),
             ("MemberId" | "Box" | "Rc" | "Arc", "new", [inner]) => inner.clone(),
             ("Vec" | "u32" | "u64" | "usize", "from" | "from_iter", [inner]) => inner.clone(),
-            (_, "default" | "new", []) if !matches!(ty, "" | "Default") => Value::Record(ty.into(), numbered([])),
+            (ty, "default" | "new", []) if !matches!(ty, "" | "Default") => Value::Record(ty.into(), numbered([])),
             _ => return self.call_unknown(&arguments, path),
         };
         path.yields(value)
@@ -61,7 +49,7 @@ impl Reader<'_> {
     /// Calls a value: a closure, or the constructor of a variant.
     pub(super) fn apply(&self, function: &Value, arguments: Vec<Value>, path: Path) -> Vec<Path> {
         match (function, arguments.as_slice()) {
-            (Value::Closure(closure), _) => self.call_closure(closure, arguments, path),
+            (Value::Closure(Callee(closure)), _) => self.call_closure(closure, arguments, path),
             (Value::Variant(name, _), _) => path.yields(Value::Variant(name.clone(), numbered(arguments))),
             // This is a conversion, such as `MemberId::new`.
             (_, [index @ Value::Index(_)]) => path.yields(index.clone()),
@@ -69,47 +57,42 @@ impl Reader<'_> {
         }
     }
 
-    pub(super) fn call_closure(&self, closure: &syn::ExprClosure, arguments: Vec<Value>, path: Path) -> Vec<Path> {
-        returned(self.scope(path, &|mut path| {
-            for (position, pattern) in closure.inputs.iter().enumerate() {
+    pub(super) fn call_closure(&self, closure: &Function, arguments: Vec<Value>, path: Path) -> Vec<Path> {
+        let mut paths = self.scope(path, &|mut path| {
+            for (position, pattern) in closure.parameters.iter().enumerate() {
                 self.bind(pattern, arguments.get(position).unwrap_or(&Value::Unknown), &mut path);
             }
             self.eval(&closure.body, path)
-        }))
+        });
+        paths.iter_mut().for_each(|path| path.jump = None);
+        paths
     }
 
     fn enter(&self, function: &Function, arguments: Vec<Value>, path: Path) -> Vec<Path> {
-        if path.locals.iter().filter(|(name, _)| &**name == "Self").count() >= CALLS_MAX {
+        if path.locals.iter().filter(|(name, _)| &**name == CALL).count() >= CALLS_MAX {
             return self.call_unknown(&arguments, path);
         }
-        returned(self.scope(path, &|mut path| {
-            path.locals.push(("Self".into(), Value::State(function.owner.clone())));
-            for (parameter, argument) in function.signature.inputs.iter().zip(&arguments) {
-                match parameter {
-                    FnArg::Receiver(_) => path.locals.push(("self".into(), argument.clone())),
-                    FnArg::Typed(it) => self.bind(&it.pat, argument, &mut path),
-                }
-            }
-            self.block(&function.body, path)
-        }))
+        self.scope(path, &|mut path| {
+            path.locals.push((CALL.into(), Value::Unknown));
+            self.call_closure(function, arguments.clone(), path)
+        })
     }
 
     /// Evaluates a function without a known body. It may call each closure among its arguments, and push to each buffer.
-    fn call_unknown(&self, arguments: &[Value], path: Path) -> Vec<Path> {
+    pub(super) fn call_unknown(&self, arguments: &[Value], path: Path) -> Vec<Path> {
         let mut paths = vec![path];
         for argument in arguments {
             paths = self.then(paths, &|path| match argument {
                 Value::Buffer(buffer) => path.extend(*buffer, &Value::Unknown),
-                Value::Closure(closure) => [self.call_closure(closure, Vec::new(), path.clone()), vec![path]].concat(),
+                Value::Closure(it) => [self.call_closure(&it.0, Vec::new(), path.clone()), vec![path]].concat(),
                 _ => vec![path],
             });
         }
         self.then(paths, &|path| path.yields(Value::Unknown))
     }
 
-    pub(super) fn method_call(&self, call: &syn::ExprMethodCall, path: Path) -> Vec<Path> {
-        let (name, operands) =
-            (call.method.to_string(), Vec::from_iter([&*call.receiver].into_iter().chain(&call.args)));
+    pub(super) fn method_call(&self, receiver: &Expr, name: &str, arguments: &[Expr], path: Path) -> Vec<Path> {
+        let operands = Vec::from_iter([receiver].into_iter().chain(arguments));
         self.with_operands(&operands, path, &|values, path| {
             let fits = |owner: &str| match &values[0] {
                 Value::State(ty) | Value::Record(ty, _) if !ty.is_empty() => **ty == *owner,
@@ -119,9 +102,9 @@ impl Reader<'_> {
                 Value::Unknown | Value::Request | Value::State(_) => !owner.is_empty(),
                 _ => false,
             };
-            match self.items.function(&name, values.len(), &fits) {
+            match self.items.function(name, values.len(), &fits) {
                 Some(function) => self.enter(function, values, path),
-                None => self.standard_method(&name, &values, path),
+                None => self.standard_method(name, &values, path),
             }
         })
     }
@@ -167,25 +150,4 @@ impl Reader<'_> {
             _ => self.call_unknown(&values[1..], path),
         }
     }
-
-    pub(super) fn macro_call(&self, call: &syn::Macro, path: Path) -> Vec<Path> {
-        let arguments = || call.parse_body_with(Punctuated::<Expr, Token![,]>::parse_terminated);
-        match last_names(&call.path).1.as_str() {
-            "panic" | "unreachable" => Vec::new(),
-            "matches" => match call.parse_body_with(expand_matches) {
-                Ok(expanded) => self.eval(&expanded, path),
-                Err(_) => path.yields(Value::Unknown),
-            },
-            name => match arguments() {
-                Ok(items) if name == "vec" => self.list(&Vec::from_iter(&items), path),
-                Ok(all) => self.with_operands(&Vec::from_iter(&all), path, &|all, path| self.call_unknown(&all, path)),
-                Err(_) => path.yields(Value::Unknown),
-            },
-        }
-    }
-}
-
-fn returned(mut paths: Vec<Path>) -> Vec<Path> {
-    paths.iter_mut().for_each(|path| path.jump = None);
-    paths
 }

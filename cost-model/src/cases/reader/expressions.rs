@@ -1,9 +1,9 @@
 //! The evaluation of expressions and statements.
 
-use super::patterns::member_name;
 use super::{DEPTH_MAX, Jump, Members, Path, Reader, WORK_MAX};
-use crate::cases::value::{Value, numbered};
-use syn::{BinOp, Block, Expr, Lit, Stmt, UnOp};
+use crate::cases::value::{Callee, Value, numbered};
+use suki_subset::Type;
+use suki_subset::code::{Expr, Statement};
 
 /// The length up to which a range counts exactly. Longer ones are usually searched, and not emitted.
 const RANGE_MAX: u64 = 128;
@@ -47,89 +47,90 @@ impl Reader<'_> {
         self.with_operands(operands, path, &|values, path| path.yields(result(values)))
     }
 
-    pub(super) fn list(&self, items: &[&Expr], path: Path) -> Vec<Path> {
-        self.combine(items, path, &|values| Value::List(values.into_iter().map(|value| (value, 1)).collect()))
-    }
-
     fn eval_unlimited(&self, expr: &Expr, path: Path) -> Vec<Path> {
         match expr {
-            Expr::Lit(it) => path.yields(literal(&it.lit)),
-            Expr::Path(it) => {
-                let value = self.named(&it.path, &path);
+            Expr::Literal(text, ty) => path.yields(literal(text, ty)),
+            Expr::Path(name) => {
+                let value = self.named(name, &path);
                 path.yields(value)
             }
-            Expr::Paren(it) => self.eval(&it.expr, path),
-            Expr::Reference(it) => self.eval(&it.expr, path),
-            Expr::Cast(it) => self.eval(&it.expr, path),
-            Expr::Unary(it) => match it.op {
-                UnOp::Not(_) => self.negated(self.test(&it.expr, path)),
-                UnOp::Deref(_) => self.eval(&it.expr, path),
-                _ => path.yields(Value::Unknown),
-            },
-            Expr::Binary(it) => self.binary(it, path),
-            Expr::Assign(it) => self.then(self.eval(&it.right, path), &|path| self.assign(&it.left, path)),
-            Expr::Field(it) => self.combine(&[&it.base], path, &|base| self.field(&base[0], &member_name(&it.member))),
-            Expr::Tuple(it) => self.combine(&Vec::from_iter(&it.elems), path, &Value::tuple),
-            Expr::Array(it) => self.list(&Vec::from_iter(&it.elems), path),
-            Expr::Struct(it) => {
-                self.with_operands(&Vec::from_iter(it.fields.iter().map(|it| &it.expr)), path, &|values, path| {
-                    let fields = it.fields.iter().map(|field| member_name(&field.member).into()).zip(values);
-                    let value = self.construct(&it.path, fields.collect(), &path);
-                    path.yields(value)
+            Expr::Borrow { place: inner, .. } | Expr::Deref(inner) | Expr::Cast(inner, _) => self.eval(inner, path),
+            Expr::Unary("!", inner) => self.negated(self.test(inner, path)),
+            Expr::Binary(sign, left, right) => self.binary(sign, left, right, path),
+            Expr::Assign(sign, place, value) => self.then(self.eval(value, path), &|path| {
+                self.assign(place, if sign.is_some() { path.with(Value::Unknown) } else { path })
+            }),
+            Expr::Field(base, name) => self.combine(&[base], path, &|base| self.field(&base[0], name)),
+            Expr::Tuple(items) => self.combine(&Vec::from_iter(items), path, &Value::tuple),
+            Expr::List { items, length: None, .. } => self.combine(&Vec::from_iter(items), path, &|values| {
+                Value::List(values.into_iter().map(|value| (value, 1)).collect())
+            }),
+            Expr::Struct { path: name, fields, .. } => {
+                self.combine(&Vec::from_iter(fields.iter().map(|(_, value)| value)), path, &|values| {
+                    self.construct(name, fields.iter().map(|(field, _)| field.as_str().into()).zip(values).collect())
                 })
             }
-            Expr::Range(syn::ExprRange { start: Some(start), end: Some(end), limits, .. }) => {
+            Expr::Range(Some(start), Some(end), is_closed) => {
                 self.combine(&[start, end], path, &|bounds| match bounds[..] {
                     [Value::Number(start), Value::Number(end)] if start <= end && end - start <= RANGE_MAX => {
-                        let count = (end - start) as u32 + u32::from(matches!(limits, syn::RangeLimits::Closed(_)));
+                        let count = (end - start) as u32 + u32::from(*is_closed);
                         Value::List(vec![(Value::Index(count), count)])
                     }
                     _ => Value::Unknown,
                 })
             }
-            Expr::Closure(it) => path.yields(Value::Closure(it.clone().into())),
-            Expr::Call(it) => self.call(it, path),
-            Expr::MethodCall(it) => self.method_call(it, path),
-            Expr::Macro(it) => self.macro_call(&it.mac, path),
-            Expr::Block(it) if it.label.is_some() => self.leave_loop(self.block(&it.block, path)),
-            Expr::Block(it) => self.block(&it.block, path),
-            Expr::Let(it) => {
-                self.with_operands(&[&it.expr], path, &|value, path| self.matches(&it.pat, &value[0], path))
+            Expr::Closure(closure) => path.yields(Value::Closure(Callee(closure.clone()))),
+            Expr::Call(callee, arguments) => self.call(callee, arguments, path),
+            Expr::Method { receiver, name, arguments, .. } => self.method_call(receiver, name, arguments, path),
+            Expr::Effect(name, _) if name == "panic" || name == "unreachable" => Vec::new(),
+            Expr::Effect(_, all) => self.combine(&Vec::from_iter(all), path, &|_| Value::Unknown),
+            Expr::Macro(_, words) => {
+                self.call_unknown(&Vec::from_iter(words.iter().filter_map(|word| path.local(word).cloned())), path)
             }
-            Expr::If(it) => self.scope(path, &|path| {
-                self.then(self.test(&it.cond, path), &|path| match &it.else_branch {
-                    _ if path.is_true() => self.block(&it.then_branch, path),
-                    Some((_, otherwise)) => self.eval(otherwise, path),
+            Expr::Block(statements, tail) => self.scope(path, &|path| {
+                let step = |paths, statement| self.then(paths, &|path| self.statement(statement, path));
+                let paths = statements.iter().fold(path.yields(Value::Unknown), step);
+                tail.iter().fold(paths, |paths, tail| self.then(paths, &|path| self.eval(tail, path)))
+            }),
+            Expr::Test(pattern, value) => {
+                self.with_operands(&[value], path, &|value, path| self.matches(pattern, &value[0], path))
+            }
+            Expr::If(condition, then, otherwise) => self.scope(path, &|path| {
+                self.then(self.test(condition, path), &|path| match otherwise {
+                    _ if path.is_true() => self.eval(then, path),
+                    Some(otherwise) => self.eval(otherwise, path),
                     None => path.yields(Value::Unknown),
                 })
             }),
-            Expr::Match(it) => {
-                self.with_operands(&[&it.expr], path, &|value, path| self.arms(&it.arms, &value[0], path))
-            }
-            Expr::ForLoop(it) => self.for_loop(it, path),
-            Expr::While(it) => self.while_loop(it, path),
-            Expr::Loop(it) => self.leave_loop(self.block(&it.body, path)),
-            Expr::Return(it) => self.jump(Jump::Return, it.expr.as_deref(), path),
-            Expr::Break(it) => self.jump(Jump::Break, it.expr.as_deref(), path),
-            Expr::Continue(_) => self.jump(Jump::Continue, None, path),
-            Expr::Try(it) => self.then(self.eval(&it.expr, path), &|path| {
+            Expr::Match(value, arms) => self.with_operands(&[value], path, &|it, path| self.arms(arms, &it[0], path)),
+            Expr::For(pattern, items, body) => self.for_loop(pattern, items, body, path),
+            Expr::Loop(Some(condition), body) => self.while_loop(condition, body, path),
+            Expr::Loop(None, body) | Expr::Labelled(body) => self.leave_loop(self.eval(body, path)),
+            Expr::Return(value) => self.jump(Jump::Return, value.as_deref(), path),
+            Expr::Jump { value, .. } => self.jump(Jump::Break, value.as_deref(), path),
+            Expr::Continue => self.jump(Jump::Continue, None, path),
+            Expr::Try(inner) => self.then(self.eval(inner, path), &|path| {
                 let unwrapped = path.contents(&path.value).into_iter().map(|mut items| match items.pop() {
                     Some((item, _)) => path.clone().with(item),
                     None => Path { jump: Some(Jump::Return), ..path.clone() }.with(Value::option(None)),
                 });
                 unwrapped.collect()
             }),
-            _ => path.yields(Value::Unknown),
+            Expr::Unary(..) | Expr::List { .. } | Expr::Index(..) | Expr::Range(..) | Expr::Format(..) => {
+                path.yields(Value::Unknown)
+            }
         }
     }
 
     /// Returns the value of a variable, a constant or a variant without fields.
-    pub(super) fn named(&self, name: &syn::Path, path: &Path) -> Value {
-        let (owner, name) = path.resolve(name);
-        match path.local(&name).filter(|_| owner.is_empty()) {
-            Some(value) => value.clone(),
-            None if self.items.is_variant(&owner, &name) => Value::Variant(name.into(), numbered([])),
-            None => self.items.vocabulary.constants.get(&name).map_or(Value::Unknown, |it| Value::Number(*it)),
+    pub(super) fn named(&self, name: &[String], path: &Path) -> Value {
+        if let Some(value) = path.local(&name[0]).filter(|_| name.len() == 1) {
+            return value.clone();
+        }
+        let (owner, name) = self.items.code.resolve(name);
+        match self.items.vocabulary.constants.get(&name) {
+            _ if self.items.is_variant(&owner, &name) => Value::Variant(name.into(), numbered([])),
+            constant => constant.map_or(Value::Unknown, |it| Value::Number(*it)),
         }
     }
 
@@ -139,25 +140,15 @@ impl Reader<'_> {
         })
     }
 
-    pub(super) fn block(&self, block: &Block, path: Path) -> Vec<Path> {
-        self.scope(path, &|path| {
-            let step = |paths, statement| self.then(paths, &|path| self.statement(statement, path));
-            block.stmts.iter().fold(path.yields(Value::Unknown), step)
-        })
-    }
-
-    fn statement(&self, statement: &Stmt, path: Path) -> Vec<Path> {
+    fn statement(&self, statement: &Statement, path: Path) -> Vec<Path> {
         let paths = match statement {
-            Stmt::Expr(expr, None) => return self.eval(expr, path),
-            Stmt::Macro(it) => return self.macro_call(&it.mac, path),
-            Stmt::Expr(expr, Some(_)) => self.eval(expr, path),
-            Stmt::Item(_) => vec![path],
-            Stmt::Local(syn::Local { pat, init: None, .. }) => self.matches(pat, &Value::Unknown, path),
-            Stmt::Local(syn::Local { pat, init: Some(init), .. }) => {
-                let bound = self.with_operands(&[&init.expr], path, &|value, path| self.matches(pat, &value[0], path));
-                self.then(bound, &|path| match &init.diverge {
+            Statement::Expr(expr) => self.eval(expr, path),
+            Statement::Let { pattern, value: None, .. } => self.matches(pattern, &Value::Unknown, path),
+            Statement::Let { pattern, value: Some(value), otherwise } => {
+                let bound = self.with_operands(&[value], path, &|value, path| self.matches(pattern, &value[0], path));
+                self.then(bound, &|path| match otherwise {
                     _ if path.is_true() => vec![path],
-                    Some((_, otherwise)) => self.eval(otherwise, path),
+                    Some(otherwise) => self.eval(otherwise, path),
                     None => Vec::new(),
                 })
             }
@@ -169,18 +160,16 @@ impl Reader<'_> {
     fn assign(&self, place: &Expr, mut path: Path) -> Vec<Path> {
         let value = std::mem::take(&mut path.value);
         match place {
-            Expr::Unary(it) => return self.assign(&it.expr, path.with(value)),
-            Expr::Field(it) => {
-                return self.then(self.eval(&it.base, path), &|mut path| {
-                    let (Value::Record(_, fields), name) = (&mut path.value, member_name(&it.member)) else {
-                        return path.yields(Value::Unknown);
-                    };
-                    let others = fields.iter().filter(|(field, _)| **field != *name).cloned();
+            Expr::Deref(inner) => return self.assign(inner, path.with(value)),
+            Expr::Field(base, name) => {
+                return self.then(self.eval(base, path), &|mut path| {
+                    let Value::Record(_, fields) = &mut path.value else { return path.yields(Value::Unknown) };
+                    let others = fields.iter().filter(|(field, _)| **field != **name).cloned();
                     *fields = others.chain([(name.as_str().into(), value.clone())]).collect();
-                    self.assign(&it.base, path)
+                    self.assign(base, path)
                 });
             }
-            Expr::Path(it) => match path.locals.iter_mut().rev().find(|(name, _)| it.path.is_ident(&**name)) {
+            Expr::Path(it) => match path.locals.iter_mut().rev().find(|(name, _)| *it == [&**name]) {
                 Some((_, Value::Buffer(buffer))) => {
                     let buffer = *buffer;
                     return path.extend(buffer, &value);
@@ -204,27 +193,17 @@ impl Reader<'_> {
         })
     }
 
-    fn binary(&self, expr: &syn::ExprBinary, path: Path) -> Vec<Path> {
-        let operands = [&*expr.left, &*expr.right];
-        let compare = |path| self.with_operands(&operands, path, &|values, path| equals(&values[0], &values[1], path));
-        match expr.op {
-            BinOp::And(_) | BinOp::Or(_) => self.then(self.test(&expr.left, path), &|path| {
-                if path.is_true() == matches!(expr.op, BinOp::Or(_)) {
-                    vec![path]
-                } else {
-                    self.test(&expr.right, path)
-                }
+    fn binary(&self, sign: &str, left: &Expr, right: &Expr, path: Path) -> Vec<Path> {
+        let compare = |path| self.with_operands(&[left, right], path, &|it, path| equals(&it[0], &it[1], path));
+        match sign {
+            "&&" | "||" => self.then(self.test(left, path), &|path| {
+                if path.is_true() == (sign == "||") { vec![path] } else { self.test(right, path) }
             }),
-            BinOp::Eq(_) => compare(path),
-            BinOp::Ne(_) => self.negated(compare(path)),
-            BinOp::AddAssign(_) | BinOp::SubAssign(_) | BinOp::BitOrAssign(_) | BinOp::BitAndAssign(_) => {
-                self.then(self.eval(&expr.right, path), &|path| self.assign(&expr.left, path.with(Value::Unknown)))
-            }
-            op => self.combine(&operands, path, &|values| match (&values[0], &values[1]) {
-                (Value::Number(left), Value::Number(right)) => arithmetic(op, *left, *right).unwrap_or_default(),
-                (_, Value::Number(divisor)) if matches!(op, BinOp::Rem(_)) && self.is_period(*divisor) => {
-                    Value::Remainder(*divisor)
-                }
+            "==" => compare(path),
+            "!=" => self.negated(compare(path)),
+            _ => self.combine(&[left, right], path, &|values| match (&values[0], &values[1]) {
+                (Value::Number(left), Value::Number(right)) => arithmetic(sign, *left, *right).unwrap_or_default(),
+                (_, Value::Number(divisor)) if sign == "%" && self.is_period(*divisor) => Value::Remainder(*divisor),
                 (Value::State(_), Value::Number(_)) => Value::State("".into()),
                 _ => Value::Unknown,
             }),
@@ -232,24 +211,24 @@ impl Reader<'_> {
     }
 }
 
-pub(super) fn literal(literal: &Lit) -> Value {
-    match literal {
-        Lit::Bool(it) => Value::Bool(it.value),
-        Lit::Int(it) => it.base10_parse().map_or(Value::Unknown, Value::Number),
+pub(super) fn literal(text: &str, ty: &Type) -> Value {
+    match ty {
+        Type::Bool => Value::Bool(text == "true"),
+        Type::Int(_) => text.parse().map_or(Value::Unknown, Value::Number),
         _ => Value::Unknown,
     }
 }
 
-fn arithmetic(op: BinOp, left: u64, right: u64) -> Option<Value> {
-    Some(match op {
-        BinOp::Add(_) => Value::Number(left.checked_add(right)?),
-        BinOp::Sub(_) => Value::Number(left.checked_sub(right)?),
-        BinOp::Mul(_) => Value::Number(left.checked_mul(right)?),
-        BinOp::Div(_) => Value::Number(left.checked_div(right)?),
-        BinOp::Lt(_) => Value::Bool(left < right),
-        BinOp::Le(_) => Value::Bool(left <= right),
-        BinOp::Gt(_) => Value::Bool(left > right),
-        BinOp::Ge(_) => Value::Bool(left >= right),
+fn arithmetic(sign: &str, left: u64, right: u64) -> Option<Value> {
+    Some(match sign {
+        "+" => Value::Number(left.checked_add(right)?),
+        "-" => Value::Number(left.checked_sub(right)?),
+        "*" => Value::Number(left.checked_mul(right)?),
+        "/" => Value::Number(left.checked_div(right)?),
+        "<" => Value::Bool(left < right),
+        "<=" => Value::Bool(left <= right),
+        ">" => Value::Bool(left > right),
+        ">=" => Value::Bool(left >= right),
         _ => return None,
     })
 }

@@ -2,23 +2,24 @@
 
 use super::{Jump, Path, Reader};
 use crate::cases::value::Value;
+use suki_subset::code::{Expr, Pattern};
 
 /// The body of a loop, as a function of the item.
 type Body<'a> = &'a dyn Fn(Value, Path) -> Vec<Path>;
 
 impl Reader<'_> {
-    pub(super) fn for_loop(&self, expr: &syn::ExprForLoop, path: Path) -> Vec<Path> {
-        self.with_operands(&[&expr.expr], path, &|collection, path| {
+    pub(super) fn for_loop(&self, pattern: &Pattern, items: &Expr, body: &Expr, path: Path) -> Vec<Path> {
+        self.with_operands(&[items], path, &|collection, path| {
             self.for_each(&collection[0], path, &|item, mut path| {
-                self.bind(&expr.pat, &item, &mut path);
-                self.block(&expr.body, path)
+                self.bind(pattern, &item, &mut path);
+                self.eval(body, path)
             })
         })
     }
 
-    pub(super) fn while_loop(&self, expr: &syn::ExprWhile, path: Path) -> Vec<Path> {
-        let body = |path: Path| if path.is_true() { self.block(&expr.body, path) } else { path.yields(Value::Unknown) };
-        self.leave_loop(self.scope(path, &|path| self.then(self.test(&expr.cond, path), &body)))
+    pub(super) fn while_loop(&self, condition: &Expr, body: &Expr, path: Path) -> Vec<Path> {
+        let body = |path: Path| if path.is_true() { self.eval(body, path) } else { path.yields(Value::Unknown) };
+        self.leave_loop(self.scope(path, &|path| self.then(self.test(condition, path), &body)))
     }
 
     /// Ends the jumps of `break` and `continue`.

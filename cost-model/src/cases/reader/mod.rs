@@ -18,7 +18,7 @@ const WORK_MAX: usize = 30_000;
 /// The number of execution paths that it may follow at a time.
 const PATHS_MAX: usize = 256;
 /// The nesting depth of its expressions, including those of called functions.
-const DEPTH_MAX: usize = 64;
+const DEPTH_MAX: usize = 96;
 
 /// The members that take a branch, of those that have received copies of one element.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -135,11 +135,12 @@ pub(super) fn outcomes(items: &Items, op: &Op, case: &Value) -> Option<Vec<Outco
     let (mut start, mut arguments) = (Path::default(), vec![case.clone()]);
     let mut keeps: fn(&Value) -> bool = |leaf| matches!(leaf, Value::Index(_) | Value::Request);
     if let Op::Scan { init, .. } = op {
-        let initial = reader.call_closure(&*init.parsed()?, Vec::new(), Path::default()).pop().unwrap_or_default();
+        let initial =
+            reader.call_closure(&*items.code.closure(init)?, Vec::new(), Path::default()).pop().unwrap_or_default();
         arguments = vec![reader.state(&initial.value), case.clone(), start.new_buffer(Vec::new())];
         keeps = |leaf| matches!(leaf, Value::Index(_));
     }
-    let closure = op.closures().last()?.parsed().filter(|closure| closure.inputs.len() == arguments.len())?;
+    let closure = items.code.closure(op.closures().last()?).filter(|it| it.parameters.len() == arguments.len())?;
     let mut paths = reader.call_closure(&closure, arguments, start);
     if let Op::Filter(_) = op {
         paths = reader.decide(paths);

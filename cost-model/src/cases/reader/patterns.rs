@@ -4,8 +4,8 @@ use super::expressions::literal;
 use super::{Path, Reader};
 use crate::cases::items::is_capitalized;
 use crate::cases::value::Value;
-use syn::punctuated::Punctuated;
-use syn::{Arm, Member, Pat, Token};
+use suki_subset::Type;
+use suki_subset::code::{Arm, Expr, Pattern};
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Fit {
@@ -14,16 +14,9 @@ enum Fit {
     Always,
 }
 
-pub(super) fn member_name(member: &Member) -> String {
-    match member {
-        Member::Named(name) => name.to_string(),
-        Member::Unnamed(position) => position.index.to_string(),
-    }
-}
-
 impl Reader<'_> {
     /// Matches `value` against `pattern`. A path on which it matches has the value `true` and the pattern's variables.
-    pub(super) fn matches(&self, pattern: &Pat, value: &Value, path: Path) -> Vec<Path> {
+    pub(super) fn matches(&self, pattern: &Pattern, value: &Value, path: Path) -> Vec<Path> {
         let mut bound = path.clone();
         let fit = self.fit(pattern, value, &mut bound);
         let matching = (fit != Fit::Never).then(|| bound.with(Value::Bool(true)));
@@ -31,7 +24,7 @@ impl Reader<'_> {
     }
 
     /// Declares the variables of an irrefutable pattern.
-    pub(super) fn bind(&self, pattern: &Pat, value: &Value, path: &mut Path) {
+    pub(super) fn bind(&self, pattern: &Pattern, value: &Value, path: &mut Path) {
         self.fit(pattern, value, path);
     }
 
@@ -39,9 +32,9 @@ impl Reader<'_> {
     pub(super) fn arms(&self, arms: &[Arm], value: &Value, path: Path) -> Vec<Path> {
         let (outer, mut open, mut done) = (path.locals.len(), vec![path], Vec::new());
         for arm in arms {
-            let matched = self.then(open, &|path| self.matches(&arm.pat, value, path));
+            let matched = self.then(open, &|path| self.matches(&arm.pattern, value, path));
             let guarded = self.then(matched, &|path| match &arm.guard {
-                Some((_, guard)) if path.is_true() => self.test(guard, path),
+                Some(guard) if path.is_true() => self.test(guard, path),
                 _ => vec![path],
             });
             let taken: Vec<Path>;
@@ -52,61 +45,63 @@ impl Reader<'_> {
         done
     }
 
-    fn fit(&self, pattern: &Pat, value: &Value, path: &mut Path) -> Fit {
+    fn fit(&self, pattern: &Pattern, value: &Value, path: &mut Path) -> Fit {
         match pattern {
-            Pat::Wild(_) | Pat::Rest(_) => Fit::Always,
-            Pat::Paren(it) => self.fit(&it.pat, value, path),
-            Pat::Reference(it) => self.fit(&it.pat, value, path),
-            Pat::Type(it) => self.fit(&it.pat, value, path),
-            Pat::Ident(it) if is_capitalized(&it.ident.to_string()) => {
-                self.fit_variant(&it.ident.clone().into(), value, path).unwrap_or(Fit::Sometimes)
+            Pattern::Any => Fit::Always,
+            Pattern::Reference(inner) => self.fit(inner, value, path),
+            Pattern::Typed(inner, ty) => match &**inner {
+                // This includes local constants, and mutable references, which stay bound to their targets.
+                Pattern::Name { name, is_mutable, .. } if matches!(ty, Type::Ref(_)) || !is_mutable => {
+                    path.locals.push((name.as_str().into(), value.clone()));
+                    Fit::Always
+                }
+                _ => self.fit(inner, value, path),
+            },
+            Pattern::Name { name, .. } if is_capitalized(name) => {
+                self.fit_constructor(std::slice::from_ref(name), value, path)
             }
-            Pat::Ident(it) => {
+            Pattern::Name { name, is_mutable, inner, .. } => {
                 let bound = match value {
-                    _ if it.mutability.is_none() => value.clone(),
+                    _ if !is_mutable => value.clone(),
                     Value::List(items) => path.new_buffer(items.clone()),
                     Value::Buffer(_) | Value::Closure(_) | Value::Record(..) | Value::Request => value.clone(),
                     Value::Variant(name, _) if &**name != "None" => value.clone(),
                     // A counter or a flag may change in iterations or calls that are not evaluated.
                     _ => Value::Unknown,
                 };
-                path.locals.push((it.ident.to_string().into(), bound));
-                it.subpat.as_ref().map_or(Fit::Always, |(_, inner)| self.fit(inner, value, path))
+                path.locals.push((name.as_str().into(), bound));
+                inner.as_ref().map_or(Fit::Always, |inner| self.fit(inner, value, path))
             }
-            Pat::Lit(it) => match value {
-                Value::Bool(_) | Value::Number(_) if *value == literal(&it.lit) => Fit::Always,
-                Value::Bool(_) | Value::Number(_) => Fit::Never,
+            Pattern::Compare(bounds) => match (&bounds[..], value) {
+                ([("==", Expr::Literal(text, ty))], Value::Bool(_) | Value::Number(_)) => {
+                    if *value == literal(text, ty) { Fit::Always } else { Fit::Never }
+                }
                 _ => Fit::Sometimes,
             },
-            Pat::Or(it) => {
-                let best = it.cases.iter().max_by_key(|case| self.fit(case, value, &mut path.clone()));
+            Pattern::Or(cases) => {
+                let best = cases.iter().max_by_key(|case| self.fit(case, value, &mut path.clone()));
                 best.map_or(Fit::Never, |case| self.fit(case, value, path))
             }
-            Pat::Path(it) => self.fit_variant(&it.path, value, path).unwrap_or(Fit::Sometimes),
-            Pat::Tuple(it) => self.fit_positions(&it.elems, value, path),
-            Pat::TupleStruct(it) => {
-                let own = self.fit_variant(&it.path, value, path).unwrap_or(Fit::Always);
-                own.min(self.fit_positions(&it.elems, value, path))
+            Pattern::Fields(name, fields) => {
+                let own = name.as_ref().map_or(Fit::Always, |name| self.fit_constructor(name, value, path));
+                fields.iter().map(|(field, inner)| self.fit(inner, &self.field(value, field), path)).fold(own, Fit::min)
             }
-            Pat::Struct(it) => {
-                let own = self.fit_variant(&it.path, value, path).unwrap_or(Fit::Always);
-                let fields = it.fields.iter().map(|field| (&field.pat, self.field(value, &member_name(&field.member))));
-                fields.map(|(pattern, field)| self.fit(pattern, &field, path)).fold(own, Fit::min)
+            Pattern::Unplaced(name, all) => {
+                let own = name.as_ref().map_or(Fit::Sometimes, |name| self.fit_constructor(name, value, path));
+                all.iter().map(|inner| self.fit(inner, &Value::Unknown, path)).fold(own, Fit::min)
             }
-            _ => Fit::Sometimes,
         }
     }
 
-    fn fit_positions(&self, patterns: &Punctuated<Pat, Token![,]>, value: &Value, path: &mut Path) -> Fit {
-        let known = patterns.iter().take_while(|pattern| !matches!(pattern, Pat::Rest(_))).count();
-        let field = |at: usize| if at < known { self.field(value, &at.to_string()) } else { Value::Unknown };
-        patterns.iter().enumerate().map(|(at, it)| self.fit(it, &field(at), path)).fold(Fit::Always, Fit::min)
-    }
-
-    /// Compares the variant of `value` with `name`. Returns `None` if that is not the name of a variant.
-    fn fit_variant(&self, name: &syn::Path, value: &Value, path: &mut Path) -> Option<Fit> {
-        let (owner, name) = path.resolve(name);
-        self.items.is_variant(&owner, &name).then(|| match value {
+    /// Compares `value` with the variant, struct or constant `name`.
+    fn fit_constructor(&self, name: &[String], value: &Value, path: &mut Path) -> Fit {
+        let (owner, name) = self.items.code.resolve(name);
+        match value {
+            _ if !self.items.is_variant(&owner, &name) => {
+                let is_constant =
+                    !name.contains(char::is_lowercase) && !self.items.vocabulary.structs.contains_key(&name);
+                if is_constant { Fit::Sometimes } else { Fit::Always }
+            }
             // The operator `?` returns `None` for every failure, because types are unknown.
             Value::Variant(found, _) if **found == *name || (&**found, &*name) == ("None", "Err") => Fit::Always,
             Value::Variant(..) => Fit::Never,
@@ -115,6 +110,6 @@ impl Reader<'_> {
                 Fit::Sometimes
             }
             _ => Fit::Sometimes,
-        })
+        }
     }
 }

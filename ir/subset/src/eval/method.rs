@@ -18,7 +18,7 @@ impl<'a> Evaluator<'a> {
         arguments: &[Expr],
         at: &Expr,
     ) -> Evaluated {
-        if let (Expr::Range(start, end), "contains", [item]) = (receiver, name, arguments) {
+        if let (Expr::Range(start, end, _), "contains", [item]) = (receiver, name, arguments) {
             return self.range_contains([start.as_deref(), end.as_deref(), Some(item)], at);
         }
         let receiver = match self.place(receiver)? {

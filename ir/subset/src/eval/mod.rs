@@ -283,7 +283,7 @@ impl<'a> Evaluator<'a> {
             Expr::Assign(sign, place, value) => self.assign(*sign, place, value, expr),
             Expr::Cast(operand, ty) => self.cast(operand, ty, expr),
             Expr::Index(base, index) => self.index(base, index, expr),
-            Expr::Range(start, end) => self.range(start.as_deref(), end.as_deref(), expr),
+            Expr::Range(start, end, _) => self.range(start.as_deref(), end.as_deref(), expr),
             Expr::Call(callee, arguments) => self.call(callee, arguments, hint, expr),
             Expr::Method { receiver, name, turbofish, arguments } => {
                 self.method(receiver, name, turbofish.as_ref().unwrap_or(hint), arguments, expr)

@@ -171,7 +171,7 @@ impl<'a> Evaluator<'a> {
     pub(super) fn spend_on_variables(&mut self, pattern: &Pattern, first: usize) {
         let may_change = |pattern: &Pattern| match pattern {
             Pattern::Name { is_mutable, inner, .. } => *is_mutable || inner.is_some(),
-            other => matches!(other, Pattern::Compare(_) | Pattern::Or(_) | Pattern::Unplaced(_)),
+            other => matches!(other, Pattern::Compare(_) | Pattern::Or(_) | Pattern::Unplaced(..)),
         };
         if self.global.is_some() && !pattern.contains(&may_change) {
             let bound = Vec::from_iter(self.scope[first..].iter().filter_map(|(_, operand)| operand.value()));

@@ -59,7 +59,7 @@ impl<'a> Evaluator<'a> {
                 self.bind(inner, Operand::Value(found))
             }
             Pattern::Or(cases) => self.bind_cases(cases, &found),
-            Pattern::Unplaced(patterns) => {
+            Pattern::Unplaced(_, patterns) => {
                 let item = Typed::unknown(unknown::UNLISTED, "a name in a slice or after `..`", Type::Other);
                 patterns.iter().try_for_each(|inner| self.bind(inner, Operand::Value(item.clone())).map(drop))?;
                 Ok(undecided())

@@ -393,7 +393,7 @@ impl<'a> Evaluator<'a> {
             _ => "",
         };
         if is_listed(scans, name) && !has_turbofish {
-            let [Expr::Range(Some(start), Some(end))] = arguments else { return Err(unknown::WIDE_RANGE.at(at)) };
+            let [Expr::Range(Some(start), Some(end), _)] = arguments else { return Err(unknown::WIDE_RANGE.at(at)) };
             return self.range_of(table, [start, end], at);
         }
         let (entry, others) = arguments

@@ -87,7 +87,7 @@ impl Walk<'_> {
             Pattern::Reference(inner) => self.bind_value(inner, value),
             Pattern::Typed(inner, ty) => self.bind_value(inner, self.seen_as(value, ty)),
             Pattern::Or(alternatives) => self.bind_alternatives(alternatives, &value),
-            Pattern::Unplaced(all) => {
+            Pattern::Unplaced(_, all) => {
                 all.iter().for_each(|inner| _ = self.bind_value(inner, anything()));
                 None
             }

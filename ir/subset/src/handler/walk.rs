@@ -330,7 +330,7 @@ impl<'a> Walk<'a> {
             Expr::List { items, length, .. } => items.iter().chain(length.as_deref()).collect(),
             Expr::Unary(_, inner) | Expr::Cast(inner, _) | Expr::Labelled(inner) => vec![inner],
             Expr::Binary(_, left, right) => vec![left, right],
-            Expr::Range(start, end) => start.as_deref().into_iter().chain(end.as_deref()).collect(),
+            Expr::Range(start, end, _) => start.as_deref().into_iter().chain(end.as_deref()).collect(),
             Expr::Format(_, arguments) | Expr::Effect(_, arguments) => arguments.iter().collect(),
             Expr::Path(_) | Expr::Field(..) | Expr::Deref(_) | Expr::Index(..) | Expr::Borrow { .. } => vec![expr],
         };

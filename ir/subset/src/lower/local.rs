@@ -1,11 +1,11 @@
 //! Names that a function or block declares for itself: type parameters, imports, constants and functions.
 
-use super::{Lowered, Lowering, name, plain};
+use super::{Lowering, name};
 use crate::items::is_listed;
 use crate::names::Resolved;
 use crate::syntax::{Expr, Path, Pattern, Statement};
 use crate::types::Type;
-use crate::unknown::{self, Unknown};
+use crate::unknown;
 
 /// The bounds that a type parameter may have. Under these, generic code means what it would mean for the actual type.
 const BOUNDS: &str = "Clone Copy Debug Default Display Eq Fn FnMut FnOnce Hash Ord PartialEq PartialOrd Send Sync";
@@ -18,10 +18,6 @@ pub(super) struct Locals {
     pub items: Vec<(String, Path)>,
     /// All variables so far. Namespaces are not modeled, so no item may have the name of one.
     variables: Vec<String>,
-}
-
-fn unsupported() -> Unknown {
-    unknown::SYNTAX.at("an item inside a block")
 }
 
 impl Lowering<'_> {
@@ -43,65 +39,78 @@ impl Lowering<'_> {
             && predicates.all(|it| matches!(it, syn::WherePredicate::Type(it) if it.bounds.iter().all(is_listed)))
     }
 
+    /// Refuses an item of a block unless it `is_supported`.
+    fn require(&self, is_supported: bool) {
+        if !is_supported {
+            self.refuse(unknown::SYNTAX.at("an item inside a block"));
+        }
+    }
+
     /// Brings the items of a block into scope. Returns a `let` for each constant and function, which may only use earlier ones.
-    pub(super) fn local_items(&self, block: &[syn::Stmt]) -> Lowered<Vec<Statement>> {
+    pub(super) fn local_items(&self, block: &[syn::Stmt]) -> Vec<Statement> {
         let mut defined = Vec::new();
         for statement in block {
-            let syn::Stmt::Item(item) = statement else { continue };
-            let (attributes, ident) = match item {
-                syn::Item::Use(item) if item.leading_colon.is_none() => {
-                    plain(&item.attrs).and_then(|()| self.import(&item.tree, &[]))?;
-                    continue;
+            match statement {
+                syn::Stmt::Item(syn::Item::Use(item)) if item.leading_colon.is_none() => {
+                    self.plain(&item.attrs);
+                    self.import(&item.tree, &[]);
                 }
-                syn::Item::Const(item) => (&item.attrs, &item.ident),
-                syn::Item::Fn(item) => (&item.attrs, &item.sig.ident),
-                _ => return Err(unsupported()),
-            };
-            plain(attributes).and_then(|()| self.declare(vec![name(ident)]))?;
-            defined.push((name(ident), item));
+                syn::Stmt::Item(
+                    item @ (syn::Item::Const(syn::ItemConst { attrs, ident, .. })
+                    | syn::Item::Fn(syn::ItemFn { attrs, sig: syn::Signature { ident, .. }, .. })),
+                ) => {
+                    self.plain(attrs);
+                    self.declare(vec![name(ident)]);
+                    defined.push((name(ident), item));
+                }
+                other => self.require(!matches!(other, syn::Stmt::Item(_))),
+            }
         }
         let define = |(at, (name, item)): (usize, &(String, &syn::Item))| {
             let (pattern, value) = self.definition(name.clone(), item)?;
             let is_later = |expr: &Expr| matches!(expr, Expr::Path(path) if defined[at..].iter().any(|(name, _)| *name == path[0]));
-            let value = Some(value).filter(|value| !value.contains(&is_later)).ok_or_else(unsupported)?;
-            Ok(Statement::Let { pattern, value: Some(value), otherwise: None })
+            self.require(!value.contains(&is_later));
+            Some(Statement::Let { pattern, value: Some(value), otherwise: None })
         };
-        defined.iter().enumerate().map(define).collect()
+        defined.iter().enumerate().filter_map(define).collect()
     }
 
-    fn definition(&self, name: String, item: &syn::Item) -> Lowered<(Pattern, Expr)> {
+    fn definition(&self, name: String, item: &syn::Item) -> Option<(Pattern, Expr)> {
         let name = Pattern::Name { name, is_mutable: false, by_reference: false, inner: None };
         match item {
             syn::Item::Const(item) => {
-                let ty = Some(self.ty(&item.ty)).filter(|ty| ty.is_scalar() || *ty.peeled() == Type::Text);
-                Ok((Pattern::Typed(Box::new(name), ty.ok_or_else(unsupported)?), self.expr(&item.expr)?))
+                let ty = self.ty(&item.ty);
+                self.require(ty.is_scalar() || *ty.peeled() == Type::Text);
+                Some((Pattern::Typed(Box::new(name), ty), self.expr(&item.expr)))
             }
-            syn::Item::Fn(item) if item.sig.generics.params.is_empty() => {
-                Ok((name, Expr::Closure(self.function(&syn::Generics::default(), &item.sig, &item.block)?.into())))
+            syn::Item::Fn(item) => {
+                self.require(item.sig.generics.params.is_empty());
+                let function = self.nested(|| self.function(&syn::Generics::default(), &item.sig, &item.block));
+                Some((name, function.map_or_else(|construct| self.opaque(construct), |it| Expr::Closure(it.into()))))
             }
-            _ => Err(unsupported()),
+            _ => None,
         }
     }
 
     /// Imports variants of the program's enums, or named items of the standard library.
-    fn import(&self, tree: &syn::UseTree, before: &[String]) -> Lowered<()> {
+    fn import(&self, tree: &syn::UseTree, before: &[String]) {
         let within = |last: String| [before, &[last]].concat();
         match (tree, self.items.names.resolve(before)) {
             (syn::UseTree::Path(path), _) => self.import(&path.tree, &within(name(&path.ident))),
-            (syn::UseTree::Group(group), _) => group.items.iter().try_for_each(|tree| self.import(tree, before)),
+            (syn::UseTree::Group(group), _) => group.items.iter().for_each(|tree| self.import(tree, before)),
             (syn::UseTree::Name(last), Resolved::Own(_) | Resolved::Std(_)) if last.ident != "self" => {
                 self.declare(within(name(&last.ident)))
             }
             (syn::UseTree::Glob(_), Resolved::Own(of)) if self.items.data.contains_key(&of) => {
-                let mut variants = self.items.variants(&of).into_iter().filter_map(|variant| variant.split_once("::"));
-                variants.try_for_each(|(_, variant)| self.declare(within(variant.into())))
+                let variants = self.items.variants(&of).into_iter().filter_map(|variant| variant.split_once("::"));
+                variants.for_each(|(_, variant)| self.declare(within(variant.into())))
             }
-            _ => Err(unsupported()),
+            _ => self.require(false),
         }
     }
 
-    /// Declares the last name of `path`, unless that name has another meaning which might remain visible.
-    fn declare(&self, path: Path) -> Lowered<()> {
+    /// Declares the last name of `path`. It is refused if it has another meaning which might remain visible.
+    fn declare(&self, path: Path) {
         let (names, mut locals) = (&self.items.names, self.locals.borrow_mut());
         let local = path.last().cloned().unwrap_or_default();
         let is_same = path.len() > 1 && names.resolve(&path) == names.resolve(std::slice::from_ref(&local));
@@ -115,21 +124,19 @@ impl Lowering<'_> {
         let is_local = locals.variables.contains(&local)
             || locals.parameters.iter().any(|(name, _)| *name == local)
             || locals.items.iter().any(|(name, other)| *name == local || *name == path[0] || other[0] == local);
-        if is_local || is_global && !is_same && !hides_all {
-            return Err(unsupported());
-        }
+        self.require(!is_local && (!is_global || is_same || hides_all));
         locals.items.push((local, path));
-        Ok(())
     }
 
     /// Returns the variant that a name in a pattern refers to, or `None` if no local item has that name.
-    pub(super) fn local_pattern(&self, name: String) -> Lowered<Option<Pattern>> {
+    pub(super) fn local_pattern(&self, name: String) -> Option<Pattern> {
         let mut locals = self.locals.borrow_mut();
         let Some((_, path)) = locals.items.iter().find(|(local, _)| *local == name) else {
             locals.variables.push(name);
-            return Ok(None);
+            return None;
         };
         let is_unit = self.items.unit_variants.contains(&path.join("::"));
-        is_unit.then(|| Some(Pattern::Fields(Some(path.clone()), Vec::new()))).ok_or_else(unsupported)
+        self.require(is_unit);
+        is_unit.then(|| Pattern::Fields(Some(path.clone()), Vec::new()))
     }
 }

@@ -1,6 +1,6 @@
 //! Lowering of macro invocations.
 
-use super::{Lowered, Lowering, name, normalized};
+use super::{Lowering, name, normalized};
 use crate::items::is_listed;
 use crate::syntax::{Arm, Expr, Pattern};
 use crate::types::Type;
@@ -15,33 +15,37 @@ const EFFECTS: &str = "assert assert_eq assert_ne dbg debug_assert debug_assert_
     format_args panic print println todo unimplemented unreachable write writeln";
 
 impl Lowering<'_> {
-    pub(super) fn invocation(&self, invocation: &syn::Macro) -> Lowered<Expr> {
+    pub(super) fn invocation(&self, invocation: &syn::Macro) -> Expr {
         let syn::Macro { path, bang_token: _, delimiter: _, tokens } = invocation;
         let called = self.path(&None, path).join("::");
-        let malformed = |_| unknown::MACRO.at(format_args!("{called}!(..)"));
-        let list = || Punctuated::<syn::Expr, Token![,]>::parse_terminated.parse2(tokens.clone()).map_err(malformed);
-        match called.as_str() {
+        self.expansion(&called, tokens)
+            .unwrap_or_else(|_| self.opaque(unknown::MACRO.at(format_args!("{called}!(..)"))))
+    }
+
+    fn expansion(&self, called: &str, tokens: &TokenStream) -> syn::Result<Expr> {
+        let list = || Punctuated::<syn::Expr, Token![,]>::parse_terminated.parse2(tokens.clone());
+        match called {
             other if !self.items.names.is_standard_macro(other) => Ok(other_macro(other, tokens)),
             "vec" => match repetition.parse2(tokens.clone()) {
                 Ok((item, length)) => {
-                    let (items, length) = (vec![self.expr(&item)?], Some(Box::new(self.expr(&length)?)));
+                    let (items, length) = (vec![self.expr(&item)], Some(Box::new(self.expr(&length))));
                     Ok(Expr::List { is_array: false, items, length })
                 }
-                Err(_) => Ok(Expr::List { is_array: false, items: self.all(&list()?)?, length: None }),
+                Err(_) => Ok(Expr::List { is_array: false, items: self.all(&list()?), length: None }),
             },
             "matches" => {
-                let (value, pattern, guard) = test.parse2(tokens.clone()).map_err(malformed)?;
+                let (value, pattern, guard) = test.parse2(tokens.clone())?;
                 let arm = |pattern, guard, result: bool| Arm {
                     pattern,
                     guard,
                     body: Expr::Literal(result.to_string(), Type::Bool),
                 };
-                let guard = guard.map(|guard| self.expr(&guard)).transpose()?;
-                let arms = vec![arm(self.pattern(&pattern)?, guard, true), arm(Pattern::Any, None, false)];
-                Ok(Expr::Match(Box::new(self.expr(&value)?), arms))
+                let guard = guard.map(|guard| self.expr(&guard));
+                let arms = vec![arm(self.pattern(&pattern), guard, true), arm(Pattern::Any, None, false)];
+                Ok(Expr::Match(Box::new(self.expr(&value)), arms))
             }
             effect if is_listed(EFFECTS, effect) => {
-                let mut arguments = self.all(&list()?)?;
+                let mut arguments = self.all(&list()?);
                 if let Some(format) = list()?
                     .first()
                     .filter(|_| effect == "format")
@@ -59,7 +63,7 @@ impl Lowering<'_> {
                     *target = Expr::Borrow { is_mutable: true, place };
                 }
                 arguments.extend(captures(tokens.clone()).into_iter().map(|name| Expr::Path(vec![name])));
-                Ok(Expr::Effect(called, arguments))
+                Ok(Expr::Effect(called.into(), arguments))
             }
             other => Ok(other_macro(other, tokens)),
         }

@@ -1,7 +1,8 @@
 //! Lowering from `syn` trees to the core language.
 //!
 //! Every accepted node is destructured without `..`, so that no field is overlooked and a new field in `syn` fails to compile. A
-//! field that the core does not represent, such as an attribute, makes the whole closure or function unknown.
+//! field that the core does not represent, such as an attribute, is *refused*: the lowering continues with an approximation, but
+//! [`Lowered::exact`] then fails for the whole closure or function.
 
 mod expression;
 mod local;
@@ -14,7 +15,7 @@ use crate::names::Resolved;
 use crate::syntax::{Expr, Function, Path, Pattern, Statement};
 use crate::types::{Container, Type};
 use crate::unknown::{self, Unknown};
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use syn::ext::IdentExt;
 use unicode_normalization::UnicodeNormalization;
 
@@ -22,7 +23,20 @@ use unicode_normalization::UnicodeNormalization;
 const HARMLESS: &str = "allow cold default deny deprecated derive doc expect forbid inline must_use non_exhaustive repr \
     rustfmt serde track_caller transparent warn was";
 
-type Lowered<T> = Result<T, Unknown>;
+/// A closure or function in the core language.
+pub(crate) struct Lowered(Function, Option<Unknown>);
+
+impl Lowered {
+    /// Returns the function if it means exactly what its source does, and otherwise the first construct that was refused.
+    pub fn exact(self) -> Result<Function, Unknown> {
+        self.1.map_or(Ok(self.0), Err)
+    }
+
+    /// Returns the function, in which refused constructs are omitted or opaque.
+    pub fn approximate(self) -> Function {
+        self.0
+    }
+}
 
 /// Returns an identifier as rustc compares it.
 pub(crate) fn name(ident: &syn::Ident) -> String {
@@ -52,12 +66,6 @@ pub(crate) fn is_harmless(attribute: &syn::Attribute) -> bool {
     attribute.path().segments.first().is_some_and(|first| is_listed(HARMLESS, &name(&first.ident)))
 }
 
-fn plain(attributes: &[syn::Attribute]) -> Lowered<()> {
-    let other = attributes.iter().find(|attribute| !is_harmless(attribute));
-    let first = other.and_then(|attribute| attribute.path().segments.first());
-    first.map_or(Ok(()), |first| Err(unknown::ATTRIBUTE.at(format_args!("#[{}]", first.ident))))
-}
-
 fn member(member: &syn::Member) -> String {
     match member {
         syn::Member::Named(ident) => name(ident),
@@ -74,75 +82,102 @@ pub(crate) struct Lowering<'a> {
     /// Expansions of type aliases so far, which could otherwise double at each level.
     expansions: Cell<usize>,
     locals: RefCell<local::Locals>,
+    /// The first construct that the core does not represent.
+    refusal: OnceCell<Unknown>,
 }
 
 impl<'a> Lowering<'a> {
     pub fn new(items: &'a Items, this: Option<String>) -> Self {
-        Self { items, this, depth: Cell::new(0), expansions: Cell::new(0), locals: RefCell::default() }
+        let (depth, expansions, locals, refusal) = Default::default();
+        Self { items, this, depth, expansions, locals, refusal }
     }
 
-    fn nested<T>(&self, lower: impl FnOnce() -> Lowered<T>) -> Lowered<T> {
+    /// Lowers the closure of an operator. Its attributes are hints, which the parser has checked.
+    pub fn of_closure(self, closure: &syn::ExprClosure) -> Lowered {
+        Lowered(self.closure(closure), self.refusal.into_inner())
+    }
+
+    /// Lowers a function. `outer` are the generics of its `impl`.
+    pub fn of_function(self, outer: &syn::Generics, signature: &syn::Signature, body: &syn::Block) -> Lowered {
+        Lowered(self.function(outer, signature, body), self.refusal.into_inner())
+    }
+
+    fn refuse(&self, construct: Unknown) {
+        self.refusal.get_or_init(|| construct);
+    }
+
+    /// Refuses an expression, and returns an opaque one in its place.
+    fn opaque(&self, construct: Unknown) -> Expr {
+        self.refuse(construct);
+        Expr::Macro(String::new(), Vec::new())
+    }
+
+    /// Refuses all attributes that are not harmless.
+    fn plain(&self, attributes: &[syn::Attribute]) {
+        let others = attributes.iter().filter(|attribute| !is_harmless(attribute));
+        for first in others.filter_map(|attribute| attribute.path().segments.first()) {
+            self.refuse(unknown::ATTRIBUTE.at(format_args!("#[{}]", first.ident)));
+        }
+    }
+
+    /// Runs `lower` one level deeper, unless that exceeds the limit.
+    fn nested<T>(&self, lower: impl FnOnce() -> T) -> Result<T, Unknown> {
         if self.depth.get() == DEPTH_MAX {
             return Err(unknown::TOO_LARGE.at("the closure"));
         }
         self.depth.set(self.depth.get() + 1);
         let lowered = lower();
         self.depth.set(self.depth.get() - 1);
-        lowered
+        Ok(lowered)
     }
 
-    /// Lowers a closure, except for its attributes: those of an operator's closure are hints, which the parser has checked.
-    pub fn closure(&self, closure: &syn::ExprClosure) -> Lowered<Function> {
+    fn closure(&self, closure: &syn::ExprClosure) -> Function {
         let syn::ExprClosure {
             attrs: _,
-            lifetimes: None,
-            constness: None,
-            movability: None,
-            asyncness: None,
+            lifetimes,
+            constness,
+            movability,
+            asyncness,
             capture: _,
             or1_token: _,
             inputs,
             or2_token: _,
             output,
             body,
-        } = closure
-        else {
-            return Err(unknown::SYNTAX.at("async |..| .."));
-        };
-        let parameters = inputs.iter().map(|input| self.pattern(input)).collect::<Lowered<_>>()?;
-        Ok(Function::new(parameters, self.result(output, Type::Infer), self.expr(body)?))
+        } = closure;
+        if lifetimes.is_some() || constness.is_some() || movability.is_some() || asyncness.is_some() {
+            self.refuse(unknown::SYNTAX.at("async |..| .."));
+        }
+        Function::new(self.patterns(inputs), self.result(output, Type::Infer), self.expr(body))
     }
 
-    /// Lowers a function. `outer` are the generics of its `impl`.
-    pub fn function(&self, outer: &syn::Generics, signature: &syn::Signature, body: &syn::Block) -> Lowered<Function> {
+    fn function(&self, outer: &syn::Generics, signature: &syn::Signature, body: &syn::Block) -> Function {
         let syn::Signature {
             constness: _,
-            asyncness: None,
-            unsafety: None,
-            abi: None,
+            asyncness,
+            unsafety,
+            abi,
             fn_token: _,
             ident,
             generics,
             paren_token: _,
             inputs,
-            variadic: None,
+            variadic,
             output,
-        } = signature
-        else {
-            return Err(unknown::GENERIC.at(format_args!("fn {}", signature.ident)));
-        };
+        } = signature;
+        let is_special = asyncness.is_some() || unsafety.is_some() || abi.is_some() || variadic.is_some();
         // A parameter of type `impl Trait` needs no check: nothing is known of its type.
-        if !self.is_parametric(outer) || !self.is_parametric(generics) {
-            return Err(unknown::GENERIC.at(format_args!("fn {ident}")));
+        if is_special || !self.is_parametric(outer) || !self.is_parametric(generics) {
+            self.refuse(unknown::GENERIC.at(format_args!("fn {ident}")));
         }
         self.declare_parameters(outer, &Type::Infer);
         self.declare_parameters(generics, &Type::Infer);
         let is_generic = !self.locals.borrow().parameters.is_empty();
-        let parameters = inputs.iter().map(|input| self.parameter(input)).collect::<Lowered<_>>()?;
-        Ok(Function { is_generic, ..Function::new(parameters, self.result(output, Type::UNIT), self.block(body)?) })
+        let parameters = inputs.iter().map(|input| self.parameter(input)).collect();
+        Function { is_generic, ..Function::new(parameters, self.result(output, Type::UNIT), self.block(body)) }
     }
 
-    fn parameter(&self, parameter: &syn::FnArg) -> Lowered<Pattern> {
+    fn parameter(&self, parameter: &syn::FnArg) -> Pattern {
         match parameter {
             syn::FnArg::Typed(typed) => self.typed_pattern(typed),
             syn::FnArg::Receiver(syn::Receiver {
@@ -153,11 +188,11 @@ impl<'a> Lowering<'a> {
                 colon_token: _,
                 ty,
             }) => {
-                plain(attrs)?;
+                self.plain(attrs);
                 // Both `mut self` and `&mut self` may change the receiver.
                 let is_mutable = mutability.is_some() || is_mutable_reference(ty);
                 let this = Pattern::Name { name: "self".into(), is_mutable, by_reference: false, inner: None };
-                Ok(Pattern::Typed(Box::new(this), self.ty(ty)))
+                Pattern::Typed(Box::new(this), self.ty(ty))
             }
         }
     }
@@ -169,24 +204,26 @@ impl<'a> Lowering<'a> {
         }
     }
 
-    fn block(&self, block: &syn::Block) -> Lowered<Expr> {
+    fn block(&self, block: &syn::Block) -> Expr {
         let syn::Block { brace_token: _, stmts } = block;
         let outer = self.locals.borrow().items.len();
-        let (mut statements, mut tail) = (self.local_items(stmts)?, None);
+        let (mut statements, mut tail) = (self.local_items(stmts), None);
         for (index, statement) in stmts.iter().enumerate() {
             let (expr, semicolon) = match statement {
                 syn::Stmt::Local(local) => {
-                    statements.push(self.local(local)?);
+                    statements.push(self.local(local));
                     continue;
                 }
                 syn::Stmt::Item(_) => continue,
-                syn::Stmt::Expr(expr, semicolon) => (self.expr(expr)?, semicolon),
+                syn::Stmt::Expr(expr, semicolon) => (self.expr(expr), semicolon),
                 syn::Stmt::Macro(syn::StmtMacro { attrs, mac, semi_token }) => {
-                    match plain(attrs).and(self.invocation(mac))? {
-                        // As a statement, a macro may declare variables and items.
-                        other @ Expr::Macro(_, _) => return Err(unknown::MACRO.at(other)),
-                        known => (known, semi_token),
+                    self.plain(attrs);
+                    let expr = self.invocation(mac);
+                    // As a statement, a macro may declare variables and items.
+                    if let Expr::Macro(_, _) = expr {
+                        self.refuse(unknown::MACRO.at(&expr));
                     }
+                    (expr, semi_token)
                 }
             };
             if semicolon.is_none() && index + 1 == stmts.len() {
@@ -196,19 +233,19 @@ impl<'a> Lowering<'a> {
             }
         }
         self.locals.borrow_mut().items.truncate(outer);
-        Ok(Expr::Block(statements, tail))
+        Expr::Block(statements, tail)
     }
 
-    fn local(&self, local: &syn::Local) -> Lowered<Statement> {
+    fn local(&self, local: &syn::Local) -> Statement {
         let syn::Local { attrs, let_token: _, pat, init, semi_token: _ } = local;
-        plain(attrs)?;
+        self.plain(attrs);
         let (value, otherwise) = match init {
             Some(syn::LocalInit { eq_token: _, expr, diverge }) => {
-                (Some(self.expr(expr)?), diverge.as_ref().map(|(_, block)| self.expr(block)).transpose()?)
+                (Some(self.expr(expr)), diverge.as_ref().map(|(_, block)| self.expr(block)))
             }
             None => (None, None),
         };
-        Ok(Statement::Let { pattern: self.pattern(pat)?, value, otherwise })
+        Statement::Let { pattern: self.pattern(pat), value, otherwise }
     }
 
     /// Lowers a path. Its generic arguments are dropped: the accepted items of the program and of the standard
@@ -278,14 +315,14 @@ impl<'a> Lowering<'a> {
                 Resolved::Own(name) if self.items.data.contains_key(&name) => Type::Own(name),
                 Resolved::Own(name) => self.alias(&name).unwrap_or(Type::Other),
                 Resolved::Std(name) => match path.segments.last().map(|last| &last.arguments) {
-                    Some(syn::PathArguments::AngleBracketed(list)) => Type::standard(&name, self.arguments(list)),
-                    _ => Type::standard(&name, Vec::new()),
+                    Some(syn::PathArguments::AngleBracketed(list)) => self.items.standard(&name, self.arguments(list)),
+                    _ => self.items.standard(&name, Vec::new()),
                 },
                 Resolved::Other => Type::Other,
             },
             _ => Type::Other,
         };
-        self.nested(|| Ok(lower())).unwrap_or(Type::Other)
+        self.nested(lower).unwrap_or(Type::Other)
     }
 
     fn arguments(&self, list: &syn::AngleBracketedGenericArguments) -> Vec<Type> {

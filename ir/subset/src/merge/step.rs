@@ -360,7 +360,9 @@ impl<'a> Step<'a> {
                 .try_for_each(|(name, inner)| self.bind_free(inner, field.as_ref().map(|of| of.field(name)))),
             Pattern::Typed(inner, Type::Ref(_)) if self.items.implements("deref") => self.bind_free(inner, None),
             Pattern::Typed(inner, _) | Pattern::Reference(inner) => self.bind_free(inner, field),
-            Pattern::Or(all) | Pattern::Unplaced(all) => all.iter().try_for_each(|inner| self.bind_free(inner, None)),
+            Pattern::Or(all) | Pattern::Unplaced(_, all) => {
+                all.iter().try_for_each(|inner| self.bind_free(inner, None))
+            }
         }
     }
 

@@ -1,8 +1,8 @@
 //! Classes of values, as a union-find structure. The fields of a class are classes too, and are merged with it.
 
-use super::items::Items;
 use super::reached;
 use std::collections::{BTreeMap, BTreeSet};
+use suki_subset::code::Code;
 
 /// The field for the items of a collection, an iterator or an `Option`. Those of a map are pairs.
 pub const ITEM: &str = "[item]";
@@ -187,14 +187,13 @@ impl Classes {
     }
 
     /// Passes the marks of compound values on to their fields. No class may be merged afterwards.
-    pub fn finish(&mut self, items: &Items) {
+    pub fn finish(&mut self, code: &Code) {
         let is_opaque = |class: &Class| {
             let is_looked_up = self.known_field(*class, KEY).is_some();
             self.has(*class, Mark::Opaque) || is_looked_up && !self.has(*class, Mark::Collection)
         };
         let opaque = reached(self.all().filter(is_opaque), |class| self.fields(class));
-        let ordered =
-            reached(self.all().filter(|it| self.has(*it, Mark::Ordered)), |it| self.ranking_fields(it, items));
+        let ordered = reached(self.all().filter(|it| self.has(*it, Mark::Ordered)), |it| self.ranking_fields(it, code));
         opaque.into_iter().for_each(|class| _ = self.mark(class, Mark::Opaque));
         ordered.into_iter().for_each(|class| _ = self.mark(class, Mark::Ordered));
     }
@@ -202,11 +201,13 @@ impl Classes {
     /// Lists the fields whose order matters if values of `class` are compared.
     ///
     /// In a timestamp such as `(time, writer, operation)`, the member's ID already breaks ties arbitrarily, and so do the fields after it.
-    fn ranking_fields(&self, class: Class, items: &Items) -> Vec<Class> {
-        let mut fields: Vec<Class> = match self.type_name(class).and_then(|name| items.struct_fields(name)) {
-            Some(names) => names.filter_map(|name| self.known_field(class, name)).collect(),
-            None if self.known_field(class, "0").is_some() => self.fields(class),
-            None => return self.fields(class),
+    fn ranking_fields(&self, class: Class, code: &Code) -> Vec<Class> {
+        let mut fields: Vec<Class> = match self.type_name(class).map(|name| code.constructors(name)) {
+            Some([(name, fields)]) if !name.contains("::") => {
+                fields.iter().filter_map(|(name, _)| self.known_field(class, name)).collect()
+            }
+            _ if self.known_field(class, "0").is_some() => self.fields(class),
+            _ => return self.fields(class),
         };
         if let Some(member) = (1..fields.len()).find(|at| self.has(fields[*at], Mark::Member)) {
             fields.truncate(member);

@@ -5,10 +5,10 @@ mod patterns;
 
 use super::Counter;
 use super::classes::{Class, Classes, ITEM, Mark, ORDER};
-use super::items::{Function, Items};
 use std::collections::BTreeMap;
 use suki_ir::OperatorId;
-use syn::{BinOp, Block, Expr, Lit, Member, Stmt, UnOp};
+use suki_subset::Type;
+use suki_subset::code::{Arm, Code, Expr, Function, Statement};
 
 /// The number of expressions that are read for one program.
 const EXPRESSIONS_MAX: usize = 200_000;
@@ -71,7 +71,7 @@ pub struct Increment {
 }
 
 pub struct Reader<'a> {
-    items: &'a Items,
+    pub code: &'a Code,
     pub classes: Classes,
     pub effects: Vec<Effect>,
     pub increments: Vec<Increment>,
@@ -97,9 +97,9 @@ struct Position {
 }
 
 impl<'a> Reader<'a> {
-    pub fn new(items: &'a Items) -> Self {
+    pub fn new(code: &'a Code) -> Self {
         let (classes, effects, increments, types, scope, calls, position) = Default::default();
-        Self { items, classes, effects, increments, operator: None, types, scope, calls, position }
+        Self { code, classes, effects, increments, operator: None, types, scope, calls, position }
     }
 
     pub fn is_complete(&self) -> bool {
@@ -127,8 +127,8 @@ impl<'a> Reader<'a> {
         self.classes.mark(one, Mark::Ordered)
     }
 
-    fn variable(&self, name: &str) -> Option<Class> {
-        self.scope.iter().rev().find(|(known, _)| known == name).map(|(_, class)| *class)
+    fn variable(&self, path: &[String]) -> Option<Class> {
+        self.scope.iter().rev().find(|(known, _)| path == std::slice::from_ref(known)).map(|(_, class)| *class)
     }
 
     fn scoped(&mut self, read: impl FnOnce(&mut Self) -> Class) -> Class {
@@ -167,74 +167,72 @@ impl<'a> Reader<'a> {
     fn value(&mut self, expr: &Expr) -> Class {
         match expr {
             // A counter starts at one of these.
-            Expr::Lit(_) if matches!(integer(expr), Some(0 | 1)) => self.classes.fresh(),
-            Expr::Lit(_) => self.classes.marked(Mark::Computed),
-            Expr::Path(it) => {
-                let variable = it.path.get_ident().and_then(|name| self.variable(&name.to_string()));
-                let known = variable.or_else(|| Some(self.constructor(&it.path)?.0));
+            Expr::Literal(..) if matches!(integer(expr), Some(0 | 1)) => self.classes.fresh(),
+            Expr::Literal(..) => self.classes.marked(Mark::Computed),
+            Expr::Path(path) => {
+                let known = self.variable(path).or_else(|| Some(self.constructor(path)?.0));
                 known.unwrap_or_else(|| self.classes.marked(Mark::Computed))
             }
-            Expr::Paren(syn::ExprParen { expr, .. })
-            | Expr::Reference(syn::ExprReference { expr, .. })
-            | Expr::Unary(syn::ExprUnary { op: UnOp::Deref(_), expr, .. }) => self.expr(expr),
-            Expr::Unary(syn::ExprUnary { expr, .. }) | Expr::Cast(syn::ExprCast { expr, .. }) => {
-                let class = self.expr(expr);
+            Expr::Borrow { place: inner, .. } | Expr::Deref(inner) => self.expr(inner),
+            // The core language states the type of a new collection in this way.
+            Expr::Cast(inner, ty @ Type::Std(..)) => {
+                let stated = self.typed(ty);
+                self.merge(stated, inner)
+            }
+            Expr::Unary(_, inner) | Expr::Cast(inner, _) => {
+                let class = self.expr(inner);
                 self.classes.mark(class, Mark::Computed)
             }
-            Expr::Field(it) => self.field(&it.base, &member(&it.member)),
-            Expr::Try(it) => self.field(&it.expr, ITEM),
-            Expr::Index(it) => {
-                let table = self.expr(&it.expr);
-                let value = self.access(Action::Lookup, table, &it.index);
-                if matches!(*it.index, Expr::Range(_)) { table } else { value }
+            Expr::Field(base, name) => self.field(base, name),
+            Expr::Try(inner) => self.field(inner, ITEM),
+            Expr::Index(table, index) => {
+                let table = self.expr(table);
+                let value = self.access(Action::Lookup, table, index);
+                if matches!(**index, Expr::Range(..)) { table } else { value }
             }
-            Expr::Tuple(it) => {
-                let components = self.all(&it.elems);
+            Expr::Tuple(components) => {
+                let components = self.all(components);
                 self.classes.tuple(&components)
             }
-            Expr::Array(it) => self.list(&it.elems),
-            Expr::Repeat(it) => self.list([&*it.expr]),
-            Expr::Range(it) => {
+            Expr::List { items, .. } => self.list(items),
+            Expr::Range(start, end, _) => {
                 let ordered = self.classes.marked(Mark::Ordered);
-                let item = it.start.iter().chain(&it.end).fold(ordered, |item, bound| self.merge(item, bound));
+                let item = start.iter().chain(end).fold(ordered, |item, bound| self.merge(item, bound));
                 self.classes.items(item)
             }
-            Expr::Struct(it) => {
+            Expr::Struct { path, fields, base } => {
                 let class = self.classes.fresh();
-                let prefix = self.construct(&it.path, class);
-                for field in &it.fields {
-                    let value = self.expr(&field.expr);
-                    self.classes.store(class, &format!("{prefix}{}", member(&field.member)), value);
+                let prefix = self.construct(path, class);
+                for (name, value) in fields {
+                    let value = self.expr(value);
+                    self.classes.store(class, &format!("{prefix}{name}"), value);
                 }
-                it.rest.iter().fold(class, |class, rest| self.merge(class, rest))
+                base.iter().fold(class, |class, base| self.merge(class, base))
             }
-            Expr::Binary(it) => self.binary(it),
-            Expr::Assign(it) => {
-                let (holder, place) = self.place(&it.left);
-                self.merge(place, &it.right);
-                if !matches!(*it.left, Expr::Path(_)) && !matches!(*it.right, Expr::Lit(_)) {
-                    self.record(Action::Assign(holder), place);
-                    let is_named = |expr: &Expr, name| matches!(expr, Expr::Path(it) if it.path.is_ident(name));
-                    match &*it.right {
-                        Expr::Call(call) if is_named(&call.func, "Some") => self.record(Action::Fill, place),
-                        other if is_named(other, "None") => self.record(Action::Clear, place),
-                        _ => {}
-                    }
-                }
-                self.classes.fresh()
+            Expr::Binary(sign, left, right) => self.binary(sign, left, right),
+            Expr::Assign(sign, place, value) => self.assignment(*sign, place, value),
+            Expr::Call(callee, arguments) => {
+                let arguments = self.all(arguments);
+                self.apply(callee, &arguments)
             }
-            Expr::Call(it) => {
-                let arguments = self.all(&it.args);
-                self.apply(&it.func, &arguments)
+            Expr::Method { receiver, name, turbofish, arguments } => {
+                let (result, stated) = (self.method(receiver, name, arguments), turbofish.as_ref());
+                let stated = self.typed(stated.unwrap_or(&Type::Infer));
+                self.classes.merge(result, stated)
             }
-            Expr::MethodCall(it) => self.method(it),
-            Expr::Closure(it) => {
-                let parameters = Vec::from_iter(it.inputs.iter().map(|_| self.classes.fresh()));
-                let (class, result) = (self.classes.tuple(&parameters), self.closure(it, &parameters));
+            Expr::Closure(closure) => {
+                let parameters = Vec::from_iter(closure.parameters.iter().map(|_| self.classes.fresh()));
+                let (class, result) = (self.classes.tuple(&parameters), self.closure(closure, &parameters));
                 self.classes.store(class, RESULT, result);
                 class
             }
-            Expr::Macro(it) => self.invoke(&it.mac),
+            Expr::Effect(name, operands) if name.ends_with("_eq") || name.ends_with("_ne") => {
+                self.list(operands.iter().take(2))
+            }
+            Expr::Effect(_, arguments) | Expr::Format(_, arguments) => {
+                self.all(arguments);
+                self.classes.fresh()
+            }
             _ => self.control(expr),
         }
     }
@@ -242,50 +240,55 @@ impl<'a> Reader<'a> {
     fn control(&mut self, expr: &Expr) -> Class {
         let nothing = self.classes.fresh();
         match expr {
-            Expr::Block(it) => return self.block(&it.block),
-            Expr::If(it) => {
-                let then = self.scoped(|this| {
-                    this.expr(&it.cond);
-                    this.block(&it.then_branch)
+            Expr::Block(statements, tail) => {
+                return self.scoped(|this| {
+                    statements.iter().for_each(|statement| this.statement(statement));
+                    tail.as_ref().map_or(nothing, |tail| this.expr(tail))
                 });
-                return it.else_branch.iter().fold(then, |class, (_, otherwise)| self.merge(class, otherwise));
             }
-            Expr::Match(it) => {
-                let subject = self.expr(&it.expr);
+            Expr::Labelled(block) => return self.expr(block),
+            Expr::If(condition, then, otherwise) => {
+                let then = self.scoped(|this| {
+                    this.expr(condition);
+                    this.expr(then)
+                });
+                return otherwise.iter().fold(then, |class, otherwise| self.merge(class, otherwise));
+            }
+            Expr::Match(subject, arms) => {
+                let subject = self.expr(subject);
                 self.record(Action::Test, subject);
-                return it.arms.iter().fold(nothing, |class, arm| self.scoped(|this| this.arm(subject, arm, class)));
+                return arms.iter().fold(nothing, |class, arm| self.scoped(|this| this.arm(subject, arm, class)));
             }
-            Expr::Let(it) => {
-                let class = self.expr(&it.expr);
+            Expr::Test(pattern, value) => {
+                let class = self.expr(value);
                 self.record(Action::Test, class);
-                self.bind(&it.pat, class);
+                self.bind(pattern, class);
             }
-            Expr::ForLoop(it) => {
-                let items = self.expr(&it.expr);
+            Expr::For(pattern, items, body) => {
+                let items = self.expr(items);
                 self.record(Action::Sweep, items);
                 let [item, order] = [ITEM, ORDER].map(|name| self.classes.field(items, name));
-                self.repeat(order, &it.body, |this| this.bind(&it.pat, item));
+                self.repeat(order, body, |this| this.bind(pattern, item));
             }
-            Expr::While(it) => self.repeat(nothing, &it.body, |this| {
+            Expr::Loop(condition, body) => self.repeat(nothing, body, |this| {
                 let outer = std::mem::replace(&mut this.position.is_loop_condition, true);
-                this.expr(&it.cond);
+                this.all(condition.as_deref());
                 this.position.is_loop_condition = outer;
             }),
-            Expr::Loop(it) => self.repeat(nothing, &it.body, |_| {}),
-            Expr::Break(it) => {
-                let value = self.all(it.expr.as_deref());
+            Expr::Jump { value, .. } => {
+                let value = self.all(value.as_deref());
                 self.unknown(&value);
                 self.leave_loops();
             }
-            Expr::Return(it) => {
-                if let Some((value, result)) = it.expr.as_deref().zip(self.position.results.last().copied()) {
+            Expr::Return(value) => {
+                if let Some((value, result)) = value.as_deref().zip(self.position.results.last().copied()) {
                     self.merge(result, value);
                 }
                 self.leave_loops();
             }
-            Expr::Continue(_) | Expr::Infer(_) => {}
-            Expr::Verbatim(tokens) if tokens.is_empty() => {}
-            _ => return self.unreadable(),
+            Expr::Continue => {}
+            // A macro may do anything with the variables in scope.
+            _ => return self.unknown(&Vec::from_iter(self.scope.iter().map(|(_, class)| *class))),
         }
         nothing
     }
@@ -295,56 +298,38 @@ impl<'a> Reader<'a> {
         self.position.loops.iter().for_each(|order| _ = self.classes.mark(*order, Mark::Ordered));
     }
 
-    /// Returns the result of code that may do anything with the variables in scope.
-    fn unreadable(&mut self) -> Class {
-        self.unknown(&Vec::from_iter(self.scope.iter().map(|(_, class)| *class)))
-    }
-
-    fn arm(&mut self, subject: Class, arm: &syn::Arm, result: Class) -> Class {
+    fn arm(&mut self, subject: Class, arm: &Arm, result: Class) -> Class {
         self.position.arms.push(self.position.count);
-        self.bind(&arm.pat, subject);
-        self.all(arm.guard.iter().map(|(_, guard)| &**guard));
+        self.bind(&arm.pattern, subject);
+        self.all(&arm.guard);
         self.merge(result, &arm.body);
         self.position.arms.pop();
         result
     }
 
-    fn repeat(&mut self, order: Class, body: &Block, head: impl FnOnce(&mut Self)) {
+    fn repeat(&mut self, order: Class, body: &Expr, head: impl FnOnce(&mut Self)) {
         self.position.loops.push(order);
         self.scoped(|this| {
             head(this);
-            this.block(body)
+            this.expr(body)
         });
         self.position.loops.pop();
     }
 
-    fn block(&mut self, block: &Block) -> Class {
-        self.scoped(|this| {
-            let last = block.stmts.iter().fold(None, |_, statement| this.statement(statement));
-            last.unwrap_or_else(|| this.classes.fresh())
-        })
-    }
-
-    /// Reads a statement, and returns its class if it is an expression without a semicolon.
-    fn statement(&mut self, statement: &Stmt) -> Option<Class> {
+    fn statement(&mut self, statement: &Statement) {
         match statement {
-            Stmt::Local(local) => {
-                let class = self.classes.fresh();
-                if let Some(init) = &local.init {
-                    self.merge(class, &init.expr);
-                    self.all(init.diverge.iter().map(|(_, otherwise)| &**otherwise));
-                }
-                self.bind(&local.pat, class);
-                None
+            Statement::Let { pattern, value, otherwise } => {
+                let class = value.iter().fold(self.classes.fresh(), |class, value| self.merge(class, value));
+                self.all(otherwise);
+                self.bind(pattern, class);
             }
-            Stmt::Expr(expr @ Expr::MethodCall(call), Some(_)) if call.method == "insert" => {
+            Statement::Expr(expr) => {
                 self.expr(expr);
-                self.effects.pop_if(|effect| effect.action == Action::Test);
-                None
+                // The result of this insertion is not used.
+                if matches!(expr, Expr::Method { name, .. } if name == "insert") {
+                    self.effects.pop_if(|effect| effect.action == Action::Test);
+                }
             }
-            Stmt::Expr(expr, semicolon) => Some(self.expr(expr)).filter(|_| semicolon.is_none()),
-            Stmt::Macro(it) => Some(self.invoke(&it.mac)).filter(|_| it.semi_token.is_none()),
-            Stmt::Item(_) => None,
         }
     }
 
@@ -355,54 +340,71 @@ impl<'a> Reader<'a> {
 
     /// Returns the class of the struct if `expr` is a field, and the class of `expr`.
     fn place(&mut self, expr: &Expr) -> (Option<Class>, Class) {
-        let Expr::Field(field) = expr else { return (None, self.expr(expr)) };
-        let holder = self.expr(&field.base);
-        (Some(holder), self.classes.field(holder, &member(&field.member)))
+        let Expr::Field(base, name) = expr else { return (None, self.expr(expr)) };
+        let holder = self.expr(base);
+        (Some(holder), self.classes.field(holder, name))
     }
 
-    fn binary(&mut self, syn::ExprBinary { left, op, right, .. }: &syn::ExprBinary) -> Class {
-        use BinOp::*;
-        let ((holder, one), other) = (self.place(left), self.expr(right));
-        match op {
-            And(_) | Or(_) => {}
-            Lt(_) | Le(_) | Gt(_) | Ge(_) => _ = self.compare(one, other),
-            Eq(_) | Ne(_) if integer(left).or(integer(right)).is_none() => {
+    /// Reads `left = right`, or a compound assignment with the operator `sign`.
+    fn assignment(&mut self, sign: Option<&str>, left: &Expr, right: &Expr) -> Class {
+        if let (None, Expr::Binary(sign, same, operand)) = (sign, right)
+            && same.to_string() == left.to_string()
+        {
+            return self.assignment(Some(sign), left, operand);
+        }
+        let ((holder, place), value) = (self.place(left), self.expr(right));
+        match (sign, right) {
+            (Some("+"), _) if integer(right) == Some(1) => {
+                let owner = holder.and_then(|holder| self.classes.type_name(holder)).map(String::from);
+                let field = if let Expr::Field(_, name) = left { Some(name.clone()) } else { None };
+                let counter = owner.zip(field).map(|(owner, field)| Counter { owner, field });
+                self.increments.push(Increment { class: place, counter, operator: self.operator });
+                self.classes.mark(place, Mark::Numbered);
+                self.record(Action::Count, place);
+            }
+            (Some(sign), _) => {
+                [place, value].into_iter().for_each(|class| _ = self.classes.mark(class, Mark::Computed));
+                if matches!(sign, "+" | "-" | "*" | "/" | "^") {
+                    self.record(Action::Update, place);
+                }
+            }
+            (None, _) => {
+                self.classes.merge(place, value);
+                if !matches!(left, Expr::Path(_)) && !matches!(right, Expr::Literal(..)) {
+                    self.record(Action::Assign(holder), place);
+                    match right {
+                        Expr::Call(callee, _) if callee.to_string() == "Some" => self.record(Action::Fill, place),
+                        Expr::Path(path) if *path == ["None"] => self.record(Action::Clear, place),
+                        _ => {}
+                    }
+                }
+            }
+        }
+        self.classes.fresh()
+    }
+
+    fn binary(&mut self, sign: &str, left: &Expr, right: &Expr) -> Class {
+        let (one, other) = (self.expr(left), self.expr(right));
+        match sign {
+            "&&" | "||" => {}
+            "<" | "<=" | ">" | ">=" => _ = self.compare(one, other),
+            "==" | "!=" if integer(left).or(integer(right)).is_none() => {
                 self.classes.merge(one, other);
                 self.record(Action::Test, one);
-                if [left, right].iter().any(|it| matches!(***it, Expr::Binary(syn::ExprBinary { op: Add(_), .. }))) {
+                if [left, right].iter().any(|it| matches!(it, Expr::Binary("+", ..))) {
                     self.record(Action::Successor, one);
                 }
             }
-            AddAssign(_) if integer(right) == Some(1) => {
-                let owner = holder.and_then(|holder| self.classes.type_name(holder)).map(String::from);
-                let field = if let Expr::Field(field) = &**left { Some(member(&field.member)) } else { None };
-                let counter = owner.zip(field).map(|(owner, field)| Counter { owner, field });
-                self.increments.push(Increment { class: one, counter, operator: self.operator });
-                self.classes.mark(one, Mark::Numbered);
-                self.record(Action::Count, one);
-            }
-            Add(_) | Sub(_) => {
+            "+" | "-" => {
                 self.classes.merge(one, other);
                 return self.classes.mark(one, Mark::Computed);
             }
-            _ => {
-                [one, other].into_iter().for_each(|class| _ = self.classes.mark(class, Mark::Computed));
-                if matches!(op, AddAssign(_) | SubAssign(_) | MulAssign(_) | DivAssign(_) | BitXorAssign(_)) {
-                    self.record(Action::Update, one);
-                }
-            }
+            _ => [one, other].into_iter().for_each(|class| _ = self.classes.mark(class, Mark::Computed)),
         }
         self.classes.marked(Mark::Computed)
     }
 }
 
-fn member(member: &Member) -> String {
-    match member {
-        Member::Named(name) => name.to_string(),
-        Member::Unnamed(position) => position.index.to_string(),
-    }
-}
-
 fn integer(expr: &Expr) -> Option<u64> {
-    if let Expr::Lit(syn::ExprLit { lit: Lit::Int(number), .. }) = expr { number.base10_parse().ok() } else { None }
+    if let Expr::Literal(digits, Type::Int(_)) = expr { digits.parse().ok() } else { None }
 }

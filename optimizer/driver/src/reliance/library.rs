@@ -2,7 +2,7 @@
 
 use super::classes::{Class, ITEM, KEY, Mark, ORDER, VALUE};
 use super::code::{Action, Reader};
-use syn::{Expr, ExprMethodCall, GenericArgument};
+use suki_subset::code::Expr;
 
 impl Reader<'_> {
     /// Records an access to one entry of a table, and returns the class of its value.
@@ -14,25 +14,20 @@ impl Reader<'_> {
     }
 
     /// Returns the result of a call, or `None` if the method is not listed. Its arguments have then not been read.
-    pub fn library_method(&mut self, receiver: Class, call: &ExprMethodCall) -> Option<Class> {
-        let (name, arguments) = (call.method.to_string(), Vec::from_iter(&call.args));
+    pub fn library_method(&mut self, receiver: Class, name: &str, arguments: &[Expr]) -> Option<Class> {
         let result = self
-            .plain_method(receiver, &name, &arguments)
-            .or_else(|| self.collection_method(receiver, &name, &arguments))
-            .or_else(|| self.iterator_method(receiver, &name, &arguments))?;
-        match name.as_str() {
+            .plain_method(receiver, name, arguments)
+            .or_else(|| self.collection_method(receiver, name, arguments))
+            .or_else(|| self.iterator_method(receiver, name, arguments))?;
+        match name {
             "insert" | "is_some" | "is_none" | "is_some_and" | "is_none_or" => self.record(Action::Test, receiver),
             "iter" | "iter_mut" | "keys" | "values" | "values_mut" => self.record(Action::Sweep, receiver),
             _ => {}
         }
-        if let Some(GenericArgument::Type(ty)) = call.turbofish.as_ref().and_then(|it| it.args.first()) {
-            let stated = self.typed(ty);
-            self.classes.merge(result, stated);
-        }
         Some(result)
     }
 
-    fn plain_method(&mut self, receiver: Class, name: &str, arguments: &[&Expr]) -> Option<Class> {
+    fn plain_method(&mut self, receiver: Class, name: &str, arguments: &[Expr]) -> Option<Class> {
         Some(match (name, arguments) {
             ("clone" | "to_owned" | "to_vec" | "cloned" | "copied" | "as_ref" | "as_mut" | "as_slice", [])
             | ("iter" | "iter_mut" | "into_iter" | "index" | "ok", []) => receiver,
@@ -55,7 +50,7 @@ impl Reader<'_> {
         })
     }
 
-    fn collection_method(&mut self, receiver: Class, name: &str, arguments: &[&Expr]) -> Option<Class> {
+    fn collection_method(&mut self, receiver: Class, name: &str, arguments: &[Expr]) -> Option<Class> {
         let item = match (name, arguments) {
             ("get" | "get_mut" | "contains_key", [key]) => self.access(Action::Lookup, receiver, key),
             ("entry", [key]) => self.access(Action::Entry, receiver, key),
@@ -83,12 +78,12 @@ impl Reader<'_> {
                 self.classes.store(receiver, ITEM, item)
             }
             ("pop" | "pop_front" | "pop_back" | "take" | "clear", []) | ("drain" | "truncate", _) => {
-                self.all(arguments.iter().copied());
+                self.all(arguments);
                 self.record(Action::Remove, receiver);
                 self.classes.field(receiver, ITEM)
             }
             ("retain", [keeps]) => {
-                let is_map = matches!(keeps, Expr::Closure(closure) if closure.inputs.len() == 2);
+                let is_map = matches!(keeps, Expr::Closure(closure) if closure.parameters.len() == 2);
                 let names: &[&str] = if is_map { &[KEY, VALUE] } else { &[ITEM] };
                 let parameters = Vec::from_iter(names.iter().map(|name| self.classes.field(receiver, name)));
                 self.record(Action::Remove, receiver);
@@ -114,7 +109,7 @@ impl Reader<'_> {
         Some(if name == "remove" && is_list { self.classes.mark(item, Mark::Opaque) } else { self.classes.items(item) })
     }
 
-    fn iterator_method(&mut self, receiver: Class, name: &str, arguments: &[&Expr]) -> Option<Class> {
+    fn iterator_method(&mut self, receiver: Class, name: &str, arguments: &[Expr]) -> Option<Class> {
         // The receiver gets these fields only if the method is listed.
         let [item, order] =
             [ITEM, ORDER].map(|name| self.classes.known_field(receiver, name).unwrap_or_else(|| self.classes.fresh()));
@@ -151,7 +146,7 @@ impl Reader<'_> {
             }
             ("next" | "next_back" | "first" | "last" | "front" | "back" | "first_key_value" | "last_key_value", [])
             | ("rev" | "take" | "skip", _) => {
-                self.all(arguments.iter().copied());
+                self.all(arguments);
                 self.classes.mark(order, Mark::Ordered);
                 self.classes.items(item)
             }

@@ -3,9 +3,9 @@
 use super::Reliance;
 use super::classes::{Class, ITEM, Mark};
 use super::code::{Effect, Reader};
-use super::items::Items;
 use std::collections::BTreeMap;
 use suki_ir::{Clause, Closure, Kind, LocationKind, Op, OperatorId, Program, Shape, Stream};
+use suki_subset::code::Code;
 
 /// A closure that updates a state for each element.
 pub struct Step {
@@ -27,13 +27,9 @@ struct Flow<'a> {
 impl<'a> Reliance<'a> {
     /// Analyzes a program without errors, whose operators yield `streams`.
     pub fn of(program: &'a Program, streams: &'a [Stream]) -> Self {
-        let items = Items::of(program);
-        let mut reader = Reader::new(&items);
-        let typed = |stream: &Stream| match syn::parse_str(&stream.element.to_string()) {
-            Ok(ty) => reader.typed(&ty),
-            Err(_) => reader.classes.fresh(),
-        };
-        let elements = streams.iter().map(typed).collect();
+        let code = Code::of(program);
+        let mut reader = Reader::new(&code);
+        let elements = streams.iter().map(|stream| reader.typed(&code.ty(&stream.element))).collect();
         let mut flow = Flow { program, streams, reader, elements, steps: BTreeMap::new() };
         for id in program.operator_ids() {
             flow.reader.operator = Some(id);
@@ -44,14 +40,14 @@ impl<'a> Reliance<'a> {
         program.workload.iter().flat_map(|workload| &workload.clauses).for_each(|clause| _ = flow.clause(clause));
         let Flow { reader, elements, steps, .. } = flow;
         let (is_complete, Reader { mut classes, increments, .. }) = (reader.is_complete(), reader);
-        classes.finish(&items);
+        classes.finish(&code);
         Self { program, streams, classes, elements, steps, increments, is_complete }
     }
 }
 
 impl Flow<'_> {
     fn call(&mut self, closure: &Closure, arguments: &[Class]) -> Class {
-        match closure.parsed() {
+        match self.reader.code.closure(closure) {
             Some(closure) => self.reader.closure(&closure, arguments),
             None => self.reader.unknown(arguments),
         }
@@ -175,7 +171,7 @@ impl Flow<'_> {
         match clause {
             Clause::Invariant { port, init, holds } => {
                 let ((id, input), state) = (self.output(port)?, self.call(init, &[]));
-                let effects = if holds.parsed()?.inputs.len() == 2 {
+                let effects = if self.reader.code.closure(holds)?.parameters.len() == 2 {
                     self.effects(holds, &[state, input])
                 } else {
                     let reply = self.reader.classes.items(input);

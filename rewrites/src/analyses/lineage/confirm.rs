@@ -80,6 +80,13 @@ impl Memo {
         self.confirmed.keys.get(ty, || self.subset().over(ty).hashable(&Value::Element).is_ok())
     }
 
+    /// Returns whether elements whose fields at `group` are equal have the same `key`.
+    pub(crate) fn follows_from_equality(&self, element: &Ty, group: &[&str], key: &Key) -> bool {
+        let reader = self.subset().over(element);
+        let group = group.iter().fold(Value::Element, |value, name| value.field(name));
+        reader.follows_from_equality(&group, &apply(&reader, key, &Value::Element))
+    }
+
     /// Returns whether `key` is a known function of the element with a hashable result, and cannot panic.
     pub(crate) fn can_route(&self, key: &Key, element: &Ty) -> bool {
         let is_hashable = || {

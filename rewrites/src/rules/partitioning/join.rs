@@ -25,7 +25,7 @@ pub(crate) const RULE: Rule = Rule {
     name: "implement-join",
     strength: Strength::Equal,
     statement: "at(L, hash k, join(x, y)) => join at L of at(L, hash k, x), at(L, hash k, y)",
-    condition: "k is a function of the join key, the same on both sides; the join key is canonical; a \
+    condition: "k is a function of the join key, the same on both sides; equal join keys agree on it; a \
                 watermark is replicated",
     reason: "Two elements match only if their keys are equal, and equal keys have equal hashes.",
     counter_example: "Partitioning the left side by one half of the key and the right side by the other separates matching elements.",
@@ -46,9 +46,9 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
         let Logical::Keyed(Op::Join { .. }) = logical else { continue };
         let element = &encoded.graph[demand.stream].data.stream().element;
         // The key of the result may have a known type although that of one side has none.
-        let has_key = |side: &Id| keys::has_key_at(encoded.view(), *side, &["0"]);
+        let has_key = |side: Id, key: &Key| keys::keeps_groups(encoded.view(), side, &["0"], key);
         match &demand.place.distribution {
-            Distribution::Hash(_) if !children[..2].iter().all(has_key) => {}
+            Distribution::Hash(key) if !children[..2].iter().all(|side| has_key(*side, key)) => {}
             Distribution::One => offers.push(in_place(demand, id, children)),
             Distribution::Hash(key)
                 if is_by_group(encoded, demand, lineage::position_of(key).as_ref().unwrap_or(key))

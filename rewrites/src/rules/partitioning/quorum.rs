@@ -29,7 +29,7 @@ pub(crate) const RULE: Rule = Rule {
     strength: Strength::Equal,
     statement: "at(L, hash k, quorum(g, n, x)) => quorum(g, n) at L of at(L, hash (k . g), x)",
     condition: "the distribution is a function of the quorum key, by its fields or by a functional dependency; the \
-                quorum key is canonical; a watermark is replicated",
+                fields that it reads are canonical, within a derived equality; a watermark is replicated",
     reason: "All votes for one key reach one partition, which counts the same source members as before.",
     counter_example: "If votes are partitioned by a value that differs between members, no partition sees n of them.",
     theorem: "implement_quorum",
@@ -44,17 +44,16 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
         let Logical::Keyed(Op::Quorum { key: group, .. }) = logical else { continue };
         match &demand.place.distribution {
             Distribution::One => offers.push(in_place(demand, id, children)),
-            _ if !keys::is_group_key(encoded.view(), demand, &[]) => {}
+            Distribution::Hash(key) if !keys::keeps_groups(encoded.view(), demand.stream, &[], key) => {}
             Distribution::Hash(key) => offers.extend(
                 vote_key(encoded, key, group, children[0]).map(|key| split(encoded, demand, id, children, key)),
             ),
             Distribution::Any => {
                 offers.extend(widen::by_group(encoded, demand, &[]));
-                offers.extend(
-                    determined(encoded, children[0], group)
-                        .into_iter()
-                        .map(|key| split(encoded, demand, id, children, key)),
-                );
+                if keys::has_key_at(encoded.view(), demand.stream, &[]) {
+                    let keys = determined(encoded, children[0], group);
+                    offers.extend(keys.into_iter().map(|key| split(encoded, demand, id, children, key)));
+                }
             }
             Distribution::Replicated => {}
         }

@@ -22,7 +22,7 @@ pub(crate) const RULE: Rule = Rule {
     name: "implement-running",
     strength: Strength::Equal,
     statement: "at(L, hash k, fold(x)) => fold at L of at(L, hash k, x)",
-    condition: "there is one value per key; k is a function of that key, which is canonical",
+    condition: "there is one value per key; k is a function of that key, on which equal keys agree",
     reason: "All inputs of a value have its key, so they reach the partition that holds the value.",
     counter_example: "Summing by account while deposits are partitioned by amount leaves each partition with a partial sum.",
     theorem: "implement_running",

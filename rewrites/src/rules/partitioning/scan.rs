@@ -28,7 +28,7 @@ pub(crate) const RULE: Rule = Rule {
     name: "implement-scan",
     strength: Strength::Equal,
     statement: "at(L, d, scan(x)) => scan at L of at(L, d, x)",
-    condition: "d is one instance; or the stream is keyed and d hashes a function of its key, which is canonical; or the \
+    condition: "d is one instance; or the stream is keyed and d hashes a function of its key on which equal keys agree; or the \
                 state consists of tables, and d hashes a key shared by all entries that an element accesses, or a field of \
                 its results that copies this key",
     reason: "The state for one key sees only that key's elements, in order.",

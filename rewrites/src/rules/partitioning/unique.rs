@@ -38,7 +38,7 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     for (id, logical, children) in operators(encoded, demand) {
         let Logical::Keyed(Op::Unique) = logical else { continue };
         match &demand.place.distribution {
-            Distribution::Hash(_) if !keys::is_group_key(encoded.view(), demand, &[]) => {}
+            Distribution::Hash(key) if !keys::keeps_groups(encoded.view(), demand.stream, &[], key) => {}
             Distribution::One | Distribution::Hash(_) => offers.push(in_place(demand, id, children)),
             Distribution::Any => {
                 offers.extend(widen::by_group(encoded, demand, &[]));

@@ -95,8 +95,8 @@ impl Placing<'_> {
     fn has_each_key_at_one_partition(&self, key_by: OperatorId) -> bool {
         let (program, input) = (self.view.program, self.inputs(key_by)[0]);
         self.keys.over(&self.stream(key_by).element);
-        if self.hash(key_by).is_ok_and(|key| self.keys.determined_by_first(key).is_ok()) {
-            return self.keys.canonical_type(&self.keys.first(&self.stream(key_by).element)).is_ok();
+        if let Some(key) = self.hash(key_by).ok().filter(|key| self.keys.determined_by_first(key).is_ok()) {
+            return self.keys.keeps_groups(&self.stream(key_by).element, &Value::Element.field("0"), key).is_ok();
         }
         let (Some((scan, stages)), Some(key)) = (Subset::scan_before(program, key_by), key_order::key(self.op(key_by)))
         else {

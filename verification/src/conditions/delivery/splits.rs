@@ -16,7 +16,7 @@ pub fn check_events(
     events: OperatorId,
     order: OperatorId,
 ) -> Result<(), &'static str> {
-    let keys = Keys::new(subset, source.program, source.program);
+    let keys = Keys::new(subset);
     let guarantee = claims::validated(source, &keys).map(|all| all[events.index()]);
     if !guarantee.is_some_and(|it| it.order == Order::None && !it.by_sender && !it.by_key) {
         return Err("its events may have an order");

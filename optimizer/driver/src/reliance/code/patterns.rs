@@ -1,163 +1,111 @@
 //! The classes of types, constructors and patterns.
 
-use super::{Reader, member};
+use super::Reader;
 use crate::reliance::classes::{Class, ITEM, Mark};
-use syn::{GenericArgument, Pat, Path, PathArguments, PathSegment, Type};
+use suki_subset::code::Pattern;
+use suki_subset::{Container, Type};
+
+/// Returns the prefix of the fields of a struct or of an `Enum::Variant`.
+fn prefix(constructor: &str) -> String {
+    constructor.split_once("::").map_or(String::new(), |(_, variant)| format!("{variant}."))
+}
 
 impl Reader<'_> {
     /// Returns a class for the values of a type. All values of a struct or enum of the program have the same one.
     pub fn typed(&mut self, ty: &Type) -> Class {
-        match ty {
-            Type::Reference(syn::TypeReference { elem, .. }) | Type::Paren(syn::TypeParen { elem, .. }) => {
-                self.typed(elem)
-            }
-            Type::Array(syn::TypeArray { elem, .. }) | Type::Slice(syn::TypeSlice { elem, .. }) => {
-                let item = self.typed(elem);
-                self.classes.list(item)
-            }
-            Type::Tuple(tuple) => {
-                let components = Vec::from_iter(tuple.elems.iter().map(|ty| self.typed(ty)));
-                self.classes.tuple(&components)
-            }
-            Type::Path(ty) => self.named(&ty.path.segments[ty.path.segments.len() - 1]),
+        let parts = Vec::from_iter(ty.children().iter().map(|ty| self.typed(ty)));
+        match (ty, &parts[..]) {
+            (Type::Ref(_), [target]) => *target,
+            (Type::Tuple(_), components) => self.classes.tuple(components),
+            (Type::Std(Container::Option | Container::Result, _), [item]) => self.classes.items(*item),
+            (Type::Std(Container::BTreeSet | Container::HashSet, _), [key]) => self.classes.table(*key, None),
+            (Type::Std(..), [item]) => self.classes.list(*item),
+            (Type::Std(..), [key, value]) => self.classes.table(*key, Some(*value)),
+            (Type::Id("MemberId"), _) => self.classes.marked(Mark::Member),
+            (Type::Id(suki_ir::unique_ids::TYPE), _) => self.classes.named(suki_ir::unique_ids::TYPE),
+            (Type::Own(name), _) if name == "BinaryHeap" => self.classes.marked(Mark::Ordered),
+            (Type::Own(name), _) => self.declared(name),
             _ => self.classes.fresh(),
         }
     }
 
-    pub(super) fn named(&mut self, segment: &PathSegment) -> Class {
-        let name = self.resolved(segment);
-        let mut arguments = [self.classes.fresh(), self.classes.fresh()];
-        if let PathArguments::AngleBracketed(given) = &segment.arguments {
-            for (class, argument) in arguments.iter_mut().zip(&given.args) {
-                if let GenericArgument::Type(ty) = argument {
-                    *class = self.typed(ty);
-                }
-            }
-        }
-        let [first, second] = arguments;
-        match name.as_str() {
-            name if self.items.data.contains_key(name) || self.items.aliases.contains_key(name) => self.declared(name),
-            "Box" => first,
-            "Option" | "Result" => self.classes.items(first),
-            "Vec" | "VecDeque" => self.classes.list(first),
-            "BTreeSet" | "HashSet" => self.classes.table(first, None),
-            "BTreeMap" | "HashMap" => self.classes.table(first, Some(second)),
-            "SequenceMap" => self.classes.table(second, Some(first)),
-            "BinaryHeap" => self.classes.marked(Mark::Ordered),
-            "MemberId" => self.classes.marked(Mark::Member),
-            suki_ir::unique_ids::TYPE => self.classes.named(&name),
-            _ => self.classes.fresh(),
-        }
-    }
-
-    pub(super) fn declared(&mut self, name: &str) -> Class {
+    fn declared(&mut self, name: &str) -> Class {
         if let Some(class) = self.types.get(name) {
             return *class;
         }
-        let (items, alias) = (self.items, self.items.aliases.get(name));
-        let class = if alias.is_some() { self.classes.fresh() } else { self.classes.named(name) };
+        let class = self.classes.named(name);
         self.types.insert(name.into(), class);
-        if let Some(ty) = alias {
-            let aliased = self.typed(ty);
-            self.classes.merge(class, aliased);
-        }
-        for (name, ty) in items.data.get(name).iter().flat_map(|data| &data.fields) {
-            let field = self.typed(ty);
-            self.classes.store(class, name, field);
+        for (constructor, fields) in self.code.constructors(name) {
+            for (name, ty) in fields {
+                let field = self.typed(ty);
+                self.classes.store(class, &(prefix(constructor) + name), field);
+            }
         }
         class
     }
 
-    /// Returns the name of a segment, with `Self` replaced.
-    pub(super) fn resolved(&self, segment: &PathSegment) -> String {
-        let owner = self.calls.last().and_then(|function| function.owner.clone());
-        owner.filter(|_| segment.ident == "Self").unwrap_or_else(|| segment.ident.to_string())
-    }
-
     /// Returns the class of the struct or variant that `path` names, and the prefix of its fields.
-    pub(super) fn constructor(&mut self, path: &Path) -> Option<(Class, String)> {
-        let names = Vec::from_iter(path.segments.iter().rev().map(|segment| self.resolved(segment)));
-        let (items, name, owner) = (self.items, &names[0], names.get(1));
-        match (owner, name.as_str()) {
-            (None, "Some" | "None" | "Ok") => {
+    pub(super) fn constructor(&mut self, path: &[String]) -> Option<(Class, String)> {
+        let (owner, name) = self.code.resolve(path);
+        let (ty, constructor) = match (owner.as_str(), name.as_str()) {
+            ("", "Some" | "None" | "Ok") => {
                 let item = self.classes.fresh();
-                Some((self.classes.record(&[(ITEM, item), ("Some.0", item)]), "Some.".into()))
+                return Some((self.classes.record(&[(ITEM, item), ("Some.0", item)]), "Some.".into()));
             }
-            (None, "Err") => Some((self.classes.fresh(), "Err.".into())),
-            (None, name) if items.data.contains_key(name) => Some((self.declared(name), String::new())),
-            _ => {
-                let mut enums = items.data.iter().filter(|(_, data)| data.variants.contains(name));
-                let (ty, _) = enums.find(|(ty, _)| owner.is_none_or(|owner| owner == *ty))?;
-                Some((self.declared(ty), format!("{name}.")))
-            }
-        }
+            ("", "Err") => return Some((self.classes.fresh(), "Err.".into())),
+            ("", name) => (name, name.to_string()),
+            (owner, name) => (owner, format!("{owner}::{name}")),
+        };
+        let exists = self.code.constructors(ty).iter().any(|(name, _)| *name == constructor);
+        exists.then(|| (self.declared(ty), prefix(&constructor)))
     }
 
     /// Matches `pattern` against the values of `class`, and adds its variables to the scope.
-    pub(super) fn bind(&mut self, pattern: &Pat, class: Class) {
+    pub(super) fn bind(&mut self, pattern: &Pattern, class: Class) {
         match pattern {
-            Pat::Wild(_) | Pat::Rest(_) => {}
-            Pat::Ident(it) if !it.ident.to_string().starts_with(char::is_uppercase) => {
-                self.scope.push((it.ident.to_string(), class));
-                it.subpat.iter().for_each(|(_, inner)| self.bind(inner, class));
+            Pattern::Any => {}
+            Pattern::Name { name, inner, .. } if !name.starts_with(char::is_uppercase) => {
+                self.scope.push((name.clone(), class));
+                inner.iter().for_each(|inner| self.bind(inner, class));
             }
-            Pat::Ident(_) | Pat::Path(_) | Pat::Lit(_) | Pat::Range(_) => _ = self.classes.mark(class, Mark::Computed),
-            Pat::Reference(syn::PatReference { pat, .. }) | Pat::Paren(syn::PatParen { pat, .. }) => {
-                self.bind(pat, class)
+            Pattern::Name { .. } | Pattern::Compare(_) => _ = self.classes.mark(class, Mark::Computed),
+            Pattern::Fields(Some(_), fields) if fields.is_empty() => _ = self.classes.mark(class, Mark::Computed),
+            Pattern::Reference(inner) => self.bind(inner, class),
+            Pattern::Typed(inner, ty) => {
+                let stated = self.typed(ty);
+                self.classes.merge(class, stated);
+                self.bind(inner, class);
             }
-            Pat::Type(it) => self.bind_typed(it, class),
-            Pat::Or(it) => {
+            Pattern::Or(cases) => {
                 let start = self.scope.len();
-                it.cases.iter().for_each(|case| self.bind(case, class));
+                cases.iter().for_each(|case| self.bind(case, class));
                 for (name, class) in self.scope[start..].iter() {
-                    let last = self.variable(name).unwrap_or(*class);
+                    let last = self.variable(std::slice::from_ref(name)).unwrap_or(*class);
                     self.classes.merge(*class, last);
                 }
             }
-            Pat::Slice(it) if !it.elems.iter().any(|it| matches!(it, Pat::Ident(it) if it.subpat.is_some())) => {
-                let item = self.classes.field(class, ITEM);
-                it.elems.iter().for_each(|pattern| self.bind(pattern, item));
-            }
-            Pat::Tuple(it) => self.bind_components(&it.elems, class, ""),
-            Pat::TupleStruct(it) => {
-                let prefix = self.construct(&it.path, class);
-                self.bind_components(&it.elems, class, &prefix);
-            }
-            Pat::Struct(it) => {
-                let prefix = self.construct(&it.path, class);
-                for field in &it.fields {
-                    let inner = self.classes.field(class, &format!("{prefix}{}", member(&field.member)));
-                    self.bind(&field.pat, inner);
+            Pattern::Fields(path, fields) => {
+                let prefix = path.as_ref().map(|path| self.construct(path, class)).unwrap_or_default();
+                for (name, inner) in fields {
+                    let field = self.classes.field(class, &format!("{prefix}{name}"));
+                    self.bind(inner, field);
                 }
             }
-            _ => _ = self.classes.mark(class, Mark::Opaque),
+            Pattern::Unplaced(_, all) => {
+                self.classes.mark(class, Mark::Opaque);
+                for inner in all {
+                    let part = self.classes.marked(Mark::Opaque);
+                    self.bind(inner, part);
+                }
+            }
         }
     }
 
-    pub(super) fn bind_typed(&mut self, pattern: &syn::PatType, class: Class) {
-        let stated = self.typed(&pattern.ty);
-        self.classes.merge(class, stated);
-        self.bind(&pattern.pat, class);
-    }
-
     /// Records that `path` constructs values of `class`, and returns the prefix of its fields.
-    pub(super) fn construct(&mut self, path: &Path, class: Class) -> String {
+    pub(super) fn construct(&mut self, path: &[String], class: Class) -> String {
         let (made, prefix) =
             self.constructor(path).unwrap_or_else(|| (self.classes.marked(Mark::Opaque), String::new()));
         self.classes.merge(class, made);
         prefix
-    }
-
-    fn bind_components<'p>(&mut self, patterns: impl IntoIterator<Item = &'p Pat>, class: Class, prefix: &str) {
-        let mut follows_rest = false;
-        for (at, pattern) in patterns.into_iter().enumerate() {
-            // The positions after `..` are not known.
-            if follows_rest {
-                self.classes.mark(class, Mark::Opaque);
-            }
-            follows_rest |= matches!(pattern, Pat::Rest(_));
-            let component = self.classes.field(class, &format!("{prefix}{at}"));
-            self.bind(pattern, component);
-        }
     }
 }

@@ -24,7 +24,7 @@ pub(crate) fn common_fields<M: PartialEq>(
     meaning: &dyn Fn(&[String]) -> Option<M>,
 ) -> Vec<(Key, Vec<Path>)> {
     let subset = memo.subset();
-    let search = Search { subset, reader: subset.over(element), mixes_types: false, accesses: Vec::new() };
+    let search = Search::new(subset, element);
     let fields = Fields::of(&search, vec![(Path::new(), Value::Element)], &mut { KEY_CASES_MAX });
     let kind = |(path, value): &(Path, Value)| {
         search.reader.hashable(value).ok()?;

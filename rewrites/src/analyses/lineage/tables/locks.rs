@@ -12,7 +12,7 @@ use suki_subset::{Container, LockCases, Type, Value};
 /// Returns the key by which events with these locks are routed.
 pub(crate) fn first_lock(memo: &Memo, locks: &LockCases, element: &Ty) -> Option<Key> {
     let subset = memo.subset();
-    let mut search = Search { subset, reader: subset.over(element), mixes_types: false, accesses: Vec::new() };
+    let mut search = Search::new(subset, element);
     let mut types = Vec::new();
     let cases = search.first_locks(locks, &[], &mut types);
     search.mixes_types = types.iter().any(|ty| *ty != types[0]);

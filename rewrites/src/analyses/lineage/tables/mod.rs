@@ -20,8 +20,12 @@ pub(super) use variants::key_for;
 use super::{EntryKey, Functions};
 use crate::Key;
 use crate::limits::{ACCESSES_MAX, KEY_CASES_MAX, KEYS_PER_OPERATOR_MAX, POSITION_DEPTH_MAX, POSITIONS_MAX};
+use std::cell::Cell;
 use suki_ir::{Closure, Ty};
 use suki_subset::{Accesses, Reader, Subset, Type, Unknown, Value};
+
+const KEY_IN_FIELD: &str =
+    "compute the key in a `map` before the `scan`, and start the key of every entry with that field";
 
 /// The fields that lead to a value inside another one.
 type Path = Vec<String>;
@@ -67,7 +71,7 @@ fn search(
     element: &Ty,
     mixes_types: bool,
 ) -> Result<Vec<EntryKey>, Unknown> {
-    let mut search = Search { subset, mixes_types, reader: subset.over(element), accesses: Vec::new() };
+    let mut search = Search { mixes_types, ..Search::new(subset, element) };
     let mut candidates: Vec<Positions<'_>> = vec![Vec::new()];
     for (table, entry, text) in accesses.iter().filter(|(_, entry, _)| **entry != Value::Never) {
         if search.accesses.contains(&(table, entry)) {
@@ -81,6 +85,7 @@ fn search(
             ));
         }
         let mut known = components(subset, &search.reader, entry);
+        let is_cut = known.len() == POSITIONS_MAX;
         known.retain(|(_, value)| value.is_known() || value.is_fresh_id());
         if search.accesses.iter().all(|(other, _)| *other != table) {
             let extended = candidates.iter().flat_map(|before| {
@@ -89,11 +94,18 @@ fn search(
             candidates = extended.collect();
         }
         search.accesses.push((table, entry));
-        candidates = candidates.into_iter().filter(|at| search.key_at(at).is_some()).take(POSITIONS_MAX).collect();
+        candidates = candidates.into_iter().filter(|at| search.key_at(at).is_some()).take(POSITIONS_MAX + 1).collect();
+        if candidates.len() > POSITIONS_MAX || is_cut {
+            candidates.truncate(POSITIONS_MAX);
+            search.exceeded.set(Some("has no common key at the first 32 positions of keys, and no more are tried"));
+        }
         if candidates.is_empty() {
             let unknown = entry.known().err().filter(|_| !known.iter().any(|(_, value)| value.reads_element()));
             let fix = "start the key of every entry with the same field of the element";
-            return Err(unknown.unwrap_or_else(|| gave_up(text, "shares no key with the accesses before it", fix)));
+            let limit = search.exceeded.get().map(|reason| gave_up(text, reason, KEY_IN_FIELD));
+            return Err(unknown
+                .or(limit)
+                .unwrap_or_else(|| gave_up(text, "shares no key with the accesses before it", fix)));
         }
     }
     let mut found: Vec<EntryKey> = Vec::new();
@@ -127,8 +139,7 @@ fn gave_up(expression: &str, reason: &'static str, fix: &'static str) -> Unknown
 
 /// Returns the reason for a scan whose accesses agree on no key that a sender can compute.
 pub(super) fn not_routable(expression: &str) -> Unknown {
-    let fix = "compute the key in a `map` before the `scan`, and start the key of every entry with that field";
-    gave_up(expression, "has no routable key that all table accesses share", fix)
+    gave_up(expression, "has no routable key that all table accesses share", KEY_IN_FIELD)
 }
 
 /// Lists a value and the fields of its tuples and structs, the outermost first.
@@ -154,9 +165,21 @@ struct Search<'a> {
     mixes_types: bool,
     /// The distinct accesses so far, each with its table.
     accesses: Vec<(&'a str, &'a Value)>,
+    /// The limit that has cut the search short, as a predicate of an access.
+    exceeded: Cell<Option<&'static str>>,
 }
 
-impl Search<'_> {
+impl<'a> Search<'a> {
+    fn new(subset: &'a Subset, element: &Ty) -> Self {
+        Self {
+            subset,
+            reader: subset.over(element),
+            mixes_types: false,
+            accesses: Vec::new(),
+            exceeded: Cell::default(),
+        }
+    }
+
     /// Lists the fields of an element whose enums have these `variants`, beginning with those of the innermost one.
     fn fields_within<'s>(&'s self, variants: &'s [(Value, String)]) -> impl Iterator<Item = Value> + 's {
         let payloads = variants.iter().rev().flat_map(move |(subject, variant)| {
@@ -194,6 +217,9 @@ impl Search<'_> {
 
     /// Distinguishes variants until the accesses that remain, given as entries with their keys, all have the same key.
     fn cases(&self, accesses: &[(Value, Value)], decided: &mut Vec<Value>, budget: &mut usize) -> Option<Cases> {
+        if *budget == 0 {
+            self.exceeded.set(Some("needs a key that tells more than 256 variants apart, which is the limit"));
+        }
         *budget = budget.checked_sub(1)?;
         let Some((_, first)) = accesses.first() else { return Some(Cases::Free) };
         let agree = accesses.iter().all(|(_, key)| key == first);

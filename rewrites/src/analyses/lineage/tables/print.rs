@@ -6,7 +6,6 @@
 use super::{Cases, Search};
 use crate::Key;
 use crate::analyses::lineage::Functions;
-use crate::limits::REWRITTEN_CLOSURE_MAX;
 use suki_ir::{Closure, Span};
 use suki_subset::{Container, Type, Value};
 
@@ -22,7 +21,7 @@ pub(super) fn key(search: &Search<'_>, functions: &Functions, cases: &Cases, ty:
     }
     let mut printer = Printer { search, functions, variants: Vec::new(), bound: Vec::new(), names: 0 };
     let text = suki_ir::text::tokens(format!("|x| {}", printer.cases(cases, ty)?).parse().ok()?);
-    (text.len() <= REWRITTEN_CLOSURE_MAX).then(|| Key::Closure(Closure::from_canonical(text, Span::NONE)))
+    Some(Key::Closure(Closure::from_canonical(text, Span::NONE)))
 }
 
 /// Returns whether a field can be named without `r#`.

@@ -19,7 +19,7 @@ pub(in crate::analyses::lineage) fn key_for(
     value: &Value,
     element: &Ty,
 ) -> Option<Key> {
-    let search = Search { subset, reader: subset.over(element), mixes_types: false, accesses: vec![("", value)] };
+    let search = Search { accesses: vec![("", value)], ..Search::new(subset, element) };
     let (mut cases, ty) = search.key_at(&vec![("", Vec::new())])?;
     search.fill(&mut cases, value, &[])?;
     print::key(&search, functions, &cases, &ty)

@@ -1,6 +1,6 @@
 //! The operators that keep the bottleneck of a plan from using more machines.
 
-use crate::unreadable::{BOTTLENECK_LOAD_MIN, Reasons, combiner_causes, reasons, state_cause};
+use super::findings::{BOTTLENECK_LOAD_MIN, Finding, Reasons, Subject, reasons, state_cause};
 use crate::{CheckedPlan, CostedProgram};
 use std::collections::BTreeSet;
 use suki_cost_model::{Bound, KeySpread, role_includes};
@@ -104,7 +104,7 @@ pub(crate) fn is_at_bottleneck(plan: &CheckedPlan, name: &str) -> bool {
 /// Lists the rejections of the operators that the plan leaves at a bottleneck of one partition.
 fn rejected(plan: &CheckedPlan, source: &CostedProgram<'_>, rates: &[Option<f64>]) -> Vec<Obstacle> {
     let Some(busiest) = rates.iter().flatten().copied().reduce(f64::max) else { return Vec::new() };
-    let Reasons { rejections, barriers } = reasons(plan, source);
+    let Reasons { rejections, findings, .. } = reasons(plan);
     let mut found: Vec<(OperatorId, Rejection, f64)> =
         rejections.iter().filter_map(|&(id, reason)| Some((id, reason, rates[id.index()]?))).collect();
     let is_busy = |rate: f64| rate >= busiest * BUSY_SHARE_MIN;
@@ -117,17 +117,18 @@ fn rejected(plan: &CheckedPlan, source: &CostedProgram<'_>, rates: &[Option<f64>
         let tick = source.streams[id.index()].group();
         seen.insert((*reason, tick, (tick.is_none() && !reason.is_about_channel()).then_some(*id)))
     });
-    let combiners = combiner_causes(plan, source);
     let obstacle = |(id, reason, _): (OperatorId, Rejection, f64)| {
         let tick = |id: OperatorId| source.streams[id.index()].group();
-        let is_related =
-            |(other, _): &&(OperatorId, Unknown)| *other == id || tick(id).is_some() && tick(*other) == tick(id);
-        let detail = match reason {
-            Rejection::State => state_cause(plan, source, id).map(|detail| (id, detail)),
-            Rejection::Aggregate | Rejection::Tick => combiners.iter().chain(barriers).find(is_related).cloned(),
+        let is_related = |it: &&Finding| {
+            matches!(it.subject, Subject::Combiner | Subject::Barrier)
+                && (it.operator == id || tick(id).is_some() && tick(it.operator) == tick(id))
+        };
+        let finding = match reason {
+            Rejection::State => state_cause(plan, id),
+            Rejection::Aggregate | Rejection::Tick => findings.iter().find(is_related),
             _ => None,
         };
-        let (operator, detail) = detail.unzip();
+        let (operator, detail) = finding.map(|it| (it.operator, it.detail.clone())).unzip();
         Obstacle { operator: operator.unwrap_or(id), cause: Cause::Rejected(reason), detail }
     };
     let mut found: Vec<Obstacle> = found.into_iter().map(obstacle).collect();
