@@ -22,8 +22,8 @@ use suki_ir::{Kind, Op, OperatorId};
 ///
 /// The time includes link delays, the sending and receiving of each message (of a broadcast, all copies), queues inside processes, the
 /// disk, the service times of operators, and the receiving role's entry in `waits_ns`. Messages are priced at low load: one system call
-/// each, at the speed of a whole core. Streams with a rate below [`LATENCY_RATE_MIN`] are ignored. A cycle counts once if most elements
-/// take it, such as the round trip from a leader to its followers.
+/// each, at the speed of a whole core. It omits the wait for a timer, or for a batch to fill. Rare outputs are left out. A cycle
+/// counts once if most elements take it, such as the round trip from a leader to its followers.
 pub(crate) fn latencies(costs: &Costs, waits_ns: &[f64]) -> Vec<OutputLatency> {
     let target = at_low_load(costs);
     let costs = &Costs { flush: Flush::Each, target: &target, ..*costs };
@@ -35,7 +35,7 @@ pub(crate) fn latencies(costs: &Costs, waits_ns: &[f64]) -> Vec<OutputLatency> {
     let siblings_ns = sibling_work_ns(costs, &waits.inputs);
     let before_ns = |input, id| siblings_ns.get(&(input, id)).copied().unwrap_or(0.0);
     let arrivals = arrivals(costs, &waits, &before_ns, &|id| service_ns(costs, id) + queueing_ns(id));
-    let outputs = costs.program.operator_ids().filter_map(|id| match &costs.program.operator(id).op {
+    let outputs = waits.outputs.iter().filter_map(|&id| match &costs.program.operator(id).op {
         Op::Output { port, .. } => Some(OutputLatency {
             port: port.clone(),
             latency_ns_p50: arrivals[id.index()]?.median() + gateway_delay_ns(&target),
@@ -51,9 +51,9 @@ pub(crate) fn latencies(costs: &Costs, waits_ns: &[f64]) -> Vec<OutputLatency> {
 pub(crate) fn hops(costs: &Costs) -> f64 {
     let target = at_low_load(costs);
     let costs = &Costs { flush: Flush::Each, target: &target, ..*costs };
-    let counts = arrivals(costs, &frequent_inputs(costs), &|_, _| 0.0, &|id| f64::from(leaves_process(costs, id)));
-    let outputs = costs.program.operator_ids().filter(|id| matches!(costs.program.operator(*id).op, Op::Output { .. }));
-    outputs.filter_map(|id| Some(counts[id.index()]?.median())).fold(0.0, f64::max)
+    let waits = frequent_inputs(costs);
+    let counts = arrivals(costs, &waits, &|_, _| 0.0, &|id| f64::from(leaves_process(costs, id)));
+    waits.outputs.iter().filter_map(|id| Some(counts[id.index()]?.median())).fold(0.0, f64::max)
 }
 
 fn leaves_process(costs: &Costs, id: OperatorId) -> bool {
@@ -109,17 +109,33 @@ struct Waits {
     inputs: Vec<Vec<usize>>,
     /// The result of [`ranks`].
     ranks: Vec<Option<usize>>,
+    /// The outputs that requests reach, without those that are rare beside the most frequent one.
+    outputs: Vec<OperatorId>,
 }
 
 fn frequent_inputs(costs: &Costs) -> Waits {
-    let min_common_rate = min_common_rate(costs);
-    let mut waits: Vec<Vec<usize>> =
-        costs.program.operator_ids().map(|id| waits_for(costs, min_common_rate, id)).collect();
+    let (program, rate) = (costs.program, |id: &OperatorId| costs.rates.of(*id).total);
     // Distances must not decide what counts as feedback: a checkpoint of a near member may overtake a request to a far one.
     let near = costs.target.regions.is_some().then(|| Target { regions: None, ..costs.target.clone() });
-    let ranks = ranks(&Costs { target: near.as_ref().unwrap_or(costs.target), ..*costs }, &waits);
-    drop_rare_feedback(costs, &ranks, &mut waits);
-    Waits { inputs: waits, ranks }
+    let near = Costs { target: near.as_ref().unwrap_or(costs.target), ..*costs };
+    let mut waits = Vec::from_iter(program.operator_ids().map(|id| waits_for(costs, id)));
+    let mut ranked = ranks(&near, &waits);
+    // Requests may enter a cycle by a rare input, such as a stream of batches. A union that they would miss waits for all its inputs.
+    let is_missed = |id: &OperatorId| program.operator(*id).op == Op::Union && ranked[id.index()].is_none();
+    let missed = Vec::from_iter(program.operator_ids().filter(is_missed));
+    if !missed.is_empty() {
+        missed
+            .iter()
+            .for_each(|id| waits[id.index()] = program.operator(*id).inputs.iter().map(|it| it.index()).collect());
+        ranked = ranks(&near, &waits);
+    }
+    drop_rare_feedback(costs, &ranked, &mut waits);
+    let is_reply =
+        |id: &OperatorId| matches!(program.operator(*id).op, Op::Output { .. }) && ranked[id.index()].is_some();
+    let mut outputs = Vec::from_iter(program.operator_ids().filter(is_reply));
+    let most = outputs.iter().map(rate).fold(0.0, f64::max);
+    outputs.retain(|id| rate(id) >= most * LATENCY_RATE_MIN);
+    Waits { inputs: waits, ranks: ranked, outputs }
 }
 
 /// Returns the distribution of the length of the path to each operator's result.
@@ -127,7 +143,7 @@ fn frequent_inputs(costs: &Costs) -> Waits {
 /// An operator adds its `own` length, and the edge from an input to it adds `before`.
 fn arrivals(
     costs: &Costs,
-    Waits { inputs: waits, ranks }: &Waits,
+    Waits { inputs: waits, ranks, .. }: &Waits,
     before: &dyn Fn(usize, usize) -> f64,
     own: &dyn Fn(OperatorId) -> f64,
 ) -> Vec<Option<Distribution>> {
@@ -172,23 +188,13 @@ fn drop_rare_feedback(costs: &Costs, ranks: &[Option<usize>], waits: &mut [Vec<u
     }
 }
 
-/// Returns the lowest rate at which a stream counts for the median. If all outputs are rare, it is relative to the most frequent one.
-fn min_common_rate(costs: &Costs) -> f64 {
-    let outputs = costs.program.operator_ids().filter(|id| costs.program.operator(*id).op.kind() == Kind::Sink);
-    let most = outputs.map(|id| costs.rates.of(id).total).fold(0.0, f64::max);
-    if most > 0.0 && most < LATENCY_RATE_MIN { most * LATENCY_RATE_MIN } else { LATENCY_RATE_MIN }
-}
-
-/// Returns the inputs that an operator waits for. Streams with a rate below `min_common_rate`, its own result included, do not count.
-fn waits_for(costs: &Costs, min_common_rate: f64, id: OperatorId) -> Vec<usize> {
-    let is_common = |id: &OperatorId| costs.rates.of(*id).total >= min_common_rate;
-    let operator = costs.program.operator(id);
-    let waited = match operator.op {
-        _ if !is_common(&id) => 0,
-        Op::Join { .. } | Op::Union => 2,
-        _ => 1,
-    };
-    operator.inputs.iter().take(waited).filter(|id| is_common(id)).map(|id| id.index()).collect()
+/// Returns the inputs that an operator waits for: its most frequent one, and the other one unless that is rare beside it.
+fn waits_for(costs: &Costs, id: OperatorId) -> Vec<usize> {
+    let (operator, rate) = (costs.program.operator(id), |id: &OperatorId| costs.rates.of(*id).total);
+    let inputs = operator.inputs.iter().take(if matches!(operator.op, Op::Join { .. } | Op::Union) { 2 } else { 1 });
+    let most = inputs.clone().map(rate).fold(0.0, f64::max);
+    let frequent = inputs.filter(|input| rate(input) >= most * LATENCY_RATE_MIN).map(|input| input.index());
+    frequent.take(if most > 0.0 { 2 } else { 1 }).collect()
 }
 
 /// Ranks the operators by the time at which they emit their first element. An operator that no request reaches has no rank.
@@ -342,6 +348,18 @@ mod tests {
         };
         check(&rare(1.0), 2.0 * message_ns(1.0));
         check(&rare(0.01), 2.0 * message_ns(1.0));
+    }
+
+    #[test]
+    fn a_rare_stream_that_every_reply_passes_counts() {
+        let batched = between(|draft, requests| {
+            let batches = draft.op(Op::Filter(f()), &[requests]);
+            draft.fact(batches, Fact::Rate(0.01));
+            let replies = draft.op(Op::Filter(f()), &[batches]);
+            draft.fact(replies, Fact::Rate(1.0));
+            replies
+        });
+        check(&batched, 2.0 * message_ns(1.0) + 10.0);
     }
 
     /// The cycle is `requests ∪ back -> unique -> out`, with its operators in two orders.

@@ -16,7 +16,7 @@ pub const TYPE_DEPTH_MAX: usize = 16;
 pub const UNKNOWN_BYTES: f64 = 32.0;
 /// The encoded size up to which routing by a whole element costs no more than routing by a string.
 pub const SMALL_KEY_BYTES_MAX: f64 = UNKNOWN_BYTES;
-/// The rate, in elements per unit of workload, below which a stream does not count for the median latency.
+/// The rate below which an input or an output does not count for the median latency, relative to the most frequent one.
 pub const LATENCY_RATE_MIN: f64 = 0.05;
 /// The CPU time below which an operator does not delay other branches. A network message takes tens of times longer.
 pub const BRANCH_WORK_NS_MIN: f64 = 1_000.0;

@@ -3,7 +3,7 @@
 //! A request does not wait for all members that it reaches. It waits for as many of the nearest as its `quorum` counts. Without that
 //! operator it waits for a majority, which is also the median if each request needs only one member.
 
-use super::{min_common_rate, waits_for};
+use super::waits_for;
 use crate::charge::Costs;
 use crate::region::Route;
 use crate::{LOOPBACK_DELAY_NS, Target};
@@ -106,11 +106,12 @@ fn is_answered_by_leader(costs: &Costs, output: OperatorId) -> bool {
 
 /// Returns the operators that usually wait for `id`, up to those that leave the fault domain.
 fn downstream(costs: &Costs, id: OperatorId) -> BTreeSet<OperatorId> {
-    let (consumers, min_common_rate) = (costs.program.consumers(), min_common_rate(costs));
+    let consumers = costs.program.consumers();
     let (mut found, mut pending) = (BTreeSet::new(), vec![id]);
     while let Some(id) = pending.pop() {
         for &next in &consumers[id.index()] {
-            if waits_for(costs, min_common_rate, next).contains(&id.index())
+            if waits_for(costs, next).contains(&id.index())
+                && costs.rates.of(next).total > 0.0
                 && found.insert(next)
                 && !leaves(costs, next)
             {
