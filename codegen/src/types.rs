@@ -59,6 +59,14 @@ impl Types {
         Some(pair.map(|ty| suki_ir::text::tokens(stored(ty))))
     }
 
+    /// Returns whether the element or state type of an operator contains a type whose path ends with `name`.
+    #[doc(hidden)]
+    pub fn mentions(&self, id: OperatorId, name: &str) -> bool {
+        let types = self.elements.get(&id).into_iter().chain(self.states.get(&id));
+        let is_between = |letter: char| !letter.is_alphanumeric() && letter != '_';
+        types.map(|ty| suki_ir::text::tokens(stored(ty))).any(|ty| ty.split(is_between).any(|word| word == name))
+    }
+
     /// As much as a program says of the types in it, for its manifest: the rest only its own crate knows.
     pub(crate) fn said(program: &Program) -> Self {
         let (mut types, streams) = (Self::empty(program), suki_ir::infer(program).0);

@@ -2,7 +2,7 @@
 
 use crate::limits::BASES_MAX;
 use crate::target::{Target, TargetError, shipped_text};
-use crate::toml_error::line_of;
+use crate::toml_error::{self, line_of};
 use serde::Deserialize;
 use std::ops::Range;
 use toml::Spanned;
@@ -46,7 +46,7 @@ impl Target {
         for (position, File { text, .. }) in files.iter().enumerate().rev() {
             let to_target_error = |error: toml::de::Error| {
                 let at = error.span().map_or(0, |span| span.start);
-                error_in(&files, position, at, error.message().into())
+                error_in(&files, position, at, toml_error::message(text, &error))
             };
             let mut own = DeTable::parse(text).map_err(to_target_error)?.into_inner();
             own.remove("base");
@@ -63,7 +63,7 @@ fn base(files: &[File]) -> Result<Option<(String, Range<usize>)>, TargetError> {
     let last = files.len() - 1;
     let table = DeTable::parse(&files[last].text).map_err(|error| {
         let at = error.span().map_or(0, |span| span.start);
-        error_in(files, last, at, error.message().into())
+        error_in(files, last, at, toml_error::message(&files[last].text, &error))
     })?;
     let Some(base) = table.get_ref().get("base") else { return Ok(None) };
     match base.get_ref() {

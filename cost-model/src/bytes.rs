@@ -4,6 +4,8 @@ use crate::Rate;
 use crate::annotations::{Annotations, keeps_elements};
 use crate::cases::{Case, Traffic};
 use crate::limits::{RESTATED_STEPS, TYPE_DEPTH_MAX, UNKNOWN_BYTES};
+use std::cell::RefCell;
+use std::collections::HashMap;
 use suki_ir::check::Vocabulary;
 use suki_ir::{Op, OperatorId, Program, Stream, Ty};
 
@@ -32,7 +34,7 @@ fn sum(sizes: impl Iterator<Item = Size>) -> Size {
     sizes.fold(known(0.0), |a, b| Size {
         bytes: a.bytes + b.bytes,
         known: a.known && b.known,
-        payloads: a.payloads + b.payloads,
+        payloads: a.payloads.saturating_add(b.payloads),
     })
 }
 
@@ -43,14 +45,15 @@ pub fn element_bytes(vocabulary: &Vocabulary, ty: &Ty) -> f64 {
 
 /// Returns the size of a value of type `ty`. The size of an enum is its tag plus the average of its variants.
 pub(crate) fn size(vocabulary: &Vocabulary, ty: &Ty) -> Size {
-    nested(vocabulary, ty, &Case::Unknown, 0)
+    nested(vocabulary, ty, &Case::Unknown, 0, &Memo::default())
 }
 
 /// Returns the average size of the cases of a stream by their rates, unless the cases say no more than the type.
 fn by_cases(vocabulary: &Vocabulary, traffic: &Traffic<'_>, id: OperatorId, stream: &Stream) -> Option<Size> {
+    let memo = Memo::default();
     let of_case = |case: &Case| match stream.group() {
-        Some(_) => nested(vocabulary, &stream.element, &Case::tuple([Case::Unknown, case.clone()]), 0),
-        None => nested(vocabulary, &stream.element, case, 0),
+        Some(_) => nested(vocabulary, &stream.element, &Case::tuple([Case::Unknown, case.clone()]), 0, &memo),
+        None => nested(vocabulary, &stream.element, case, 0, &memo),
     };
     traffic.shares(id).find(|(case, _)| **case != Case::Unknown && of_case(case) != of_case(&Case::Unknown))?;
     let all = sum(traffic.shares(id).map(|(case, share)| {
@@ -60,13 +63,27 @@ fn by_cases(vocabulary: &Vocabulary, traffic: &Traffic<'_>, id: OperatorId, stre
     Some(Size { bytes: (all.bytes * RESTATED_STEPS).round() / RESTATED_STEPS, ..all })
 }
 
+/// The sizes of types with unknown variants, by type and depth. Without it, nested enums cost the product of their numbers of variants.
+type Memo<'a> = RefCell<HashMap<(&'a Ty, usize), Size>>;
+
 /// Returns the size of the values of type `ty` that have the variants of `case`.
-fn nested(vocabulary: &Vocabulary, ty: &Ty, case: &Case, depth: usize) -> Size {
+fn nested<'a>(vocabulary: &'a Vocabulary, ty: &'a Ty, case: &Case, depth: usize, memo: &Memo<'a>) -> Size {
     if depth > TYPE_DEPTH_MAX {
         return UNKNOWN;
     }
-    let size = |ty: &Ty| nested(vocabulary, ty, case, depth + 1);
-    let field = |name: &str, ty: &Ty| nested(vocabulary, ty, &case.field(name), depth + 1);
+    if !matches!(case, Case::Unknown | Case::Request) {
+        return expanded(vocabulary, ty, case, depth, memo);
+    }
+    let known = memo.borrow().get(&(ty, depth)).copied();
+    let size = known.unwrap_or_else(|| expanded(vocabulary, ty, case, depth, memo));
+    memo.borrow_mut().insert((ty, depth), size);
+    size
+}
+
+/// Computes the result of [`nested`] from the sizes of the type's components.
+fn expanded<'a>(vocabulary: &'a Vocabulary, ty: &'a Ty, case: &Case, depth: usize, memo: &Memo<'a>) -> Size {
+    let size = |ty: &'a Ty| nested(vocabulary, ty, case, depth + 1, memo);
+    let field = |name: &str, ty: &'a Ty| nested(vocabulary, ty, &case.field(name), depth + 1, memo);
     match ty {
         Ty::Unknown => Size { payloads: 0, ..UNKNOWN },
         Ty::Array(_, None) => UNKNOWN,
@@ -88,7 +105,7 @@ fn nested(vocabulary: &Vocabulary, ty: &Ty, case: &Case, depth: usize) -> Size {
             ("Box" | "Rc" | "Arc" | "Reverse", [inner]) => size(inner),
             ("Option", [inner]) => sum([known(OPTION_TAG_BYTES), field("0", inner)].into_iter()),
             (name, _) => {
-                let fields = |fields: &[(String, Ty)]| sum(fields.iter().map(|(name, ty)| field(name, ty)));
+                let fields = |fields: &'a [(String, Ty)]| sum(fields.iter().map(|(name, ty)| field(name, ty)));
                 if let Some(named) = vocabulary.structs.get(name) {
                     fields(named)
                 } else if let Some(variants) = vocabulary.enums.get(name) {
@@ -308,6 +325,18 @@ mod tests {
             selected_variant(&vocabulary, &filter, &ty("Op")).map(|size| size.bytes)
         };
         assert_eq!(["|x| matches!(x, Op::Put(_))", "|x| !matches!(x, Op::Put(_))"].map(selected), [Some(12.0), None]);
+    }
+
+    /// Expanding every use would visit 200 to the power of 12 fields.
+    #[test]
+    fn nested_enums_are_sized_once() {
+        let mut vocabulary = Vocabulary::default();
+        for level in 0..12 {
+            let inner = if level == 11 { ty("u64") } else { ty(&format!("E{}", level + 1)) };
+            let variants = (0..200).map(|at| (format!("V{at}"), vec![("0".to_string(), inner.clone())]));
+            vocabulary.enums.insert(format!("E{level}"), variants.collect());
+        }
+        assert_eq!(size(&vocabulary, &ty("E0")), known(12.0 * ENUM_TAG_BYTES + 8.0));
     }
 
     #[test]

@@ -60,9 +60,26 @@ pub(crate) fn written_out(mut program: Program) -> Program {
     program
 }
 
+/// Reverses [`written_out`]. A `scan` that counts stays where an `enumerate` would not be written out again, as in an epoch.
+pub(crate) fn abbreviated(program: &Program) -> Program {
+    let mut all = program.clone();
+    all.operators.iter_mut().filter(|it| is_enumerate(&it.op)).for_each(|it| it.op = Op::Enumerate);
+    let mut short = program.clone();
+    outside(&all).into_iter().for_each(|at| short.operators[at].op = Op::Enumerate);
+    short
+}
+
 #[cfg(test)]
 mod tests {
     use crate::{Op, canonicalize, parse};
+
+    #[test]
+    fn only_the_alternate_text_has_enumerate() {
+        let text = "process p;\n\nlet beats = p.interval(1s).enumerate();\n";
+        let program = parse(text).0;
+        assert_eq!(format!("{program:#}"), text);
+        assert!(program.to_string().contains(super::COUNTS.1));
+    }
 
     #[test]
     fn what_is_written_out_does_not_depend_on_the_order() {

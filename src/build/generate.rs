@@ -125,7 +125,7 @@ impl From<Problem> for Untyped {
 }
 
 /// The types of a program. If a closure has an error of types, it is shown where the user has written it, not in a plan.
-fn types(program: &Program, source: &Text, cache: &Path, ui: &Ui) -> Result<Types, Problem> {
+pub fn types(program: &Program, source: &Text, cache: &Path, ui: &Ui) -> Result<Types, Problem> {
     typed(program, source, cache, ui).or_else(|untyped| {
         if let (Untyped::Wrong(_), Some(origin)) = (&untyped, &source.planned_from) {
             types(&read::program(origin).program, origin, cache, ui)?;

@@ -137,7 +137,7 @@ fn product(kind: Product, plan: &CheckedPlan, file: &FileRequest, args: &Args, u
         Product::Ir if plan.goal().keeps_closures => {
             recheck::stamped(&read::program(&file.source()).program, plan.program(), Some(plan.certificate()))
         }
-        Product::Ir => suki_ir::text::wrap_long_lines(&plan.program().to_string()),
+        Product::Ir => suki_ir::text::wrap_long_lines(&format!("{:#}", plan.program())),
         Product::Json => suki_ir::json::write(plan.program()),
         Product::Certificate => plan.certificate_json() + "\n",
         Product::Egraph => plan.egraph_json().map_err(|error| file.problem(error))? + "\n",

@@ -244,9 +244,10 @@ fn interpret(
     report: &mut Report,
     ui: &Ui,
 ) -> Result<(), Problem> {
-    let source = &match Server::start(&args.file, "source", without_unused(source), source_text, args.build, ui) {
+    let source = without_unused(source);
+    let source = &match Server::start(&args.file, "source", source.clone(), source_text, args.build, ui) {
         Err(problem) if server::lacks_serde(&problem) => {
-            report.skip_interpreter("the type of a stream or a state lacks serde, which only the interpreter needs");
+            report.skip_interpreter(&server::why_lacks_serde(&problem, &source, source_text, ui));
             return Ok(());
         }
         started => started?,

@@ -2,7 +2,7 @@
 
 use super::graph::Graph;
 use super::place::Place;
-use crate::{Code, Diagnostic, Kind, Op, OperatorId};
+use crate::{Code, Diagnostic, Kind, Op, OperatorId, is_enumerate};
 use std::collections::BTreeSet;
 
 /// Warns of broadcasts whose receivers answer and keep nothing, while the sender keeps a state made of the same elements.
@@ -46,6 +46,7 @@ fn keeps_nothing(graph: &Graph, places: &[Place], id: OperatorId) -> Option<Diag
 /// Whether an operator keeps what a replica is for.
 fn stores(op: &Op) -> bool {
     matches!(op, Op::Scan { .. } | Op::Fold { .. } | Op::Reduce(_) | Op::Merge | Op::Persist | Op::PersistTo { .. })
+        && !is_enumerate(op)
 }
 
 /// All that is made of the results of `from` in the same fault domain, hops to others included.

@@ -4,7 +4,7 @@ use super::vocabulary::{Vocabulary, parsed};
 use crate::connectors::ALL_FUNCTIONS;
 use crate::membership::CHANGE;
 use crate::suggest::closest;
-use crate::{Code, Diagnostic, Program, Span};
+use crate::{Code, Diagnostic, Program, Span, Ty};
 use std::collections::BTreeSet;
 use suki_names::{Event, Namespace, Role, walk};
 use syn::visit::{self, Visit};
@@ -142,7 +142,10 @@ fn missing(vocabulary: &Vocabulary, code: suki_names::Code, visit: impl FnOnce(&
     let is_there = |missing: &Missing| match missing {
         Missing::Value(name) => is_local(name, &free_values) || vocabulary.has_value(name),
         Missing::Type(name) => is_local(name, &free_types) || vocabulary.has_type(name),
-        Missing::Location(name) => is_local(name, &free_types) || vocabulary.locations.contains(name),
+        Missing::Location(name) => {
+            let is_unknown_alias = || vocabulary.expanded(Ty::path(name)) == Ty::Unknown;
+            is_local(name, &free_types) || vocabulary.locations.contains(name) || is_unknown_alias()
+        }
         Missing::Variant { of, name } => {
             is_local(of, &free_types)
                 || !vocabulary.enums.contains_key(of)

@@ -3,7 +3,7 @@
 use super::canonicalize::{canonicalize, is_named};
 use super::statement::Statements;
 use super::trees::Trees;
-use crate::positions::is_written_out;
+use crate::positions::{abbreviated, is_written_out};
 use crate::{AffinityKind, Clause, Item, LocationKind, Program, Wishes, Workload};
 use std::fmt::{self, Display, Formatter, Write};
 
@@ -11,8 +11,14 @@ use std::fmt::{self, Display, Formatter, Write};
 ///
 /// A program that lacks names which its text needs, or has an `enumerate` outside ticks, is printed as
 /// [`canonicalize`](crate::canonicalize) makes it.
+///
+/// The alternate form, `{:#}`, prints `enumerate()` instead of its `scan`. The plain form cannot, because stored data has hashes of it.
 impl Display for Program {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        if f.alternate() {
+            let short = abbreviated(&canonicalize(self.clone()));
+            return f.write_str(&text(&short, &Trees::new(&short)));
+        }
         let trees = Trees::new(self);
         if is_named(self, &trees) && is_written_out(self) {
             return f.write_str(&text(self, &trees));

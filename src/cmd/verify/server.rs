@@ -178,6 +178,20 @@ pub fn lacks_serde(problem: &Problem) -> bool {
     errors.peek().is_some() && errors.all(is_of_serde)
 }
 
+/// Explains a problem that [`lacks_serde`], with the first stream of `program` that has such a type.
+pub fn why_lacks_serde(problem: &Problem, program: &Program, source: &Text, ui: &Ui) -> String {
+    let culprit = || {
+        let ty = problem.notes.iter().find_map(|line| line.split_once("the trait bound `")?.1.split_once(": "))?.0;
+        let name = ty.split('<').next()?.rsplit("::").next()?;
+        let types = generate::types(program, source, &cache::root(), ui).ok()?;
+        let operators = program.operator_ids().filter(|id| types.mentions(*id, name)).map(|id| program.operator(id));
+        let operator = operators.min_by_key(|operator| operator.name.is_none())?;
+        Some(format!("the type `{ty}` in `{}`", operator.name.as_deref().unwrap_or(operator.op.name())))
+    };
+    let culprit = culprit().unwrap_or_else(|| "the type of a stream or a state".into());
+    format!("{culprit} lacks serde, which only the interpreter needs")
+}
+
 /// Lets the arithmetic of the author's code wrap, as it does in processes. A plan may call a closure on elements that its source drops.
 fn wrapping(mut files: Files) -> Files {
     let manifest = files.entry("Cargo.toml".into()).or_default();

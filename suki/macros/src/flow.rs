@@ -2,7 +2,7 @@
 
 use crate::calls;
 use crate::closure::{self, Scopes};
-use crate::{connector, words};
+use crate::{connector, self_id, words};
 use proc_macro2::{Span, TokenStream};
 use quote::{ToTokens, quote, quote_spanned};
 use suki_names::{Kind, Namespace};
@@ -122,10 +122,15 @@ impl VisitMut for Reader {
         let id = self.calls;
         let counts = call.method.to_string().starts_with("quorum") || call.method == "deliver_times";
         let read = connector::read(call);
-        let arguments: Vec<TokenStream> = match self.fail(read).flatten() {
-            Some(text) => call.args.iter_mut().map(|argument| self.entry(id, argument, &text)).collect(),
-            None => call.args.iter_mut().map(|argument| self.argument(id, argument, counts)).collect(),
+        let (arguments, notes): (Vec<_>, Vec<_>) = match self.fail(read).flatten() {
+            Some(text) => call.args.iter_mut().map(|argument| self.entry(id, argument, &text)).unzip(),
+            None => call.args.iter_mut().map(|argument| self.argument(id, argument, counts)).unzip(),
         };
+        // rustc checks a block before all bare closures. The first closure therefore gets all notes, so that a step is still checked
+        // after the initializer that gives its state a type.
+        if let Some(first) = notes.iter().position(Option::is_some) {
+            prepend(&quote!(#(#notes)*), &mut call.args[first]);
+        }
         let here = here(call.method.span());
         if !facts.is_empty() {
             let (notes, inner) = (closure::notes(&closure::constants_in(&facts), id), call.receiver.clone());
@@ -170,6 +175,13 @@ impl VisitMut for Reader {
 /// The compiler says itself where something is: the same way in which an operator asks for its caller.
 fn here(span: Span) -> TokenStream {
     quote_spanned!(span=> ::suki::text::here())
+}
+
+/// Makes `argument` a block that begins with `notes`, unless there are none.
+fn prepend(notes: &TokenStream, argument: &mut Expr) {
+    if !notes.is_empty() {
+        *argument = parse_quote!({ #notes #argument });
+    }
 }
 
 /// Whether a chain begins with something that is no stream.
@@ -241,15 +253,11 @@ impl Reader {
     fn give(&mut self, callee: &str, at: usize, argument: &mut Expr) {
         self.calls += 1;
         let id = self.calls;
-        let entry = self.argument(id, argument, false);
-        let note: Stmt = parse_quote! {
-            { static GIVEN: ::suki::text::Argument = #entry; ::suki::text::give(#id, #callee, #at, &GIVEN); }
-        };
+        let (entry, notes) = self.argument(id, argument, false);
+        let given =
+            quote!({ static GIVEN: ::suki::text::Argument = #entry; ::suki::text::give(#id, #callee, #at, &GIVEN); });
         // The closure stays at the end, where rustc knows what is expected of it.
-        match argument {
-            Expr::Block(block) => block.block.stmts.insert(block.block.stmts.len().saturating_sub(1), note),
-            closure => *closure = parse_quote!({ #note #closure }),
-        }
+        prepend(&quote!(#notes #given), argument);
     }
 
     /// Returns the position of the function's parameter that an argument is.
@@ -261,8 +269,8 @@ impl Reader {
         self.parameters.iter().position(|parameter| parameter.as_ref() == Some(name))
     }
 
-    /// The entry of an argument. What a closure takes from the function is noted with its value before the call.
-    fn argument(&mut self, id: u32, argument: &mut Expr, counts: bool) -> TokenStream {
+    /// Returns the entry of an argument. If it has a text, also returns the statements that record what it takes from the function.
+    fn argument(&mut self, id: u32, argument: &mut Expr, counts: bool) -> (TokenStream, Option<TokenStream>) {
         let here = here(argument.span());
         // Places and streams are variables; functions are not.
         let is_variable = |name| closure::is_variable(name, self.scopes.at(argument));
@@ -272,7 +280,7 @@ impl Reader {
             self.visit_expr_mut(argument);
             let parameter = parameter
                 .map_or_else(|| quote!(::core::option::Option::None), |at| quote!(::core::option::Option::Some(#at)));
-            return quote!(::suki::text::Argument { text: "", names: &[], parameter: #parameter, at: #here });
+            return (quote!(::suki::text::Argument { text: "", names: &[], parameter: #parameter, at: #here }), None);
         }
         let text = argument.clone();
         if let Expr::Closure(closure) = argument {
@@ -282,23 +290,21 @@ impl Reader {
         self.entry(id, argument, &text)
     }
 
-    /// The entry of an argument that is written as `text`.
-    fn entry(&mut self, id: u32, argument: &mut Expr, text: &Expr) -> TokenStream {
+    /// Returns the entry and the notes of an argument that is written as `text`.
+    fn entry(&mut self, id: u32, argument: &mut Expr, text: &Expr) -> (TokenStream, Option<TokenStream>) {
         let here = here(argument.span());
         let written = closure::read(text, self.scopes.at(argument));
-        let Some(written) = self.fail(written) else { return TokenStream::new() };
+        let Some(written) = self.fail(written) else { return (TokenStream::new(), None) };
         let notes = written.notes(self.scopes.at(argument), id);
-        if let Expr::Closure(closure) = argument
-            && written.may_capture()
-        {
-            closure.capture = Some(parse_quote!(move));
-        }
-        if !notes.is_empty() {
-            let inner = &*argument;
-            *argument = parse_quote!({ #notes #inner });
+        if let Expr::Closure(closure) = argument {
+            if written.may_capture() {
+                closure.capture = Some(parse_quote!(move));
+            }
+            self_id::add_locations(&mut closure.body);
         }
         let (text, names) = (written.text.to_string(), &written.names);
-        quote!(::suki::text::Argument { text: #text, names: &[#(#names),*], parameter: ::core::option::Option::None, at: #here })
+        let entry = quote!(::suki::text::Argument { text: #text, names: &[#(#names),*], parameter: ::core::option::Option::None, at: #here });
+        (entry, Some(notes))
     }
 }
 

@@ -14,6 +14,7 @@ mod flow;
 mod form;
 mod place;
 mod scope;
+mod self_id;
 mod service;
 mod versions;
 mod words;

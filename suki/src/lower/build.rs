@@ -4,7 +4,7 @@ use super::closure::{Naming, Texts};
 use super::instances::LIBRARY;
 use super::names::Names;
 use super::places::Places;
-use super::{annotate, items, names};
+use super::{annotate, complete, items, names};
 use crate::clients::{Port, Workload};
 use crate::native::Make;
 use crate::problem::{Place, Problem, Problems};
@@ -379,6 +379,9 @@ impl Building {
             }
         }
         let mut found = annotate::annotate(&mut self.program, &elements);
+        while complete::add_missing_items(&mut self.program, &self.naming.types) {
+            found = annotate::annotate(&mut self.program, &elements);
+        }
         let is_in_library = |span| self.parts[Places::operator_of(span)].module.starts_with(super::instances::LIBRARY);
         found.retain(|found| !(suki_ir::check::is_own_growth(&self.program, found) && is_in_library(found.span)));
         let (errors, warnings): (Vec<Problem>, Vec<Problem>) =

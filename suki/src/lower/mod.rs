@@ -3,6 +3,7 @@
 mod annotate;
 mod build;
 mod closure;
+mod complete;
 mod connector;
 mod encoding;
 mod identity;

@@ -29,6 +29,7 @@ mod handlers;
 mod identity;
 mod members;
 mod open_orders;
+mod ordinary;
 mod outside;
 mod plans;
 mod protocols;

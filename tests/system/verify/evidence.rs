@@ -61,7 +61,7 @@ fn a_local_stream_without_serde_is_still_simulated() {
         workload { drive("requests", |i, _| i); answer("requests", "replies", |request, reply| request == reply); }"#;
     let found = report(&["--seeds", "5", "--max-machines=1", &file("without_serde.ir", text)]);
     assert_eq!([&found["verdict"], &found["refinement"]["verdict"]], ["passed", "skipped"], "{found}");
-    assert!(found["summary"].as_str().is_some_and(|it| it.contains("lacks serde")), "{found}");
+    assert!(found["summary"].as_str().is_some_and(|it| it.contains("in `iterators` lacks serde")), "{found}");
     assert_eq!(found["simulation"][1]["checked"][0], "answers");
 }
 

@@ -128,6 +128,9 @@ impl Reader<'_> {
                         self.expression(diverge);
                     }
                 }
+                if self.may_coerce(&local.pat, &ty) {
+                    ty = Ty::Unknown;
+                }
                 self.bind_part(&local.pat, &ty, of_state);
                 Ty::unit()
             }

@@ -18,6 +18,14 @@ impl Reader<'_> {
         self.binds_state = false;
     }
 
+    /// Returns whether a `let` with this pattern may convert a value of type `ty` to another reference through `Deref`.
+    pub(super) fn may_coerce(&self, pattern: &Pat, ty: &Ty) -> bool {
+        let (Pat::Type(typed), Ty::Ref(_)) = (pattern, ty) else { return false };
+        let annotated = self.vocabulary.ty(&typed.ty);
+        let has_target = !self.vocabulary.is_closed(ty) || *ty.peeled() == Ty::path("String");
+        has_target && matches!(annotated, Ty::Ref(_)) && !same_but_references(&annotated, ty)
+    }
+
     /// `by_ref`: the value was reached through a reference, so names bind references to its parts.
     fn bind_mode(&mut self, pattern: &Pat, ty: &Ty, by_ref: bool, depth: usize) {
         let Some(depth) = depth.checked_sub(1) else { return };

@@ -173,6 +173,9 @@ fn flaws() {
     flawed("|Some(x)| x", "u64", &[pattern("an `Option`", "u64")]);
     flawed("|x: u8| x", "u64", &[Flaw::Parameter { annotated: ty("u8"), found: ty("u64") }]);
     flawed("|x| x.anything.at.all", "Unheard", &[]);
+    flawed("|x| { let text: &str = &x; }", "String", &[]);
+    flawed("|x| { let request: &Request = &x; }", "Box<Request>", &[]);
+    flawed("|x| { let op: &Op = &x; }", "Request", &[Flaw::Parameter { annotated: ty("&Op"), found: ty("&Request") }]);
     let number = |text: &str, expected: &str, found: &str| {
         let text = Some(text.to_string()).filter(|text| !text.is_empty());
         Flaw::Number { text, expected: ty(expected), found: ty(found) }

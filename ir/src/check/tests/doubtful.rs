@@ -70,6 +70,15 @@ fn replicas_keep_something() {
 }
 
 #[test]
+fn a_written_out_enumerate_is_no_state_to_replicate() {
+    let text = r#"process leader; cluster members[3]; external clients;
+        let slots = clients.input::<u64>("in").send(leader).arrival_order().enumerate().map(|(slot, _)| slot);
+        let votes = slots.broadcast(members).send(leader);
+        let _chosen = votes.quorum(|slot| *slot, 2);"#;
+    assert!(crate::check(&crate::parse(text).0).iter().all(|found| found.code != crate::Code::KeepsNothing));
+}
+
+#[test]
 fn an_underscore_allows_any_state_in_its_statement_to_grow() {
     let pairs = "requests.map(|(c, r)| (r.key, c))";
     let long = ".map(|x| x)".repeat(150);
