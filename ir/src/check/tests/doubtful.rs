@@ -74,8 +74,9 @@ fn a_written_out_enumerate_is_no_state_to_replicate() {
     let text = r#"process leader; cluster members[3]; external clients;
         let slots = clients.input::<u64>("in").send(leader).arrival_order().enumerate().map(|(slot, _)| slot);
         let votes = slots.broadcast(members).send(leader);
-        let _chosen = votes.quorum(|slot| *slot, 2);"#;
-    assert!(crate::check(&crate::parse(text).0).iter().all(|found| found.code != crate::Code::KeepsNothing));
+        let _chosen = votes.quorum(|slot| *slot, 2);
+        clients.output("out", _chosen.map(|slot| (ClientId::new(0), slot)));"#;
+    assert_eq!(crate::check(&crate::parse(text).0), []);
 }
 
 #[test]
