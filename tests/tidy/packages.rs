@@ -50,7 +50,7 @@ fn all_packages_and_the_upgrade_notes_have_one_version() {
             assert_eq!(ours["req"], format!("^{version}"), "{name} depends on {}", ours["name"]);
         }
     }
-    let notes = std::fs::read_to_string(root().join("book/src/releases.md")).expect("it exists");
+    let notes = std::fs::read_to_string(root().join("UPGRADING.md")).expect("it exists");
     assert!(notes.contains(&format!("the current release, {version}.")), "the upgrade notes do not name {version}");
 }
 
