@@ -154,10 +154,10 @@ fn copy_folder(from: &Path, to: &Path) {
     }
 }
 
-/// What the book names is there: `File.theorem` in words of code.
+/// What the index names is there: `File.theorem` in words of code.
 #[test]
-fn the_book_names_theorems() {
-    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../book/src/proofs.md");
+fn the_index_names_theorems() {
+    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../verification/proofs/THEOREMS.md");
     let page = std::fs::read_to_string(page).expect("read the page");
     let sources = source::read(&folder());
     let file_of = |source: &source::Source| source.module.rsplit('.').next().unwrap_or_default().to_string();
