@@ -284,7 +284,7 @@ fn a_wrong_plan_is_found_out() {
     check_golden("tests/golden/voting.violation", told);
     let drawn = std::fs::read_to_string(&diagram).expect("it is written");
     check_golden("book/src/violation.svg", &drawn);
-    let page = std::fs::read_to_string(root().join("book/src/verification.md")).expect("the book has the page");
+    let page = std::fs::read_to_string(root().join("book/src/refinement.md")).expect("the book has the page");
     assert!(page.contains(&format!("```text\n{told}```")), "the book says otherwise:\n{told}");
 }
 
