@@ -203,6 +203,22 @@ impl Vocabulary {
         self.expanded(ty(written))
     }
 
+    /// Returns the name of the struct or enum that a segment of a path refers to, directly or by an alias.
+    pub(super) fn owner_name(&self, segment: &syn::PathSegment) -> String {
+        let is_own = |name: &String| !self.is_basic && (self.structs.contains_key(name) || self.enums.contains_key(name));
+        match self.aliases.get(&segment.ident.to_string()) {
+            Some(Ty::Path(name, _)) if is_own(name) => name.clone(),
+            _ => segment.ident.to_string(),
+        }
+    }
+
+    /// Returns the segments of the path of a struct or variant, with an alias of its type replaced.
+    pub(super) fn constructor_names(&self, path: &syn::Path) -> Vec<String> {
+        let owner = path.segments.len().saturating_sub(2);
+        let name = |(at, it): (usize, &syn::PathSegment)| if at == owner { self.owner_name(it) } else { it.ident.to_string() };
+        path.segments.iter().enumerate().map(name).collect()
+    }
+
     /// Replaces aliases; once, so that one that names itself does no harm.
     pub(super) fn expanded(&self, ty: Ty) -> Ty {
         if self.aliases.is_empty() {

@@ -52,7 +52,7 @@ impl Reader<'_> {
             },
             [.., owner, name] => {
                 let name = name.ident.to_string();
-                self.construct(&call.args, self.vocabulary.variant(&owner.ident.to_string(), &name), &arguments);
+                self.construct(&call.args, self.vocabulary.variant(&self.vocabulary.owner_name(owner), &name), &arguments);
                 self.associated(owner, &name, &arguments)
             }
             [] => Ty::Unknown,
@@ -66,7 +66,7 @@ impl Reader<'_> {
     }
 
     fn associated(&mut self, owner: &syn::PathSegment, name: &str, arguments: &[Ty]) -> Ty {
-        let owner_name = owner.ident.to_string();
+        let owner_name = self.vocabulary.owner_name(owner);
         if self.vocabulary.variant(&owner_name, name).is_some() {
             return self.vocabulary.declared(&owner_name);
         }

@@ -110,7 +110,8 @@ impl Reader<'_> {
     fn block(&mut self, block: &syn::Block) -> Ty {
         self.in_scope(|reader| {
             let mut last = Ty::unit();
-            for statement in &block.stmts {
+            let functions = block.stmts.iter().filter_map(as_closure).filter(|_| !reader.vocabulary.is_basic);
+            for statement in Vec::from_iter(functions).iter().chain(&block.stmts) {
                 last = reader.statement(statement);
             }
             last
@@ -146,4 +147,11 @@ impl Reader<'_> {
             syn::Stmt::Item(_) => Ty::unit(),
         }
     }
+}
+
+/// Returns a `let` of a closure with the result type of a local function, unless that is generic.
+fn as_closure(statement: &syn::Stmt) -> Option<syn::Stmt> {
+    let syn::Stmt::Item(syn::Item::Fn(syn::ItemFn { sig, .. })) = statement else { return None };
+    let (name, result, parameters) = (&sig.ident, &sig.output, sig.inputs.iter().map(|_| quote::quote!(_)));
+    syn::parse2(quote::quote!(let #name = |#(#parameters),*| #result { todo!() };)).ok().filter(|_| sig.generics.params.is_empty())
 }

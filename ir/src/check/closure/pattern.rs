@@ -146,7 +146,7 @@ impl Reader<'_> {
 
     /// The fields of the struct or variant that a pattern names, if a value of type `ty` can be one.
     fn fields_matched(&mut self, path: &syn::Path, ty: &Ty) -> Option<Fields> {
-        let names: Vec<String> = path.segments.iter().map(|segment| segment.ident.to_string()).collect();
+        let names = self.vocabulary.constructor_names(path);
         let (owner, fields) = match names.as_slice() {
             [.., owner, variant] => (owner.clone(), self.vocabulary.variant(owner, variant).cloned()?),
             [name] => match (name.as_str(), ty.peeled()) {

@@ -201,7 +201,7 @@ impl<'a> Reader<'a> {
         let Some(last) = path.segments.last() else { return Ty::Unknown };
         let name = last.ident.to_string();
         if path.segments.len() > 1 {
-            let owner = path.segments[path.segments.len() - 2].ident.to_string();
+            let owner = self.vocabulary.owner_name(&path.segments[path.segments.len() - 2]);
             let known = self.vocabulary.variant(&owner, &name).is_some();
             return if known { self.vocabulary.declared(&owner) } else { Ty::Unknown };
         }
@@ -219,7 +219,7 @@ impl<'a> Reader<'a> {
     fn struct_literal(&mut self, literal: &syn::ExprStruct) -> Ty {
         let found: Vec<Ty> = literal.fields.iter().map(|field| self.expression(&field.expr)).collect();
         self.read(literal.rest.as_deref());
-        let names: Vec<String> = literal.path.segments.iter().map(|segment| segment.ident.to_string()).collect();
+        let names = self.vocabulary.constructor_names(&literal.path);
         let (ty, fields) = match names.as_slice() {
             [.., owner, variant] if self.vocabulary.enums.contains_key(owner) => {
                 (self.vocabulary.declared(owner), self.vocabulary.variant(owner, variant))
