@@ -178,7 +178,7 @@ fn advice(error: &Error) -> (Exit, Option<String>) {
              OBJECT {}`",
             selector.replace(',', " ")
         ),
-        Error::EarlierClaims { .. } => "copy each claim to its new name, as \"Volume claims with earlier names\" in the manual \
+        Error::EarlierClaims { .. } => "copy each claim to its new name, as \"Volume claims with earlier names\" in UPGRADING.md \
                                         describes; or delete the claims to start without their data"
             .into(),
         Error::UnfinishedUpgrade { .. } => "first deploy the version of that upgrade again, which completes it".into(),

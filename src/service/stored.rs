@@ -69,7 +69,7 @@ impl Stored {
             ui.warning(
                 &format!("the plan in {} is replaced: {why}", data.display()),
                 "the state is migrated to a new plan; give the planning flags again to get a similar one. If the checker refuses \
-                 the plan, see \"Known wrong plans\" in the manual",
+                 the plan, see \"Known wrong plans\" in UPGRADING.md",
             );
             None
         }))
