@@ -58,6 +58,7 @@ impl Glue<'_> {
         let lists = self.lists();
         let (list_fields, list_made): (Vec<_>, Vec<_>) =
             lists.iter().map(|(name, made)| (quote!(#name: Vec<Instance>), quote!(#name: #made))).unzip();
+        let relays = Vec::from_iter(self.exits().filter_map(|id| self.relay(id)));
         let written = self.persisted();
         let written_fields = written.iter().map(|(name, _, ty, _)| quote!(#name: Vec<#ty>));
         let written_made = written.iter().map(|(name, ..)| quote!(#name: Vec::new()));
@@ -87,7 +88,7 @@ impl Glue<'_> {
         let issuers = issuers.map(|all| quote!(fn log_issuers(&self) -> &'static [&'static str] { &[#(#all),*] }));
         let node = quote!(impl Node for Glue { #node #types #issuers #keep #detour #ports });
         let (imports, constant) = (imports(), self.plan.constant());
-        let (staged, made) = self.staged(&roles, quote!(Glue { #(#made,)* #(#written_made,)* #(#list_made,)* me }));
+        let (staged, made) = self.staged(&roles, quote!(Glue { #(#made,)* #(#written_made,)* #(#list_made,)* #(#relays: suki_runtime::Relay::default(),)* me }));
         let main = match used {
             Use::Process(index) => {
                 let index = Literal::usize_unsuffixed(index);
@@ -109,7 +110,7 @@ impl Glue<'_> {
             use suki_runtime::{Instance, Net, Node, Place, Recovered, Sender};
 
             #[doc = " The locations of this process, with their inputs and outputs."]
-            struct Glue { me: Place, #(#fields,)* #(#written_fields,)* #(#list_fields,)* }
+            struct Glue { me: Place, #(#fields,)* #(#written_fields,)* #(#list_fields,)* #(#relays: suki_runtime::Relay,)* }
 
             #node
 
@@ -169,6 +170,12 @@ impl Glue<'_> {
             let (name, channel) = (self.field(id), self.plan.topology.channel(id));
             if self.plan.has_runs(channel.id) {
                 return self.run_arrival(channel, &quote!(self.#inputs.#name));
+            }
+            if let Some((exit, relay)) =
+                self.plan.edges(id).iter().find_map(|it| Some((it.reader, self.relay(it.reader)?)))
+            {
+                let [from, to] = [id, exit].map(|id| Literal::u16_unsuffixed(self.plan.topology.channel(id).number));
+                return quote!((#from, Sender::Peer(_)) => self.#relay.add(#to, run),);
             }
             let decoded = self.plan.forms.decoded(&self.plan.wire_type(id));
             let (pattern, element) = self.arrival(channel, quote!(#decoded?));

@@ -85,6 +85,38 @@ fn readers_of_different_variants_need_no_copies() {
 }
 
 #[test]
+fn a_vote_that_is_its_own_key_is_moved() {
+    let calls = |items: &str, key: &str| {
+        let text = format!(
+            "process leader; cluster voters[3]; {items}
+            let votes = voters.source_iter(|| [String::new()]).map(|x: String| -> String {{ x }}).send(leader);
+            let chosen: String = votes.quorum({key}, 2);
+            let _log = chosen.persist_to(\"log\");"
+        );
+        generated(&text, true)["leader/src/lib.rs"].matches("closures::chosen(").count()
+    };
+    assert_eq!(calls("", "|vote| vote.clone()"), 0);
+    assert_eq!(calls("", "|vote| vote.to_lowercase()"), 1);
+    assert_eq!(calls("struct Odd; impl Odd { fn clone(&self) -> u8 { 0 } }", "|vote| vote.clone()"), 1);
+}
+
+#[test]
+fn a_helper_does_not_decode_what_it_only_passes_on() {
+    let is_relayed = |rest: &str| {
+        let text = format!(
+            "process leader; helper proxy of leader[2]; cluster followers[3]; external clients;
+            let texts: String = clients.input::<String>(\"in\").send(leader).map(|x| x.1);
+            let moved = texts.exchange(proxy, |x| x.clone());
+            let _log = moved{rest}.persist_to(\"log\");"
+        );
+        generated(&text, false)["proxy/src/main.rs"].contains("send_relayed")
+    };
+    assert!(is_relayed(".broadcast(followers)"));
+    assert!(!is_relayed(".filter(|x| !x.is_empty()).broadcast(followers)"));
+    assert!(!is_relayed(".broadcast(followers).union(moved.broadcast(followers))"));
+}
+
+#[test]
 fn a_log_is_not_called_like_a_port() {
     let text = "process leader; external clients;
         let replies = clients.input::<u64>(\"requests\").send(leader).persist_to(\"log\");

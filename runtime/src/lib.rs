@@ -68,7 +68,7 @@ pub mod watchdog;
 pub use cpu_throttle::CpuThrottle;
 #[cfg(feature = "durable")]
 pub use durable::settle;
-pub use net::Net;
+pub use net::{Net, Relay};
 pub use node::Node;
 pub use serve::{install_panic_hook, run, run_embedded, serve, serve_compiled};
 #[cfg(feature = "simulation")]

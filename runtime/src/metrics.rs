@@ -74,7 +74,7 @@ fn traffic(net: &Net) -> impl Iterator<Item = (&'static str, [(&'static str, u64
 
 /// The peers with a session, and the lengths of their queues.
 fn queues(net: &Net) -> impl Iterator<Item = (&Peer, [(&'static str, usize); 2])> {
-    let outbox = |peer: &Peer| (peer.queue.outbox.unwritten().len(), peer.queue.outbox.kept_bytes());
+    let outbox = |peer: &Peer| (peer.queue.outbox.unwritten_bytes(), peer.queue.outbox.kept_bytes());
     net.peers.iter().filter(|peer| peer.wanted()).map(move |peer| {
         let (unwritten, kept) = outbox(peer);
         (peer, [("queued_bytes", unwritten), ("kept_bytes", kept)])

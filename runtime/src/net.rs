@@ -32,6 +32,7 @@ mod synced;
 
 #[cfg(feature = "durable")]
 pub(crate) use crate::stored::links::Links;
+pub use batches::Relay;
 pub(crate) use clients::Gate;
 pub(crate) use context::Context;
 #[cfg(feature = "durable")]
@@ -81,7 +82,7 @@ pub struct Net {
     #[cfg(feature = "durable")]
     pub(crate) incomplete_states: Vec<String>,
     inlets: Vec<arrival::Inlet>,
-    /// A broadcast's frame, encoded once.
+    /// The frames of a broadcast, encoded once.
     scratch: Vec<u8>,
     /// Frames to this process itself.
     own: Vec<u8>,
@@ -134,23 +135,6 @@ impl Net {
         if let Err(error) = result {
             self.cx.unsendable(channel, &error);
         }
-    }
-
-    /// Sends the `frames` of `count` elements.
-    #[inline]
-    fn send_frames(&mut self, channel: u16, to: Instance, frames: &[u8], count: u64) {
-        let Some(index) = self.peers.index(to) else { return (0..count).for_each(|_| self.cx.drop_misaddressed(to)) };
-        if index == self.peers.own() {
-            self.own.extend_from_slice(frames);
-            self.cx.again |= !self.holds(None, channel, frames.len());
-            return;
-        }
-        let peer = &mut self.peers[index];
-        if peer.is_closed_for(channel, self.cx.plan) {
-            return self.cx.counters.dropped += count;
-        }
-        peer.queue.outbox.end().extend_from_slice(frames);
-        self.sent(index, channel, frames.len(), count);
     }
 
     /// Appends an element to a log. After the turn it is synced, then [`Node::persisted`](crate::Node::persisted) is
@@ -220,6 +204,7 @@ impl Net {
     /// Returns the memory that long messages have left in buffers.
     pub(crate) fn trim(&mut self) {
         self.peers.iter_mut().for_each(|peer| peer.queue.outbox.trim_unless_busy());
+        crate::session::Segment::free_spare();
         self.scratch.clear();
         self.scratch.shrink_to(READ_BYTES_MAX);
         self.own.shrink_to(READ_BYTES_MAX);

@@ -1,12 +1,31 @@
 //! The code that sends the outputs of a turn. Consecutive elements with the same receivers are sent together.
 
 use super::Glue;
-use proc_macro2::{Literal, TokenStream};
+use proc_macro2::{Ident, Literal, TokenStream};
 use quote::quote;
 use suki_ir::OperatorId;
 use suki_physical::{Channel, Members, Parts, Route};
 
 impl Glue<'_> {
+    /// Returns the field with the undecoded elements of the channel `exit`, if it only passes on those of an exchange.
+    ///
+    /// The elements of an exchange have transparent types, so decoding changes nothing. If one is invalid, the next receiver blames
+    /// this process, which is in the fault domain of the sender.
+    pub(super) fn relay(&self, exit: OperatorId) -> Option<Ident> {
+        let plan = self.plan;
+        let channel = |id| plan.is_channel(id).then(|| plan.topology.channel(id));
+        let (to, from) = (channel(exit)?, channel(plan.input(exit, 0))?);
+        let is_observed = plan.counts
+            || plan.reports_elements
+            || plan.reordered.contains_key(&exit)
+            || plan.constraints.iter().any(|constraint| constraint.stream == from.id)
+            || plan.round_trip(exit, &quote!(x)).is_some();
+        let arrives_as_sent = from.is_exchange && from.tag.is_none() && !from.is_within_process;
+        let has_fixed_route = to.route.members != Members::Addressed && to.key().is_none() && !to.route.is_local;
+        (plan.stages.is_none() && plan.edges(from.id).len() == 1 && arrives_as_sent && has_fixed_route && !is_observed)
+            .then(|| self.own_field("relay", exit))
+    }
+
     /// Returns code that sends and empties one field of `Outputs`.
     pub(super) fn send(&self, id: OperatorId) -> TokenStream {
         let plan = self.plan;
@@ -20,6 +39,9 @@ impl Glue<'_> {
             return quote!(for x in #drain { net.persist(#log, #x); #retain });
         }
         let channel = plan.topology.channel(id);
+        if let Some(relay) = self.relay(id) {
+            return self.route(channel, &quote!(send_relayed), &quote!(&mut self.#relay));
+        }
         let member = (plan.is_channel(id) && channel.route.members == Members::Addressed).then(|| quote!(member,));
         let part = channel.key().map(|_| quote!(part,));
         let is_tuple = member.is_some() || part.is_some();

@@ -12,6 +12,7 @@ use suki_ir::barrier::Step;
 use suki_ir::op::builtin_aggregate;
 use suki_ir::{Closure, Kind, Op, OperatorId};
 use suki_physical::Edge;
+use suki_subset::Subset;
 use syn::Type;
 
 impl Transducer<'_> {
@@ -215,7 +216,7 @@ impl Transducer<'_> {
                 match (value.occurs_in(&next), bind) {
                     (true, bind) => quote!(let #key = #call; #bind #next),
                     // A count by the whole element needs no copy of it.
-                    (false, None) if clones_argument(f) => quote!(let #key = #whole; #next),
+                    (false, None) if self.clones_argument(f) => quote!(let #key = #whole; #next),
                     (false, _) => quote!(let #key = #call; #next),
                 }
             }
@@ -254,11 +255,11 @@ impl Transducer<'_> {
         }
         quote!(closures::#name())
     }
-}
 
-/// Returns whether a closure has the form `|x| x.clone()`.
-fn clones_argument(closure: &Closure) -> bool {
-    closure.cloned_field().is_some_and(|path| path.is_empty())
+    /// Returns whether a closure has the form `|x| x.clone()`, so that its argument can be moved instead.
+    pub(super) fn clones_argument(&self, closure: &Closure) -> bool {
+        closure.cloned_field().is_some_and(|path| path.is_empty()) && Subset::of(self.plan.program).clones_exactly()
+    }
 }
 
 /// Whether an operator moves elements out of a tick.

@@ -71,7 +71,12 @@ impl Transducer<'_> {
         let (name, call) = (self.result(id), self.call(id, "", key, &[quote!(#vote)]));
         let next = self.emit(id, &Element::owned(&name));
         let (frees, check) = (self.plan.frees(id), self.check_key(id, 0, &quote!(#stored)));
-        let bind = quote!(let (#member, #vote) = #lent; let #found = #call;);
+        let bind = if self.clones_argument(key) {
+            let whole = self.take(element, ty);
+            quote!(let (#member, #found) = #whole;)
+        } else {
+            quote!(let (#member, #vote) = #lent; let #found = #call;)
+        };
         let vote = |position| quote!(let Some(#name) = self.#field.vote_at(#position, #found, #member.index(), #frees, |#stored| { #check }));
         let Some(until) = until else {
             let vote = vote(quote!(&()));

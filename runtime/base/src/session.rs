@@ -8,9 +8,14 @@
 //! on time, and a process that has computed its messages again after a crash must arrive at the same positions. Sending
 //! them again is harmless.
 
+mod segments;
+
+pub use segments::Segment;
+
 use crate::limits::ACKNOWLEDGE_EVERY_BYTES;
 use crate::wire::frame::{self, HEADER_BYTES};
 use crate::wire::{WireError, message};
+use segments::Segments;
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
 
@@ -26,14 +31,16 @@ const SPARE_BYTES_MAX: usize = 4 << 20;
 /// The sending side.
 #[derive(Debug, Default)]
 pub struct Outbox {
-    /// The unacknowledged bytes begin at `start`.
+    /// The buffer consists of `segments` and then `bytes`, and all offsets count from its beginning.
+    segments: Segments,
     bytes: Vec<u8>,
+    /// The first unacknowledged byte.
     start: usize,
     /// End of the bytes that were written to the connection.
     written: usize,
     /// The same for earlier connections. A hello may be outdated when it arrives, so a later one may name more than it.
     written_before: usize,
-    /// Position in the stream of `bytes[start]`.
+    /// Position in the stream of the byte at `start`.
     acknowledged: u64,
     /// The value of `acknowledged` at the last call of `trim_unless_busy`.
     acknowledged_at_trim: u64,
@@ -61,41 +68,88 @@ impl Outbox {
 
     /// Returns the frames of the stream that are not acknowledged, without the control frames between them.
     pub fn kept(&self) -> Vec<u8> {
-        let (mut frames, mut rest) = (Vec::with_capacity(self.stream_bytes()), &self.bytes[self.start..]);
+        let (mut frames, mut at) = (Vec::with_capacity(self.stream_bytes()), self.start);
         for control in &self.control {
             let before = (control.position - self.acknowledged) as usize - frames.len();
-            frames.extend_from_slice(&rest[..before]);
-            rest = &rest[before + control.bytes..];
+            self.slices(at, at + before).for_each(|slice| frames.extend_from_slice(slice));
+            at += before + control.bytes;
         }
-        frames.extend_from_slice(rest);
+        self.slices(at, self.len()).for_each(|slice| frames.extend_from_slice(slice));
         frames
+    }
+
+    #[inline]
+    fn len(&self) -> usize {
+        self.segments.bytes + self.bytes.len()
+    }
+
+    /// Returns the bytes between two offsets. No slice is empty.
+    #[inline]
+    fn slices(&self, from: usize, to: usize) -> impl Iterator<Item = &[u8]> {
+        let (last, mut left) = (&self.bytes[from.saturating_sub(self.segments.bytes)..], to - from);
+        self.segments.slices(from).chain([last]).map_while(move |slice| {
+            let slice = &slice[..left.min(slice.len())];
+            left -= slice.len();
+            (!slice.is_empty()).then_some(slice)
+        })
     }
 
     /// The buffer to append frames of the stream to. Only whole frames may be appended.
     #[inline]
     pub fn end(&mut self) -> &mut Vec<u8> {
-        if self.start >= COMPACT_BYTES_MIN && self.start >= self.bytes.len() / 2 {
+        if self.start >= COMPACT_BYTES_MIN && self.start >= self.bytes.len() / 2 && self.segments.bytes == 0 {
             self.compact();
         }
         &mut self.bytes
     }
 
+    /// Returns a buffer like [`end`](Self::end), but replaces a full one, so that retained bytes need not be moved later.
+    #[inline]
+    pub fn end_with_space(&mut self) -> &mut Vec<u8> {
+        if self.bytes.len() >= Segment::FULL_BYTES {
+            self.end_segment();
+        }
+        &mut self.bytes
+    }
+
+    /// Appends frames of the stream without copying them.
+    pub fn share(&mut self, frames: &Segment) {
+        self.end_segment();
+        self.segments.push(frames.clone());
+    }
+
+    fn end_segment(&mut self) {
+        if !self.bytes.is_empty() {
+            self.segments.push(Segment::take(&mut self.bytes));
+        }
+    }
+
+    /// Moves all retained bytes to the front of `bytes`.
     #[cold]
     fn compact(&mut self) {
-        self.bytes.copy_within(self.start.., 0);
-        self.bytes.truncate(self.bytes.len() - self.start);
-        self.written -= self.start;
-        self.written_before = self.written_before.saturating_sub(self.start);
-        self.held.iter_mut().flatten().for_each(|from| *from -= self.start);
-        self.start = 0;
+        if self.segments.bytes == 0 {
+            self.bytes.drain(..self.start);
+        } else {
+            self.bytes = Vec::from_iter(self.slices(self.start, self.len())).concat();
+            self.segments = Segments::default();
+        }
+        self.lower_offsets(self.start);
         self.bytes.shrink_to(SPARE_BYTES_MAX.max(2 * self.bytes.len()));
+    }
+
+    /// Adapts the offsets after `count` bytes have left the front of the buffer.
+    fn lower_offsets(&mut self, count: usize) {
+        self.written -= count;
+        self.written_before = self.written_before.saturating_sub(count);
+        self.held.iter_mut().flatten().for_each(|from| *from -= count);
+        self.start -= count;
     }
 
     /// The last `count` bytes belong to a turn that is not on disk.
     #[inline]
     pub fn hold(&mut self, count: usize) {
-        let [_, later] = &mut self.held;
-        later.get_or_insert(self.bytes.len() - count);
+        let from = self.len() - count;
+        self.held[1].get_or_insert(from);
     }
 
     /// The turns of all held bytes are being written to disk.
@@ -114,14 +168,15 @@ impl Outbox {
     /// Bytes that were not written to the connection, held ones included.
     #[inline]
     pub fn waiting_bytes(&self) -> usize {
-        self.bytes.len() - self.written
+        self.len() - self.written
     }
 
     /// Appends a control frame.
     pub fn append_control(&mut self, channel: u16, payload: &[u8]) {
         let position = self.end_position();
         // One that was written, and that nothing follows, is not needed any more.
-        if self.written == self.bytes.len()
+        if self.written == self.len()
+            && !self.bytes.is_empty()
             && let Some(last) = self.control.back().filter(|last| last.position == position)
         {
             let bytes = last.bytes;
@@ -149,7 +204,7 @@ impl Outbox {
         self.kept_bytes() - self.control_bytes
     }
 
-    /// The last `count` bytes of the buffer.
+    /// The last `count` bytes, which were just appended and are not shared.
     #[inline]
     pub fn last_bytes(&self, count: usize) -> &[u8] {
         &self.bytes[self.bytes.len() - count..]
@@ -160,18 +215,29 @@ impl Outbox {
         self.bytes.split_off(self.bytes.len() - count)
     }
 
-    /// The bytes that were not written yet, and may be.
+    /// The first of the [`unwritten_slices`](Self::unwritten_slices). There is no other one unless the outbox has segments.
     #[inline]
     pub fn unwritten(&self) -> &[u8] {
-        let end = self.held[0].or(self.held[1]).unwrap_or(self.bytes.len());
-        &self.bytes[self.written..end]
+        self.unwritten_slices().next().unwrap_or_default()
     }
 
-    /// `count` bytes of [`unwritten`](Self::unwritten) were written.
+    /// The bytes that were not written yet, and may be.
+    #[inline]
+    pub fn unwritten_slices(&self) -> impl Iterator<Item = &[u8]> {
+        self.slices(self.written, self.written + self.unwritten_bytes())
+    }
+
+    /// The total length of the [`unwritten_slices`](Self::unwritten_slices).
+    #[inline]
+    pub fn unwritten_bytes(&self) -> usize {
+        self.held[0].or(self.held[1]).unwrap_or(self.len()) - self.written
+    }
+
+    /// `count` of the unwritten bytes were written.
     #[inline]
     pub fn wrote(&mut self, count: usize) {
         self.written += count;
-        if self.control_bytes == self.written - self.start && self.written == self.bytes.len() {
+        if self.control_bytes == self.written - self.start && self.written == self.len() {
             // Everything else is acknowledged.
             self.forget(self.control_bytes, 0);
         }
@@ -179,13 +245,13 @@ impl Outbox {
 
     /// Treats everything as written: it was, before this process has computed it again.
     pub fn pretend_written(&mut self) {
-        self.wrote(self.unwritten().len());
+        self.wrote(self.unwritten_bytes());
     }
 
     /// Bytes in the buffer, written or not.
     #[inline]
     pub fn kept_bytes(&self) -> usize {
-        self.bytes.len() - self.start
+        self.len() - self.start
     }
 
     /// Drops all written bytes, for receivers without retransmission.
@@ -227,7 +293,11 @@ impl Outbox {
         while self.control_bytes > 0 && self.control.front().is_some_and(|first| first.position < self.acknowledged) {
             self.control_bytes -= self.control.pop_front().map_or(0, |first| first.bytes);
         }
-        if self.start == self.bytes.len() {
+        if self.segments.bytes > 0 {
+            let removed = self.segments.remove_before(self.start);
+            self.lower_offsets(removed);
+        }
+        if self.start == self.len() {
             (self.control_bytes, self.control) = (0, VecDeque::new());
             self.bytes.clear();
             (self.start, self.written, self.written_before, self.held) = (0, 0, 0, [None; 2]);
@@ -274,7 +344,7 @@ impl Outbox {
     /// Trims the buffer unless more than its capacity has passed through it since the last call: it would only grow again.
     pub fn trim_unless_busy(&mut self) {
         let before = std::mem::replace(&mut self.acknowledged_at_trim, self.acknowledged);
-        if self.acknowledged.saturating_sub(before) <= self.bytes.capacity() as u64 {
+        if self.acknowledged.saturating_sub(before) <= (self.segments.bytes + self.bytes.capacity()) as u64 {
             self.trim();
         }
     }
@@ -282,7 +352,7 @@ impl Outbox {
     /// Returns the memory of a buffer that is mostly unused.
     pub fn trim(&mut self) {
         let needed_bytes = self.kept_bytes().max(COMPACT_BYTES_MIN);
-        if self.bytes.capacity() > 4 * needed_bytes {
+        if self.segments.bytes + self.bytes.capacity() > 4 * needed_bytes {
             self.compact();
             self.bytes.shrink_to(needed_bytes);
         }
@@ -291,6 +361,7 @@ impl Outbox {
     /// Starts a new stream with the messages of a client that no connection has taken in full. The receiver cannot have handled
     /// these. It may have handled all others, which are dropped.
     pub fn restart(&mut self) {
+        self.compact();
         let (written, mut at) = (self.written.max(self.written_before), self.start);
         let mut unsent = Vec::new();
         while let Ok(Some((last, length))) = message::peek(&self.bytes[at..]) {

@@ -275,9 +275,24 @@ impl Writing {
         match self {
             Writing::Tcp(half) => half.try_write(bytes),
             Writing::Unix(half) => half.try_write(bytes),
-            Writing::Tls(half) => half.try_write(bytes),
+            Writing::Tls(half) => half.try_write(&[io::IoSlice::new(bytes)]),
             #[cfg(any(test, feature = "simulation"))]
             Writing::Memory(pipe) => pipe.try_write(bytes),
+        }
+    }
+
+    /// Writes what fits of several slices, like [`try_write`](Self::try_write).
+    ///
+    /// # Errors
+    /// Fails like `try_write`.
+    #[doc(hidden)]
+    pub fn try_write_vectored(&self, slices: &[io::IoSlice<'_>]) -> io::Result<usize> {
+        match self {
+            Writing::Tcp(half) => half.try_write_vectored(slices),
+            Writing::Unix(half) => half.try_write_vectored(slices),
+            Writing::Tls(half) => half.try_write(slices),
+            #[cfg(any(test, feature = "simulation"))]
+            Writing::Memory(pipe) => pipe.try_write(&Vec::from_iter(slices.iter().map(|slice| &**slice)).concat()),
         }
     }
 

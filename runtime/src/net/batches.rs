@@ -1,15 +1,44 @@
 //! Sends consecutive elements with the same receivers in batches, which saves most of the work for each message.
 
 use super::Net;
-use crate::wire::{WireError, frame};
+use crate::limits::READ_BYTES_MAX;
+use crate::session::Segment;
+use crate::wire::{Run, WireError, frame};
 use crate::{Flush, Instance};
 use serde::Serialize;
 
-/// The size at which a batch ends, small enough to stay in the processor's cache.
-const BATCH_BYTES: usize = 8 << 10;
+/// The length of all copies of a batch from which its receivers share it instead.
+const SHARED_BYTES_MIN: usize = 3 << 10;
 
 /// Appends the frames of the next elements until the buffer is longer than the given length. Returns their number.
 type Fill<'a> = &'a mut dyn FnMut(&mut Vec<u8>, usize) -> u64;
+
+/// Received elements that a process only passes on. They are never decoded, and are copied only out of the read buffer.
+#[doc(hidden)]
+#[derive(Debug, Default)]
+pub struct Relay {
+    frames: Vec<u8>,
+    count: u64,
+}
+
+impl Relay {
+    /// Adds the elements of `run`, which will leave on `channel`.
+    ///
+    /// # Errors
+    /// Fails if an element is too long.
+    pub fn add(&mut self, channel: u16, run: &mut Run<'_>) -> Result<(), WireError> {
+        run.for_each(|payload| {
+            frame::append_encoded(&mut self.frames, channel, verbatim(payload)).map(|_| self.count += 1)
+        })
+    }
+}
+
+fn verbatim(payload: &[u8]) -> impl Fn(&mut Vec<u8>) -> Result<(), WireError> {
+    move |out| {
+        out.extend_from_slice(payload);
+        Ok(())
+    }
+}
 
 impl Net {
     /// Sends each of `values` to all of `to`, with the same effect as [`send_all`](Self::send_all) for one after the other.
@@ -51,33 +80,79 @@ impl Net {
         }
     }
 
+    /// Sends the elements of `relay` to all of `to`, and empties it.
+    #[doc(hidden)]
+    pub fn send_relayed(&mut self, channel: u16, to: &[Instance], relay: &mut Relay) {
+        let count = std::mem::take(&mut relay.count);
+        if self.has_batches() {
+            self.send_frames(channel, to, &mut relay.frames, count);
+        } else {
+            frame::elements(&relay.frames, |frame| self.send_encoded(channel, to, &verbatim(frame.payload)));
+            relay.frames.clear();
+        }
+        relay.frames.shrink_to(READ_BYTES_MAX);
+    }
+
+    /// The log of a durable process has a checksum of single messages.
+    #[inline(always)]
+    fn has_batches(&self) -> bool {
+        !self.cx.storage.is_durable() && self.cx.flush == Flush::Turn
+    }
+
     /// Sends the frames of a batch like those of one element, and counts them all.
     #[inline(always)]
     pub(super) fn send_batch(&mut self, channel: u16, to: &[Instance], fill: Fill<'_>) {
-        // The log of a durable process has a checksum of single messages.
-        let batch_bytes = if !self.cx.storage.is_durable() && self.cx.flush == Flush::Turn { BATCH_BYTES } else { 0 };
+        let end = if self.has_batches() { Segment::FULL_BYTES } else { 0 };
         if let [one] = to
             && let Some(index) = self.peers.index(*one).filter(|index| *index != self.peers.own())
             && !self.peers[index].is_closed_for(channel, self.cx.plan)
         {
-            let out = self.peers[index].queue.outbox.end();
+            let out = self.peers[index].queue.outbox.end_with_space();
             let start = out.len();
-            if let count @ 1.. = fill(out, start + batch_bytes) {
+            if let count @ 1.. = fill(out, end) {
                 let bytes = out.len() - start;
                 self.sent(index, channel, bytes, count);
             }
         } else {
-            self.copy_batch(channel, to, batch_bytes, fill);
+            let mut frames = std::mem::take(&mut self.scratch);
+            frames.clear();
+            let count = fill(&mut frames, end);
+            self.send_frames(channel, to, &mut frames, count);
+            self.scratch = frames;
         }
     }
 
-    /// Encodes a batch once, and copies it to each receiver.
-    fn copy_batch(&mut self, channel: u16, to: &[Instance], batch_bytes: usize, fill: Fill<'_>) {
-        let mut frames = std::mem::take(&mut self.scratch);
-        frames.clear();
-        if let count @ 1.. = fill(&mut frames, batch_bytes) {
-            to.iter().for_each(|instance| self.send_frames(channel, *instance, &frames, count));
+    /// Sends the frames of `count` elements to each receiver, and empties their `buffer`.
+    fn send_frames(&mut self, channel: u16, to: &[Instance], buffer: &mut Vec<u8>, count: u64) {
+        if count == 0 {
+            return;
         }
-        self.scratch = frames;
+        // Frames that wait for a log are read or removed again, which a segment does not allow.
+        let is_shared = buffer.len() * to.len() >= SHARED_BYTES_MIN
+            && self.has_batches()
+            && self.cx.storage.lazy_mut().is_none_or(|lazy| !lazy.is_synced(channel));
+        let shared = is_shared.then(|| Segment::take(buffer));
+        let frames = shared.as_ref().map_or(&buffer[..], Segment::bytes);
+        for instance in to {
+            match self.peers.index(*instance) {
+                None => (0..count).for_each(|_| self.cx.drop_misaddressed(*instance)),
+                Some(index) if index == self.peers.own() => {
+                    self.own.extend_from_slice(frames);
+                    self.cx.again |= !self.holds(None, channel, frames.len());
+                }
+                Some(index) if self.peers[index].is_closed_for(channel, self.cx.plan) => {
+                    self.cx.counters.dropped += count;
+                }
+                Some(index) => {
+                    let outbox = &mut self.peers[index].queue.outbox;
+                    match &shared {
+                        Some(segment) => outbox.share(segment),
+                        None => outbox.end_with_space().extend_from_slice(frames),
+                    }
+                    self.sent(index, channel, frames.len(), count);
+                }
+            }
+        }
+        buffer.clear();
     }
 }

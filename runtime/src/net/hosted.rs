@@ -44,10 +44,8 @@ impl Net {
             };
             let Some(queue) = self.queue(target) else { continue };
             queue.dirty = false;
-            let bytes = queue.outbox.unwritten();
-            let count = bytes.len();
-            frame::elements(bytes, |frame| sent(to, frame));
-            queue.outbox.wrote(count);
+            queue.outbox.unwritten_slices().for_each(|bytes| frame::elements(bytes, |frame| sent(to, frame)));
+            queue.outbox.pretend_written();
             queue.outbox.forget_written();
         }
         self.cx.dirty = dirty;

@@ -9,6 +9,9 @@ use std::rc::Rc;
 use tokio::sync::Notify;
 use tokio::task::AbortHandle;
 
+/// The most slices of one write.
+const SLICES_MAX: usize = 256;
+
 /// The messages for one receiver, and the connection that they are written to.
 #[derive(Debug, Default)]
 pub(crate) struct SendQueue {
@@ -59,11 +62,17 @@ impl SendQueue {
     pub fn flush(&mut self, counters: &mut Counters) -> Flushed {
         let Some(connection) = &self.connection else { return Flushed::Some };
         loop {
-            let bytes = self.outbox.unwritten();
-            if bytes.is_empty() {
+            let (first, bytes) = (self.outbox.unwritten(), self.outbox.unwritten_bytes());
+            if bytes == 0 {
                 return Flushed::All;
             }
-            match connection.writing.try_write(bytes) {
+            let result = if first.len() == bytes {
+                connection.writing.try_write(first)
+            } else {
+                let slices = self.outbox.unwritten_slices().take(SLICES_MAX).map(io::IoSlice::new);
+                connection.writing.try_write_vectored(&Vec::from_iter(slices))
+            };
+            match result {
                 Ok(count) => {
                     counters.writes += 1;
                     counters.written_bytes += count as u64;

@@ -69,7 +69,7 @@ impl Lazy {
     }
 
     #[inline]
-    fn is_synced(&self, channel: u16) -> bool {
+    pub(super) fn is_synced(&self, channel: u16) -> bool {
         self.synced.get(channel as usize) == Some(&true)
     }
 

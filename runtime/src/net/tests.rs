@@ -74,9 +74,27 @@ fn a_batched_broadcast_equals_single_messages() {
     for is_durable in [false, true] {
         let batched = effect(is_durable, &|net| net.send_each_to_all(ACCEPT, &to, values.iter()));
         let single = effect(is_durable, &|net| values.iter().for_each(|value| net.send_all(ACCEPT, &to, value)));
-        assert_eq!(batched.0, single.0);
-        assert!(batched == single && single.0.0 == 302);
+        let encoded = effect(is_durable, &|net| net.send_each(ACCEPT, &to, &values, Wire::encode));
+        let relayed = effect(is_durable, &|net| {
+            let mut relay = Relay::default();
+            for value in &values {
+                let mut payload = Vec::new();
+                Wire::encode(value, &mut payload).expect("it has an encoding");
+                relay.add(ACCEPT, &mut crate::wire::Run::single(COMMIT, &payload)).expect("it is not too long");
+            }
+            (0..2).for_each(|_| net.send_relayed(ACCEPT, &to, &mut relay));
+        });
+        assert_eq!(single.0.0, 302);
+        assert!([batched, encoded, relayed].iter().all(|other| *other == single));
     }
+}
+
+#[test]
+fn the_receivers_of_a_large_element_share_its_frame() {
+    let mut net = Net::hosted(&PLAN, Place { process: 0, member: 0, part: 0 }, 1);
+    net.send_all(ACCEPT, &[Instance::new(1, 0, 0); 2], &"x".repeat(2_000));
+    let slices = Vec::from_iter(net.peers[1].queue.outbox.unwritten_slices());
+    assert!(matches!(slices[..], [first, second] if std::ptr::eq(first, second)));
 }
 
 /// Remembers the lengths of what arrives.
@@ -105,7 +123,7 @@ fn long_elements_travel_in_pieces() {
         sender.send(ACCEPT, Instance { role: 1, member: 0, part: 0 }, &vec![7u64; length]);
     }
     assert!(sender.cx.ended.is_none());
-    let bytes = sender.peers[1].queue.outbox.unwritten().to_vec();
+    let bytes = sender.peers[1].queue.outbox.kept();
     let (mut receiver, mut node, mut start) = (Net::hosted(&PLAN, other, 1), Lengths::default(), 0);
     // As much as has come by then, each time.
     for end in (0..bytes.len()).step_by(700_000).chain([bytes.len()]) {

@@ -11,6 +11,10 @@ use std::collections::VecDeque;
 enum Event {
     /// The sender appends a frame of this size.
     Send(usize),
+    /// The sender appends a shared frame of this size.
+    Share(usize),
+    /// The sender frees unused memory.
+    Trim,
     /// The sender appends a ping.
     Ping,
     /// The connection accepts so many bytes.
@@ -32,6 +36,10 @@ enum Event {
 fn events() -> impl Strategy<Value = Vec<Event>> {
     let event = prop_oneof![
         4 => (0usize..2_000).prop_map(Event::Send),
+        2 => prop_oneof![9 => 0usize..2_000, 1 => 0usize..300_000].prop_map(Event::Share),
+        1 => Just(Event::Trim),
+        1 => Just(Event::Write(usize::MAX)),
+        1 => Just(Event::Arrive(usize::MAX)),
         2 => Just(Event::Ping),
         6 => (1usize..5_000).prop_map(Event::Write),
         6 => (1usize..5_000).prop_map(Event::Arrive),
@@ -49,6 +57,8 @@ fn events() -> impl Strategy<Value = Vec<Event>> {
 struct Direction {
     outbox: Outbox,
     inbox: Inbox,
+    /// All frames that were sent.
+    stream: Vec<u8>,
     /// Bytes under way.
     wire: VecDeque<u8>,
     /// Acknowledgements under way.
@@ -65,10 +75,17 @@ struct Direction {
 impl Direction {
     fn happen(&mut self, event: Event) {
         match event {
-            Event::Send(bytes) => {
+            Event::Send(bytes) | Event::Share(bytes) => {
                 let mut payload = self.sent.to_le_bytes().to_vec();
                 payload.resize(8 + bytes, 0);
-                frame::append_bytes(self.outbox.end(), 0, &payload);
+                let mut frames = Vec::new();
+                frame::append_bytes(&mut frames, 0, &payload);
+                self.stream.extend_from_slice(&frames);
+                match event {
+                    Event::Share(_) => self.outbox.share(&Segment::take(&mut frames)),
+                    _ if bytes % 2 == 0 => self.outbox.end().append(&mut frames),
+                    _ => self.outbox.end_with_space().append(&mut frames),
+                }
                 self.sent += 1;
                 if self.is_durable {
                     self.outbox.hold(HEADER_BYTES + payload.len());
@@ -83,10 +100,11 @@ impl Direction {
                 self.outbox.seal();
                 self.on_disk = [self.on_disk[1], self.sent];
             }
+            Event::Trim => self.outbox.trim(),
             Event::Ping => self.outbox.append_control(frame::PING, &[]),
             Event::Write(bytes) => {
-                let count = bytes.min(self.outbox.unwritten().len());
-                self.wire.extend(&self.outbox.unwritten()[..count]);
+                let count = bytes.min(self.outbox.unwritten_bytes());
+                self.wire.extend(&Vec::from_iter(self.outbox.unwritten_slices()).concat()[..count]);
                 self.outbox.wrote(count);
             }
             Event::Arrive(bytes) => self.arrive(bytes),
@@ -135,6 +153,7 @@ proptest! {
             direction.happen(event);
             let so_far: Vec<u64> = (0..direction.received.len() as u64).collect();
             prop_assert_eq!(&direction.received, &so_far);
+            prop_assert!(direction.outbox.kept() == direction.stream[direction.outbox.acknowledged as usize..]);
             prop_assert!(!is_durable || direction.received.len() as u64 <= direction.on_disk[0]);
         }
         for event in [Event::Sync, Event::Sync, Event::Reconnect, Event::Write(usize::MAX), Event::Arrive(usize::MAX)] {
@@ -210,4 +229,14 @@ fn the_memory_of_a_long_queue_is_given_back() {
     outbox.wrote(2 * SPARE_BYTES_MAX);
     outbox.forget_written();
     assert!(outbox.bytes.capacity() <= SPARE_BYTES_MAX, "{}", outbox.bytes.capacity());
+}
+
+#[test]
+fn a_long_segment_is_freed_although_its_end_is_not_acknowledged() {
+    let mut outbox = Outbox::default();
+    outbox.share(&Segment::take(&mut vec![7; SPARE_BYTES_MAX]));
+    outbox.pretend_written();
+    outbox.acknowledge(SPARE_BYTES_MAX as u64 - 2).expect("it was written");
+    outbox.trim();
+    assert_eq!((outbox.segments.bytes, outbox.kept()), (0, vec![7, 7]));
 }

@@ -182,10 +182,10 @@ impl Writing {
     }
 
     /// Writes what fits. After `WouldBlock`, the next call must begin with the same bytes: some may be under way.
-    pub(crate) fn try_write(&self, bytes: &[u8]) -> io::Result<usize> {
+    pub(crate) fn try_write(&self, slices: &[io::IoSlice<'_>]) -> io::Result<usize> {
         let mut session = lock(&self.shared);
         if session.held == 0 {
-            session.held = session.connection.writer().write(bytes)?;
+            session.held = session.connection.writer().write_vectored(slices)?;
         }
         while session.connection.wants_write() {
             session.connection.write_tls(&mut Socket(&self.half))?;

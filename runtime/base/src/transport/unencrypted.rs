@@ -28,7 +28,7 @@ impl Writing {
         match *self {}
     }
 
-    pub(crate) fn try_write(&self, _: &[u8]) -> io::Result<usize> {
+    pub(crate) fn try_write(&self, _: &[io::IoSlice<'_>]) -> io::Result<usize> {
         match *self {}
     }
 

@@ -25,7 +25,7 @@ impl Peers {
     pub fn write(&mut self, cx: &mut Context, index: usize) {
         let Some(peer) = self.all.get_mut(index).filter(|_| !cx.is_muted()) else { return };
         peer.queue.flush(&mut cx.counters);
-        let unwritten_bytes = peer.queue.outbox.unwritten().len();
+        let unwritten_bytes = peer.queue.outbox.unwritten_bytes();
         self.queued(index, unwritten_bytes, &cx.capacity_available);
     }
 
