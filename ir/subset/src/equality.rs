@@ -12,9 +12,12 @@ impl Items {
     }
 
     /// Returns whether a struct derives its equality, order and hash. It cannot if it contains a float or a hash table.
+    ///
+    /// The text of a program in Rust has no `impl` blocks, and one instance of a generic struct may have its own. Other fields without an
+    /// equality, such as a `BinaryHeap`, are refused as keys by the checks of the program.
     fn compares_fields(&self, ty: &Type) -> bool {
         let prevents = |ty: &Type| matches!(ty, Type::Float(_) | Type::Std(Container::HashMap | Container::HashSet, _));
-        matches!(ty, Type::Own(name) if self.data.get(name).is_some_and(|data| !data.has_own_equality))
+        matches!(ty, Type::Own(name) if self.data.get(name).is_some_and(|data| !data.has_own_equality && !data.is_generic))
             && !self.has_part(ty, |_| true, prevents)
     }
 

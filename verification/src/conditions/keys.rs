@@ -2,7 +2,7 @@
 
 use crate::limits;
 use std::cell::RefCell;
-use suki_ir::Ty;
+use suki_ir::{Closure, Ty};
 use suki_rewrites::{Distribution, Key};
 use suki_subset::{Passed, Reader, Subset, Value};
 
@@ -11,6 +11,12 @@ pub struct Keys<'a> {
     pub subset: &'a Subset,
     /// The reader for the current element type.
     reader: RefCell<Reader<'a>>,
+}
+
+/// Returns whether a closure can be parsed safely: it is short, or a program could contain it.
+fn is_within_limits(closure: &Closure) -> bool {
+    let program = || format!("process p; let keys = p.interval(1s).map({closure});");
+    closure.text().len() <= limits::UNFOLDED_MAX || suki_ir::parse(&program()).1.is_empty()
 }
 
 impl<'a> Keys<'a> {
@@ -32,8 +38,8 @@ impl<'a> Keys<'a> {
             match key {
                 Key::Path(path) => parts += path.len(),
                 Key::Tuple(keys) => open.extend(keys),
-                Key::Closure(closure) if closure.parsed().is_some() => {}
-                Key::Closure(_) => return Err("the key is no closure".into()),
+                Key::Closure(closure) if is_within_limits(closure) && closure.parsed().is_some() => {}
+                Key::Closure(_) => return Err("the key is no closure within the limits of the language".into()),
             }
             if parts + open.len() > limits::KEY_PARTS_MAX {
                 return Err("KEY_PARTS_MAX is exceeded".into());
