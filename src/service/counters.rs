@@ -31,6 +31,12 @@ const REQUESTS_PER_CALL_MAX: u64 = 100;
 /// The relative difference up to which the timed part of a run confirms the rate of the whole run. It may miss one timer event in ten.
 const DRIFT_MAX: f64 = 0.15;
 
+/// A rarer stream has the tolerance of this rate, because its few elements come in bursts.
+const RATE_MIN: f64 = 0.03;
+
+/// The share of its overall rate below which a stream counts as an effect of the warm-up.
+const FADED_MAX: f64 = 0.25;
+
 /// Sums over all processes.
 #[derive(Debug, Default)]
 pub struct Counted {
@@ -245,21 +251,23 @@ pub struct Observed<'a> {
 }
 
 impl Observed<'_> {
-    /// Returns the elements of the named streams in the steady state, or `None` if the run has measured nothing.
+    /// Returns the elements of the named streams in the steady state, or `None` if some rate has not settled.
     ///
-    /// The totals of the whole run are exact, because no request is in flight at its ends. A stream whose rate has changed since the
-    /// warm-up, such as the misses of a cache, gets that of the timed part.
+    /// The totals of the whole run are used if the timed part confirms them. That part alone is less exact, because backlogs change
+    /// in it. It is used only for a stream that has faded since the warm-up, such as the misses of a cache.
     pub fn counts(&self, program: &Program) -> Option<Counts> {
         let ([begin, end], 1..) = (&self.marks[..], self.timed_requests) else { return None };
-        let streams = program.operator_ids().filter_map(|id| {
+        let (requests, mut streams) = (self.requests as f64, BTreeMap::new());
+        for id in program.operator_ids() {
             let all = elements(self.counters.iter().map(|(_, it)| it), id) as f64;
+            let Some(name) = program.operator(id).name.as_ref().filter(|_| all > 0.0) else { continue };
             let timed = elements(end, id).saturating_sub(elements(begin, id)) as f64;
-            let scaled = timed * self.requests as f64 / self.timed_requests as f64;
-            let steady = if (scaled - all).abs() <= DRIFT_MAX * all { all } else { scaled };
-            let name = program.operator(id).name.as_ref().filter(|_| all > 0.0)?;
-            Some((name, json!({"elements": steady as u64})))
-        });
-        serde_json::from_value(json!({"requests": self.requests, "streams": BTreeMap::from_iter(streams)})).ok()
+            let scaled = timed * requests / self.timed_requests as f64;
+            let is_confirmed = (scaled - all).abs() <= DRIFT_MAX * all.max(RATE_MIN * requests);
+            let steady = if scaled <= FADED_MAX * all { scaled } else { is_confirmed.then_some(all)? };
+            streams.insert(name, json!({"elements": steady as u64}));
+        }
+        serde_json::from_value(json!({"requests": self.requests, "streams": streams})).ok()
     }
 }
 
@@ -350,7 +358,7 @@ mod tests {
     }
 
     #[test]
-    fn the_warm_up_is_not_counted_if_it_has_another_rate() {
+    fn a_run_gives_only_rates_that_have_settled() {
         let (program, _) = suki_ir::parse(
             r#"process p; external c; let misses = c.input::<u64>("in").send(p).filter(|x| f(x)); c.output("out", misses);
             workload { drive("in", |i, _| i); }"#,
@@ -364,6 +372,7 @@ mod tests {
             profile.streams["misses"].rate
         };
         assert_eq!([rate([200, 210, 210]), rate([500, 960, 1_000])], [Some(0.02), Some(1.0)]);
+        assert_eq!(rate([300, 950, 1_000]), None);
     }
 
     #[test]

@@ -6,6 +6,7 @@
 #![allow(missing_docs, clippy::all, reason = "it is written like its `.ir` file")]
 
 use std::collections::BTreeMap;
+use suki::SequenceMap;                                   // a sorted map that is fast for ascending keys
 use suki::prelude::*;
 
 const F: usize = 1;
@@ -179,13 +180,13 @@ enum AcceptorOut { Promise(Promise), Accepted(Proposal), Rejected(MemberId<Propo
 #[suki::data]
 struct Acceptor {
     promised: Ballot,
-    accepted: BTreeMap<u64, Proposal>,                     // the latest proposal of each slot
+    accepted: SequenceMap<Proposal>,                   // the latest proposal of each slot
     first_slot: u64,                                     // earlier slots are discarded
 }
 
 impl Acceptor {
     fn new() -> Self {
-        Acceptor { promised: FIRST_BALLOT, accepted: BTreeMap::new(), first_slot: 0 }
+        Acceptor { promised: FIRST_BALLOT, accepted: SequenceMap::new(), first_slot: 0 }
     }
 
     /// Phase 1b: promises, unless it has promised a higher ballot.
@@ -211,14 +212,14 @@ impl Acceptor {
 
     fn discard_below(&mut self, slot: u64) {
         self.first_slot = self.first_slot.max(slot);
-        self.accepted = self.accepted.split_off(&self.first_slot);
+        self.accepted.remove_below(self.first_slot);
     }
 }
 
 /// The results that a client may still ask for again.
 #[suki::data]
 #[derive(Default)]
-struct Session { acked: u64, results: BTreeMap<u64, Option<u64>> }
+struct Session { acked: u64, results: SequenceMap<Option<u64>> }
 
 #[suki::data]
 #[derive(Default)]
@@ -229,11 +230,11 @@ impl Store {
     fn apply(&mut self, client: ClientId, request: &Request) -> Option<Reply> {
         let session = self.sessions.entry(client).or_default();
         session.acked = session.acked.max(request.acked);
-        while session.results.first_key_value().is_some_and(|(seq, _)| *seq < session.acked) { session.results.pop_first(); }
+        session.results.remove_below(session.acked);
         if request.seq < session.acked {
             return None;                                 // a late copy: the client already has the reply
         }
-        let value = *session.results.entry(request.seq).or_insert_with(|| match request.op {
+        let value = *session.results.get_or_insert_with(request.seq, || match request.op {
             Op::Get(key) => self.data.get(&key).copied(),
             Op::Put(key, value) => self.data.insert(key, value),     // returns the previous value
         });

@@ -48,6 +48,7 @@ pub use suki_macros::{cluster, data, epoch, external, flow, process, rounds, ser
 pub use suki_runtime::ask::Undecided;
 pub use suki_runtime::client::application::{Error, Options, Watch};
 pub use suki_runtime::client::rng::Rng;
+pub use suki_runtime::sequence::SequenceMap;
 pub use suki_runtime::{Change, ClientId, Incarnation, MemberId, UniqueIds, lattice, poison, self_incarnation};
 
 #[doc(hidden)]
