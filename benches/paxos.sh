@@ -7,7 +7,7 @@
 # Variables: SIDE (plan; `source` compares the programs as written), RUNS of `bench` (5; 0 only builds), PAIRS in each (3), DURATION in
 # seconds (3), CLIENTS (a load such as 10x2000 for both sides, since memory depends on it), BUILD (release), SUKI_OPT (suki-opt),
 # OLD_SUKI_OPT (built from COMMIT), and WORK (target/commits), which retains the builds and the reports of valid runs. A second call
-# repeats only the missing runs.
+# repeats only the missing runs. PAYLOAD has arguments for payload.py, such as `vec 1024`, and needs the FILE examples/multipaxos.ir.
 set -euo pipefail
 (($# >= 1)) || { echo "usage: $0 COMMIT [FILE..]" >&2 && exit 2; }
 root=$(cd "$(dirname "$0")/.." && pwd)
@@ -42,15 +42,22 @@ keep() {
 status=0
 for file; do
     name=$(basename "$file" .ir)
-    before=$old/$build/$file
-    now=$work/$name-$build-$(cat "$(command -v "$suki_opt")" "$root/$file" | cksum | cut -d' ' -f1)
-    keep "$old_suki_opt" "$old/source/$file" "$before"
-    keep "$suki_opt" "$root/$file" "$now"
+    before=$old/$build/$file old_text=$old/source/$file text=$root/$file
+    if [[ -n ${PAYLOAD:-} ]]; then
+        read -r kind length <<<"$PAYLOAD"
+        name+=_${kind}_$length
+        "$root/benches/payload.py" "$old_text" "$kind" "$length" >"$old/$name.ir"
+        "$root/benches/payload.py" "$text" "$kind" "$length" >"$work/$name.ir"
+        before=$old/$build/$name old_text=$old/$name.ir text=$work/$name.ir
+    fi
+    now=$work/$name-$build-$(cat "$(command -v "$suki_opt")" "$text" | cksum | cut -d' ' -f1)
+    keep "$old_suki_opt" "$old_text" "$before"
+    keep "$suki_opt" "$text" "$now"
     reports=()
     for ((run = 0; run < runs; run++)); do
         report=$now/$commit-$side$(printf %s "${flags[@]}").$run.json
         if [[ ! -e $report ]]; then
-            "$suki_opt" bench "$root/$file" --baseline "$before/$side" --plan "$now/$side" "${flags[@]}" \
+            "$suki_opt" bench "$text" --baseline "$before/$side" --plan "$now/$side" "${flags[@]}" \
                 --message-format json >"$report.partial" || { status=1 && continue; }
             mv "$report.partial" "$report"
         fi
