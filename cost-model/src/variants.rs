@@ -47,7 +47,7 @@ pub(crate) fn selected_variants(program: &Program, op: &Op) -> Option<Vec<String
 
 /// Returns patterns of which one must match for `body` to yield anything.
 fn passing_patterns(body: &Expr) -> Option<Vec<&Pattern>> {
-    match body {
+    match deciding(body) {
         Expr::Match(_, arms) => Some(arms.iter().filter(|arm| !drops(&arm.body)).map(|arm| &arm.pattern).collect()),
         Expr::If(condition, _, Some(otherwise)) if drops(otherwise) => {
             if let Expr::Test(pattern, _) = &**condition {
@@ -64,6 +64,22 @@ fn passing_patterns(body: &Expr) -> Option<Vec<&Pattern>> {
             required.or_else(|| passing_patterns(tail.as_ref()?))
         }
         _ => None,
+    }
+}
+
+/// Returns the expression that decides whether `result` is `None`: the `x` in `Some((tag, x?))` or `(|| x)()`, or else all of it.
+pub(crate) fn deciding(result: &Expr) -> &Expr {
+    let Expr::Call(callee, arguments) = result else { return result };
+    match (&**callee, &arguments[..]) {
+        (Expr::Closure(closure), []) => &closure.body,
+        (Expr::Path(_), [Expr::Tuple(pair)]) => {
+            if let [_, Expr::Try(inner)] = &pair[..] {
+                inner
+            } else {
+                result
+            }
+        }
+        _ => result,
     }
 }
 

@@ -1,9 +1,9 @@
 //! Filters of one stream whose conditions exclude each other, such as `a == b` and `a != b`.
 
-use crate::variants::{drops, input_before_exchange};
+use crate::variants::{deciding, drops, input_before_exchange};
 use std::collections::{BTreeMap, HashMap};
 use suki_ir::{Op, OperatorId, Program};
-use suki_subset::code::{Code, Expr, Pattern};
+use suki_subset::code::{Code, Expr, Pattern, Statement};
 
 /// A comparison or a method with its operands, in a form that a condition shares with its negation.
 type Question = (&'static str, Vec<String>);
@@ -52,10 +52,19 @@ impl ElementParts {
     }
 
     /// Returns the question that `condition` asks, and the answer for which the condition has the value `holds`.
-    fn question(&self, condition: &Expr, holds: bool) -> (Question, bool) {
-        match condition {
+    fn question(&mut self, condition: &Expr, holds: bool) -> (Question, bool) {
+        match deciding(condition) {
             Expr::Unary("!", inner) => self.question(inner, !holds),
-            Expr::Block(statements, Some(result)) if statements.is_empty() => self.question(result, holds),
+            Expr::Block(statements, Some(result))
+                if statements.iter().all(|it| matches!(it, Statement::Let { otherwise: None, .. })) =>
+            {
+                for statement in statements {
+                    if let Statement::Let { pattern, value: Some(value), .. } = statement {
+                        self.declare(pattern, self.term(value));
+                    }
+                }
+                self.question(result, holds)
+            }
             Expr::If(test, _, Some(otherwise)) if drops(otherwise) => self.question(test, holds),
             Expr::If(test, then, _) if drops(then) => self.question(test, !holds),
             Expr::Method { receiver, name, .. } if name.starts_with("then") => self.question(receiver, holds),

@@ -144,6 +144,22 @@ fn requests_that_wait_for_a_timer_do_not_leave_the_program_idle() {
 }
 
 #[test]
+fn shards_change_no_rate() {
+    let raft = include_str!("../../../examples/raft.ir");
+    let filters = r#"process p; external clients; enum E { A(u64), B(u64) }
+        let requests = clients.input::<E>("requests").send(p);
+        let messages = requests.filter_map(|(c, e)| match e { E::A(n) => Some((c, n)), _ => None });
+        let actions = requests.filter_map(|(c, e)| match e { E::B(n) => Some((c, n)), _ => None });
+        let replies = messages.filter(|it| it.1 < 5).union(messages.filter(|it| it.1 >= 5));
+        clients.output("replies", replies.union(actions));"#;
+    for (text, key) in [(raft, "|request| request.seq"), (filters, "|e| match e { E::A(n) | E::B(n) => *n }")] {
+        let sharded = text.replace("let requests", &format!("#[shards(9, {key})] let requests"));
+        let [source, sharded] = [text, &sharded].map(|it| Derived::of(it).rates(["messages", "actions", "replies"]));
+        assert_eq!(sharded, source);
+    }
+}
+
+#[test]
 fn multipaxos_needs_no_declarations() {
     let found = Derived::of(include_str!("../../../examples/multipaxos.ir"));
     assert_eq!(found.rates(["proposer_out", "accepts", "accepted", "log", "replies"]), [1.0, 3.0, 3.0, 3.0, 1.0]);

@@ -169,7 +169,7 @@ Section Keyed.
       ([schedule_exists]). *)
   (** rule: implement-quorum *)
   (** statement: at(L, hash k, quorum(g, n, x)) => quorum(g, n) at L of at(L, hash (k . g), x) *)
-  (** condition: the distribution is a function of the quorum key, by its fields or by a functional dependency; the quorum key is canonical; a watermark is replicated *)
+  (** condition: the distribution is a function of the quorum key, by its fields or by a functional dependency; the fields that it reads are canonical, within a derived equality; a watermark is replicated *)
   (** needs: canonical-key, key-determined, watermark-everywhere *)
   Theorem implement_quorum {T M} n (g : T -> Code) needed (f : Code -> Code) (k d : vote T -> Code)
     (equal : Code -> Code -> bool) (old : M -> Code -> bool) :
@@ -246,7 +246,7 @@ Section Keyed.
   (** [scan] in one instance; a keyed one also where each key's elements are at one part. Maps: see [Shares]. *)
   (** rule: implement-scan *)
   (** statement: at(L, d, scan(x)) => scan at L of at(L, d, x) *)
-  (** condition: d is one instance; or the stream is keyed and d hashes a function of its key, which is canonical; or the state consists of tables, and d hashes a key shared by all entries that an element accesses, or a field of its results that copies this key *)
+  (** condition: d is one instance; or the stream is keyed and d hashes a function of its key on which equal keys agree; or the state consists of tables, and d hashes a key shared by all entries that an element accesses, or a field of its results that copies this key *)
   (** needs: canonical-key, key-determined, order-on-wire *)
   Theorem implement_scan {S V W} n (step : S -> V -> S * list W) (init : S) (k : keyed V -> Code) (f : Code -> Code)
     (equal : Code -> Code -> bool) : 0 < n -> key_determined fst k f -> canonical_key equal (fun c => c) ->
@@ -282,7 +282,7 @@ Section Keyed.
 
   (** rule: implement-running *)
   (** statement: at(L, hash k, fold(x)) => fold at L of at(L, hash k, x) *)
-  (** condition: there is one value per key; k is a function of that key, which is canonical *)
+  (** condition: there is one value per key; k is a function of that key, on which equal keys agree *)
   (** needs: canonical-key *)
   Theorem implement_running {S V} n (step : S -> V -> S) (init : S) (f : Code -> Code)
     (equal : Code -> Code -> bool) : let k := fun e : keyed V => f (fst e) in

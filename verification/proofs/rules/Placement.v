@@ -283,7 +283,7 @@ Section Placement.
       parts' watermarks are those of one schedule of the whole ([schedule_exists]). *)
   (** rule: implement-join *)
   (** statement: at(L, hash k, join(x, y)) => join at L of at(L, hash k, x), at(L, hash k, y) *)
-  (** condition: k is a function of the join key, the same on both sides; the join key is canonical; a watermark is replicated *)
+  (** condition: k is a function of the join key, the same on both sides; equal join keys agree on it; a watermark is replicated *)
   (** needs: canonical-key, key-determined, same-key-both-sides, watermark-everywhere *)
   Theorem implement_join {V W M} n (k : keyed V -> Code) (k' : keyed W -> Code) (f g : Code -> Code)
     (equal : Code -> Code -> bool) (old : M -> Code -> bool) :

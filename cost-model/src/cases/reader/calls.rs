@@ -27,7 +27,7 @@ impl Reader<'_> {
 
     fn call_named(&self, callee: &[String], arguments: Vec<Value>, path: Path) -> Vec<Path> {
         if let Value::Closure(Callee(function)) = self.named(callee, &path) {
-            return self.enter(&function, arguments, path);
+            return self.call_closure(&function, arguments, path);
         }
         let (owner, name) = self.items.code.resolve(callee);
         if let Some(function) = self.items.function(&name, arguments.len(), &|it| it == owner) {
@@ -119,6 +119,12 @@ impl Reader<'_> {
             ("clone" | "cloned" | "copied" | "to_owned" | "to_vec" | "as_ref" | "as_mut" | "index", [same])
             | ("iter" | "iter_mut" | "into_iter" | "rev" | "collect" | "drain", [same, ..])
             | ("into", [same @ (Value::List(_) | Value::OwnId | Value::Index(_))]) => path.yields(same.clone()),
+            // A table of states has one for each key, which is read as the state of a `scan` is.
+            ("entry", [table @ Value::State(_), _]) => path.yields(table.clone()),
+            ("or_insert_with", [Value::State(_), init]) => self.then(self.apply(init, Vec::new(), path), &|path| {
+                let state = self.state(&path.value);
+                path.yields(state)
+            }),
             ("unwrap" | "expect", [option, ..]) => path.yields(option.field("0")),
             ("is_some" | "is_none", [Value::Variant(variant, _)]) => {
                 path.yields(Value::Bool((&**variant == "Some") == (name == "is_some")))

@@ -10,7 +10,7 @@ mod patterns;
 
 use super::items::Items;
 use super::value::{Bag, Name, Value};
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use suki_ir::Op;
 
 /// The number of expressions that one evaluation may visit.
@@ -122,7 +122,7 @@ impl Path {
 struct Reader<'a> {
     items: &'a Items,
     /// The fields of the state that are initialized with the member's own ID or with a list of members.
-    identities: Vec<(Name, Value)>,
+    identities: RefCell<Vec<(Name, Value)>>,
     has_state: bool,
     work: Cell<usize>,
     depth: Cell<usize>,
@@ -131,7 +131,7 @@ struct Reader<'a> {
 /// Returns the outcomes of a `scan` or a stateless operator for one case of its input, or `None` if a limit is exceeded.
 pub(super) fn outcomes(items: &Items, op: &Op, case: &Value) -> Option<Vec<Outcome>> {
     let has_state = matches!(op, Op::Scan { .. });
-    let mut reader = Reader { items, has_state, identities: Vec::new(), work: Cell::new(0), depth: Cell::new(0) };
+    let reader = Reader { items, has_state, identities: RefCell::default(), work: Cell::new(0), depth: Cell::new(0) };
     let (mut start, mut arguments) = (Path::default(), vec![case.clone()]);
     let mut keeps: fn(&Value) -> bool = |leaf| matches!(leaf, Value::Index(_) | Value::Request);
     if let Op::Scan { init, .. } = op {
@@ -166,14 +166,15 @@ pub(super) fn outcomes(items: &Items, op: &Op, case: &Value) -> Option<Vec<Outco
 
 impl Reader<'_> {
     /// Returns the state of a `scan` at any later time, given its initial value.
-    fn state(&mut self, initial: &Value) -> Value {
+    fn state(&self, initial: &Value) -> Value {
         match initial {
             Value::Record(name, fields) => {
                 let fields = Vec::from_iter(fields.iter().map(|(name, value)| (name.clone(), self.state(value))));
                 if name.is_empty() {
                     return Value::Record(name.clone(), fields.into());
                 }
-                self.identities.extend(fields.into_iter().filter(|it| matches!(it.1, Value::OwnId | Value::List(_))));
+                let identities = fields.into_iter().filter(|it| matches!(it.1, Value::OwnId | Value::List(_)));
+                self.identities.borrow_mut().extend(identities);
                 Value::State(name.clone())
             }
             Value::List(items) if matches!(items[..], [(Value::Index(_), _)]) => initial.clone(),
@@ -184,8 +185,8 @@ impl Reader<'_> {
 
     fn field(&self, of: &Value, name: &str) -> Value {
         let Value::State(owner) = of else { return of.field(name) };
-        let identity = self.identities.iter().find(|(field, _)| **field == *name);
-        identity.map_or_else(|| Value::State(self.items.field_type(owner, name)), |(_, value)| value.clone())
+        let identity = self.identities.borrow().iter().find(|(field, _)| **field == *name).map(|it| it.1.clone());
+        identity.unwrap_or_else(|| Value::State(self.items.field_type(owner, name)))
     }
 
     /// Abandons the evaluation.

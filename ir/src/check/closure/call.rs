@@ -52,7 +52,11 @@ impl Reader<'_> {
             },
             [.., owner, name] => {
                 let name = name.ident.to_string();
-                self.construct(&call.args, self.vocabulary.variant(&self.vocabulary.owner_name(owner), &name), &arguments);
+                self.construct(
+                    &call.args,
+                    self.vocabulary.variant(&self.vocabulary.owner_name(owner), &name),
+                    &arguments,
+                );
                 self.associated(owner, &name, &arguments)
             }
             [] => Ty::Unknown,

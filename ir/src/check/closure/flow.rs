@@ -153,5 +153,7 @@ impl Reader<'_> {
 fn as_closure(statement: &syn::Stmt) -> Option<syn::Stmt> {
     let syn::Stmt::Item(syn::Item::Fn(syn::ItemFn { sig, .. })) = statement else { return None };
     let (name, result, parameters) = (&sig.ident, &sig.output, sig.inputs.iter().map(|_| quote::quote!(_)));
-    syn::parse2(quote::quote!(let #name = |#(#parameters),*| #result { todo!() };)).ok().filter(|_| sig.generics.params.is_empty())
+    syn::parse2(quote::quote!(let #name = |#(#parameters),*| #result { loop {} };))
+        .ok()
+        .filter(|_| sig.generics.params.is_empty())
 }

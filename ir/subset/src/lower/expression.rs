@@ -140,6 +140,11 @@ impl Lowering<'_> {
             E::While(syn::ExprWhile { attrs, label: _, while_token: _, cond, body: block }) => {
                 (attrs, Expr::Loop(Some(self.boxed(cond)), body(block)))
             }
+            // This is a semicolon without a statement.
+            E::Verbatim(tokens) if tokens.is_empty() => {
+                self.refuse(unknown::SYNTAX.at("unstable syntax"));
+                (&[], Expr::Tuple(Vec::new()))
+            }
             E::Async(_) | E::Await(_) => return Err(unknown::SYNTAX.at("async")),
             E::Const(_) => return Err(unknown::SYNTAX.at("const { .. }")),
             E::RawAddr(_) => return Err(unknown::SYNTAX.at("&raw")),

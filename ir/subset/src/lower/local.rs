@@ -55,13 +55,12 @@ impl Lowering<'_> {
                     self.plain(&item.attrs);
                     self.import(&item.tree, &[]);
                 }
-                syn::Stmt::Item(
-                    item @ (syn::Item::Const(syn::ItemConst { attrs, ident, .. })
-                    | syn::Item::Fn(syn::ItemFn { attrs, sig: syn::Signature { ident, .. }, .. })),
-                ) => {
-                    self.plain(attrs);
-                    self.declare(vec![name(ident)]);
-                    defined.push((name(ident), item));
+                syn::Stmt::Item(item @ syn::Item::Const(it)) => defined.push((self.named(&it.attrs, &it.ident), item)),
+                syn::Stmt::Item(item @ syn::Item::Fn(it)) => defined.push((self.named(&it.attrs, &it.sig.ident), item)),
+                syn::Stmt::Item(syn::Item::Type(alias)) => {
+                    self.require(false);
+                    let path = vec![self.ty(&alias.ty).to_string()];
+                    self.locals.borrow_mut().items.push((name(&alias.ident), path));
                 }
                 other => self.require(!matches!(other, syn::Stmt::Item(_))),
             }
@@ -73,6 +72,13 @@ impl Lowering<'_> {
             Some(Statement::Let { pattern, value: Some(value), otherwise: None })
         };
         defined.iter().enumerate().filter_map(define).collect()
+    }
+
+    /// Declares a constant or a function, and returns its name.
+    fn named(&self, attributes: &[syn::Attribute], ident: &syn::Ident) -> String {
+        self.plain(attributes);
+        self.declare(vec![name(ident)]);
+        name(ident)
     }
 
     fn definition(&self, name: String, item: &syn::Item) -> Option<(Pattern, Expr)> {
