@@ -73,6 +73,9 @@ pub mod reach;
 mod reading;
 pub mod scope;
 mod serde_attribute;
+mod sharding;
+#[doc(hidden)]
+pub mod shards;
 pub mod slots;
 mod source;
 mod span;

@@ -4,7 +4,7 @@ use crate::check::{implicitly_lossy_hop, infer_whole, is_own_growth};
 use crate::positions::written_out;
 use crate::source::Sources;
 use crate::text::{self, Load, Read};
-use crate::{Diagnostic, Program, Stream};
+use crate::{Diagnostic, Program, Stream, sharding};
 
 /// A program with everything that is known of it.
 #[derive(Clone, Debug)]
@@ -49,7 +49,7 @@ pub fn read_with_earlier_flows(name: &str, text: &str, load: &mut Load) -> Readi
 }
 
 fn read_sources(mut sources: Sources, load: &mut Load) -> Reading {
-    let Read { program, mut diagnostics, lacks_names } = text::parsed(&mut sources, load);
+    let Read { program, mut diagnostics, lacks_names, shards } = text::parsed(&mut sources, load);
     let (streams, found) = infer_whole(&program);
     let is_partial = diagnostics.iter().any(Diagnostic::is_error);
     // Of a program with holes nothing can be said that depends on all of it.
@@ -61,7 +61,17 @@ fn read_sources(mut sources: Sources, load: &mut Load) -> Reading {
     let is_hidden = |found: &Diagnostic| {
         follows(found) || is_own_growth(&program, found) && is_in_library(found) || is_tolerated(found)
     };
-    diagnostics.extend(found.into_iter().filter(|found| !is_hidden(found)).map(placed));
+    diagnostics.extend(found.iter().filter(|found| !is_hidden(found)).cloned().map(placed));
+    if !shards.is_empty() && !diagnostics.iter().any(Diagnostic::is_error) {
+        match sharding::expand(written_out(program.clone()), &shards) {
+            Ok(expanded) => {
+                let (streams, more) = infer_whole(&expanded);
+                diagnostics.extend(sharding::errors(&program, &found, more).into_iter().map(placed));
+                return Reading { program: expanded, streams, diagnostics, sources };
+            }
+            Err(error) => diagnostics.push(placed(error)),
+        }
+    }
     diagnostics.sort_by_key(|diagnostic| (diagnostic.span.start, !diagnostic.is_error()));
     diagnostics
         .dedup_by(|next, first| (next.span, next.code, &next.message) == (first.span, first.code, &first.message));

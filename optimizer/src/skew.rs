@@ -1,14 +1,23 @@
 //! The network operators whose spread over the members of a cluster the cost model has to assume.
 
-use suki_ir::{Fact, Op, OperatorId, Program};
+use suki_ir::{Clause, Fact, Op, Operator, OperatorId, Program};
 
 /// Returns each `demux` to several members that is not known to be balanced. The cost model charges all its messages to one member.
+///
+/// It omits those to a leader, which does get all messages. A program has one if its workload follows redirects. So does a cluster
+/// that broadcasts to itself, as for heartbeats, and gets a `demux` from other servers.
 pub(crate) fn unbalanced_demuxes(program: &Program) -> impl Iterator<Item = OperatorId> {
-    program.operator_ids().filter(|id| {
+    let (streams, mut clauses) = (suki_ir::infer(program).0, program.workload.iter().flat_map(|it| &it.clauses));
+    let has_redirects = clauses.any(|clause| matches!(clause, Clause::Redirect { .. }));
+    program.operator_ids().filter(move |id| {
         let operator = program.operator(*id);
-        let is_dealt = |input: &OperatorId| matches!(program.operator(*input).op, Op::Deal { .. });
-        matches!(operator.op, Op::Demux { to, .. } if program.members(to) > 1)
-            && !operator.facts.contains(&Fact::Balanced)
-            && !operator.inputs.iter().any(is_dealt)
+        let Op::Demux { to, .. } = operator.op else { return false };
+        let sender = |operator: &Operator| streams[operator.inputs[0].index()].at;
+        let is_heartbeat =
+            |it: &Operator| matches!(it.op, Op::Broadcast { to: at, .. } if at == to && sender(it) == to);
+        let is_from_others = sender(operator) != to && program.members(sender(operator)) > 0;
+        let has_leader = has_redirects || is_from_others && program.operators.iter().any(is_heartbeat);
+        let is_dealt = matches!(program.operator(operator.inputs[0]).op, Op::Deal { .. });
+        program.members(to) > 1 && !has_leader && !is_dealt && !operator.facts.contains(&Fact::Balanced)
     })
 }

@@ -121,7 +121,7 @@ pub(super) fn edits(program: &Program, sources: &Sources, change: &Change, adds_
 }
 
 /// Finds the `let` statement of an operator at the end of `text`, and returns its start and the bytes of its name.
-fn declaration(text: &str, program: &Program, operator: OperatorId) -> Option<(usize, Range<usize>)> {
+pub(super) fn declaration(text: &str, program: &Program, operator: OperatorId) -> Option<(usize, Range<usize>)> {
     let statement = statement(program, operator);
     let name = statement.strip_prefix("let ")?;
     let is_word = |letter: char| letter.is_alphanumeric() || letter == '_';
@@ -174,8 +174,9 @@ pub fn edited_lines(sources: &Sources, edits: &[Edit]) -> Vec<EditedLine> {
         // The removal of a whole line leaves no line to show.
         let is_visible = |it: &Range<usize>| !it.is_empty() || !text[it.end..].starts_with(['\n', '\r']);
         lines.extend(positions.into_iter().filter(is_visible).map(|position| {
-            // A new statement begins with a line break, so the end of an edit is on the line that matters.
-            let index = text[..position.end].matches('\n').count();
+            // A new statement begins with a line break, and an attribute ends with one, so the last visible text matters.
+            let end = position.start + text[position].trim_end().len();
+            let index = text[..end].matches('\n').count();
             let line = text.lines().nth(index).unwrap_or_default().trim();
             EditedLine { file: file.name.clone(), line: index + 1, text: line.into() }
         }));

@@ -11,8 +11,10 @@ use suki_rewrites::analyses::lineage::Memo;
 
 /// The number of names that one list shows.
 const NAMED_MAX: usize = 4;
+const SEQUENTIAL: &str = "this handler is sequential, and must see every event; if keys are independent, use `#[shards]`, and if \
+                          one order is the product, count the votes with `quorum`; the manual's page \"Shards\" shows both";
 
-/// Returns why the busiest case of the handler `scan` stays with the others, and what the author would have to move.
+/// Returns why the busiest case of the handler `scan` stays with the others, and what the author can do.
 pub fn obstacle(plan: &CheckedPlan, scan: OperatorId) -> Option<(String, String)> {
     let (program, source, memo) = (plan.source(), CostedProgram::source(plan), Memo::of(plan.source()));
     let handler = memo.subset().handler(program, &source.streams, scan)?;
@@ -42,7 +44,7 @@ pub fn obstacle(plan: &CheckedPlan, scan: OperatorId) -> Option<(String, String)
                 "the events have an order, or arrive together",
                 "add `.unordered()` to each stream of events if neither matters",
             ),
-            StreamObstacle::Location => ("its location allows no split", "handle these events in a second `scan`"),
+            StreamObstacle::Location => ("its location allows no split", SEQUENTIAL),
         };
         return Some((format!("{load} and could have a `scan` of its own, but {cause}"), fix.into()));
     }
@@ -51,12 +53,7 @@ pub fn obstacle(plan: &CheckedPlan, scan: OperatorId) -> Option<(String, String)
     let tied = Vec::from_iter(all.into_iter().filter(|other| *other != busiest && !ties(other).is_empty()));
     let shared = Some(BTreeSet::from_iter(tied.iter().flat_map(ties))).filter(|shared| !shared.is_empty())?;
     let cause = format!("{load}, and shares {} with {}", fields(&shared), listed(tied.iter().map(name)));
-    let own = fields(if case.changes.is_empty() { &case.uses } else { &case.changes });
-    let fix = format!(
-        "a second `scan` for `{}` would have to own {own}, which the other cases could then reach only by messages",
-        name(&busiest)
-    );
-    Some((cause, fix))
+    Some((cause, SEQUENTIAL.into()))
 }
 
 /// Returns whether the results of an operator lead to its own input, as in a protocol.

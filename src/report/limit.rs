@@ -137,7 +137,7 @@ impl<'a> Writer<'a> {
                 "aggregate at the sender, with one aggregate for each stream, no filter inside the tick, and only numbers and \
                  unsigned sums in a plain tuple or struct"
             }
-            "split-handler" | "split-counter" | "split-with-copies" => "handle the busiest events in a second `scan`",
+            "split-handler" | "split-counter" | "split-with-copies" => "count votes with `quorum`, outside the handler",
             barrier::NAME => BARRIER_IN_RUST,
             _ => "compute the key in a `map` at the sender, and use that field as the key",
         };

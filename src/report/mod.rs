@@ -14,6 +14,7 @@ mod limit;
 mod obstacles;
 mod plan;
 mod restatement;
+mod shards;
 mod suggestion;
 pub mod words;
 

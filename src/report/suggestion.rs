@@ -2,7 +2,7 @@
 
 use super::edits::{Edit, Edited, EditedLine, edited_lines, try_edits, unified_diff};
 use super::words::{self, parts, statement, unordered_promise};
-use super::{obstacles, restatement};
+use super::{obstacles, restatement, shards};
 use serde::Serialize;
 use std::collections::BTreeSet;
 use suki_driver::CheckedPlan;
@@ -51,6 +51,8 @@ impl Suggestion {
         let restated = Self::restatement(plan, sources);
         let is_better = |it: &Alternative| match &restated {
             Some(restated) if matches!(it.change, Change::Machines { .. }) => restated.alternative.gain < EDIT_GAIN_MIN,
+            // The author has chosen the mode of writing, but may not know of shards.
+            Some(restated) if it.change == Change::FlushTurn && restated.how == shards::HOW => false,
             Some(restated) => !restated.supersedes(it),
             None => true,
         };
@@ -59,18 +61,27 @@ impl Suggestion {
         restated.into_iter().chain(alternative).max_by(|one, other| gain(one).total_cmp(&gain(other)))
     }
 
-    /// Returns the weakest edits of the `sources` that let the program scale, if there are any.
+    /// Returns the weakest edits of the `sources` that let the program scale, if there are any. Shards are the strongest.
     pub fn restatement(plan: &CheckedPlan, sources: &dyn Fn() -> Option<Sources>) -> Option<Self> {
         let sources = sources()?;
-        let (all, throughput_per_s) = restatement::weakest(plan, &sources)?;
+        let weakest = restatement::weakest(plan, &sources);
+        let least_per_s = weakest.as_ref().map_or(plan.after().throughput_per_s, |(_, per_s)| *per_s) * EDIT_GAIN_MIN;
+        let (edits, throughput_per_s, words, how) = match shards::edit(plan, &sources) {
+            Some((edit, per_s)) if per_s >= least_per_s => {
+                (vec![edit], per_s, shards::WORDS.into(), shards::HOW.into())
+            }
+            _ => {
+                let (all, per_s) = weakest?;
+                let how = in_a_row(&Vec::from_iter(BTreeSet::from_iter(all.iter().map(|it| it.how.clone()))));
+                (restatement::edits(&all), per_s, Vec::from_iter(all.into_iter().map(|it| it.words)).join("; "), how)
+            }
+        };
         let (change, gain) =
             (Change::Together { changes: Vec::new() }, throughput_per_s / plan.after().throughput_per_s);
-        let edits = restatement::edits(&all);
-        let how = Vec::from_iter(BTreeSet::from_iter(all.iter().map(|it| it.how.clone())));
         Some(Self {
             alternative: Alternative { change, throughput_per_s, gain },
-            words: Vec::from_iter(all.into_iter().map(|it| it.words)).join("; "),
-            how: in_a_row(&how),
+            words,
+            how,
             lines: edited_lines(&sources, &edits),
             diff: Some(unified_diff(&sources, &edits)),
             test: Some(test_command(&sources)),

@@ -35,6 +35,7 @@ mod programs;
 mod rates;
 mod run;
 mod serving;
+mod shards;
 #[path = "../support/mod.rs"]
 mod support;
 mod toolchain;

@@ -4,7 +4,7 @@ use super::{root, sources};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The modules of `ir`, and which of the others each may use. All other files there are the program as data, and use none.
-const MODULES_OF_IR: [(&str, &[&str]); 16] = [
+const MODULES_OF_IR: [(&str, &[&str]); 17] = [
     ("text", &[]),
     ("json", &["text"]),
     // Messages quote expressions as they are printed.
@@ -19,7 +19,8 @@ const MODULES_OF_IR: [(&str, &[&str]); 16] = [
     ("omitted", &["check", "state"]),
     ("blocks", &["check"]),
     ("projection", &["check"]),
-    ("reading", &["text", "check"]),
+    ("sharding", &["text", "check", "unique_ids"]),
+    ("reading", &["text", "check", "sharding"]),
     ("view", &["text", "check"]),
     ("compare", &["text", "check", "view"]),
 ];

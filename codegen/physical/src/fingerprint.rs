@@ -9,8 +9,11 @@ use quote::ToTokens;
 use std::collections::BTreeMap;
 use suki_ir::handler_part::HandlerPart;
 use suki_ir::locks::{LockedScan, Wiring};
+use suki_ir::shards::shard_function;
 use suki_ir::state::{Items, hash_tokens, types_and_constants};
 use suki_ir::{HASH_START, LocationId, Op, OperatorId, hash_text};
+use syn::Expr;
+use syn::visit::Visit;
 
 /// Returns the hash of the canonical text of a plan, without the `#[agree]` facts and the assignment to machines, which no process reads.
 ///
@@ -28,6 +31,45 @@ pub fn plan(plan: &PhysicalPlan) -> u64 {
     if is_affected { hash_text(hash, "layout 2") } else { hash }
 }
 
+/// Returns for each input with shards a hash of their number and their key.
+///
+/// A key that only selects fields depends on no other item. Any other key may depend on the types and functions that it can reach, and
+/// on every implementation of a trait.
+pub(crate) fn shards(plan: &PhysicalPlan) -> BTreeMap<String, u64> {
+    let of_input = |operator: &suki_ir::Operator| {
+        let Op::Input { port, .. } = &operator.op else { return None };
+        let (name, all) = (shard_function(&plan.program, port)?, suki_ir::state::items(&plan.program));
+        let (items, mut function) =
+            (Items::with_associated_constants(&plan.program), name.parse::<TokenStream>().ok()?);
+        if all.iter().any(|item| matches!(item, syn::Item::Fn(it) if it.sig.ident == name && it.block.stmts.first().is_some_and(only_selects))) {
+            return Some((port.clone(), combined(items.function_hashes(function).values())));
+        }
+        let is_trait = |item: &&syn::Item| matches!(item, syn::Item::Impl(block) if block.trait_.is_some());
+        function.extend(all.iter().filter(is_trait).map(ToTokens::to_token_stream));
+        Some((port.clone(), items.hash(function, HASH_START)))
+    };
+    plan.program.operators.iter().filter_map(of_input).collect()
+}
+
+/// Returns whether a statement consists of nothing but variables, fields, patterns, tuples and clones.
+fn only_selects(statement: &syn::Stmt) -> bool {
+    struct Finder(bool);
+    impl Visit<'_> for Finder {
+        fn visit_expr(&mut self, expr: &Expr) {
+            self.0 &= match expr {
+                Expr::MethodCall(call) => call.method == "clone",
+                Expr::Unary(unary) => matches!(unary.op, syn::UnOp::Deref(_)),
+                Expr::Path(_) | Expr::Field(_) | Expr::Reference(_) | Expr::Paren(_) => true,
+                other => matches!(other, Expr::Tuple(_) | Expr::Block(_) | Expr::Match(_)),
+            };
+            syn::visit::visit_expr(self, expr);
+        }
+    }
+    let mut finder = Finder(true);
+    finder.visit_stmt(statement);
+    finder.0
+}
+
 /// Combines the fingerprints of channels.
 pub fn combined<'a>(channels: impl IntoIterator<Item = &'a u64>) -> u64 {
     channels.into_iter().fold(HASH_START, |hash, channel| hash_text(hash, &channel.to_string()))
@@ -42,8 +84,10 @@ pub fn clients(plan: &PhysicalPlan, channels: &[u64]) -> u64 {
 /// Returns the fingerprint of each channel of generated code: its position, endpoints, key and `element` type.
 pub fn generated_channels(plan: &PhysicalPlan, element: impl Fn(OperatorId) -> TokenStream) -> Vec<u64> {
     let (items, topology) = (Items::types(&plan.program), &plan.topology);
+    // Versions with different shards would give one shard number to different keys, so they must not exchange messages.
+    let start = combined(shards(plan).values());
     let fingerprint = |channel: &Channel| {
-        let mut hash = HASH_START;
+        let mut hash = start;
         let mut add = |text: &str| hash = hash_text(hash_text(hash, text), ";");
         add(&format!("{} {} {}", channel.number, channel.name, operator(plan, channel)));
         for at in [channel.from, channel.to] {

@@ -1,7 +1,7 @@
 //! The list of states that each process writes into its snapshots, and with which a later version pairs its own.
 
 use crate::state_hashes::source_hashes;
-use crate::{PhysicalPlan, Process, State, StateLayout, Storage};
+use crate::{PhysicalPlan, Process, State, StateLayout, Storage, fingerprint};
 use serde_json::{Value, json};
 use std::cell::LazyCell;
 use suki_ir::handler_part::{HandlerPart, PartRole};
@@ -71,9 +71,13 @@ impl StateLayout {
             }
             Some(state)
         };
-        let all = Vec::from_iter(
+        let mut all = Vec::from_iter(
             listed.iter().copied().map(describe).chain(written.docs.iter().filter_map(describe_omitted)),
         );
+        let shards = fingerprint::shards(plan);
+        if !shards.is_empty() {
+            all.iter_mut().for_each(|state| state["shards"] = json!(shards));
+        }
         let list = |process: &Process| {
             // A moved state also concerns the fault domain that has its entries.
             let is_here = |state: &&Value| {

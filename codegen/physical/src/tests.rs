@@ -206,6 +206,38 @@ fn a_fingerprint_changes_with_what_its_channel_carries() {
     check("told", "said", &[1], false);
 }
 
+/// The function stands for the one that the expansion of `#[shards]` adds.
+#[test]
+fn snapshots_and_channels_depend_on_the_number_and_the_key_of_shards() {
+    let text = r#"const WIDTH: u64 = 10; const UNUSED: u64 = 1; fn bucket(key: u64) -> u64 { key / WIDTH + Key::BASE }
+        struct Key; impl Key { const BASE: u64 = 3; }
+        fn suki_shard_of_requests(request: &u64) -> u64 { bucket(*request) % 60 }
+        #[durable] process p; external clients;
+        let seen = clients.input::<u64>("requests").send(p).unique();
+        clients.output("replies", seen);"#;
+    let describe = |text: &str| {
+        let plan = PhysicalPlan::of(&parse(text));
+        let lists = StateLayout::of(&plan).lists(&plan, |_| "seen");
+        let states: serde_json::Value = serde_json::from_str(&lists[0]).expect("it is JSON");
+        (states[0]["shards"].clone(), fingerprint::generated_channels(&plan, |_| Default::default()))
+    };
+    let before = describe(text);
+    assert!(before.0["requests"].is_u64(), "{before:?}");
+    for (from, to, is_changed) in [
+        ("% 60", "% 30", true),
+        ("key / WIDTH", "key % WIDTH", true),
+        ("= 10", "= 20", true),
+        ("= 3;", "= 4;", true),
+        ("struct Key;", "struct Key; impl From<u8> for Key { fn from(_: u8) -> Key { Key } }", true),
+        ("struct Key;", "enum Key { A }", true),
+        ("suki_shard_of_requests", "other", true),
+        ("= 1;", "= 2;", false),
+    ] {
+        let after = describe(&text.replace(from, to));
+        assert_eq!([after.0 != before.0, after.1 != before.1], [is_changed; 2], "{to}");
+    }
+}
+
 #[test]
 fn the_helpers_of_a_durable_process_are_durable() {
     let plan = PhysicalPlan::of(&parse("process a; #[durable] process b; process c; helper h of a[2]; fuse(a, b);"));

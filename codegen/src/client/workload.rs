@@ -9,6 +9,7 @@ use proc_macro2::{Ident, Literal, TokenStream};
 use quote::quote;
 use std::collections::BTreeSet;
 use suki_calls::{Keys, untyped};
+use suki_ir::shards::shard_function;
 use suki_ir::{Clause, Closure, Op, View};
 
 /// The clauses, with the ports that they refer to.
@@ -107,6 +108,7 @@ pub(super) fn tokens(plan: &Plan, ports: &Ports) -> (TokenStream, TokenStream) {
     let answers = answers(&clauses, &mut functions);
     let shared = shared::tokens(plan, ports, &mut functions);
     let may_stay_open = may_stay_open(&clauses, &mut functions);
+    let shard = shard(plan, ports);
     let views = ports.outputs.iter().map(|port| {
         let (variant, view) = (&port.variant, view(plan, port));
         quote!(ClientOutput::#variant(_) => View::#view)
@@ -147,6 +149,7 @@ pub(super) fn tokens(plan: &Plan, ports: &Ports) -> (TokenStream, TokenStream) {
             fn retry_after_ms(&self) -> Option<u64> { #retry }
             #expects_answer
             #may_stay_open
+            #shard
             #drives
             #shared
         }
@@ -263,6 +266,20 @@ fn may_stay_open(clauses: &Clauses, functions: &mut Functions) -> Option<TokenSt
     (!arms.is_empty()).then(|| {
         quote! {
             fn may_stay_open(&self, request: &ClientInput) -> bool { match request { #(#arms)* _ => false } }
+        }
+    })
+}
+
+/// Generates `fn shard`, if the program has shards and its clients select members.
+fn shard(plan: &Plan, ports: &Ports) -> Option<TokenStream> {
+    let addressed = ports.inputs.iter().filter(|port| cluster_of(plan, port).is_some());
+    let arms = Vec::from_iter(addressed.filter_map(|port| {
+        let (variant, function) = (&port.variant, print::ident(&shard_function(plan.program, port.name)?));
+        Some(quote!(ClientInput::#variant(element) => Some(::messages::#function(&element.1) as u32),))
+    }));
+    (!arms.is_empty()).then(|| {
+        quote! {
+            fn shard(&self, request: &ClientInput) -> Option<u32> { match request { #(#arms)* _ => None } }
         }
     })
 }

@@ -90,6 +90,12 @@ impl Vocabulary {
         FieldSearch::Unknown
     }
 
+    /// Returns whether the code of the program can name a type by `name` alone.
+    pub(crate) fn is_type_in_scope(&self, name: &str) -> bool {
+        let is_prelude = FIELDLESS.iter().take_while(|it| **it != "VecDeque").any(|it| *it == name) || name == "Box";
+        is_prelude || self.structs.contains_key(name) || self.enums.contains_key(name) || self.imported.contains(name)
+    }
+
     /// Returns the type of the field at `path`, if the types on the way are known.
     pub(super) fn field_type(&self, ty: &Ty, path: &[String]) -> Option<Ty> {
         let field = |ty: Ty, name: &String| Some(self.fields_of(&ty)?.into_iter().find(|(field, _)| field == name)?.1);

@@ -205,7 +205,8 @@ impl Vocabulary {
 
     /// Returns the name of the struct or enum that a segment of a path refers to, directly or by an alias.
     pub(super) fn owner_name(&self, segment: &syn::PathSegment) -> String {
-        let is_own = |name: &String| !self.is_basic && (self.structs.contains_key(name) || self.enums.contains_key(name));
+        let is_own =
+            |name: &String| !self.is_basic && (self.structs.contains_key(name) || self.enums.contains_key(name));
         match self.aliases.get(&segment.ident.to_string()) {
             Some(Ty::Path(name, _)) if is_own(name) => name.clone(),
             _ => segment.ident.to_string(),
@@ -215,7 +216,8 @@ impl Vocabulary {
     /// Returns the segments of the path of a struct or variant, with an alias of its type replaced.
     pub(super) fn constructor_names(&self, path: &syn::Path) -> Vec<String> {
         let owner = path.segments.len().saturating_sub(2);
-        let name = |(at, it): (usize, &syn::PathSegment)| if at == owner { self.owner_name(it) } else { it.ident.to_string() };
+        let name =
+            |(at, it): (usize, &syn::PathSegment)| if at == owner { self.owner_name(it) } else { it.ident.to_string() };
         path.segments.iter().enumerate().map(name).collect()
     }
 

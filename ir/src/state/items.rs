@@ -62,6 +62,21 @@ impl Items {
         found
     }
 
+    /// Returns the items of [`Items::of`], and the constants of `impl` blocks. The stored hashes of states omit those.
+    #[doc(hidden)]
+    pub fn with_associated_constants(program: &Program) -> Self {
+        let mut found = Self::of(program);
+        for item in items(program) {
+            let syn::Item::Impl(block) = item else { continue };
+            for inner in &block.items {
+                if let syn::ImplItem::Const(constant) = inner {
+                    found.add(&constant.ident, constant);
+                }
+            }
+        }
+        found
+    }
+
     /// Its types and constants.
     pub fn types(program: &Program) -> Self {
         let mut found = Self(BTreeMap::new());

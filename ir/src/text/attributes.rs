@@ -1,18 +1,19 @@
 //! Attributes: facts on statements, hints on closures.
 
 use super::cursor::{Cursor, Group, Name};
-use super::fragment::{self, Expression};
+use super::fragment::{self, Expression, Parameters};
 use super::lex::{Delimiter, Lexical};
 use super::literal::text;
 use super::reader::Reader;
 use crate::handler_part;
 use crate::key_order;
 use crate::limits::{CPU_MILLI_MAX, MEMBERS_MAX};
+use crate::shards::{self, Declaration};
 use crate::suggest::closest;
 use crate::{Code, Diagnostic, Fact, Span, Wishes};
 
 /// What may stand on a `let` or an output, with how it is written.
-const FACTS: [(&str, &str); 17] = [
+const FACTS: [(&str, &str); 18] = [
     ("rate", "#[rate(1.0)]"),
     ("selectivity", "#[selectivity(0.5)]"),
     ("bytes", "#[bytes(64)]"),
@@ -30,6 +31,7 @@ const FACTS: [(&str, &str); 17] = [
     ("hot_key", "#[hot_key(0.1)]"),
     ("synced", "#[synced]"),
     ("volatile", "#[volatile]"),
+    (shards::ATTRIBUTE, "#[shards(60, |request| request.key)]"),
 ];
 /// What may stand on a location, with how it is written.
 const WISHES: [(&str, &str); 7] = [
@@ -150,7 +152,7 @@ impl Reader {
         }
     }
 
-    fn fact(&self, cursor: &mut Cursor, span: Span) -> Result<Option<Fact>, Diagnostic> {
+    fn fact(&mut self, cursor: &mut Cursor, span: Span) -> Result<Option<Fact>, Diagnostic> {
         let attribute = attribute(cursor, span)?;
         let fact = match attribute.name.text.as_str() {
             "rate" => self.measure(&attribute)?.map(Fact::Rate),
@@ -175,9 +177,31 @@ impl Reader {
             "piggyback" => Some(attribute.bare(Fact::Piggyback)?),
             "synced" => Some(attribute.bare(Fact::Synced)?),
             "volatile" => Some(attribute.bare(Fact::Volatile)?),
+            shards::ATTRIBUTE => self.declare_shards(&attribute).map(|()| None)?,
             _ => return Err(unknown(&attribute.name, FACTS.iter().map(|(name, _)| *name), "a stream")),
         };
         Ok(fact)
+    }
+
+    /// Reads `#[shards(count, |request| key)]`. The caller sets its statement.
+    fn declare_shards(&mut self, attribute: &Attribute) -> Result<(), Diagnostic> {
+        let mut cursor = attribute.arguments()?;
+        if cursor.is_empty() || cursor.peek_punct("|") {
+            return Err(attribute.malformed(attribute.span));
+        }
+        let count = self.constants.count(&mut cursor, shards::SHARDS_MAX)?;
+        if !cursor.punct(",") || cursor.is_empty() {
+            return Err(attribute.malformed(attribute.span));
+        }
+        let key = self.fragments.closure(&mut cursor, Parameters::Exactly(1))?;
+        attribute.finished(&cursor)?;
+        self.shards.extend(count.map(|(_, count)| Declaration {
+            count,
+            key,
+            span: attribute.span,
+            statement: Span::NONE,
+        }));
+        Ok(())
     }
 
     fn measure(&self, attribute: &Attribute) -> Result<Option<f64>, Diagnostic> {

@@ -22,7 +22,9 @@ pub(super) struct Binding {
 impl Reader {
     /// Reads a `let` or an output. `None` when an error has been reported.
     pub(super) fn binding(&mut self, statement: &Statement) -> Option<Binding> {
+        let declared = self.shards.len();
         let facts = self.facts(statement.attributes());
+        self.shards[declared..].iter_mut().for_each(|shards| shards.statement = statement.span);
         let binding = match statement.head {
             Head::Let => self.let_statement(statement.body(), facts),
             _ => self.output_statement(statement.body(), facts),

@@ -48,6 +48,7 @@ pub use canonicalize::canonicalize;
 pub use format::{format, wrap_long_lines};
 pub(crate) use fragment::{Fragment, canonical_text};
 pub use includes::Load;
+pub(crate) use items::format as item_text;
 pub use lex::{Delimiter, Lexeme, Lexical, lexemes};
 pub(crate) use narrow::narrowed;
 pub(crate) use operators::takes_arguments;
@@ -83,7 +84,13 @@ const STACK_BYTES: usize = 16 << 20;
 /// ```
 pub fn parse(text: &str) -> (Program, Vec<Diagnostic>) {
     let (mut sources, mut none) = (Sources::of("", text), |_: &str| Err("imports are not available here".to_string()));
-    let Read { program, diagnostics, lacks_names } = parsed(&mut sources, &mut none);
+    let Read { program, diagnostics, lacks_names, shards } = parsed(&mut sources, &mut none);
+    // Shards are expanded only in a program that has passed the checks.
+    if !shards.is_empty() {
+        let Reading { program, mut diagnostics, .. } = read("", text, &mut none);
+        diagnostics.retain(Diagnostic::is_error);
+        return (usable(program, &diagnostics), diagnostics);
+    }
     let program = usable(program, &diagnostics);
     (if lacks_names { canonicalize(program) } else { program }, diagnostics)
 }

@@ -12,6 +12,7 @@ use super::names::{Entity, Names};
 use super::split::{AFFINITY_WORDS, Head, LOCATION_WORDS, Statement};
 use super::{bounds, connectors, includes, scopes, split};
 use crate::limits::DIAGNOSTICS_MAX;
+use crate::shards::Declaration;
 use crate::source::Sources;
 use crate::suggest::closest;
 use crate::{Code, Diagnostic, Program, Span};
@@ -39,6 +40,7 @@ pub(super) struct Reader {
     pub(super) scopes: usize,
     /// The number of operators that `recent` has been expanded to.
     pub(super) recent_operators: usize,
+    pub(super) shards: Vec<Declaration>,
     diagnostics: Vec<Diagnostic>,
     /// Diagnostics beyond the limit.
     left_out: usize,
@@ -50,6 +52,8 @@ pub(crate) struct Read {
     pub(crate) diagnostics: Vec<Diagnostic>,
     /// Whether a stream without a name may have several readers.
     pub(crate) lacks_names: bool,
+    /// The uses of `#[shards]`, which have not been expanded.
+    pub(crate) shards: Vec<Declaration>,
 }
 
 impl Reader {
@@ -252,7 +256,7 @@ impl Reader {
         });
     }
 
-    fn finish(mut self, sources: &Sources) -> Read {
+    fn finish(self, sources: &Sources) -> Read {
         let mut diagnostics: Vec<Diagnostic> =
             self.diagnostics.into_iter().map(|diagnostic| sources.at_use(sources.resolved(diagnostic))).collect();
         diagnostics.sort_by_key(|diagnostic| diagnostic.span.start);
@@ -263,7 +267,7 @@ impl Reader {
             let message = format!("{} more errors are not shown", self.left_out);
             diagnostics.push(Diagnostic::new(Code::Limit, Span::NONE, message));
         }
-        Read { program: std::mem::take(&mut self.program), diagnostics, lacks_names: self.recent_operators > 0 }
+        Read { program: self.program, diagnostics, lacks_names: self.recent_operators > 0, shards: self.shards }
     }
 
     /// Reports what is left in `cursor`, which should be empty. Whether it is.

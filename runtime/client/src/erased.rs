@@ -262,6 +262,9 @@ where
     fn key(&self, request: &Request) -> Option<u64> {
         self.0.key(request.get())
     }
+    fn shard(&self, request: &Request) -> Option<u32> {
+        self.0.shard(request.get())
+    }
     fn answers(&self, request: &Request, reply: &Reply) -> bool {
         self.0.answers(request.get(), reply.get())
     }
@@ -369,6 +372,7 @@ impl<O: ProgramObject + ?Sized> Workload for ErasedProgram<O> {
         fn again(&self, request: &Request, call: &Call, rng: &mut Rng) -> Request;
         fn meaning(&self, reply: &Reply) -> Meaning;
         fn key(&self, request: &Request) -> Option<u64>;
+        fn shard(&self, request: &Request) -> Option<u32>;
         fn answers(&self, request: &Request, reply: &Reply) -> bool;
         fn view(&self, reply: &Reply) -> View;
         fn targets(&self) -> u32;

@@ -3,6 +3,7 @@
 mod failover;
 mod issuing;
 mod retrying;
+mod shards;
 
 use super::limits::{ANSWERED_MAX, OUTSTANDING_MAX};
 use super::rng::Rng;
@@ -41,6 +42,7 @@ pub struct Waiting<Q> {
     /// Number of timeouts.
     retries: u32,
     target: u32,
+    shard: Option<u32>,
     /// The link on which it was last sent.
     destination: u32,
     key: Option<u64>,
@@ -95,7 +97,10 @@ pub struct Requests<W: Workload> {
     first: u64,
     /// The numbers of this client's requests from the first unanswered one on, and whether each is answered.
     numbers: VecDeque<(u64, bool)>,
+    /// The latest target of any request.
     target: u32,
+    /// The target of each shard that has had an answer, a redirect or a timeout.
+    shard_targets: FxHashMap<u32, u32>,
     failover: Failover,
     slots: Vec<Option<Waiting<W::Request>>>,
     free: Vec<usize>,
@@ -131,6 +136,7 @@ impl<W: Workload> Requests<W> {
             first: 0,
             numbers: VecDeque::new(),
             target: 0,
+            shard_targets: FxHashMap::default(),
             failover: Failover::default(),
             slots: Vec::new(),
             free: Vec::new(),
@@ -198,9 +204,9 @@ impl<W: Workload> Requests<W> {
         self.has_lost_attempts || self.has_forgotten || self.free.len() < self.slots.len()
     }
 
-    /// Copies request `i` with another `acked`, for the member that has answered last.
+    /// Copies request `i` with another `acked`, for the member that has answered last in its shard.
     pub(super) fn copy(&self, workload: &W, request: &W::Request, i: u64, acked: u64) -> W::Request {
-        let call = Call { i, acked, attempt: 0, target: self.target };
+        let call = Call { i, acked, attempt: 0, target: self.target_of(workload.shard(request)) };
         workload.again(request, &call, &mut self.rng(i))
     }
 
@@ -220,7 +226,8 @@ impl<W: Workload> Requests<W> {
         }
         self.numbers.push_back((i, false));
         self.end = i + 1;
-        let (key, target) = (workload.key(&request), self.target);
+        let (key, shard) = (workload.key(&request), workload.shard(&request));
+        let target = self.target_of(shard);
         let slot = self.free.pop().unwrap_or(self.slots.len());
         if slot == self.slots.len() {
             self.slots.push(None);
@@ -242,6 +249,7 @@ impl<W: Workload> Requests<W> {
             redirects: 0,
             retries: 0,
             target,
+            shard,
             destination: 0,
             key,
             tag: None,
@@ -349,7 +357,7 @@ impl<W: Workload> Requests<W> {
         let retried = waiting.attempt > 0;
         self.is_over(&waiting, waiting.attempt, (retried && !waiting.may_differ).then(|| hash(payload)));
         if !self.failover.is_away(waiting.target) {
-            self.target = waiting.target;
+            self.set_target(waiting.shard, waiting.target);
         }
         Outcome::Answered(waiting)
     }
@@ -427,14 +435,15 @@ impl<W: Workload> Requests<W> {
             return Outcome::Stale;
         }
         waiting.redirects += 1;
-        self.target = member;
+        let shard = waiting.shard;
+        self.set_target(shard, member);
         self.repeat(workload, slot, now_ns);
         Outcome::Redirected(slot)
     }
 
     fn repeat(&mut self, workload: &W, slot: usize, now_ns: u64) {
-        let (target, first) = (self.target, self.first_unanswered());
-        let Some(mut rng) = self.number(slot).map(|i| self.rng(i)) else { return };
+        let Some(&Waiting { i, shard, .. }) = self.slots[slot].as_ref() else { return };
+        let (target, first, mut rng) = (self.target_of(shard), self.first_unanswered(), self.rng(i));
         let Some(waiting) = &mut self.slots[slot] else { return };
         waiting.attempt += 1;
         waiting.target = target;

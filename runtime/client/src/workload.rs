@@ -68,6 +68,11 @@ pub trait Workload {
     /// Members of the cluster that [`Call::target`] chooses from.
     fn targets(&self) -> u32;
 
+    /// Returns the shard of `request`, if the program has shards. A client remembers a [target](Call::target) for each shard.
+    fn shard(&self, _request: &Self::Request) -> Option<u32> {
+        None
+    }
+
     /// The timeout after which a client retries; none: never.
     fn retry_after_ms(&self) -> Option<u64>;
 

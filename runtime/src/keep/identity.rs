@@ -28,6 +28,8 @@ pub(super) struct State {
     pub frees: bool,
     /// The hash of each function and constant that its key uses.
     pub key_functions: BTreeMap<String, u64>,
+    /// The hash of the number and the key of the shards, for each input that has shards. It is equal for all states of a program.
+    pub shards: BTreeMap<String, u64>,
     /// Its differences from the state of the source, which no durable plan has.
     #[serde(flatten)]
     pub inexact: super::inexact::Marks,

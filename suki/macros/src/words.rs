@@ -58,6 +58,10 @@ fn taken(attributes: &mut Vec<Attribute>, known: &[&str], what: &str) -> syn::Re
     *attributes = others;
     for attribute in &ours {
         let name = first(attribute).unwrap_or_default();
+        if name == "shards" {
+            let message = "`#[shards]` needs an `.ir` program, because it creates new closures; keep a state for each shard in a `scan`";
+            return Err(syn::Error::new_spanned(attribute.path(), message));
+        }
         if attribute.path().get_ident().is_none() || !known.contains(&name.as_str()) {
             let message = format!("unknown attribute `{name}` on {what}{}", suggestion(&name, known));
             return Err(syn::Error::new_spanned(attribute.path(), message));

@@ -255,8 +255,9 @@ impl State {
     /// Sends a new request; with `skips_full`, only to processes with room. Returns its number, and where the answer will come.
     pub fn ask(&mut self, request: &Request, tag: Option<Tag>, skips_full: bool) -> Result<(u64, Answer), Unsent> {
         let i = self.next;
-        let call = self.requests.first_attempt(i);
-        let request = self.program.again(request, &tag.map_or(call, |tag| call.tagged(tag)), &mut Rng::new(0, 0, 0));
+        let request = self.requests.first_request(&self.program, i, |call| {
+            self.program.again(request, &tag.map_or(call, |tag| call.tagged(tag)), &mut Rng::new(0, 0, 0))
+        });
         let encoded = self.encode(&request);
         let destination = self.destination(&encoded);
         self.put(encoded, skips_full)?;

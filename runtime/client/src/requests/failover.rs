@@ -34,6 +34,7 @@ impl<W: Workload> Requests<W> {
         let has_asked = self.end > 0;
         self.failover = Failover { away, until_ns: if has_asked { now_ns + FAILOVER_NS } else { 0 } };
         self.target = self.failover.next(if has_asked { self.target } else { 0 }, workload.targets());
+        self.shard_targets.retain(|_, target| !self.failover.is_away(*target));
         if workload.retry_after_ms().is_none() || self.failover.is_away(self.target) {
             return Vec::new();
         }

@@ -9,8 +9,7 @@ impl<W: Workload> Requests<W> {
     /// expects an answer. None: too many are outstanding.
     #[inline]
     pub fn issue(&mut self, workload: &W, i: u64, invoked: u64, due_ns: u64, now_ns: u64) -> Option<&W::Request> {
-        let call = self.first_attempt(i);
-        let request = workload.request(&call, &mut self.rng(i));
+        let request = self.first_request(workload, i, |call| workload.request(&call, &mut self.rng(i)));
         self.submit(workload, request, i, invoked, due_ns, now_ns)
     }
 

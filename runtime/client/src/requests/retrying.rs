@@ -20,15 +20,16 @@ impl<W: Workload> Requests<W> {
     ) -> Vec<usize> {
         let slots = self.awaited_slots(|waiting| is_late(waiting.last_attempt()));
         for slot in &slots {
-            let waiting = self.slots[*slot].as_mut().filter(|waiting| waiting.target == self.target);
-            if waiting.is_some() {
+            let Some(waiting) = &mut self.slots[*slot] else { continue };
+            waiting.redirects = 0;
+            waiting.retries += 1;
+            let (shard, tried) = (waiting.shard, waiting.target);
+            let mut target = self.target_of(shard);
+            if target == tried {
                 // No member has answered yet, so the next one is tried.
-                self.target = self.failover.next(self.target + 1, workload.targets());
+                target = self.failover.next(tried + 1, workload.targets());
             }
-            if let Some(waiting) = &mut self.slots[*slot] {
-                waiting.redirects = 0;
-                waiting.retries += 1;
-            }
+            self.set_target(shard, target);
         }
         self.repeat_lost(workload, slots, now_ns)
     }

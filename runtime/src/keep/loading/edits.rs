@@ -2,7 +2,7 @@
 
 use super::{Loading, is_of, old_titles};
 use crate::keep::handlers::PartKey;
-use crate::keep::identity::State;
+use crate::keep::identity::{self, State};
 use crate::keep::inexact::{Stored, with_omitted};
 use crate::keep::pairing::{Predecessor, pair};
 use crate::keep::{KeepError, SectionHeader};
@@ -78,6 +78,15 @@ impl Loading {
             let (stream, outcome) = (header(state), Outcome::Refused);
             Some(StateMigration { stream, before: None, outcome, why: why?, entries: 0, has_conflicts: true })
         }));
+        // Releases that wrote no list had no shards.
+        let unlisted = || Vec::from_iter(stored.states.first().cloned());
+        let old = State::saved(&mut self.files, identity::SECTION)?.unwrap_or_else(unlisted);
+        if let Some(why) = old.first().zip(listed.first()).and_then(|(old, new)| changed_shards(old, new)) {
+            let [name, op, place] = ["#[shards]", "attribute", "the inputs"].map(String::from);
+            self.refuse(SectionHeader { name, op, place, ..SectionHeader::default() }, why);
+            // It is the cause of any other refusal, so it is reported first.
+            self.taken.rotate_right(1);
+        }
         Ok(())
     }
 
@@ -143,6 +152,26 @@ fn freed_keys(old: &State, new: &State) -> Option<String> {
             old.name, new.name
         )
     })
+}
+
+/// Returns the reason for a refusal if the programs of two states may assign a key to different shards.
+fn changed_shards(old: &State, new: &State) -> Option<String> {
+    let (old, new) = (&old.shards, &new.shards);
+    let changed = new.iter().find(|(port, hash)| old.get(*port).is_some_and(|it| it != *hash));
+    let change = match (old.is_empty(), new.is_empty(), changed) {
+        (true, true, _) => return None,
+        (true, false, _) => "the new version adds shards".to_string(),
+        (false, true, _) => "the new version removes the shards".to_string(),
+        (_, _, Some((port, _))) => {
+            format!(
+                "the number of shards, the key of the input `{port}`, or a function or constant that it uses has changed"
+            )
+        }
+        // An unchanged input fixes the shard of each key, also for the inputs that are new.
+        _ if new.keys().any(|port| old.contains_key(port)) => return None,
+        _ => "no input has kept its name, so the shards may have changed".to_string(),
+    };
+    Some(format!("{change}, and stored state cannot move between shards: undo that edit, or start with empty state"))
 }
 
 /// Returns a warning if the key of a state uses a function or constant that has changed.

@@ -238,6 +238,26 @@ fn a_changed_function_of_a_key_gets_a_warning() {
 }
 
 #[test]
+fn a_change_of_the_shards_is_refused_with_its_reason() {
+    static SUMS: Stream = described("sums", "scan", "", "");
+    let list =
+        |shards: &str| format!(r#"[{{"name": "sums", "location": "server", "op": "scan", "shards": {{{shards}}}}}]"#);
+    for (old, new, reason) in [
+        (r#""get": 1"#, r#""get": 1"#, None),
+        (r#""get": 1"#, r#""get": 1, "put": 2"#, None),
+        (r#""get": 1, "put": 2"#, r#""get": 1, "put": 3"#, Some("the key of the input `put`")),
+        (r#""get": 1"#, r#""read": 2"#, Some("no input has kept its name")),
+        ("", r#""get": 1"#, Some("adds shards")),
+        (r#""get": 1"#, "", Some("removes the shards")),
+    ] {
+        // The flag that confirms a changed key does not apply to shards.
+        let (outcome, why) = edited([(&SUMS, &list(old)), (&SUMS, &list(new))], true);
+        assert_eq!(outcome == Outcome::Refused, reason.is_some(), "{old} to {new}: {why}");
+        assert!(why.contains(reason.unwrap_or_default()), "{why}");
+    }
+}
+
+#[test]
 fn each_field_whose_values_are_discarded_is_named() {
     #[derive(Default, Serialize, serde::Deserialize)]
     struct Old {
