@@ -25,6 +25,12 @@ pub fn key(op: &Op) -> Option<&Closure> {
     if let Op::KeyBy(key) = op { key.has_attribute(ATTRIBUTE).then_some(key) } else { None }
 }
 
+/// Returns whether `op` is the `key_by` of an `ordered_by` whose key is `()`, as that of [`WHOLE`] is.
+pub fn keeps_all(op: &Op) -> bool {
+    let key = key(op).and_then(Closure::parsed);
+    key.is_some_and(|key| matches!(&*key.body, syn::Expr::Tuple(unit) if unit.elems.is_empty()))
+}
+
 /// Returns the `key_by` of an `ordered_by`, if `id` is its `values`.
 pub fn start(program: &Program, id: OperatorId) -> Option<OperatorId> {
     let operator = Some(program.operator(id)).filter(|operator| operator.op == Op::Values)?;

@@ -3,7 +3,7 @@
 //! A generated program has several pipelines, each a random chain of stages. Every stage turns a sequence into a sequence that depends only
 //! on its input, so the source has one right result. Stages ignore the key, so any state that shards share changes that result.
 
-use crate::support::runs::cache;
+use crate::support::runs::{assert_all_answered, cache, ran};
 use crate::support::{command, run, scratch};
 
 const SHARDS: u64 = 3;
@@ -60,9 +60,9 @@ fn outputs(name: &str, text: &str, plan: &[&str], requests: &[(u64, u64)]) -> Ve
         String::from_iter(requests.iter().flat_map(|request| (0..PIPELINES).map(move |port| line(port, *request))));
     let mut command = command(&[&["run", "--build", "dev"], plan].concat());
     command.arg(scratch(&format!("shards_{name}.ir"), text)).arg("--script").arg(scratch("shards.jsonl", &script));
-    let ran = run(command.env("SUKI_CACHE", cache()));
-    assert_eq!(ran.code, 0, "{ran:?}\n{text}");
-    let mut lines = Vec::from_iter(ran.stdout.lines().map(String::from));
+    let done = run(command.env("SUKI_CACHE", cache()));
+    assert_eq!(done.code, 0, "{done:?}\n{text}");
+    let mut lines = Vec::from_iter(done.stdout.lines().map(String::from));
     lines.sort();
     lines
 }
@@ -103,7 +103,22 @@ fn the_guarantees_of_the_source_hold_in_each_shard() {
     for name in ["timer", "siblings", "fact"] {
         let file = format!("tests/system/shards/{name}.ir");
         let mut command = command(&["simulate", &file, "--plan", "source", "--seeds", "40", "--faults", "none"]);
-        let ran = run(command.env("SUKI_CACHE", cache()));
-        assert_eq!(ran.code, 0, "{ran:?}");
+        let done = run(command.env("SUKI_CACHE", cache()));
+        assert_eq!(done.code, 0, "{done:?}");
+    }
+}
+
+/// The standby needs one election timeout of at most a second, and the clients retry after half a second.
+#[test]
+#[ignore = "slow: runs Raft under load for several seconds"]
+fn sharded_raft_survives_a_process_of_its_leader() {
+    let key = "#[shards(60, |request| match request.op { Op::Get(key) | Op::Put(key, _) => key })]\nlet requests =";
+    let file = scratch("sharded_raft.ir", &include_str!("../../examples/raft.ir").replace("let requests =", key));
+    for victim in ["servers_helper/0/1", "servers/0/0"] {
+        // All requests are answered within ten of the shortest election timeouts: the second half of the run, and the time to settle.
+        let report = ran(&[file.to_str().expect("it is UTF-8"), "--seconds", "4", "--settle", "3", "--kill", victim]);
+        assert_all_answered(&report, victim);
+        assert_eq!(report["linearizable"]["verdict"], "holds", "{victim}: {report}");
+        assert!(report["client"]["retried"].as_u64() > Some(0), "clients have to find the new leaders: {report}");
     }
 }

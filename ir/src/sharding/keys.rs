@@ -32,6 +32,7 @@ pub(super) fn add_functions(program: &mut Program, declarations: &[Declaration])
                 .note(first.span, format!("this one has {}", first.count)));
         }
     }
+    program.items.push(item(&count_item(first.count), first.span)?);
     let mut first_key: Option<Ty> = None;
     for id in program.operator_ids() {
         let input @ Operator { op: Op::Input { port, element, .. }, .. } = program.operator(id) else { continue };
@@ -73,7 +74,6 @@ pub(super) fn add_functions(program: &mut Program, declarations: &[Declaration])
             program.items.push(item(&format!("fn suki_hash_text(text: &str) -> u64 {{ {body} }}"), first.span)?);
         }
     }
-    program.items.push(item(&count_item(first.count), first.span)?);
     Ok(first.count)
 }
 

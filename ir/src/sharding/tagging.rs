@@ -86,7 +86,7 @@ fn bypass_interleaves(program: &mut Program) -> BTreeSet<OperatorId> {
         for values in &mut union.inputs {
             let Some(key_by) = key_order::start(&source, *values) else { continue };
             let between = [*values, key_by, input(key_by)];
-            let keeps_all = key_order::key(op(key_by)).is_some_and(|key| key.text().ends_with(key_order::WHOLE));
+            let keeps_all = key_order::keeps_all(op(key_by));
             if !keeps_all || *op(between[2]) != Op::ArrivalOrder || !between.iter().all(is_internal) {
                 continue;
             }
@@ -154,11 +154,8 @@ impl Tagger<'_> {
                 (none(), Op::FlatMap(wrapped(f, &each)?), none())
             }
             Op::KeyBy(key) if key_order::key(op).is_some() => {
-                let key = if key.text().ends_with(key_order::WHOLE) {
-                    wrapped(key, &|_| "*suki_shard".into())
-                } else {
-                    with_shard(key)
-                };
+                let key =
+                    if key_order::keeps_all(op) { wrapped(key, &|_| "*suki_shard".into()) } else { with_shard(key) };
                 (self.sequence(inputs[0]), Op::KeyBy(key?), none())
             }
             Op::KeyBy(key) => (none(), Op::KeyBy(with_shard(key)?), none()),

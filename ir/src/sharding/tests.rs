@@ -32,7 +32,8 @@ fn an_expansion_reads_back_as_itself() {
 fn the_function_of_a_key_never_changes() {
     let program = expanded(&START.replace("request.key", "(request.key, request.name.clone())"));
     let text = String::from_iter(program.items[1..].iter().flat_map(|item| item.text.split_whitespace()));
-    let expected = "fn suki_shard_of_in(suki_request: &Request) -> u64 {
+    let expected = "const SUKI_SHARDS: u64 = 4;
+        fn suki_shard_of_in(suki_request: &Request) -> u64 {
             let suki_key = &{ let request = suki_request; (request.key, request.name.clone()) };
             ((suki_key.0.clone() as u64).wrapping_mul(1099511628211).wrapping_add(suki_hash_text(suki_key.1.as_str()))) % SUKI_SHARDS
         }
@@ -40,8 +41,7 @@ fn the_function_of_a_key_never_changes() {
             let mut hash = 0u64;
             for byte in text.bytes() { hash = (hash).wrapping_mul(1099511628211).wrapping_add(byte as u64); }
             hash
-        }
-        const SUKI_SHARDS: u64 = 4;";
+        }";
     assert_eq!(text, String::from_iter(expected.split_whitespace()));
 }
 

@@ -28,8 +28,7 @@ impl Reliance<'_> {
         let operator = Some(self.program.operator(union)).filter(|it| it.op == Op::Union)?;
         let key_by = |position: usize| {
             let id = key_order::start(self.program, operator.inputs[position])?;
-            let key = key_order::key(&self.program.operator(id).op)?.parsed()?;
-            let keeps_all = matches!(&*key.body, syn::Expr::Tuple(unit) if unit.elems.is_empty());
+            let keeps_all = key_order::keeps_all(&self.program.operator(id).op);
             (keeps_all && self.program.operator(self.input(id)).op == Op::ArrivalOrder).then_some(id)
         };
         Some([key_by(0)?, key_by(1)?])
