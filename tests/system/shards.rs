@@ -22,7 +22,7 @@ const STAGES: [&str; 12] = [
     "let Y_all = X.enumerate(); let Y_far = Y_all.map(|(at, (_, n))| (at, n * 3)).send(b).send(a);
      let Y = Y_all.join(Y_far).in_order(|it| it.0).map(|(_, ((c, n), far))| (c, n + far));",
     "let Y_all = X.enumerate(); let Y_far = Y_all.map(|(at, (_, n))| (at, n * 5)).send(b).send(a);
-     let Y_log = Y_all.join(Y_far).until(Y_done, |at| *at).in_order(|it| it.0);
+     let Y_log = Y_all.unordered().join(Y_far.unordered()).until(Y_done, |at| *at).in_order(|it| it.0);
      let Y_done: u64 = Y_log.map(|it| it.0 + 1).send(a); let Y = Y_log.map(|(_, ((c, n), far))| (c, n + far));",
     "let Y = X.enumerate().flat_map(|it| [it, it]).unordered().unique().in_order(|it| it.0).map(|it| it.1);",
     "let Y = X.enumerate().key_by(|(_, (_, n))| n % 2).scan(|| 0u64, |seen, (at, (c, n)), out| { *seen += 1; out.push((at, (c, n + *seen))); })

@@ -82,7 +82,10 @@ fn bypass_interleaves(program: &mut Program) -> BTreeSet<OperatorId> {
     let (op, input) = (|id: OperatorId| &source.operator(id).op, |id: OperatorId| source.operator(id).inputs[0]);
     let passes_order = |id: &OperatorId| passes_sequence(op(*id)) || op(*id).kind() == Kind::Hop;
     let is_internal = |id: &OperatorId| source.operator(*id).name.is_none() && consumers[id.index()].len() == 1;
-    for union in program.operators.iter_mut().filter(|operator| operator.op == Op::Union) {
+    let is_interleave = |at: usize| {
+        source.operators[at].op == Op::Union && matches!(consumers[at][..], [it] if *op(it) == Op::ArrivalOrder)
+    };
+    for (_, union) in program.operators.iter_mut().enumerate().filter(|(at, _)| is_interleave(*at)) {
         for values in &mut union.inputs {
             let Some(key_by) = key_order::start(&source, *values) else { continue };
             let between = [*values, key_by, input(key_by)];
@@ -331,14 +334,17 @@ impl Tagger<'_> {
             .iter()
             .filter_map(Fact::constrained)
             .flat_map(|it| it.determinant.iter().chain(it.dependent.into_iter().flatten()));
-        let has_positions = names.into_iter().any(|name| name.starts_with(|letter: char| letter.is_ascii_digit()));
+        let positions = Vec::from_iter(names.filter(|name| name.starts_with(|letter: char| letter.is_ascii_digit())));
+        // Any other position names a field of a nested tuple, and could be mistaken for the tag.
+        let are_within = |count: usize| positions.iter().all(|name| name.parse().is_ok_and(|at: usize| at < count));
+        let has_positions = !positions.is_empty();
         match &stream.element {
             _ if about_fields.is_empty() => {}
             _ if self.source.operator(id).op.kind() == Kind::Sink => {
                 let error = unsupported("a fact about the fields of an output", span);
                 return Err(error.help("put it on the `let` before the output"));
             }
-            Ty::Tuple(items) if has_positions && stream.shape == Shape::Collection => {
+            Ty::Tuple(items) if has_positions && are_within(items.len()) && stream.shape == Shape::Collection => {
                 let fields = String::from_iter((0..items.len()).map(|at| format!("field{at}, ")));
                 let newest = OperatorId::new(self.editor.program.operators.len() - 1);
                 let flat =
@@ -349,7 +355,7 @@ impl Tagger<'_> {
             }
             _ if has_positions || stream.shape != Shape::Collection => {
                 return Err(unsupported(
-                    "a fact about the fields of a keyed stream, or about positions outside a tuple",
+                    "a fact about the fields of a keyed stream, or about a position that is not in the outermost tuple",
                     span,
                 ));
             }
@@ -357,7 +363,11 @@ impl Tagger<'_> {
         }
         self.editor.finish(id);
         let operator = &mut self.editor.program.operators[id.index()];
-        let annotation = operator.annotation.take().filter(|_| stream.shape == Shape::Collection);
+        let annotation = operator.annotation.take();
+        if let Some(annotation) = annotation.as_ref().filter(|_| stream.shape != Shape::Collection) {
+            return Err(unsupported("a type annotation on a keyed stream", annotation.span())
+                .help("put it before the `key_by`"));
+        }
         operator.annotation =
             annotation.map(|it| quoted(&format!("(u64, {it})"), Fragment::Type, it.span())).transpose()?;
         operator.facts = last;

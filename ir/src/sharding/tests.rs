@@ -68,6 +68,29 @@ fn unsupported_operators_are_refused_by_name() {
             "unique",
             "cannot come from one stream",
         ),
+        (
+            "let y = x.map(|it| it.1.key).unordered(); let z = y.unique().until(y, |it| *it);",
+            "unique",
+            "cannot come from one stream",
+        ),
+        (
+            "let y = x.map(|it| it.1.key); let z = y.unique().until(y.send(p), |it| *it);",
+            "unique",
+            "cannot come from one stream",
+        ),
+        (
+            "let y: u64 = x.map(|it| it.1.key).unique().until(z, |it| *it); let z: u64 = y.send(p);",
+            "unique",
+            "must pass `in_order`",
+        ),
+        (
+            "let y: u64 = x.arrival_order().map(|it| it.1.key).unique().until(z, |it| *it);
+             let z: u64 = y.in_order(|it| *it).send(p);",
+            "unique",
+            "cannot have an order",
+        ),
+        ("#[unique(2)] let y = x.map(|(client, it)| (client, (0u8, 0u8, it.key)));", "map", "outermost tuple"),
+        ("let y: (u64, u8) = x.map(|_| 0).key_by(|_| 0u64);", "(u64, u8)", "annotation on a keyed stream"),
         ("let y = x.map(|suki_value| suki_value);", "|suki_value", "reserved"),
     ] {
         check_error(&format!("{START} {statements}"), place, name);

@@ -2,10 +2,10 @@
 
 use super::code::{Parts, item, quoted, spelled};
 use super::{Editor, unsupported, wrong};
-use crate::check::{Vocabulary, infer_whole};
+use crate::check::{Vocabulary, infer_whole, unordered_watermarks};
 use crate::reach::reached;
 use crate::text::Fragment;
-use crate::{Diagnostic, Fact, Kind, Op, OperatorId, Program, Retries, Span};
+use crate::{Diagnostic, Fact, Kind, Op, OperatorId, Order, Program, Retries, Span, Stream};
 
 /// The state of such a `scan`: the watermark, and an entry for each position and key.
 const STATE: &str = "&mut (Option<P>, std::collections::BTreeMap<(P, K), V>)";
@@ -37,7 +37,7 @@ pub(super) fn replace(program: &mut Program) -> Result<Vec<OperatorId>, Diagnost
         let (Op::Quorum { until: Some(position), .. } | Op::Join { until: Some(position) }) = &operator.op else {
             continue;
         };
-        check_watermark(program, id)?;
+        check_watermark(program, &streams, id)?;
         if operator.inputs.iter().any(|input| streams[input.index()].retries == Retries::AtLeastOnce) {
             return Err(unsupported("`until` on a stream with retries", operator.span));
         }
@@ -116,26 +116,28 @@ fn match_pairs(entry: &str) -> String {
     )
 }
 
-/// Refuses a watermark that must not overtake its data, because a `union` does not keep that order.
-fn check_watermark(program: &Program, id: OperatorId) -> Result<(), Diagnostic> {
+/// Refuses every watermark whose order relative to its data may matter, because a `union` does not keep that order.
+///
+/// Two forms remain: a watermark that is unrelated to the data, and one that `in_order` computes from the results of unordered data.
+fn check_watermark(program: &Program, streams: &[Stream], id: OperatorId) -> Result<(), Diagnostic> {
     let (watermark, data) = program.operator(id).inputs.split_last().expect("it has a watermark");
-    let origins = |streams: &[OperatorId], ends: fn(&Op) -> bool| {
-        let op = |id: OperatorId| &program.operator(id).op;
-        let inputs = |id| match (op(id), &program.operator(id).inputs[..]) {
-            (op, _) if ends(op) || op.kind() == Kind::Hop => Vec::new(),
-            // A watermark causes no result.
-            (Op::Quorum { until: Some(_), .. } | Op::Join { until: Some(_) }, [data @ .., _]) | (_, data) => {
-                data.to_vec()
-            }
-        };
-        Vec::from_iter(reached(streams.iter().copied(), inputs).into_iter().filter(|id| !ends(op(*id))))
+    let inputs_unless = |id: OperatorId, ends: bool| program.operator(id).inputs.iter().copied().filter(move |_| !ends);
+    let of_watermark = reached([*watermark], |it| inputs_unless(it, it == id));
+    let of_data = reached(data.iter().copied(), |it| inputs_unless(it, program.operator(it).op.kind() == Kind::Hop));
+    let (message, help) = if !of_watermark.is_disjoint(&of_data) {
+        ("the watermark and the data of `until` cannot come from one stream", "keep this state in a `scan`")
+    } else if unordered_watermarks(program).contains(&id) {
+        (
+            "the results of `until` must pass `in_order` before they become a watermark",
+            "number them, and add `in_order`",
+        )
+    } else if of_watermark.contains(&id) && data.iter().any(|it| streams[it.index()].order != Order::None) {
+        (
+            "the data of an `until` that computes its own watermark cannot have an order",
+            "add `.unordered()` to the data",
+        )
+    } else {
+        return Ok(());
     };
-    let of_data = origins(data, |op| *op == Op::Unordered);
-    if origins(&[*watermark], |_| false).iter().any(|it| of_data.contains(it)) {
-        let message =
-            "with shards, the watermark and the data of `until` cannot come from one stream at their location";
-        return Err(wrong(program.operator(id).span, message)
-            .help("add `.unordered()` to the data if a watermark may overtake it, or keep this state in a `scan`"));
-    }
-    Ok(())
+    Err(wrong(program.operator(id).span, format!("with shards, {message}")).help(help))
 }
