@@ -6,6 +6,8 @@ use suki_ir::check::Vocabulary;
 /// The largest relative change of a figure.
 const TOLERANCE: f64 = 0.05;
 const FOREIGN: &str = "#[dependency(\"1\", features = [\"serde\"])]\nextern crate uuid;\nuse uuid::Uuid;\n";
+/// A field of the size that the cost model assumes for a foreign type. Replacing it leaves the sizes of messages alone.
+const PLAIN_FIELD: &str = "trace: (u64, u64, u64, u64),";
 
 /// Replaces each whole word by the result of `change`, which also gets the text behind it.
 fn with_words(text: &str, mut change: impl FnMut(&str, &str) -> Option<String>) -> String {
@@ -50,7 +52,7 @@ fn spellings(text: &str, random: &mut fastrand::Rng) -> Vec<(&'static str, Strin
     });
     let aliases = String::from_iter(own.iter().map(|name| format!("type Other{name} = {name};\n")));
     let long = with_words(text, |word, _| own.contains(&word).then(|| format!("{word}{}", "WithALongName".repeat(12))));
-    let foreign = text.replacen("struct Request {", "struct Request { trace: Uuid,", 1);
+    let foreign = text.replacen(PLAIN_FIELD, "trace: Uuid,", 1);
     let all = [
         ("aliases", aliased + &aliases),
         ("long names", long),
@@ -62,6 +64,7 @@ fn spellings(text: &str, random: &mut fastrand::Rng) -> Vec<(&'static str, Strin
 
 /// Lists the spellings of the program `text` that change one of its figures.
 fn differences(name: &str, text: &str, seed: u64) -> Vec<String> {
+    let text = &text.replacen("struct Request {", &format!("struct Request {{ {PLAIN_FIELD}"), 1);
     let written = report(&format!("spelled_{name}"), text);
     let is_split = written.to_string().contains("\"split-");
     let mut found = Vec::new();
