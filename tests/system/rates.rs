@@ -93,7 +93,7 @@ fn a_rate_that_has_not_settled_stays_a_named_guess() {
 
 #[test]
 fn a_type_error_is_reported_once() {
-    let file = scratch("mistyped.ir", &AUDITED.replace(".repeat(100)", ".size()"));
+    let file = scratch("mistyped.ir", AUDITED.replace(".repeat(100)", ".size()"));
     let failed = run(command(&["verify"]).arg(file).env("SUKI_CACHE", cache()));
     assert!(failed.code == 1 && failed.stderr.matches("error[S0012]").count() == 1, "{failed:?}");
 }

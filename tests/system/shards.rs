@@ -113,7 +113,7 @@ fn the_guarantees_of_the_source_hold_in_each_shard() {
 #[ignore = "slow: runs Raft under load for several seconds"]
 fn sharded_raft_survives_a_process_of_its_leader() {
     let key = "#[shards(60, |request| match request.op { Op::Get(key) | Op::Put(key, _) => key })]\nlet requests =";
-    let file = scratch("sharded_raft.ir", &include_str!("../../examples/raft.ir").replace("let requests =", key));
+    let file = scratch("sharded_raft.ir", include_str!("../../examples/raft.ir").replace("let requests =", key));
     for victim in ["servers_helper/0/1", "servers/0/0"] {
         // All requests are answered within ten of the shortest election timeouts: the second half of the run, and the time to settle.
         let report = ran(&[file.to_str().expect("it is UTF-8"), "--seconds", "4", "--settle", "3", "--kill", victim]);
