@@ -4,8 +4,8 @@
 
 use crate::audit::{audited, with_library};
 use crate::batch::Batch;
-use crate::support::{root, scratch};
-use crate::{is_store, name_of, read, report, simulate, survives, violation};
+use crate::support::{root, scratch, sharded_raft};
+use crate::{Simulation, is_store, name_of, read, report, simulate, survives, violation};
 use serde::Deserialize;
 use serde_json::Value;
 use std::fmt::Write;
@@ -34,6 +34,13 @@ const BUGS: Batch = Batch {
     name: "bugs",
     flags: FLAGS,
     files: || programs::NAMES.iter().map(|name| write_with_bugs("bugs", &bugs_of(name))).collect(),
+};
+
+/// Raft with all of its bugs, and with shards.
+const SHARDED: Batch = Batch {
+    name: "sharded-bugs",
+    flags: "--plan source",
+    files: || vec![scratch("sharded_raft.ir", sharded_raft(&read(&write_with_bugs("unsharded", &bugs_of("raft")))))],
 };
 
 #[derive(Deserialize)]
@@ -84,12 +91,16 @@ fn stem(program: &str) -> &str {
     Path::new(program).file_stem().and_then(|stem| stem.to_str()).expect("a program is a file")
 }
 
+fn with_bugs(name: &str) -> Simulation {
+    BUGS.source(&format!("bugs-{name}"))
+}
+
 fn check_without_bugs(name: &str) {
-    BUGS.source(&format!("bugs-{name}")).passes(&["--seeds", "200", "--jobs", "2", "--shrink", "no"]);
+    with_bugs(name).passes(&["--seeds", "200", "--jobs", "2", "--shrink", "no"]);
 }
 
 fn check_common_bugs(name: &str) {
-    let rows = find(name, |mutant| !mutant.rare, SEEDS_MAX);
+    let rows = find(&with_bugs(name), name, |mutant| !mutant.rare, SEEDS_MAX);
     let page = read(&root().join(PAGE));
     let changed: Vec<&str> = rows.lines().filter(|row| !page.contains(row)).collect();
     assert!(changed.is_empty(), "{PAGE} lacks these rows; run {BLESS}\n{}", changed.join("\n"));
@@ -100,6 +111,13 @@ cases!(switched_off => check_without_bugs, programs => check_common_bugs: [
     transitive_closure, feed, ledger, kvs_plan, paxos_plan, two_pc_plan, word_count_plan, sets, registers, who_leads,
     shop, settings, locks,
 ]);
+
+#[test]
+fn the_bugs_of_raft_are_found_with_shards() {
+    let simulation = SHARDED.source("sharded_raft");
+    simulation.passes(&["--seeds", "200", "--jobs", "2", "--shrink", "no"]);
+    find(&simulation, "raft", |_| true, SEEDS_MAX);
+}
 
 #[test]
 fn all_programs_with_bugs_are_simulated() {
@@ -114,13 +132,13 @@ fn all_programs_with_bugs_are_simulated() {
 #[ignore = "campaign: simulates up to 20,000 seeds for each bug"]
 fn a_long_campaign_finds_rare_bugs_too() {
     programs::NAMES.iter().for_each(|name| check_without_bugs(name));
-    let rows = String::from_iter(programs::NAMES.iter().map(|name| find(name, |_| true, RARE_SEEDS_MAX)));
+    let rows =
+        String::from_iter(programs::NAMES.iter().map(|name| find(&with_bugs(name), name, |_| true, RARE_SEEDS_MAX)));
     check_page(&format!("{HEAD}{rows}"));
 }
 
 /// Checks that the program `name` fails with each wanted bug. Returns their rows for the README.
-fn find(name: &str, is_wanted: impl Fn(&Mutant) -> bool, seeds_max: u64) -> String {
-    let simulation = BUGS.source(&format!("bugs-{name}"));
+fn find(simulation: &Simulation, name: &str, is_wanted: impl Fn(&Mutant) -> bool, seeds_max: u64) -> String {
     let (mut rows, mut missed) = (String::new(), Vec::new());
     for (index, mutant) in bugs_of(name).iter().enumerate().filter(|(_, mutant)| is_wanted(mutant)) {
         let (seeds, number) = (seeds_max.to_string(), (index + 1).to_string());

@@ -135,3 +135,10 @@ pub fn numbered(program: &Path, test: &str, number: u8) -> PathBuf {
     assert!(copy.arg(program).arg(&path).arg(number.to_string()).status().expect("a shell").success());
     path
 }
+
+/// Applies the edit that `plan` suggests for `examples/raft.ir` to a version of that program.
+pub fn sharded_raft(text: &str) -> String {
+    let key = "#[shards(60, |request| match request.op { Op::Get(key) | Op::Put(key, _) => key })]\nlet requests =";
+    assert_eq!(text.matches("let requests =").count(), 1);
+    text.replace("let requests =", key)
+}

@@ -4,14 +4,14 @@
 //! on its input, so the source has one right result. Stages ignore the key, so any state that shards share changes that result.
 
 use crate::support::runs::{assert_all_answered, cache, ran};
-use crate::support::{command, run, scratch};
+use crate::support::{command, run, scratch, sharded_raft, with_stdin};
 
 const SHARDS: u64 = 3;
 const REQUESTS: u64 = 30;
 const PIPELINES: usize = 6;
 
 /// `X` is a sequence of `(ClientId, u64)` at `a`, and so is the result `Y`. A name with `Y` is new.
-const STAGES: [&str; 12] = [
+const STAGES: [&str; 14] = [
     "let Y = X.scan(|| 0u64, |sum, (c, n), out| { *sum += n; out.push((c, *sum % 1000)); });",
     "let Y = X.filter(|(_, n)| n % 7 != 0).map(|(c, n)| { if n > 500 { return (c, n - 3); } (c, n + 1) });",
     "let Y = X.filter_map(|(c, n)| Some((c, n.checked_sub(2)?))).flat_map(|(c, n)| [(c, n), (c, n / 2)]);",
@@ -32,32 +32,69 @@ const STAGES: [&str; 12] = [
     "let Y = X.enumerate().map(|it| (MemberId::<m>::new(it.0 as u32 % 3), it)).demux(m)
          .scan(|| 0u64, |seen, (at, (c, n)), out| { *seen += 1; out.push((at, (c, n + *seen))); })
          .send(a).map(|(_, it)| it).in_order(|it| it.0).map(|it| it.1);",
+    // These facts hold within a shard, but not across shards.
+    "#[unique(1)] let Y_all = X.enumerate().map(|(at, (c, n))| (c, at, n));
+     let Y = Y_all.broadcast(m).send(a).quorum(|vote| *vote, 3).in_order(|it| it.1).map(|(c, _, n)| (c, n));",
+    "#[agree(0 -> 1)] let Y_all = X.enumerate().map(|(at, (c, n))| (at, n, c)); let Y = Y_all.map(|(_, n, c)| (c, n));",
 ];
 
-/// Returns a program that has each stage at least once.
-fn program(random: &mut fastrand::Rng) -> String {
-    let mut stages =
-        Vec::from_iter(STAGES.iter().copied().chain((0..PIPELINES).map(|_| STAGES[random.usize(..STAGES.len())])));
-    random.shuffle(&mut stages);
-    let mut text = String::from("process a; process b; cluster m[3]; external clients;\n");
-    for (pipeline, stages) in stages.chunks(stages.len() / PIPELINES).enumerate() {
-        let name = |step: usize| format!("_s{pipeline}_{step}");
-        let input = format!("clients.input::<(u64, u64)>(\"in{pipeline}\").send(a).arrival_order()");
-        text += &format!("SHARDS let {} = {input}.map(|(c, (_, n))| (c, n));\n", name(0));
-        for (step, stage) in stages.iter().enumerate() {
-            text += &(stage.replace('X', &name(step)).replace('Y', &name(step + 1)) + "\n");
-        }
-        let numbered = format!("{}.enumerate().map(|(at, (c, n))| (c, (at, n)))", name(stages.len()));
-        text += &format!("clients.output(\"out{pipeline}\", {numbered});\n");
+/// Stages that the expansion may refuse. Those that it accepts are tested like the others.
+const REFUSABLE: [&str; 4] = [
+    "let Y_all = X.enumerate(); let Y = Y_all.unique().until(Y_all.map(|it| it.0 + 1), |it| it.0).in_order(|it| it.0).map(|it| it.1);",
+    "let Y_all = X.enumerate(); let Y_late = Y_all.map(|it| it.0 + 1).send(b).send(a);
+     let Y = Y_all.unique().until(Y_late, |it| it.0).in_order(|it| it.0).map(|it| it.1);",
+    "#[unique(2)] let Y_all = X.enumerate().map(|(at, (c, n))| (c, (n, n, at))); let Y = Y_all.map(|(c, (n, _, _))| (c, n));",
+    "let Y_all: (u64, (u64, (ClientId, u64))) = X.enumerate().key_by(|it| it.0 % 2);
+     let Y = Y_all.values().in_order(|it| it.0).map(|it| it.1);",
+];
+
+/// A key, a value, and the position of the request in its shard.
+type Request = (u64, u64, u64);
+
+/// Returns pipelines that together have each accepted stage at least once.
+fn pipelines(random: &mut fastrand::Rng) -> Vec<String> {
+    let is_accepted = |stage: &&str| {
+        let alone = [pipeline(0, &[stage])];
+        assert_eq!(suki_ir::parse(&program(&alone, "")).1, [], "{stage}");
+        suki_ir::parse(&sharded(&alone)).1.is_empty()
+    };
+    let mut stages = Vec::from_iter(STAGES.into_iter().chain(REFUSABLE.into_iter().filter(is_accepted)));
+    while stages.len() % PIPELINES > 0 {
+        stages.push(STAGES[random.usize(..STAGES.len())]);
     }
-    text
+    random.shuffle(&mut stages);
+    stages.chunks(stages.len() / PIPELINES).enumerate().map(|(number, stages)| pipeline(number, stages)).collect()
+}
+
+/// Returns the statements from an input through `stages` to an output. They begin with the `let` of the input.
+fn pipeline(number: usize, stages: &[&str]) -> String {
+    let name = |step: usize| format!("_s{number}_{step}");
+    // A plan can partition an input only if nothing observes the order of a client's requests.
+    let order = if number.is_multiple_of(3) { "arrival_order()" } else { "unordered().in_order(|(_, it)| it.2)" };
+    let input = format!("clients.input::<(u64, u64, u64)>(\"in{number}\").send(a).{order}");
+    let mut text = format!("let {} = {input}.map(|(c, (_, n, _))| (c, n));\n", name(0));
+    for (step, stage) in stages.iter().enumerate() {
+        text += &(stage.replace('X', &name(step)).replace('Y', &name(step + 1)) + "\n");
+    }
+    let numbered = format!("{}.enumerate().map(|(at, (c, n))| (c, (at, n)))", name(stages.len()));
+    text + &format!("clients.output(\"out{number}\", {numbered});\n")
+}
+
+/// Returns a program with `attribute` on each input.
+fn program(pipelines: &[String], attribute: &str) -> String {
+    let statements = String::from_iter(pipelines.iter().map(|pipeline| format!("{attribute} {pipeline}")));
+    format!("process a; process b; cluster m[3]; external clients;\n{statements}")
+}
+
+fn sharded(pipelines: &[String]) -> String {
+    program(pipelines, &format!("#[shards({SHARDS}, |it| it.0)]"))
 }
 
 /// Runs a program with the `requests` at each input, and returns its sorted outputs.
-fn outputs(name: &str, text: &str, plan: &[&str], requests: &[(u64, u64)]) -> Vec<String> {
-    let line = |port, (key, n)| format!("{{\"port\": \"in{port}\", \"value\": [{key}, {n}]}}\n");
-    let script =
-        String::from_iter(requests.iter().flat_map(|request| (0..PIPELINES).map(move |port| line(port, *request))));
+fn outputs(name: &str, text: &str, plan: &[&str], requests: &[Request]) -> Vec<String> {
+    let ports = Vec::from_iter((0..PIPELINES).map(|it| format!("\"in{it}\"")).filter(|port| text.contains(port)));
+    let line = |port, (key, n, at)| format!("{{\"port\": {port}, \"value\": [{key}, {n}, {at}]}}\n");
+    let script = String::from_iter(requests.iter().flat_map(|it| ports.iter().map(move |port| line(port, *it))));
     let mut command = command(&[&["run", "--build", "dev"], plan].concat());
     command.arg(scratch(&format!("shards_{name}.ir"), text)).arg("--script").arg(scratch("shards.jsonl", &script));
     let done = run(command.env("SUKI_CACHE", cache()));
@@ -71,18 +108,39 @@ fn outputs(name: &str, text: &str, plan: &[&str], requests: &[(u64, u64)]) -> Ve
 #[ignore = "slow: builds its own programs"]
 fn each_shard_behaves_as_the_source_does_with_its_requests() {
     let (mut random, as_written) = (fastrand::Rng::with_seed(1), ["--plan", "source"]);
-    let (text, requests) =
-        (program(&mut random), Vec::from_iter((0..REQUESTS).map(|_| (random.u64(..20), random.u64(..9)))));
-    let (source, sharded) =
-        (text.replace("SHARDS", ""), text.replace("SHARDS", &format!("#[shards({SHARDS}, |it| it.0)]")));
-    let of_shard = |shard| Vec::from_iter(requests.iter().copied().filter(|(key, _)| key % SHARDS == shard));
-    let mut expected =
-        Vec::from_iter((0..SHARDS).flat_map(|shard| outputs("source", &source, &as_written, &of_shard(shard))));
+    let (pipelines, mut requests) = (pipelines(&mut random), Vec::<Request>::new());
+    let of_shard =
+        |all: &[Request], key| Vec::from_iter(all.iter().copied().filter(|it| it.0 % SHARDS == key % SHARDS));
+    for _ in 0..REQUESTS {
+        let key = random.u64(..20);
+        requests.push((key, random.u64(..9), of_shard(&requests, key).len() as u64));
+    }
+    let source = program(&pipelines, "");
+    let mut expected = Vec::from_iter(
+        (0..SHARDS).flat_map(|shard| outputs("source", &source, &as_written, &of_shard(&requests, shard))),
+    );
     expected.sort();
     assert!(expected.len() as u64 > REQUESTS * PIPELINES as u64 / 2, "{expected:?}");
-    assert_eq!(outputs("sharded", &sharded, &as_written, &requests), expected);
+    assert_eq!(outputs("sharded", &sharded(&pipelines), &as_written, &requests), expected);
 
-    let expansion = suki_ir::parse(&sharded).0.to_string();
+    // Each pipeline is planned alone, because the plan for all of them only decouples.
+    let (machines, mut partitioned) = (["--max-machines", "14"], 0);
+    for (number, text) in pipelines.chunks(1).map(sharded).enumerate() {
+        let plan = with_stdin(&[&["plan", "-"], &machines[..]].concat(), text.as_bytes());
+        if plan.stdout.contains("partitioned by") {
+            let own = Vec::from_iter(expected.iter().filter(|it| it.contains(&format!("\"out{number}\""))).cloned());
+            assert_eq!(outputs("planned", &text, &machines, &requests), own, "{text}");
+            partitioned += 1;
+        }
+    }
+    assert!(partitioned >= PIPELINES / 2, "only {partitioned} plans have partitions");
+
+    // Only the simulator checks facts.
+    let drive = |number| format!("drive(\"in{number}\", |i, _| (i % {SHARDS}, i % 9, i / {SHARDS}));");
+    let driven = format!("{}workload {{ {} }}", sharded(&pipelines), String::from_iter((0..PIPELINES).map(drive)));
+    check_simulation(scratch("shards_driven.ir", driven).to_str().expect("it is UTF-8"));
+
+    let expansion = suki_ir::parse(&sharded(&pipelines)).0.to_string();
     for (right, wrong) in [
         // All shards have one state.
         ("entry(suki_shard)", "entry(0)"),
@@ -101,19 +159,21 @@ fn each_shard_behaves_as_the_source_does_with_its_requests() {
 #[ignore = "slow: builds its own programs"]
 fn the_guarantees_of_the_source_hold_in_each_shard() {
     for name in ["timer", "siblings", "fact"] {
-        let file = format!("tests/system/shards/{name}.ir");
-        let mut command = command(&["simulate", &file, "--plan", "source", "--seeds", "40", "--faults", "none"]);
-        let done = run(command.env("SUKI_CACHE", cache()));
-        assert_eq!(done.code, 0, "{done:?}");
+        check_simulation(&format!("tests/system/shards/{name}.ir"));
     }
+}
+
+fn check_simulation(file: &str) {
+    let mut command = command(&["simulate", file, "--plan", "source", "--seeds", "40", "--faults", "none"]);
+    let done = run(command.env("SUKI_CACHE", cache()));
+    assert_eq!(done.code, 0, "{done:?}");
 }
 
 /// The standby needs one election timeout of at most a second, and the clients retry after half a second.
 #[test]
 #[ignore = "slow: runs Raft under load for several seconds"]
 fn sharded_raft_survives_a_process_of_its_leader() {
-    let key = "#[shards(60, |request| match request.op { Op::Get(key) | Op::Put(key, _) => key })]\nlet requests =";
-    let file = scratch("sharded_raft.ir", include_str!("../../examples/raft.ir").replace("let requests =", key));
+    let file = scratch("sharded_raft.ir", sharded_raft(include_str!("../../examples/raft.ir")));
     for victim in ["servers_helper/0/1", "servers/0/0"] {
         // All requests are answered within ten of the shortest election timeouts: the second half of the run, and the time to settle.
         let report = ran(&[file.to_str().expect("it is UTF-8"), "--seconds", "4", "--settle", "3", "--kill", victim]);
