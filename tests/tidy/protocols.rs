@@ -2,9 +2,7 @@
 //!
 //! The generator lives here, and not in the tests of `suki`, because it has to run while that crate does not compile.
 
-#[path = "protocols/generate.rs"]
 mod generate;
-#[path = "protocols/parse.rs"]
 mod parse;
 
 use super::{root, sources};

@@ -1,24 +1,14 @@
 //! The invariants of ARCHITECTURE.md, as far as the text of the sources shows them.
 
-#[path = "tidy/closure_text.rs"]
 mod closure_text;
-#[path = "tidy/defaults.rs"]
 mod defaults;
-#[path = "tidy/documentation.rs"]
 mod documentation;
-#[path = "tidy/layers.rs"]
 mod layers;
-#[path = "tidy/modules.rs"]
 mod modules;
-#[path = "tidy/mutants.rs"]
 mod mutants;
-#[path = "tidy/operators.rs"]
 mod operators;
-#[path = "tidy/packages.rs"]
 mod packages;
-#[path = "tidy/protocols.rs"]
 mod protocols;
-#[path = "tidy/trusted.rs"]
 mod trusted;
 
 use std::collections::BTreeSet;
