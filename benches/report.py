@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures programs against their plans, and rewrites the table in benches/REPORT.md and the two charts beside it.
+"""Measures programs against their plans, and rewrites the table in benches/REPORT.md and its two charts.
 
 It needs a checkout without changes, a suki-opt that is built from it, and two idle cores for about two hours. With the names of some
 rows, it measures only those and keeps the others. The report of each run stays in target/report/COMMIT, so a second call repeats only
@@ -22,7 +22,7 @@ ROOT = Path(__file__).resolve().parent.parent
 REPORT = ROOT / "benches/REPORT.md"
 CHART = ROOT / "benches/gains.svg"
 # The latency over throughput of one row, from its first run.
-PLOT, PLOTTED = ROOT / "benches/latency.svg", "multipaxos"
+PLOT, PLOTTED = ROOT / "book/src/latency.svg", "multipaxos"
 PROGRAMS = ["examples/*.ir", "examples/consensus/single_log.ir", "benches/services/*.ir", "benches/unseen/*.ir"]
 # The rows that are measured in five separate runs of `bench`. The others have one.
 PROTOCOLS = [
