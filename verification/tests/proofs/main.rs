@@ -154,7 +154,7 @@ fn copy_folder(from: &Path, to: &Path) {
     }
 }
 
-/// What the index names is there: `File.theorem` in words of code.
+/// Each name of the form `File.theorem` in `THEOREMS.md` must be a theorem of that Coq file.
 #[test]
 fn the_index_names_theorems() {
     let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../verification/proofs/THEOREMS.md");
