@@ -25,19 +25,21 @@ pub trait Node {
         run.for_each(|payload| self.receive(channel, from, payload))
     }
 
-    /// A timer has fired; a turn follows.
-    fn fire(&mut self, timer: u16);
+    /// A timer has fired; a turn follows. A node without timers needs no implementation.
+    fn fire(&mut self, _timer: u16) {}
 
     /// Returns whether a timer has to fire. The period of one that does not begins again when a turn has armed it.
     fn is_armed(&self, _timer: u16) -> bool {
         true
     }
 
-    /// Passes on the log records of earlier incarnations, before the first turn.
+    /// Passes on the log records of earlier incarnations, before the first turn. A node without logs needs no implementation.
     ///
     /// # Errors
     /// [`WireError::Message`] if a record has another type. The process does not start then.
-    fn start(&mut self, disk: &Recovered) -> Result<(), WireError>;
+    fn start(&mut self, _disk: &Recovered) -> Result<(), WireError> {
+        Ok(())
+    }
 
     /// The keys of those of its logs of which each part recovers its own.
     fn log_keys(&self) -> Vec<LogKey<'_>> {
@@ -201,10 +203,6 @@ mod tests {
 
     impl Node for Versioned {
         fn receive(&mut self, _channel: u16, _from: Sender, _payload: &[u8]) -> Result<(), WireError> {
-            Ok(())
-        }
-        fn fire(&mut self, _timer: u16) {}
-        fn start(&mut self, _disk: &Recovered) -> Result<(), WireError> {
             Ok(())
         }
         fn turn(&mut self, _net: &mut Net) {}

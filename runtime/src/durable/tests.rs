@@ -82,12 +82,6 @@ impl Node for Adder {
         Ok(())
     }
 
-    fn fire(&mut self, _: u16) {}
-
-    fn start(&mut self, _: &Recovered) -> Result<(), WireError> {
-        Ok(())
-    }
-
     fn turn(&mut self, net: &mut Net) {
         for (client, number) in self.own.drain(..) {
             let sum = self.sums.entry(number % 10).or_default();

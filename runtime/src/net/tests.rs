@@ -106,10 +106,6 @@ impl crate::Node for Lengths {
         self.0.push((channel, crate::wire::decode::<Vec<u64>>(payload)?.len()));
         Ok(())
     }
-    fn fire(&mut self, _: u16) {}
-    fn start(&mut self, _: &crate::Recovered) -> Result<(), WireError> {
-        Ok(())
-    }
     fn turn(&mut self, _: &mut Net) {}
 }
 

@@ -81,10 +81,6 @@ impl Node for Server {
         self.noise.push(host::random());
     }
 
-    fn start(&mut self, _: &Recovered) -> Result<(), WireError> {
-        Ok(())
-    }
-
     fn turn(&mut self, net: &mut Net) {
         let store = Instance::new(STORE, 0, 0);
         assert!(self.requests.iter().all(|(_, (.., put))| *put != Some(POISONS_SERVER)), "the server is poisoned");
@@ -122,8 +118,6 @@ impl Node for Store {
         }
         Ok(())
     }
-
-    fn fire(&mut self, _: u16) {}
 
     fn start(&mut self, disk: &Recovered) -> Result<(), WireError> {
         assert!(disk.is_empty(), "only what was there before the first turn");

@@ -15,9 +15,7 @@ use suki_runtime::client::rng::Rng;
 use suki_runtime::client::workload::{Call, Meaning, Workload};
 use suki_runtime::keep::{KeepError, Parts};
 use suki_runtime::wire::{WireError, decode};
-use suki_runtime::{
-    Address, Channel, ClientId, Instance, Net, Node, Plan, Process, Reach, Recovered, Role, Sender, keep,
-};
+use suki_runtime::{Address, Channel, ClientId, Instance, Net, Node, Plan, Process, Reach, Role, Sender, keep};
 
 const SERVER: u16 = 0;
 pub const CLIENTS: u16 = 1;
@@ -92,12 +90,6 @@ impl Node for Notes {
             (2, _) => self.requests.push(decode(payload)?),
             _ => self.returned.push(decode(payload)?),
         }
-        Ok(())
-    }
-
-    fn fire(&mut self, _: u16) {}
-
-    fn start(&mut self, _: &Recovered) -> Result<(), WireError> {
         Ok(())
     }
 

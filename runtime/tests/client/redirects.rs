@@ -9,8 +9,7 @@ use suki_runtime::client::rng::Rng;
 use suki_runtime::client::workload::{Call, Meaning, Workload};
 use suki_runtime::wire::{WireError, decode};
 use suki_runtime::{
-    Address, Channel, ClientId, Instance, Membership, Net, Node, Options, Plan, Process, Reach, Recovered, Role,
-    Sender, Stop,
+    Address, Channel, ClientId, Instance, Membership, Net, Node, Options, Plan, Process, Reach, Role, Sender, Stop,
 };
 
 const LEADER: u32 = 1;
@@ -43,12 +42,6 @@ impl Node for Member {
     fn receive(&mut self, _: u16, from: Sender, payload: &[u8]) -> Result<(), WireError> {
         let Sender::Client(client) = from else { return Err(WireError::Control) };
         self.asked.push((client, decode(payload)?));
-        Ok(())
-    }
-
-    fn fire(&mut self, _: u16) {}
-
-    fn start(&mut self, _: &Recovered) -> Result<(), WireError> {
         Ok(())
     }
 

@@ -11,8 +11,7 @@ use suki_runtime::client::workload::{Call, Meaning, Workload, key_of};
 use suki_runtime::client::{drive, json};
 use suki_runtime::wire::{WireError, decode};
 use suki_runtime::{
-    Address, Channel, ClientId, Instance, Membership, Net, Node, Options, Plan, Process, Reach, Recovered, Role,
-    Sender, Stop,
+    Address, Channel, ClientId, Instance, Membership, Net, Node, Options, Plan, Process, Reach, Role, Sender, Stop,
 };
 
 /// Number, key, and what to put there.
@@ -66,12 +65,6 @@ impl Node for Server {
     fn receive(&mut self, _: u16, from: Sender, payload: &[u8]) -> Result<(), WireError> {
         let Sender::Client(client) = from else { return Err(WireError::Control) };
         self.arrived.push((client, decode(payload)?));
-        Ok(())
-    }
-
-    fn fire(&mut self, _: u16) {}
-
-    fn start(&mut self, _: &Recovered) -> Result<(), WireError> {
         Ok(())
     }
 

@@ -73,8 +73,6 @@ impl Node for Still {
         self.measure.receive(channel, from, payload)
     }
 
-    fn fire(&mut self, _: u16) {}
-
     fn start(&mut self, disk: &Recovered) -> Result<(), WireError> {
         self.measure.start(disk)
     }

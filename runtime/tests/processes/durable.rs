@@ -4,7 +4,7 @@ use crate::cluster::{Cluster, eventually};
 use crate::echo::{CLIENTS, ECHO, ECHO_PLACE, Echo, LEADER_PLACE, Leader, PLAN, QUESTIONS, REQUESTS};
 use std::path::{Path, PathBuf};
 use suki_runtime::wire::{WireError, decode};
-use suki_runtime::{ClientId, ExitReason, Instance, Net, Node, Options, Plan, Recovered, Sender, run};
+use suki_runtime::{ClientId, ExitReason, Instance, Net, Node, Options, Plan, Sender, run};
 
 /// The same program with another comment.
 static CHANGED: Plan = Plan { hash: 70, ..PLAN };
@@ -17,12 +17,6 @@ impl Node for Insistent {
     fn receive(&mut self, _: u16, from: Sender, payload: &[u8]) -> Result<(), WireError> {
         let Sender::Client(client) = from else { return Err(WireError::Control) };
         self.0.push((client, decode(payload)?));
-        Ok(())
-    }
-
-    fn fire(&mut self, _: u16) {}
-
-    fn start(&mut self, _: &Recovered) -> Result<(), WireError> {
         Ok(())
     }
 

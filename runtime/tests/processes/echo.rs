@@ -60,8 +60,6 @@ impl Node for Leader {
         Ok(())
     }
 
-    fn fire(&mut self, _: u16) {}
-
     fn start(&mut self, disk: &Recovered) -> Result<(), WireError> {
         assert!(disk.is_empty());
         Ok(())
@@ -85,12 +83,6 @@ pub struct Echo {
 impl Node for Echo {
     fn receive(&mut self, _: u16, _: Sender, payload: &[u8]) -> Result<(), WireError> {
         self.questions.push(decode(payload)?);
-        Ok(())
-    }
-
-    fn fire(&mut self, _: u16) {}
-
-    fn start(&mut self, _: &Recovered) -> Result<(), WireError> {
         Ok(())
     }
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 use suki_runtime::wire::hello::{HELLO_BYTES, Welcome, encode_answer};
 use suki_runtime::wire::{WireError, decode, frame};
 use suki_runtime::{
-    Channel, ClientId, ExitReason, Instance, Net, Node, Place, Plan, Process, Reach, Recovered, Role, Sender, Timer,
+    Channel, ClientId, ExitReason, Instance, Net, Node, Place, Plan, Process, Reach, Role, Sender, Timer,
 };
 
 const HOME: u16 = 0;
@@ -72,10 +72,6 @@ impl Node for Home {
         self.fired += 1;
     }
 
-    fn start(&mut self, _: &Recovered) -> Result<(), WireError> {
-        Ok(())
-    }
-
     fn turn(&mut self, net: &mut Net) {
         for client in self.asked.drain(..) {
             net.reply(TOLD, client, &self.fired);
@@ -97,10 +93,6 @@ impl Node for Part {
 
     fn fire(&mut self, _: u16) {
         unreachable!("parts have no timers");
-    }
-
-    fn start(&mut self, _: &Recovered) -> Result<(), WireError> {
-        Ok(())
     }
 
     fn turn(&mut self, net: &mut Net) {

@@ -6,9 +6,7 @@ use std::io::{Read, Write};
 use std::os::unix::net::{UnixListener, UnixStream};
 use suki_runtime::wire::hello::{HELLO_BYTES, Welcome, encode_answer};
 use suki_runtime::wire::{WireError, decode};
-use suki_runtime::{
-    Channel, ClientId, ExitReason, Instance, Net, Node, Place, Plan, Process, Reach, Recovered, Role, Sender,
-};
+use suki_runtime::{Channel, ClientId, ExitReason, Instance, Net, Node, Place, Plan, Process, Reach, Role, Sender};
 
 /// As `echo`, with two members that echo.
 pub static FAN: Plan = Plan {
@@ -46,12 +44,6 @@ impl Node for Fan {
         Ok(())
     }
 
-    fn fire(&mut self, _: u16) {}
-
-    fn start(&mut self, _: &Recovered) -> Result<(), WireError> {
-        Ok(())
-    }
-
     fn turn(&mut self, net: &mut Net) {
         for request in self.requests.drain(..) {
             net.send_all(QUESTIONS, &[Instance::new(ECHO, 0, 0), Instance::new(ECHO, 1, 0)], &request);
@@ -70,12 +62,6 @@ impl Node for Measure {
     fn receive(&mut self, _: u16, _: Sender, payload: &[u8]) -> Result<(), WireError> {
         let (client, bytes): (ClientId, String) = decode(payload)?;
         self.0.push((client, bytes.len() as u64));
-        Ok(())
-    }
-
-    fn fire(&mut self, _: u16) {}
-
-    fn start(&mut self, _: &Recovered) -> Result<(), WireError> {
         Ok(())
     }
 

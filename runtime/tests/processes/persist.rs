@@ -34,8 +34,6 @@ impl Node for Store {
         Ok(())
     }
 
-    fn fire(&mut self, _: u16) {}
-
     fn start(&mut self, disk: &Recovered) -> Result<(), WireError> {
         self.sum = disk.read::<u64>(0)?.iter().sum();
         Ok(())

@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use suki_runtime::limits::QUEUE_BYTES_HIGH;
 use suki_runtime::wire::{WireError, decode};
-use suki_runtime::{ClientId, ExitReason, Net, Node, Place, Plan, Process, Recovered, Sender};
+use suki_runtime::{ClientId, ExitReason, Net, Node, Place, Plan, Process, Sender};
 
 #[test]
 fn clients_wait_for_a_peer_that_reads_slowly() {
@@ -65,12 +65,6 @@ impl Node for Generous {
     fn receive(&mut self, _: u16, from: Sender, payload: &[u8]) -> Result<(), WireError> {
         let Sender::Client(client) = from else { return Err(WireError::Channel(0)) };
         self.0.push((client, decode(payload)?));
-        Ok(())
-    }
-
-    fn fire(&mut self, _: u16) {}
-
-    fn start(&mut self, _: &Recovered) -> Result<(), WireError> {
         Ok(())
     }
 

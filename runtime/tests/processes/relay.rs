@@ -9,8 +9,8 @@ use suki_runtime::keep::{KeepError, Parts};
 use suki_runtime::rejoin::{self, Identity, Layout, MembersStatus, Storage, Wanted};
 use suki_runtime::wire::{WireError, decode};
 use suki_runtime::{
-    Change, Channel, ClientId, Incarnation, Instance, Net, Node, Options, Place, Plan, Process, Reach, Recovered, Role,
-    Sender, run, self_incarnation,
+    Change, Channel, ClientId, Incarnation, Instance, Net, Node, Options, Place, Plan, Process, Reach, Role, Sender,
+    run, self_incarnation,
 };
 
 const fn channel(name: &'static str, from: u16, to: u16, reach: Reach) -> Channel {
@@ -105,12 +105,6 @@ impl Node for Relay {
             Sender::Peer(_) => decode(payload)?,
         };
         self.arrived.push((channel + 1, job));
-        Ok(())
-    }
-
-    fn fire(&mut self, _: u16) {}
-
-    fn start(&mut self, _: &Recovered) -> Result<(), WireError> {
         Ok(())
     }
 

@@ -7,7 +7,7 @@ use crate::namespace::{Network, OUTAGE, RECOVERY_MAX, in_namespace};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 use suki_runtime::wire::WireError;
-use suki_runtime::{Address, Net, Node, Recovered, Sender, Writing, bind_tcp, connect};
+use suki_runtime::{Address, Net, Node, Sender, Writing, bind_tcp, connect};
 
 fn drop_all_but(network: &Network, client: &Socket) {
     let Socket::Tcp(stream) = client else { panic!("the cluster uses TCP") };
@@ -80,12 +80,6 @@ impl Node for Frozen {
             sleep(OUTAGE);
         }
         self.echo.receive(channel, from, payload)
-    }
-
-    fn fire(&mut self, _: u16) {}
-
-    fn start(&mut self, _: &Recovered) -> Result<(), WireError> {
-        Ok(())
     }
 
     fn turn(&mut self, net: &mut Net) {

@@ -5,7 +5,7 @@ use crate::echo::{channel, role};
 use std::time::{Duration, Instant};
 use suki_runtime::limits::QUEUE_BYTES_HIGH;
 use suki_runtime::wire::{WireError, decode};
-use suki_runtime::{ClientId, ExitReason, Instance, Net, Node, Place, Plan, Process, Recovered, Role, Sender, Timer};
+use suki_runtime::{ClientId, ExitReason, Instance, Net, Node, Place, Plan, Process, Role, Sender, Timer};
 
 const SENSOR: u16 = 0;
 const RELAY: u16 = 1;
@@ -64,10 +64,6 @@ impl Node for Sensor {
         self.fired += 1;
     }
 
-    fn start(&mut self, _: &Recovered) -> Result<(), WireError> {
-        Ok(())
-    }
-
     fn turn(&mut self, net: &mut Net) {
         for _ in 0..10 * std::mem::take(&mut self.fired) {
             net.send(READINGS, Instance::new(RELAY, 0, 0), &(self.next, "x".repeat(50_000)));
@@ -83,12 +79,6 @@ struct Relay(Vec<(u64, String)>);
 impl Node for Relay {
     fn receive(&mut self, _: u16, _: Sender, payload: &[u8]) -> Result<(), WireError> {
         self.0.push(decode(payload)?);
-        Ok(())
-    }
-
-    fn fire(&mut self, _: u16) {}
-
-    fn start(&mut self, _: &Recovered) -> Result<(), WireError> {
         Ok(())
     }
 
@@ -113,12 +103,6 @@ impl Node for Sink {
             Sender::Client(client) => self.asked.push(client),
             Sender::Peer(_) => self.arrived.push(decode(payload)?),
         }
-        Ok(())
-    }
-
-    fn fire(&mut self, _: u16) {}
-
-    fn start(&mut self, _: &Recovered) -> Result<(), WireError> {
         Ok(())
     }
 

@@ -10,7 +10,7 @@ use suki_ir::Op;
 use suki_runtime::host::{Host, Receiver};
 use suki_runtime::limits::READ_BYTES_MAX;
 use suki_runtime::wire::WireError;
-use suki_runtime::{ClientId, Instance, Net, Node, Place, Recovered, Sender};
+use suki_runtime::{ClientId, Instance, Net, Node, Place, Sender};
 
 thread_local! {
     static SENDING: Cell<ClientId> = const { Cell::new(ClientId::new(0)) };
@@ -36,12 +36,6 @@ struct Outside(Rc<[Built]>);
 impl Node for Outside {
     fn receive(&mut self, channel: u16, _: Sender, _: &[u8]) -> Result<(), WireError> {
         Err(WireError::Channel(channel))
-    }
-
-    fn fire(&mut self, _: u16) {}
-
-    fn start(&mut self, _: &Recovered) -> Result<(), WireError> {
-        Ok(())
     }
 
     fn turn(&mut self, net: &mut Net) {

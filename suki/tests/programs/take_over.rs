@@ -289,10 +289,6 @@ impl Node for Lent {
     fn receive(&mut self, channel: u16, from: Sender, payload: &[u8]) -> Result<(), WireError> {
         self.0.borrow_mut().receive(channel, from, payload)
     }
-    fn fire(&mut self, _: u16) {}
-    fn start(&mut self, _: &Recovered) -> Result<(), WireError> {
-        Ok(())
-    }
     fn turn(&mut self, net: &mut Net) {
         self.0.borrow_mut().turn(net);
     }

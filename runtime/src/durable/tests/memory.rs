@@ -96,15 +96,7 @@ impl Node for Hoard {
         Ok(())
     }
 
-    fn fire(&mut self, _: u16) {}
-
-    fn start(&mut self, _: &Recovered) -> Result<(), WireError> {
-        Ok(())
-    }
-
     fn turn(&mut self, _: &mut Net) {}
-
-    fn persisted(&mut self) {}
 
     fn keep(&mut self, parts: &mut Parts<'_>) -> Result<(), KeepError> {
         parts.part("texts", &mut self.texts)

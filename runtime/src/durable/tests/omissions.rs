@@ -12,12 +12,6 @@ impl Node for Cached {
         self.0.receive(channel, from, payload)
     }
 
-    fn fire(&mut self, _: u16) {}
-
-    fn start(&mut self, _: &Recovered) -> Result<(), WireError> {
-        Ok(())
-    }
-
     fn turn(&mut self, net: &mut Net) {
         self.0.turn(net);
     }

@@ -24,10 +24,6 @@ impl Node for Clock {
         self.fired = Some(timer);
     }
 
-    fn start(&mut self, _: &Recovered) -> Result<(), WireError> {
-        Ok(())
-    }
-
     fn turn(&mut self, net: &mut Net) {
         let Some(timer) = self.fired.take() else { return };
         self.turns += 1;

@@ -4,7 +4,7 @@ use super::*;
 use crate::host::Receiver;
 use crate::net::{Storage, Target};
 use crate::wire::{WireError, frame};
-use crate::{Channel, ClientId, Node, Place, Plan, Process, Reach, Recovered, Role, Sender, poison, release};
+use crate::{Channel, ClientId, Node, Place, Plan, Process, Reach, Role, Sender, poison, release};
 
 const fn channel(name: &'static str, from: u16, to: u16) -> Channel {
     Channel { name, from, to, reach: Reach::Everyone, lossy: false, piggyback: false }
@@ -39,10 +39,6 @@ struct Idle;
 impl Node for Idle {
     fn receive(&mut self, channel: u16, _: Sender, _: &[u8]) -> Result<(), WireError> {
         Err(WireError::Channel(channel))
-    }
-    fn fire(&mut self, _: u16) {}
-    fn start(&mut self, _: &Recovered) -> Result<(), WireError> {
-        Ok(())
     }
     fn turn(&mut self, _: &mut Net) {}
 }

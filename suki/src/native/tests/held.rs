@@ -36,8 +36,6 @@ impl Node for Observed {
         Err(WireError::Channel(channel))
     }
 
-    fn fire(&mut self, _: u16) {}
-
     fn start(&mut self, disk: &Recovered) -> Result<(), WireError> {
         self.0.borrow_mut().start(disk)
     }

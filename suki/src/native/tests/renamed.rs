@@ -83,12 +83,6 @@ impl Node for Observed {
         self.0.receive(channel, from, payload)
     }
 
-    fn fire(&mut self, _: u16) {}
-
-    fn start(&mut self, _: &Recovered) -> Result<(), WireError> {
-        Ok(())
-    }
-
     fn turn(&mut self, net: &mut Net) {
         self.0.turn(net);
         self.1.send(Image::of(&mut *self.0).unwrap()).unwrap();

@@ -4,7 +4,7 @@
 use crate::keep::{KeepError, Parts, Share, Stream};
 use crate::route::part_of;
 use crate::wire::{WireError, decode};
-use crate::{Channel, ClientId, Hop, Instance, Net, Node, Plan, Process, Reach, Recovered, Role, Sender, keep_table};
+use crate::{Channel, ClientId, Hop, Instance, Net, Node, Plan, Process, Reach, Role, Sender, keep_table};
 use std::collections::BTreeMap;
 
 const fn role(name: &'static str, process: Option<u16>, members: u32, parts: u32, family: u16) -> Role {
@@ -96,12 +96,6 @@ impl Node for Counter {
             Sender::Client(client) => (decode(payload)?, client, 0),
             Sender::Peer(_) => decode(payload)?,
         });
-        Ok(())
-    }
-
-    fn fire(&mut self, _: u16) {}
-
-    fn start(&mut self, _: &Recovered) -> Result<(), WireError> {
         Ok(())
     }
 

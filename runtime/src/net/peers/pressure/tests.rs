@@ -4,7 +4,7 @@ use super::*;
 use crate::journal::Journal;
 use crate::net::{Net, Target};
 use crate::wire::WireError;
-use crate::{Channel, Flush, Node, Place, Plan, Process, Reach, Recovered, Role, Sender};
+use crate::{Channel, Flush, Node, Place, Plan, Process, Reach, Role, Sender};
 
 const COUNT: usize = 4;
 
@@ -44,10 +44,6 @@ struct Nothing;
 
 impl Node for Nothing {
     fn receive(&mut self, _: u16, _: Sender, _: &[u8]) -> Result<(), WireError> {
-        Ok(())
-    }
-    fn fire(&mut self, _: u16) {}
-    fn start(&mut self, _: &Recovered) -> Result<(), WireError> {
         Ok(())
     }
     fn turn(&mut self, _: &mut Net) {}

@@ -1,7 +1,7 @@
 //! The simulated program: it records each request, and replies with a text of the requested length.
 
 use crate::wire::{WireError, decode};
-use crate::{Channel, ClientId, Net, Node, Place, Plan, Process, Reach, Recovered, Role, Sender};
+use crate::{Channel, ClientId, Net, Node, Place, Plan, Process, Reach, Role, Sender};
 use std::cell::RefCell;
 use std::rc::Rc;
 
@@ -60,12 +60,6 @@ impl Node for Service {
         let request: Request = decode(payload)?;
         self.unanswered.push((client, request.0, request.1));
         self.received.borrow_mut().push((client, request));
-        Ok(())
-    }
-
-    fn fire(&mut self, _: u16) {}
-
-    fn start(&mut self, _: &Recovered) -> Result<(), WireError> {
         Ok(())
     }
 
