@@ -57,6 +57,8 @@ pub mod service_metrics;
 pub mod simulation;
 #[cfg(feature = "epochs")]
 pub mod staged;
+#[cfg(test)]
+mod tests;
 mod turn;
 mod turn_log;
 #[doc(hidden)]

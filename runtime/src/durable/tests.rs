@@ -14,12 +14,10 @@ use crate::journal::Journal;
 use crate::keep::{KeepError, Parts, first_form};
 use crate::log::Logger;
 use crate::net::Target;
+use crate::tests::{channel, process, role};
 use crate::turn_log::{MAGIC, TurnLog};
 use crate::wire::{WireError, decode, frame};
-use crate::{
-    Channel, ClientId, Flush, Instance, Log, Membership, Options, Place, Plan, Process as Processes, Reach, Recovered,
-    Role, Sender, ServeError,
-};
+use crate::{ClientId, Flush, Instance, Log, Membership, Options, Place, Plan, Recovered, Sender, ServeError};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -30,21 +28,10 @@ use twox_hash::XxHash3_64;
 const CLIENTS: u16 = 1;
 const LISTENER: u16 = 2;
 
-const fn role(name: &'static str, process: Option<u16>, family: u16) -> Role {
-    Role { name, process, members: 1, parts: 1, family, restartable: false }
-}
-
-const fn channel(name: &'static str, from: u16, to: u16) -> Channel {
-    Channel { name, from, to, reach: Reach::Everyone, lossy: false, piggyback: false }
-}
-
 static PLAN: Plan = Plan {
     program: "adder",
     hash: 5,
-    processes: &[
-        Processes { name: "adder", members: 1, parts: 1 },
-        Processes { name: "listener", members: 1, parts: 1 },
-    ],
+    processes: &[process("adder"), process("listener")],
     roles: &[role("adder", Some(0), 0), role("clients", None, CLIENTS), role("listener", Some(1), LISTENER)],
     channels: &[
         channel("numbers", CLIENTS, 0),

@@ -1,25 +1,18 @@
 //! Tests when messages are written.
 
 use super::*;
+use crate::Channel;
 use crate::limits::MESSAGE_BYTES;
+use crate::tests::{channel, process, role};
 use crate::transport::Writing;
-use crate::{Channel, Process, Reach, Role};
 use std::rc::Rc;
-
-const fn role(name: &'static str, process: u16) -> Role {
-    Role { name, process: Some(process), members: 1, parts: 1, family: process, restartable: false }
-}
-
-const fn channel(name: &'static str, piggyback: bool) -> Channel {
-    Channel { name, from: 0, to: 1, reach: Reach::Everyone, lossy: false, piggyback }
-}
 
 static PLAN: Plan = Plan {
     program: "test",
     hash: 1,
-    processes: &[Process { name: "leader", members: 1, parts: 1 }, Process { name: "follower", members: 1, parts: 1 }],
-    roles: &[role("leader", 0), role("follower", 1)],
-    channels: &[channel("accepts", false), channel("commits", true)],
+    processes: &[process("leader"), process("follower")],
+    roles: &[role("leader", Some(0), 0), role("follower", Some(1), 1)],
+    channels: &[channel("accepts", 0, 1), Channel { piggyback: true, ..channel("commits", 0, 1) }],
     timers: &[],
     logs: &[],
 };

@@ -3,6 +3,7 @@
 //! A server keeps registers in a store, which is another process. Both run in processes of their own: this program once
 //! more, with one test and a variable that says which of them it is.
 
+use crate::plans::{self, channel, role};
 use crate::register::{Clients, Reply, Request, spec};
 use std::collections::HashMap;
 use std::io::{Read, Write};
@@ -18,8 +19,8 @@ use suki_runtime::keep::{KeepError, Parts};
 use suki_runtime::wire::hello::{From, Hello, WELCOME_BYTES};
 use suki_runtime::wire::{WireError, decode};
 use suki_runtime::{
-    Address, Channel, ClientId, ExitReason, Instance, Log, Membership, Net, Node, Options, Place, Plan, Process, Reach,
-    Recovered, Role, Sender, Timer, host, keep, run, settle,
+    Address, Channel, ClientId, ExitReason, Instance, Log, Membership, Net, Node, Options, Place, Plan, Recovered,
+    Sender, Timer, host, keep, run, settle,
 };
 use tempfile::TempDir;
 
@@ -27,38 +28,24 @@ const SERVER: u16 = 0;
 const CLIENTS: u16 = 1;
 const STORE: u16 = 2;
 
-const fn role(name: &'static str, process: Option<u16>, family: u16) -> Role {
-    Role { name, process, members: 1, parts: 1, family, restartable: false }
-}
-
-const fn channel(name: &'static str, from: u16, to: u16, lossy: bool) -> Channel {
-    Channel { name, from, to, reach: Reach::Everyone, lossy, piggyback: false }
-}
-
-pub static PLAN: Plan = plan(8);
+pub static PLAN: Plan = Plan {
+    program: "durable",
+    hash: 8,
+    processes: &[plans::process("server"), plans::process("store")],
+    roles: &[role("server", Some(0), SERVER), role("clients", None, CLIENTS), role("store", Some(1), STORE)],
+    channels: &[
+        channel("requests", CLIENTS, SERVER),
+        channel("replies", SERVER, CLIENTS),
+        channel("asked", SERVER, STORE),
+        channel("told", STORE, SERVER),
+        Channel { lossy: true, ..channel("noise", SERVER, STORE) },
+        channel("itself", STORE, STORE),
+    ],
+    timers: &[Timer { name: "noise", role: SERVER, period_ms: 3 }],
+    logs: &[Log { name: "values", role: STORE }],
+};
 /// Another version of the program, which differs in nothing that matters to others.
-static LATER: Plan = plan(9);
-
-const fn plan(hash: u64) -> Plan {
-    Plan {
-        program: "durable",
-        hash,
-        processes: &[Process { name: "server", members: 1, parts: 1 }, Process { name: "store", members: 1, parts: 1 }],
-        roles: const { &[role("server", Some(0), SERVER), role("clients", None, CLIENTS), role("store", Some(1), STORE)] },
-        channels: const {
-            &[
-                channel("requests", CLIENTS, SERVER, false),
-                channel("replies", SERVER, CLIENTS, false),
-                channel("asked", SERVER, STORE, false),
-                channel("told", STORE, SERVER, false),
-                channel("noise", SERVER, STORE, true),
-                channel("itself", STORE, STORE, false),
-            ]
-        },
-        timers: &[Timer { name: "noise", role: SERVER, period_ms: 3 }],
-        logs: &[Log { name: "values", role: STORE }],
-    }
-}
+static LATER: Plan = Plan { hash: 9, ..PLAN };
 
 #[derive(Default)]
 struct Server {

@@ -9,6 +9,8 @@ mod durable;
 #[path = "../processes/namespace.rs"]
 mod namespace;
 mod notebook;
+#[path = "../../src/tests.rs"]
+mod plans;
 mod quarantine;
 mod redirects;
 mod register;

@@ -2,6 +2,7 @@
 //! store. Both run as real processes.
 
 use crate::durable::{Pair, serve_as};
+use crate::plans::{channel, role};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
@@ -15,21 +16,13 @@ use suki_runtime::client::rng::Rng;
 use suki_runtime::client::workload::{Call, Meaning, Workload};
 use suki_runtime::keep::{KeepError, Parts};
 use suki_runtime::wire::{WireError, decode};
-use suki_runtime::{Address, Channel, ClientId, Instance, Net, Node, Plan, Process, Reach, Role, Sender, keep};
+use suki_runtime::{Address, ClientId, Instance, Net, Node, Plan, Process, Sender, keep};
 
 const SERVER: u16 = 0;
 pub const CLIENTS: u16 = 1;
 const STORE: u16 = 2;
 /// Nothing takes so long unless it is broken, also on a busy machine.
 pub const PATIENCE: Duration = Duration::from_secs(120);
-
-const fn role(name: &'static str, process: Option<u16>, family: u16) -> Role {
-    Role { name, process, members: 1, parts: 1, family, restartable: false }
-}
-
-const fn channel(name: &'static str, from: u16, to: u16) -> Channel {
-    Channel { name, from, to, reach: Reach::Everyone, lossy: false, piggyback: false }
-}
 
 pub static PLAN: Plan = Plan {
     program: "notebook",

@@ -1,5 +1,6 @@
 //! An application's client with a program of which only one member answers: the other one redirects.
 
+use crate::plans::channel;
 use std::time::Duration;
 use suki_runtime::client::application::{Client, Options as ClientOptions};
 use suki_runtime::client::check::View;
@@ -8,15 +9,9 @@ use suki_runtime::client::program::{Outbox, Program};
 use suki_runtime::client::rng::Rng;
 use suki_runtime::client::workload::{Call, Meaning, Workload};
 use suki_runtime::wire::{WireError, decode};
-use suki_runtime::{
-    Address, Channel, ClientId, Instance, Membership, Net, Node, Options, Plan, Process, Reach, Role, Sender, Stop,
-};
+use suki_runtime::{Address, ClientId, Instance, Membership, Net, Node, Options, Plan, Process, Role, Sender, Stop};
 
 const LEADER: u32 = 1;
-
-const fn channel(name: &'static str, from: u16, to: u16) -> Channel {
-    Channel { name, from, to, reach: Reach::Everyone, lossy: false, piggyback: false }
-}
 
 static PLAN: Plan = Plan {
     program: "leaders",

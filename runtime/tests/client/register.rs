@@ -1,5 +1,6 @@
 //! Registers with a key each, on one process, and their clients: what generated code would be, by hand.
 
+use crate::plans::{channel, process, role};
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 use suki_runtime::client::check::{Sequential, Spec, View};
@@ -10,9 +11,7 @@ use suki_runtime::client::rng::Rng;
 use suki_runtime::client::workload::{Call, Meaning, Workload, key_of};
 use suki_runtime::client::{drive, json};
 use suki_runtime::wire::{WireError, decode};
-use suki_runtime::{
-    Address, Channel, ClientId, Instance, Membership, Net, Node, Options, Plan, Process, Reach, Role, Sender, Stop,
-};
+use suki_runtime::{Address, ClientId, Instance, Membership, Net, Node, Options, Plan, Role, Sender, Stop};
 
 /// Number, key, and what to put there.
 pub type Request = (u64, u64, Option<u64>);
@@ -27,15 +26,12 @@ const OPTIONAL_KEY: u64 = u64::MAX - 1;
 pub static PLAN: Plan = Plan {
     program: "registers",
     hash: 7,
-    processes: &[Process { name: "server", members: 1, parts: 1 }],
+    processes: &[process("server")],
     roles: &[
-        Role { name: "server", process: Some(0), members: 1, parts: 1, family: 0, restartable: false },
+        role("server", Some(0), 0),
         Role { name: "clients", process: None, members: 0, parts: 1, family: 1, restartable: false },
     ],
-    channels: &[
-        Channel { name: "requests", from: 1, to: 0, reach: Reach::Everyone, lossy: false, piggyback: false },
-        Channel { name: "replies", from: 0, to: 1, reach: Reach::Everyone, lossy: false, piggyback: false },
-    ],
+    channels: &[channel("requests", 1, 0), channel("replies", 0, 1)],
     timers: &[],
     logs: &[],
 };

@@ -1,8 +1,9 @@
 //! A member that was away for long comes back: nothing is lost, or it starts anew.
 
 use crate::cluster::Cluster;
-use crate::echo::{CLIENTS, ECHO, LEADER, LEADER_PLACE, REPLIES, REQUESTS, role};
+use crate::echo::{CLIENTS, ECHO, LEADER, LEADER_PLACE, REPLIES, REQUESTS};
 use crate::overflow::{FAN, Fan, Measure, pump};
+use crate::plans::role;
 use std::io::{Read, Write};
 use std::os::unix::net::UnixListener;
 use std::time::Duration;
@@ -51,9 +52,9 @@ fn what_was_sent_meanwhile_arrives() {
 
 static RESTARTABLE: Plan = Plan {
     roles: &[
-        role("leader", Some(0), LEADER, false),
+        role("leader", Some(0), LEADER),
         Role { name: "echo", process: Some(1), members: 2, parts: 1, family: ECHO, restartable: true },
-        role("clients", None, CLIENTS, false),
+        role("clients", None, CLIENTS),
     ],
     ..FAN
 };

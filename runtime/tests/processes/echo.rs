@@ -1,10 +1,9 @@
 //! A leader asks an echo, and answers the client.
 
 use crate::cluster::Cluster;
+use crate::plans::{channel, process, role};
 use suki_runtime::wire::{WireError, decode};
-use suki_runtime::{
-    Channel, ClientId, ExitReason, Flush, Instance, Net, Node, Place, Plan, Process, Reach, Recovered, Role, Sender,
-};
+use suki_runtime::{ClientId, ExitReason, Flush, Instance, Net, Node, Place, Plan, Recovered, Sender};
 
 pub const LEADER: u16 = 0;
 pub const ECHO: u16 = 1;
@@ -17,23 +16,11 @@ pub const REPLIES: u16 = 3;
 pub const LEADER_PLACE: Place = Place { process: 0, member: 0, part: 0 };
 pub const ECHO_PLACE: Place = Place { process: 1, member: 0, part: 0 };
 
-pub const fn role(name: &'static str, process: Option<u16>, family: u16, restartable: bool) -> Role {
-    Role { name, process, members: 1, parts: 1, family, restartable }
-}
-
-pub const fn channel(name: &'static str, from: u16, to: u16) -> Channel {
-    Channel { name, from, to, reach: Reach::Everyone, lossy: false, piggyback: false }
-}
-
 pub static PLAN: Plan = Plan {
     program: "echo",
     hash: 7,
-    processes: &[Process { name: "leader", members: 1, parts: 1 }, Process { name: "echo", members: 1, parts: 1 }],
-    roles: &[
-        role("leader", Some(0), LEADER, false),
-        role("echo", Some(1), ECHO, false),
-        role("clients", None, CLIENTS, false),
-    ],
+    processes: &[process("leader"), process("echo")],
+    roles: &[role("leader", Some(0), LEADER), role("echo", Some(1), ECHO), role("clients", None, CLIENTS)],
     channels: &[
         channel("requests", CLIENTS, LEADER),
         channel("questions", LEADER, ECHO),

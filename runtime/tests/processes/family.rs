@@ -1,6 +1,7 @@
 //! A home with two parts: they fail as one, and the home's timer is silent unless all are there.
 
 use crate::cluster::{Cluster, PATIENCE, eventually};
+use crate::plans::{process, role};
 use std::io::{Read, Write};
 use std::os::unix::net::UnixListener;
 use std::time::Duration;
@@ -31,11 +32,11 @@ const fn channel(name: &'static str, from: u16, to: u16) -> Channel {
 pub static PLAN: Plan = Plan {
     program: "family",
     hash: 8,
-    processes: &[Process { name: "home", members: 1, parts: 1 }, Process { name: "parts", members: 1, parts: 2 }],
+    processes: &[process("home"), Process { name: "parts", members: 1, parts: 2 }],
     roles: &[
-        Role { name: "home", process: Some(0), members: 1, parts: 1, family: HOME, restartable: false },
+        role("home", Some(0), HOME),
         Role { name: "parts", process: Some(1), members: 1, parts: 2, family: HOME, restartable: false },
-        Role { name: "clients", process: None, members: 1, parts: 1, family: CLIENTS, restartable: false },
+        role("clients", None, CLIENTS),
     ],
     channels: &[
         channel("asked", CLIENTS, HOME),

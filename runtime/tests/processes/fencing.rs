@@ -1,16 +1,17 @@
 //! A process that comes back is another one.
 
 use crate::cluster::{Cluster, Socket};
-use crate::echo::{CLIENTS, ECHO, ECHO_PLACE, Echo, LEADER, LEADER_PLACE, Leader, PLAN, REPLIES, REQUESTS, role};
+use crate::echo::{CLIENTS, ECHO, ECHO_PLACE, Echo, LEADER, LEADER_PLACE, Leader, PLAN, REPLIES, REQUESTS};
+use crate::plans::role;
 use std::os::unix::net::UnixListener;
 use suki_runtime::wire::hello::{From, HELLO_BYTES, Hello, Refusal, Welcome, encode_answer};
-use suki_runtime::{Address, ExitReason, Plan};
+use suki_runtime::{Address, ExitReason, Plan, Role};
 
 static RESTARTABLE: Plan = Plan {
     roles: &[
-        role("leader", Some(0), LEADER, true),
-        role("echo", Some(1), ECHO, true),
-        role("clients", None, CLIENTS, false),
+        Role { restartable: true, ..role("leader", Some(0), LEADER) },
+        Role { restartable: true, ..role("echo", Some(1), ECHO) },
+        role("clients", None, CLIENTS),
     ],
     ..PLAN
 };

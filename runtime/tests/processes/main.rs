@@ -17,6 +17,8 @@ mod namespace;
 mod outage;
 mod overflow;
 mod persist;
+#[path = "../../src/tests.rs"]
+mod plans;
 mod pressure;
 mod proxy;
 mod relay;

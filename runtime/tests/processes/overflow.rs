@@ -1,7 +1,8 @@
 //! One of two members stops for ever: its queue ends, and the rest goes on.
 
 use crate::cluster::{Cluster, Socket};
-use crate::echo::{ANSWERS, CLIENTS, ECHO, LEADER, LEADER_PLACE, PLAN, QUESTIONS, REPLIES, REQUESTS, channel, role};
+use crate::echo::{ANSWERS, CLIENTS, ECHO, LEADER, LEADER_PLACE, PLAN, QUESTIONS, REPLIES, REQUESTS};
+use crate::plans::{channel, process, role};
 use std::io::{Read, Write};
 use std::os::unix::net::{UnixListener, UnixStream};
 use suki_runtime::wire::hello::{HELLO_BYTES, Welcome, encode_answer};
@@ -11,11 +12,11 @@ use suki_runtime::{Channel, ClientId, ExitReason, Instance, Net, Node, Place, Pl
 /// As `echo`, with two members that echo.
 pub static FAN: Plan = Plan {
     hash: 9,
-    processes: &[Process { name: "leader", members: 1, parts: 1 }, Process { name: "echo", members: 2, parts: 1 }],
+    processes: &[process("leader"), Process { name: "echo", members: 2, parts: 1 }],
     roles: &[
-        role("leader", Some(0), LEADER, false),
+        role("leader", Some(0), LEADER),
         Role { name: "echo", process: Some(1), members: 2, parts: 1, family: ECHO, restartable: false },
-        role("clients", None, CLIENTS, false),
+        role("clients", None, CLIENTS),
     ],
     ..PLAN
 };

@@ -1,18 +1,19 @@
 //! What is on disk is answered only then, and is there at the next start.
 
 use crate::cluster::{Cluster, eventually};
-use crate::echo::{LEADER, LEADER_PLACE, channel, role};
+use crate::echo::{LEADER, LEADER_PLACE};
+use crate::plans::{channel, process, role};
 use std::path::Path;
 use suki_runtime::wire::{WireError, decode};
 use suki_runtime::{
-    Address, ClientId, ExitReason, Log, Membership, Net, Node, Options, Plan, Process, Recovered, Sender, run,
+    Address, ClientId, ExitReason, Log, Membership, Net, Node, Options, Plan, Recovered, Role, Sender, run,
 };
 
 static PLAN: Plan = Plan {
     program: "store",
     hash: 11,
-    processes: &[Process { name: "leader", members: 1, parts: 1 }],
-    roles: &[role("leader", Some(0), LEADER, true), role("clients", None, 1, false)],
+    processes: &[process("leader")],
+    roles: &[Role { restartable: true, ..role("leader", Some(0), LEADER) }, role("clients", None, 1)],
     channels: &[channel("requests", 1, LEADER), channel("replies", LEADER, 1)],
     timers: &[],
     logs: &[Log { name: "values", role: LEADER }],

@@ -1,15 +1,16 @@
 //! Only clients wait, and nobody's queue grows without end.
 
 use crate::cluster::Cluster;
-use crate::echo::{CLIENTS, LEADER, LEADER_PLACE, REQUESTS, channel, role};
+use crate::echo::{CLIENTS, LEADER, LEADER_PLACE, REQUESTS};
 use crate::overflow::{FAN, Fan, Measure, false_echo, pump};
+use crate::plans::{channel, process, role};
 use std::io::Read;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use suki_runtime::limits::QUEUE_BYTES_HIGH;
 use suki_runtime::wire::{WireError, decode};
-use suki_runtime::{ClientId, ExitReason, Net, Node, Place, Plan, Process, Sender};
+use suki_runtime::{ClientId, ExitReason, Net, Node, Place, Plan, Sender};
 
 #[test]
 fn clients_wait_for_a_peer_that_reads_slowly() {
@@ -50,8 +51,8 @@ fn clients_wait_for_a_peer_that_reads_slowly() {
 static GENEROUS: Plan = Plan {
     program: "generous",
     hash: 10,
-    processes: &[Process { name: "leader", members: 1, parts: 1 }],
-    roles: &[role("leader", Some(0), LEADER, false), role("clients", None, 1, false)],
+    processes: &[process("leader")],
+    roles: &[role("leader", Some(0), LEADER), role("clients", None, 1)],
     channels: &[channel("requests", 1, LEADER), channel("replies", LEADER, 1)],
     timers: &[],
     logs: &[],

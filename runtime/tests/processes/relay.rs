@@ -3,6 +3,7 @@
 //! Each element goes from one channel to the next, so the same node serves the plan with helpers and the one without.
 
 use crate::cluster::{Cluster, Running, Socket, eventually};
+use crate::plans::channel;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use suki_runtime::keep::{KeepError, Parts};
@@ -12,10 +13,6 @@ use suki_runtime::{
     Change, Channel, ClientId, Incarnation, Instance, Net, Node, Options, Place, Plan, Process, Reach, Role, Sender,
     run, self_incarnation,
 };
-
-const fn channel(name: &'static str, from: u16, to: u16, reach: Reach) -> Channel {
-    Channel { name, from, to, reach, lossy: false, piggyback: false }
-}
 
 const fn role(name: &'static str, process: Option<u16>, members: u32, family: u16) -> Role {
     Role { name, process, members, parts: 1, family, restartable: false }
@@ -33,10 +30,10 @@ pub static DIRECT: Plan = Plan {
     processes: &[process("front", 1), process("workers", 3)],
     roles: &[role("clients", None, 0, 0), role("front", Some(0), 1, 1), role("workers", Some(1), 3, WORKERS)],
     channels: &[
-        channel("requests", 0, 1, Reach::Everyone),
-        channel("jobs", 1, WORKERS, Reach::Everyone),
-        channel("sums", WORKERS, 1, Reach::Everyone),
-        channel("replies", 1, 0, Reach::Everyone),
+        channel("requests", 0, 1),
+        channel("jobs", 1, WORKERS),
+        channel("sums", WORKERS, 1),
+        channel("replies", 1, 0),
     ],
     timers: &[],
     logs: &[],
@@ -54,12 +51,12 @@ pub static HELPED: Plan = Plan {
         role("workers_in", Some(3), 3, WORKERS),
     ],
     channels: &[
-        channel("requests", 0, 1, Reach::Everyone),
-        channel("out", 1, 3, Reach::Family),
-        channel("jobs", 3, 4, Reach::Everyone),
-        channel("in", 4, WORKERS, Reach::Family),
-        channel("sums", WORKERS, 1, Reach::Everyone),
-        channel("replies", 1, 0, Reach::Everyone),
+        channel("requests", 0, 1),
+        Channel { reach: Reach::Family, ..channel("out", 1, 3) },
+        channel("jobs", 3, 4),
+        Channel { reach: Reach::Family, ..channel("in", 4, WORKERS) },
+        channel("sums", WORKERS, 1),
+        channel("replies", 1, 0),
     ],
     ..DIRECT
 };

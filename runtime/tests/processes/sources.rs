@@ -1,11 +1,11 @@
 //! Timers produce more than a process can read: they wait for it, nothing is lost, and queues stay short.
 
 use crate::cluster::{Cluster, PATIENCE};
-use crate::echo::{channel, role};
+use crate::plans::{channel, process, role};
 use std::time::{Duration, Instant};
 use suki_runtime::limits::QUEUE_BYTES_HIGH;
 use suki_runtime::wire::{WireError, decode};
-use suki_runtime::{ClientId, ExitReason, Instance, Net, Node, Place, Plan, Process, Role, Sender, Timer};
+use suki_runtime::{ClientId, ExitReason, Instance, Net, Node, Place, Plan, Sender, Timer};
 
 const SENSOR: u16 = 0;
 const RELAY: u16 = 1;
@@ -26,16 +26,12 @@ const fn place(process: u16) -> Place {
 static PLAN: Plan = Plan {
     program: "sources",
     hash: 12,
-    processes: &[
-        Process { name: "sensor", members: 1, parts: 1 },
-        Process { name: "relay", members: 1, parts: 1 },
-        Process { name: "sink", members: 1, parts: 1 },
-    ],
+    processes: &[process("sensor"), process("relay"), process("sink")],
     roles: &[
-        role("sensor", Some(0), SENSOR, false),
-        role("relay", Some(1), RELAY, false),
-        role("sink", Some(2), SINK, false),
-        Role { name: "clients", process: None, members: 1, parts: 1, family: CLIENTS, restartable: false },
+        role("sensor", Some(0), SENSOR),
+        role("relay", Some(1), RELAY),
+        role("sink", Some(2), SINK),
+        role("clients", None, CLIENTS),
     ],
     channels: &[
         channel("readings", SENSOR, RELAY),

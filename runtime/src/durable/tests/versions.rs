@@ -117,13 +117,8 @@ fn other_channel_names_need_a_migration() {
 
 #[test]
 fn another_partition_hash_needs_a_migration_if_the_plan_is_partitioned() {
-    static SPLIT: Plan = Plan {
-        processes: &[
-            Processes { name: "adder", members: 1, parts: 1 },
-            Processes { name: "listener", members: 1, parts: 2 },
-        ],
-        ..PLAN
-    };
+    static SPLIT: Plan =
+        Plan { processes: &[process("adder"), crate::Process { parts: 2, ..process("listener") }], ..PLAN };
     let (folder, _) = crashed("split", &SPLIT, written_by(|writer| writer.partitioning ^= 1));
     check_refused(&SPLIT, &folder, "assigns keys to different partitions");
     assert!(!inspected(&SPLIT, &folder).expect("it can be read").is_own);

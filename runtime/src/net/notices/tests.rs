@@ -3,20 +3,9 @@
 use super::*;
 use crate::host::Receiver;
 use crate::net::{Storage, Target};
+use crate::tests::{channel, process, role};
 use crate::wire::{WireError, frame};
-use crate::{Channel, ClientId, Node, Place, Plan, Process, Reach, Role, Sender, poison, release};
-
-const fn channel(name: &'static str, from: u16, to: u16) -> Channel {
-    Channel { name, from, to, reach: Reach::Everyone, lossy: false, piggyback: false }
-}
-
-const fn role(name: &'static str, process: u16) -> Role {
-    Role { name, process: Some(process), members: 1, parts: 1, family: 0, restartable: false }
-}
-
-const fn process(name: &'static str) -> Process {
-    Process { name, members: 1, parts: 1 }
-}
+use crate::{ClientId, Node, Place, Plan, Role, Sender, poison, release};
 
 /// One fault domain, in which elements pass from `worker` through `root` to `outlet`.
 static PLAN: Plan = Plan {
@@ -24,9 +13,9 @@ static PLAN: Plan = Plan {
     hash: 1,
     processes: &[process("root"), process("worker"), process("outlet")],
     roles: &[
-        role("root", 0),
-        role("worker", 1),
-        role("outlet", 2),
+        role("root", Some(0), 0),
+        role("worker", Some(1), 0),
+        role("outlet", Some(2), 0),
         Role { name: "clients", process: None, members: 0, parts: 1, family: 3, restartable: false },
     ],
     channels: &[channel("gathered", 1, 0), channel("decoupled", 0, 2), channel("replies", 2, 3)],

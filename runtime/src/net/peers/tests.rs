@@ -1,7 +1,8 @@
 //! Tests which incarnations of a peer are accepted.
 
 use super::*;
-use crate::{Channel, Process, Role};
+use crate::Role;
+use crate::tests::{channel, process};
 
 const fn role(name: &'static str, process: u16, family: u16) -> Role {
     Role { name, process: Some(process), members: 1, parts: 1, family, restartable: true }
@@ -11,13 +12,9 @@ const fn role(name: &'static str, process: u16, family: u16) -> Role {
 static PLAN: Plan = Plan {
     program: "test",
     hash: 1,
-    processes: &[
-        Process { name: "home", members: 1, parts: 1 },
-        Process { name: "part", members: 1, parts: 1 },
-        Process { name: "other", members: 1, parts: 1 },
-    ],
+    processes: &[process("home"), process("part"), process("other")],
     roles: &[role("home", 0, 0), role("part", 1, 0), role("other", 2, 2)],
-    channels: &[Channel { name: "told", from: 0, to: 2, reach: Reach::Everyone, lossy: false, piggyback: false }],
+    channels: &[channel("told", 0, 2)],
     timers: &[],
     logs: &[],
 };

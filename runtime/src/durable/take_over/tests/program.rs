@@ -3,16 +3,13 @@
 
 use crate::keep::{KeepError, Parts, Share, Stream};
 use crate::route::part_of;
+use crate::tests::{channel, process};
 use crate::wire::{WireError, decode};
-use crate::{Channel, ClientId, Hop, Instance, Net, Node, Plan, Process, Reach, Role, Sender, keep_table};
+use crate::{ClientId, Hop, Instance, Net, Node, Plan, Process, Role, Sender, keep_table};
 use std::collections::BTreeMap;
 
 const fn role(name: &'static str, process: Option<u16>, members: u32, parts: u32, family: u16) -> Role {
     Role { name, process, members, parts, family, restartable: false }
-}
-
-const fn channel(name: &'static str, from: u16, to: u16) -> Channel {
-    Channel { name, from, to, reach: Reach::Everyone, lossy: false, piggyback: false }
 }
 
 /// A plan, and the numbers of its channels.
@@ -28,7 +25,7 @@ pub static WHOLE: Version = Version {
     plan: Plan {
         program: "counts",
         hash: 1,
-        processes: &[Process { name: "front", members: 1, parts: 1 }, Process { name: "stores", members: 2, parts: 1 }],
+        processes: &[process("front"), Process { name: "stores", members: 2, parts: 1 }],
         roles: &[role("front", Some(0), 1, 1, 0), role("stores", Some(1), 2, 1, 1), role("clients", None, 0, 1, 2)],
         channels: &[channel("requests", 2, 0), channel("counts", 0, 1), channel("replies", 1, 2)],
         timers: &[],
@@ -47,7 +44,7 @@ pub static SPLIT: Version = Version {
         hash: 2,
         processes: &[
             Process { name: "stores", members: 2, parts: 1 },
-            Process { name: "front", members: 1, parts: 1 },
+            process("front"),
             Process { name: "front_part", members: 1, parts: 2 },
             Process { name: "stores_part", members: 2, parts: 3 },
         ],

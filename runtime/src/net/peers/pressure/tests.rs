@@ -3,14 +3,11 @@
 use super::*;
 use crate::journal::Journal;
 use crate::net::{Net, Target};
+use crate::tests::{process, role};
 use crate::wire::WireError;
-use crate::{Channel, Flush, Node, Place, Plan, Process, Reach, Role, Sender};
+use crate::{Channel, Flush, Node, Place, Plan, Reach, Sender};
 
 const COUNT: usize = 4;
-
-const fn role(name: &'static str, process: u16) -> Role {
-    Role { name, process: Some(process), members: 1, parts: 1, family: process, restartable: false }
-}
 
 const fn channel(from: u16, to: u16) -> Channel {
     Channel { name: "told", from, to, reach: Reach::Everyone, lossy: false, piggyback: false }
@@ -20,13 +17,8 @@ const fn channel(from: u16, to: u16) -> Channel {
 static PLAN: Plan = Plan {
     program: "test",
     hash: 1,
-    processes: &[
-        Process { name: "a", members: 1, parts: 1 },
-        Process { name: "b", members: 1, parts: 1 },
-        Process { name: "c", members: 1, parts: 1 },
-        Process { name: "d", members: 1, parts: 1 },
-    ],
-    roles: &[role("a", 0), role("b", 1), role("c", 2), role("d", 3)],
+    processes: &[process("a"), process("b"), process("c"), process("d")],
+    roles: &[role("a", Some(0), 0), role("b", Some(1), 1), role("c", Some(2), 2), role("d", Some(3), 3)],
     channels: &[
         channel(0, 1),
         channel(1, 2),

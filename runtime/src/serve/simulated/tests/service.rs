@@ -1,7 +1,8 @@
 //! The simulated program: it records each request, and replies with a text of the requested length.
 
+use crate::tests::{channel, process, role};
 use crate::wire::{WireError, decode};
-use crate::{Channel, ClientId, Net, Node, Place, Plan, Process, Reach, Role, Sender};
+use crate::{ClientId, Net, Node, Place, Plan, Role, Sender};
 use std::cell::RefCell;
 use std::rc::Rc;
 
@@ -15,15 +16,12 @@ pub const MESSAGE_MIB: usize = 2;
 pub static PLAN: Plan = Plan {
     program: "texts",
     hash: 1,
-    processes: &[Process { name: "service", members: 1, parts: 1 }],
+    processes: &[process("service")],
     roles: &[
-        Role { name: "service", process: Some(0), members: 1, parts: 1, family: 0, restartable: false },
+        role("service", Some(0), 0),
         Role { name: "clients", process: None, members: 0, parts: 0, family: ROLE, restartable: false },
     ],
-    channels: &[
-        Channel { name: "requests", from: ROLE, to: 0, reach: Reach::Everyone, lossy: false, piggyback: false },
-        Channel { name: "replies", from: 0, to: ROLE, reach: Reach::Everyone, lossy: false, piggyback: false },
-    ],
+    channels: &[channel("requests", ROLE, 0), channel("replies", 0, ROLE)],
     timers: &[],
     logs: &[],
 };
