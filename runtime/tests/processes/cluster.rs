@@ -3,13 +3,15 @@
 use rustls::{ClientConnection, StreamOwned};
 use std::io::{self, Read, Write};
 use std::net::TcpStream;
-use std::os::unix::net::UnixStream;
+use std::os::unix::net::{UnixListener, UnixStream};
 use std::path::Path;
 use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::Duration;
 use suki_runtime::wire::frame::{self, HEADER_BYTES};
-use suki_runtime::wire::hello::{From, Hello, Refusal, WELCOME_BYTES, decode_answer};
+use suki_runtime::wire::hello::{
+    From, HELLO_BYTES, Hello, Refusal, WELCOME_BYTES, Welcome, decode_answer, encode_answer,
+};
 use suki_runtime::{Address, ClientId, ExitReason, Membership, Node, Options, Place, Plan, Stop, run};
 use tempfile::TempDir;
 
@@ -66,6 +68,23 @@ impl Drop for Running {
     }
 }
 
+/// Stops processes in this order, and checks that none has ended for another reason.
+#[track_caller]
+pub fn stop<const N: usize>(processes: [Running; N]) {
+    for (at, process) in processes.into_iter().enumerate() {
+        assert_eq!(process.stop(), ExitReason::Stopped, "process {at}");
+    }
+}
+
+/// Accepts a connection as the first incarnation of a peer. Returns it with the hello of the process that has connected.
+pub fn accept_as_peer(listener: &UnixListener) -> (UnixStream, Hello) {
+    let (mut socket, _) = listener.accept().expect("a process connects");
+    let mut hello = [0; HELLO_BYTES];
+    socket.read_exact(&mut hello).expect("it says hello");
+    socket.write_all(&encode_answer(Ok(Welcome { incarnation: 1, received: 0 }))).expect("it is connected");
+    (socket, Hello::decode(&hello).expect("it is a hello"))
+}
+
 impl Cluster {
     pub fn new(plan: &'static Plan, tcp: bool) -> Cluster {
         Cluster { plan, folder: Folder::new(), tcp }
@@ -105,6 +124,14 @@ impl Cluster {
             run(plan, place.process, options, Box::new(node())).expect("it starts")
         });
         Running { stop, thread: Some(thread) }
+    }
+
+    /// Listens in place of a process, which the test then plays.
+    pub fn listen_as(&self, place: Place) -> UnixListener {
+        let file = self.folder.path().join(self.plan.name(place).replace('/', "-"));
+        let listener = UnixListener::bind(file.with_extension("sock")).expect("the name is free");
+        std::fs::write(&file, Address::Unix(file.with_extension("sock")).to_string()).expect("it can be written");
+        listener
     }
 
     /// A connection without a hello, as soon as the process listens.

@@ -1,12 +1,12 @@
 //! Connections between two processes break all the time: every element arrives once, in order.
 
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, stop};
 use crate::echo::{CLIENTS, ECHO_PLACE, Echo, LEADER_PLACE, Leader, PLAN, REPLIES, REQUESTS};
 use crate::proxy::cutting;
 use std::rc::Rc;
 use std::sync::atomic::Ordering;
 use suki_runtime::client::rng::Rng;
-use suki_runtime::{Address, ExitReason, Flush, Membership};
+use suki_runtime::{Address, Flush, Membership};
 
 fn check(seed: u64, flush: Flush) {
     let cluster = Cluster::new(&PLAN, false);
@@ -41,8 +41,7 @@ fn check(seed: u64, flush: Flush) {
         replies += 1;
     }
     assert!(cuts.load(Ordering::Relaxed) > 20, "it was cut {cuts:?} times only, seed {seed}");
-    assert_eq!(leader.stop(), ExitReason::Stopped);
-    assert_eq!(echo.stop(), ExitReason::Stopped);
+    stop([leader, echo]);
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! What a durable process goes on with, and what it refuses. That it loses nothing is shown in `tests/client`.
 
-use crate::cluster::{Cluster, eventually};
+use crate::cluster::{Cluster, eventually, stop};
 use crate::echo::{CLIENTS, ECHO, ECHO_PLACE, Echo, LEADER_PLACE, Leader, PLAN, QUESTIONS, REQUESTS};
 use std::path::{Path, PathBuf};
 use suki_runtime::wire::{WireError, decode};
@@ -68,8 +68,7 @@ fn a_program_goes_on_if_it_does_the_same() {
     let leader = changed.start_with(LEADER_PLACE, durable(&data), Leader::default);
     let echo = changed.start_with(ECHO_PLACE, durable(&data), Echo::default);
     questions(&changed, ECHO_PLACE, "in", 3);
-    assert_eq!(leader.stop(), ExitReason::Stopped);
-    assert_eq!(echo.stop(), ExitReason::Stopped);
+    stop([leader, echo]);
 }
 
 #[test]

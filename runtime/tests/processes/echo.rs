@@ -1,9 +1,10 @@
 //! A leader asks an echo, and answers the client.
 
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, Socket, stop};
 use crate::plans::{channel, process, role};
+use std::time::Duration;
 use suki_runtime::wire::{WireError, decode};
-use suki_runtime::{ClientId, ExitReason, Flush, Instance, Net, Node, Place, Plan, Recovered, Sender};
+use suki_runtime::{ClientId, Flush, Instance, Net, Node, Place, Plan, Recovered, Sender};
 
 pub const LEADER: u16 = 0;
 pub const ECHO: u16 = 1;
@@ -80,6 +81,27 @@ impl Node for Echo {
     }
 }
 
+/// A node that freezes for some time at its first message.
+pub struct Frozen<N>(pub N, pub Duration);
+
+impl<N: Node> Node for Frozen<N> {
+    fn receive(&mut self, channel: u16, from: Sender, payload: &[u8]) -> Result<(), WireError> {
+        std::thread::sleep(std::mem::take(&mut self.1));
+        self.0.receive(channel, from, payload)
+    }
+
+    fn turn(&mut self, net: &mut Net) {
+        self.0.turn(net);
+    }
+}
+
+/// Sends `value` to the leader, and checks the reply.
+#[track_caller]
+pub fn assert_served(client: &mut Socket, value: u64) {
+    client.send(REQUESTS, &value);
+    assert_eq!(client.receive::<u64>().expect("a reply"), (REPLIES, value + 1));
+}
+
 fn check(tcp: bool, flush: Flush) {
     let cluster = Cluster::new(&PLAN, tcp);
     let leader = cluster.start_with(LEADER_PLACE, move |options| options.flush = flush, Leader::default);
@@ -94,8 +116,7 @@ fn check(tcp: bool, flush: Flush) {
         assert_eq!(client.receive::<u64>().expect("a reply"), (REPLIES, value + 1));
     }
     assert_eq!(other.receive::<u64>().expect("a reply"), (REPLIES, 8));
-    assert_eq!(leader.stop(), ExitReason::Stopped);
-    assert_eq!(echo.stop(), ExitReason::Stopped);
+    stop([leader, echo]);
 }
 
 #[test]

@@ -1,11 +1,9 @@
 //! A home with two parts: they fail as one, and the home's timer is silent unless all are there.
 
-use crate::cluster::{Cluster, PATIENCE, eventually};
+use crate::cluster::{Cluster, PATIENCE, accept_as_peer, eventually, stop};
 use crate::plans::{process, role};
-use std::io::{Read, Write};
-use std::os::unix::net::UnixListener;
+use std::io::Write;
 use std::time::Duration;
-use suki_runtime::wire::hello::{HELLO_BYTES, Welcome, encode_answer};
 use suki_runtime::wire::{WireError, decode, frame};
 use suki_runtime::{
     Channel, ClientId, ExitReason, Instance, Net, Node, Place, Plan, Process, Reach, Role, Sender, Timer,
@@ -124,9 +122,7 @@ fn the_timer_is_silent_until_all_are_there() {
         }
         assert!(std::time::Instant::now() < end, "the timer stays silent");
     }
-    assert_eq!(home.stop(), ExitReason::Stopped);
-    assert_eq!(first.stop(), ExitReason::Stopped);
-    assert_eq!(second.stop(), ExitReason::Stopped);
+    stop([home, first, second]);
 }
 
 #[test]
@@ -150,15 +146,10 @@ fn when_a_part_goes_all_go() {
 #[ignore = "slow: waits for timeouts"]
 fn a_silent_part_is_waited_for() {
     let cluster = Cluster::new(&PLAN, false);
-    let path = cluster.folder.path().join("silent.sock");
-    let listener = UnixListener::bind(&path).expect("the folder can be written");
-    std::fs::write(cluster.folder.path().join("parts-0-1"), format!("unix:{}", path.display())).expect("as above");
+    let listener = cluster.listen_as(part(1));
     let first = cluster.start(part(0), || Part(part(0), Vec::new()));
     let home = cluster.start(HOME_PLACE, Home::default);
-    let (mut socket, _) = listener.accept().expect("the home dials");
-    let mut hello = [0; HELLO_BYTES];
-    socket.read_exact(&mut hello).expect("it says hello");
-    socket.write_all(&encode_answer(Ok(Welcome { incarnation: 1, received: 0 }))).expect("it is connected");
+    let (socket, _) = accept_as_peer(&listener);
     let stand = |stands| {
         let line = format!("suki_family_stands {stands}\n");
         [HOME_PLACE, part(0)].into_iter().all(|place| cluster.get(place, "/metrics").contains(&line))
@@ -183,6 +174,5 @@ fn a_silent_part_is_waited_for() {
         client.receive::<u64>().expect("a reply");
         eventually("both go on", || stand(1).then_some(()));
     }
-    assert_eq!(home.stop(), ExitReason::Stopped);
-    assert_eq!(first.stop(), ExitReason::Stopped);
+    stop([home, first]);
 }

@@ -1,11 +1,10 @@
 //! A process that comes back is another one.
 
-use crate::cluster::{Cluster, Socket};
-use crate::echo::{CLIENTS, ECHO, ECHO_PLACE, Echo, LEADER, LEADER_PLACE, Leader, PLAN, REPLIES, REQUESTS};
+use crate::cluster::{Cluster, Socket, stop};
+use crate::echo::{CLIENTS, ECHO, ECHO_PLACE, Echo, LEADER, LEADER_PLACE, Leader, PLAN, assert_served};
 use crate::plans::role;
-use std::os::unix::net::UnixListener;
 use suki_runtime::wire::hello::{From, HELLO_BYTES, Hello, Refusal, Welcome, encode_answer};
-use suki_runtime::{Address, ExitReason, Plan, Role};
+use suki_runtime::{ExitReason, Plan, Role};
 
 static RESTARTABLE: Plan = Plan {
     roles: &[
@@ -22,8 +21,7 @@ fn a_returned_answerer_is_refused() {
     let leader = cluster.start(LEADER_PLACE, Leader::default);
     let echo = cluster.start(ECHO_PLACE, Echo::default);
     let mut client = cluster.client(LEADER_PLACE, CLIENTS, 1);
-    client.send(REQUESTS, &1u64);
-    assert_eq!(client.receive::<u64>().expect("a reply"), (REPLIES, 2));
+    assert_served(&mut client, 1);
     assert_eq!(echo.stop(), ExitReason::Stopped);
     let returned = cluster.start(ECHO_PLACE, Echo::default);
     assert_eq!(returned.ended(), ExitReason::Fenced("leader/0/0".into()));
@@ -36,8 +34,7 @@ fn a_returned_dialer_is_refused() {
     let leader = cluster.start(LEADER_PLACE, Leader::default);
     let echo = cluster.start(ECHO_PLACE, Echo::default);
     let mut client = cluster.client(LEADER_PLACE, CLIENTS, 1);
-    client.send(REQUESTS, &1u64);
-    assert_eq!(client.receive::<u64>().expect("a reply"), (REPLIES, 2));
+    assert_served(&mut client, 1);
     assert_eq!(leader.stop(), ExitReason::Stopped);
     let returned = cluster.start(LEADER_PLACE, Leader::default);
     assert_eq!(returned.ended(), ExitReason::Fenced("echo/0/0".into()));
@@ -51,8 +48,7 @@ fn a_restartable_process_may_return() {
     let mut echo = cluster.start(ECHO_PLACE, Echo::default);
     let mut client = cluster.client(LEADER_PLACE, CLIENTS, 1);
     for value in 0..5u64 {
-        client.send(REQUESTS, &value);
-        assert_eq!(client.receive::<u64>().expect("a reply"), (REPLIES, value + 1));
+        assert_served(&mut client, value);
         assert_eq!(echo.stop(), ExitReason::Stopped);
         echo = cluster.start(ECHO_PLACE, Echo::default);
         // What was sent to the old one may be lost with it: wait for the new one.
@@ -61,19 +57,15 @@ fn a_restartable_process_may_return() {
     assert_eq!(leader.stop(), ExitReason::Stopped);
     let leader = cluster.start(LEADER_PLACE, Leader::default);
     let mut client = cluster.client(LEADER_PLACE, CLIENTS, 1);
-    client.send(REQUESTS, &9u64);
-    assert_eq!(client.receive::<u64>().expect("a reply"), (REPLIES, 10));
-    assert_eq!(leader.stop(), ExitReason::Stopped);
-    assert_eq!(echo.stop(), ExitReason::Stopped);
+    assert_served(&mut client, 9);
+    stop([leader, echo]);
 }
 
 /// The test plays `echo`, and connects to the leader while the leader's own hello is unanswered.
 #[test]
 fn of_two_crossing_connections_that_of_the_dialer_remains() {
     let cluster = Cluster::new(&PLAN, false);
-    let path = cluster.folder.path().join("echo.sock");
-    let listener = UnixListener::bind(&path).expect("the folder is empty");
-    std::fs::write(cluster.folder.path().join("echo-0-0"), Address::Unix(path).to_string()).expect("it can be written");
+    let listener = cluster.listen_as(ECHO_PLACE);
     let leader = cluster.start(LEADER_PLACE, Leader::default);
     let mut dialled = Socket::Unix(listener.accept().expect("the leader connects").0);
     dialled.read::<HELLO_BYTES>().expect("a hello");

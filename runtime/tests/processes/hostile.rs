@@ -1,7 +1,7 @@
 //! Bad bytes on every port: refused, counted, and the work goes on.
 
-use crate::cluster::{Cluster, Socket};
-use crate::echo::{ANSWERS, CLIENTS, ECHO_PLACE, Echo, LEADER_PLACE, Leader, PLAN, REPLIES, REQUESTS};
+use crate::cluster::{Cluster, Socket, stop};
+use crate::echo::{ANSWERS, CLIENTS, ECHO_PLACE, Echo, LEADER_PLACE, Leader, PLAN, REPLIES, REQUESTS, assert_served};
 use suki_runtime::client::rng::Rng;
 use suki_runtime::limits::{ADMIN_CONNECTIONS_MAX, FRAME_BYTES_MAX, HANDSHAKES_MAX};
 use suki_runtime::wire::frame;
@@ -14,15 +14,12 @@ fn check(counted: &str, bad: impl Fn(&Cluster)) {
     let leader = cluster.start(LEADER_PLACE, Leader::default);
     let echo = cluster.start(ECHO_PLACE, Echo::default);
     let mut good = cluster.client(LEADER_PLACE, CLIENTS, 1);
-    good.send(REQUESTS, &1u64);
-    assert_eq!(good.receive::<u64>().expect("a reply"), (REPLIES, 2));
+    assert_served(&mut good, 1);
     let before = cluster.counter(LEADER_PLACE, counted);
     bad(&cluster);
     cluster.wait_counter(LEADER_PLACE, counted, before + 1);
-    good.send(REQUESTS, &2u64);
-    assert_eq!(good.receive::<u64>().expect("a reply"), (REPLIES, 3));
-    assert_eq!(leader.stop(), ExitReason::Stopped);
-    assert_eq!(echo.stop(), ExitReason::Stopped);
+    assert_served(&mut good, 2);
+    stop([leader, echo]);
 }
 
 fn refused(refusal: Refusal, change: impl Fn(&mut Hello)) {
@@ -72,13 +69,10 @@ fn the_memory_of_a_stranger_ends_nobody() {
     assert_eq!(cluster.connect(LEADER_PLACE).hello(&hello), Err(Refusal::Resume));
     let echo = cluster.start(ECHO_PLACE, Echo::default);
     let mut good = cluster.client(LEADER_PLACE, CLIENTS, 1);
-    good.send(REQUESTS, &1u64);
-    assert_eq!(good.receive::<u64>().expect("a reply"), (REPLIES, 2));
+    assert_served(&mut good, 1);
     assert_eq!(cluster.connect(LEADER_PLACE).hello(&hello), Err(Refusal::Incarnation));
-    good.send(REQUESTS, &2u64);
-    assert_eq!(good.receive::<u64>().expect("a reply"), (REPLIES, 3));
-    assert_eq!(leader.stop(), ExitReason::Stopped);
-    assert_eq!(echo.stop(), ExitReason::Stopped);
+    assert_served(&mut good, 2);
+    stop([leader, echo]);
 }
 
 #[test]
@@ -149,8 +143,7 @@ fn bytes_that_are_no_message_close_the_connection() {
 fn what_came_before_is_kept() {
     check("bad_frames", |cluster| {
         let mut socket = cluster.client(LEADER_PLACE, CLIENTS, 9);
-        socket.send(REQUESTS, &41u64);
-        assert_eq!(socket.receive::<u64>().expect("a reply"), (REPLIES, 42));
+        assert_served(&mut socket, 41);
         socket.write(&[0xff; 6]).expect("it is connected");
         assert_eq!(socket.rest(), "");
     });
@@ -174,10 +167,8 @@ fn a_second_connection_of_a_client_replaces_the_first() {
     let mut first = cluster.client(LEADER_PLACE, CLIENTS, 1);
     let mut second = cluster.client(LEADER_PLACE, CLIENTS, 1);
     assert_eq!(first.rest(), "");
-    second.send(REQUESTS, &1u64);
-    assert_eq!(second.receive::<u64>().expect("a reply"), (REPLIES, 2));
-    assert_eq!(leader.stop(), ExitReason::Stopped);
-    assert_eq!(echo.stop(), ExitReason::Stopped);
+    assert_served(&mut second, 1);
+    stop([leader, echo]);
 }
 
 #[test]
@@ -195,10 +186,8 @@ fn noise_does_no_harm() {
         let _ = socket.write(&bytes);
     }
     let mut good = cluster.client(LEADER_PLACE, CLIENTS, 1);
-    good.send(REQUESTS, &1u64);
-    assert_eq!(good.receive::<u64>().expect("a reply"), (REPLIES, 2));
-    assert_eq!(leader.stop(), ExitReason::Stopped);
-    assert_eq!(echo.stop(), ExitReason::Stopped);
+    assert_served(&mut good, 1);
+    stop([leader, echo]);
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! A fault domain pauses while its processes cannot connect, and exits when one of them has ended.
 
-use crate::cluster::{Cluster, Running, Socket, eventually};
+use crate::cluster::{Cluster, Running, Socket, accept_as_peer, eventually};
 use crate::family::{ASKED, CLIENTS, HOME_PLACE, Home, PLAN, Part, part};
 use std::net::Shutdown;
 use std::os::unix::net::{UnixListener, UnixStream};
@@ -9,7 +9,7 @@ use std::rc::Rc;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use suki_runtime::limits::{FAMILY_AWAY_ROUNDS_MAX, MAINTENANCE_MS};
-use suki_runtime::wire::hello::{From, HELLO_BYTES, Hello, Refusal, Welcome, encode_answer};
+use suki_runtime::wire::hello::{From, Hello, Refusal};
 use suki_runtime::{Address, ExitReason, Membership, Options, Place, Plan, Role};
 
 static RECOVERING: Plan = Plan {
@@ -146,14 +146,9 @@ fn a_successor_ends_the_survivors_and_then_serves() {
 #[test]
 fn a_killed_helper_on_this_host_ends_its_root_process() {
     let cluster = Cluster::new(&PLAN, false);
-    let path = cluster.folder.path().join("killed.sock");
-    let listener = UnixListener::bind(&path).expect("the name is free");
-    std::fs::write(cluster.folder.path().join("parts-0-1"), Address::Unix(path).to_string())
-        .expect("it can be written");
+    let listener = cluster.listen_as(part(1));
     let root = cluster.start(HOME_PLACE, Home::default);
-    let mut helper = Socket::Unix(listener.accept().expect("the root process connects").0);
-    helper.read::<HELLO_BYTES>().expect("a hello");
-    helper.write(&encode_answer(Ok(Welcome { incarnation: 1, received: 0 }))).expect("it is connected");
+    let (helper, _) = accept_as_peer(&listener);
     cluster.wait_health(HOME_PLACE, r#""missing":["parts/0/0"]"#);
 
     // A second copy of a connected helper is no successor.

@@ -1,11 +1,9 @@
 //! One of two members stops for ever: its queue ends, and the rest goes on.
 
-use crate::cluster::{Cluster, Socket};
+use crate::cluster::{Cluster, Socket, accept_as_peer, stop};
 use crate::echo::{ANSWERS, CLIENTS, ECHO, LEADER, LEADER_PLACE, PLAN, QUESTIONS, REPLIES, REQUESTS};
 use crate::plans::{channel, process, role};
-use std::io::{Read, Write};
-use std::os::unix::net::{UnixListener, UnixStream};
-use suki_runtime::wire::hello::{HELLO_BYTES, Welcome, encode_answer};
+use std::os::unix::net::UnixStream;
 use suki_runtime::wire::{WireError, decode};
 use suki_runtime::{Channel, ClientId, ExitReason, Instance, Net, Node, Place, Plan, Process, Reach, Role, Sender};
 
@@ -21,7 +19,7 @@ pub static FAN: Plan = Plan {
     ..PLAN
 };
 
-const fn echo(member: u32) -> Place {
+pub const fn echo(member: u32) -> Place {
     Place { process: 1, member, part: 0 }
 }
 
@@ -75,16 +73,8 @@ impl Node for Measure {
 
 /// Stands for `echo/1/0`: is welcome, and leaves the rest to `then`.
 pub fn false_echo(cluster: &Cluster, then: impl FnOnce(UnixStream) + Send + 'static) {
-    let path = cluster.folder.path().join("false.sock");
-    let listener = UnixListener::bind(&path).expect("the folder can be written");
-    std::fs::write(cluster.folder.path().join("echo-1-0"), format!("unix:{}", path.display())).expect("as above");
-    std::thread::spawn(move || {
-        let (mut socket, _) = listener.accept().expect("the leader dials");
-        let mut hello = [0; HELLO_BYTES];
-        socket.read_exact(&mut hello).expect("it says hello");
-        socket.write_all(&encode_answer(Ok(Welcome { incarnation: 1, received: 0 }))).expect("it is connected");
-        then(socket);
-    });
+    let listener = cluster.listen_as(echo(1));
+    std::thread::spawn(move || then(accept_as_peer(&listener).0));
 }
 
 /// Sends so many requests of 256 KiB, and reads the answers of `echo/0/0`.
@@ -120,8 +110,7 @@ fn a_member_that_has_stopped_is_given_up_and_the_rest_goes_on() {
     assert_eq!(cluster.counter(LEADER_PLACE, "crashed"), 1);
     assert!(cluster.counter(LEADER_PLACE, "dropped") > 0, "what was meant for it afterwards");
     drop(done);
-    assert_eq!(leader.stop(), ExitReason::Stopped);
-    assert_eq!(first.stop(), ExitReason::Stopped);
+    stop([leader, first]);
 }
 
 #[test]
@@ -140,8 +129,7 @@ fn a_member_that_is_gone_takes_nobody_along() {
         client.send(REQUESTS, &"x".repeat(length));
         assert_eq!(client.receive::<(u32, u64)>().expect("an answer").1, (0, length as u64));
     }
-    assert_eq!(leader.stop(), ExitReason::Stopped);
-    assert_eq!(first.stop(), ExitReason::Stopped);
+    stop([leader, first]);
 }
 
 static LOSSY: Plan = Plan {
@@ -175,6 +163,5 @@ fn what_may_be_lost_is_dropped_and_nobody_is_given_up() {
     assert_eq!(cluster.counter(LEADER_PLACE, "crashed"), 0);
     assert!(cluster.counter(LEADER_PLACE, "dropped") > 250);
     drop(done);
-    assert_eq!(leader.stop(), ExitReason::Stopped);
-    assert_eq!(first.stop(), ExitReason::Stopped);
+    stop([leader, first]);
 }

@@ -1,6 +1,6 @@
 //! Only clients wait, and nobody's queue grows without end.
 
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, stop};
 use crate::echo::{CLIENTS, LEADER, LEADER_PLACE, REQUESTS};
 use crate::overflow::{FAN, Fan, Measure, false_echo, pump};
 use crate::plans::{channel, process, role};
@@ -44,8 +44,7 @@ fn clients_wait_for_a_peer_that_reads_slowly() {
     assert!(longest < 2 * QUEUE_BYTES_HIGH, "{longest} bytes were queued");
     assert!(longest > QUEUE_BYTES_HIGH, "{longest} bytes only: there was no pressure");
     assert_eq!(cluster.counter(LEADER_PLACE, "crashed"), 0);
-    assert_eq!(leader.stop(), ExitReason::Stopped);
-    assert_eq!(first.stop(), ExitReason::Stopped);
+    stop([leader, first]);
 }
 
 static GENEROUS: Plan = Plan {

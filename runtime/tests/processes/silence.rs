@@ -1,13 +1,12 @@
 //! A connection whose packets are dropped is replaced. One whose receiver only does not read is left open.
 
 use crate::cluster::{Cluster, Socket};
-use crate::echo::{self, ECHO_PLACE, Echo, LEADER_PLACE, Leader, REPLIES, REQUESTS};
+use crate::echo::{self, ECHO_PLACE, Echo, Frozen, LEADER_PLACE, Leader, REPLIES, REQUESTS};
 use crate::family::{self, ASKED, HOME_PLACE, Home, Part, part};
 use crate::namespace::{Network, OUTAGE, RECOVERY_MAX, in_namespace};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
-use suki_runtime::wire::WireError;
-use suki_runtime::{Address, Net, Node, Sender, Writing, bind_tcp, connect};
+use suki_runtime::{Address, Writing, bind_tcp, connect};
 
 fn drop_all_but(network: &Network, client: &Socket) {
     let Socket::Tcp(stream) = client else { panic!("the cluster uses TCP") };
@@ -67,32 +66,14 @@ fn dropped_packets_delay_a_peer_only_while_they_last() {
     });
 }
 
-/// An echo that freezes at its first message. Its host still answers the probes of the full window.
-#[derive(Default)]
-struct Frozen {
-    echo: Echo,
-    has_thawed: bool,
-}
-
-impl Node for Frozen {
-    fn receive(&mut self, channel: u16, from: Sender, payload: &[u8]) -> Result<(), WireError> {
-        if !std::mem::replace(&mut self.has_thawed, true) {
-            sleep(OUTAGE);
-        }
-        self.echo.receive(channel, from, payload)
-    }
-
-    fn turn(&mut self, net: &mut Net) {
-        self.echo.turn(net);
-    }
-}
-
 /// Fills the window of a frozen peer, calls `meanwhile`, and checks that nothing is lost. Returns the number of reconnections.
 fn reconnects_to_frozen_peer(meanwhile: impl FnOnce(&Socket)) -> u64 {
     // These are several times the size of a receive buffer.
     const COUNT: u64 = 50_000;
     let cluster = Cluster::new(&echo::PLAN, true);
-    let _running = [cluster.start(LEADER_PLACE, Leader::default), cluster.start(ECHO_PLACE, Frozen::default)];
+    // The host of the frozen echo still answers the probes of the full window.
+    let frozen = || Frozen(Echo::default(), OUTAGE);
+    let _running = [cluster.start(LEADER_PLACE, Leader::default), cluster.start(ECHO_PLACE, frozen)];
     let mut client = cluster.client(LEADER_PLACE, echo::CLIENTS, 1);
     cluster.wait_health(LEADER_PLACE, r#""missing":[]"#);
     (0..COUNT).for_each(|value| client.send(REQUESTS, &value));

@@ -1,11 +1,11 @@
 //! Timers produce more than a process can read: they wait for it, nothing is lost, and queues stay short.
 
-use crate::cluster::{Cluster, PATIENCE};
+use crate::cluster::{Cluster, PATIENCE, stop};
 use crate::plans::{channel, process, role};
 use std::time::{Duration, Instant};
 use suki_runtime::limits::QUEUE_BYTES_HIGH;
 use suki_runtime::wire::{WireError, decode};
-use suki_runtime::{ClientId, ExitReason, Instance, Net, Node, Place, Plan, Sender, Timer};
+use suki_runtime::{ClientId, Instance, Net, Node, Place, Plan, Sender, Timer};
 
 const SENSOR: u16 = 0;
 const RELAY: u16 = 1;
@@ -142,7 +142,5 @@ fn timers_wait_for_a_slow_process_further_down() {
     for process in 0..3 {
         assert_eq!((cluster.counter(place(process), "crashed"), cluster.counter(place(process), "dropped")), (0, 0));
     }
-    assert_eq!(sensor.stop(), ExitReason::Stopped);
-    assert_eq!(relay.stop(), ExitReason::Stopped);
-    assert_eq!(sink.stop(), ExitReason::Stopped);
+    stop([sensor, relay, sink]);
 }

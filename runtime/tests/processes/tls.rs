@@ -2,8 +2,8 @@
 
 use crate::authority::{Authority, Valid};
 use crate::certificates::connect;
-use crate::cluster::{Cluster, Running, Socket, eventually};
-use crate::echo::{CLIENTS, ECHO_PLACE, Echo, LEADER_PLACE, Leader, PLAN, REPLIES, REQUESTS};
+use crate::cluster::{Cluster, Running, Socket, eventually, stop};
+use crate::echo::{CLIENTS, ECHO_PLACE, Echo, LEADER_PLACE, Leader, PLAN, REPLIES, REQUESTS, assert_served};
 use crate::signals::{TLS, command};
 use std::path::PathBuf;
 use suki_runtime::tls::{ACCEPT_UNSCOPED, metrics_name, scope_name};
@@ -33,12 +33,12 @@ impl Guarded {
         self.cluster.folder.path().join("tls").join(name)
     }
 
-    fn start(&self) -> (Running, Running) {
+    fn start(&self) -> [Running; 2] {
         let [leader, echo] = ["leader", "echo"].map(|name| Some(self.folder(name)));
-        (
+        [
             self.cluster.start_with(LEADER_PLACE, |options| options.tls = leader, Leader::default),
             self.cluster.start_with(ECHO_PLACE, |options| options.tls = echo, Echo::default),
-        )
+        ]
     }
 
     fn address(&self, place: Place) -> String {
@@ -55,8 +55,7 @@ impl Guarded {
     fn is_served(&self, number: u64) {
         let mut client = self.connect("client");
         client.hello(&hello(client_from(number))).expect("it is welcome");
-        client.send(REQUESTS, &number);
-        assert_eq!(client.receive::<u64>().expect("a reply"), (REPLIES, number + 1));
+        assert_served(&mut client, number);
     }
 }
 
@@ -66,11 +65,6 @@ fn client_from(number: u64) -> From {
 
 fn hello(from: From) -> Hello {
     Hello { plan: PLAN.hash, to: LEADER_PLACE, from }
-}
-
-fn stop((leader, echo): (Running, Running)) {
-    assert_eq!(leader.stop(), ExitReason::Stopped);
-    assert_eq!(echo.stop(), ExitReason::Stopped);
 }
 
 #[test]
@@ -200,17 +194,11 @@ fn new_certificates_are_used_without_a_restart() {
         std::os::unix::fs::symlink(format!("..data/{file}"), echo.join(file)).expect("the folder can be written");
     }
     let cluster = &guarded.cluster;
-    let running = (
+    let mounted = echo.clone();
+    let running = [
         cluster.start_with(LEADER_PLACE, move |options| options.tls = Some(leader), Leader::default),
-        cluster.start_with(
-            ECHO_PLACE,
-            {
-                let echo = echo.clone();
-                move |options| options.tls = Some(echo)
-            },
-            Echo::default,
-        ),
-    );
+        cluster.start_with(ECHO_PLACE, move |options| options.tls = Some(mounted), Echo::default),
+    ];
     // Neither accepts the other.
     cluster.wait_counter(LEADER_PLACE, Refusal::Handshake.label(), 1);
     cluster.wait_health(LEADER_PLACE, "\"missing\":[\"echo/0/0\"]");
