@@ -25,7 +25,11 @@ pub fn block_on<T>(future: impl Future<Output = T>) -> T {
 }
 
 /// Serves registers with `fault`, and calls them.
-fn with<T>(fault: Fault, options: impl FnOnce(&mut Options), used: impl AsyncFnOnce(Registered) -> T) -> T {
+fn with<T>(fault: Fault, used: impl AsyncFnOnce(Registered) -> T) -> T {
+    with_options(fault, |_| {}, used)
+}
+
+fn with_options<T>(fault: Fault, options: impl FnOnce(&mut Options), used: impl AsyncFnOnce(Registered) -> T) -> T {
     serve(&Registers { fault, tcp: false, tls: None }, |folder| {
         let mut all = Options::new(folder);
         options(&mut all);
@@ -47,15 +51,11 @@ fn count_all(client: &Registered, keys: u64, times: u64) -> Vec<tokio::task::Joi
 
 #[test]
 fn many_requests_are_under_way() {
-    with(
-        Fault::None,
-        |_| {},
-        async |client| {
-            for task in count_all(&client, 200, 20) {
-                task.await.expect("each has its own answer");
-            }
-        },
-    );
+    with(Fault::None, async |client| {
+        for task in count_all(&client, 200, 20) {
+            task.await.expect("each has its own answer");
+        }
+    });
 }
 
 #[test]
@@ -86,41 +86,33 @@ fn a_call_is_answered_once_whoever_is_killed() {
 
 #[test]
 fn an_answer_that_does_not_come_is_an_error() {
-    with(
-        Fault::Forget,
-        |_| {},
-        async |client| {
-            for _ in 0..99 {
-                client.call((0, 1, None)).await.expect("an answer");
-            }
-            let client = client.within(Duration::from_millis(300));
-            let error = client.call((0, 1, None)).await.expect_err("the hundredth is forgotten");
-            assert!(error.is_unknown(), "{error}");
-            assert_eq!(error.to_string(), "no reply within 300ms: the request may or may not have been applied");
-        },
-    );
+    with(Fault::Forget, async |client| {
+        for _ in 0..99 {
+            client.call((0, 1, None)).await.expect("an answer");
+        }
+        let client = client.within(Duration::from_millis(300));
+        let error = client.call((0, 1, None)).await.expect_err("the hundredth is forgotten");
+        assert!(error.is_unknown(), "{error}");
+        assert_eq!(error.to_string(), "no reply within 300ms: the request may or may not have been applied");
+    });
 }
 
 #[test]
 fn a_failed_request_is_an_error_for_its_caller_only() {
-    with(
-        Fault::Fail,
-        |_| {},
-        async |client| {
-            let others = count_all(&client, 20, 20);
-            let error = client.call((0, 100, Some(0))).await.expect_err("the server fails this request");
-            assert!(matches!(error, Error::Failed) && !error.is_unknown(), "{error}");
-            for task in others {
-                task.await.expect("other requests are answered");
-            }
-        },
-    );
+    with(Fault::Fail, async |client| {
+        let others = count_all(&client, 20, 20);
+        let error = client.call((0, 100, Some(0))).await.expect_err("the server fails this request");
+        assert!(matches!(error, Error::Failed) && !error.is_unknown(), "{error}");
+        for task in others {
+            task.await.expect("other requests are answered");
+        }
+    });
 }
 
 #[test]
 fn too_many_wait() {
     let few = |options: &mut Options| options.outstanding = 1;
-    with(Fault::Forget, few, async |client| {
+    with_options(Fault::Forget, few, async |client| {
         for _ in 0..99 {
             client.call((0, 1, None)).await.expect("an answer");
         }
@@ -140,20 +132,16 @@ fn too_many_wait() {
 
 #[test]
 fn what_nobody_asked_for_can_be_watched() {
-    with(
-        Fault::Invent,
-        |_| {},
-        async |client| {
-            let mut invented = client.watch(|(seq, value): &Reply| Some((*seq, *value)));
-            for value in 1..=100 {
-                client.call((0, 5, Some(value))).await.expect("an answer");
-            }
-            assert_eq!(invented.next().await.1, 99, "the answer to the hundredth, with another number");
-            // A request that is sent as it is, with an answer that the application picks.
-            let picked = client.ask((77, 5, None), |(seq, value)| (*seq == 77).then_some(*value)).await;
-            assert_eq!((picked.expect("an answer"), invented.missed()), (100, 0));
-        },
-    );
+    with(Fault::Invent, async |client| {
+        let mut invented = client.watch(|(seq, value): &Reply| Some((*seq, *value)));
+        for value in 1..=100 {
+            client.call((0, 5, Some(value))).await.expect("an answer");
+        }
+        assert_eq!(invented.next().await.1, 99, "the answer to the hundredth, with another number");
+        // A request that is sent as it is, with an answer that the application picks.
+        let picked = client.ask((77, 5, None), |(seq, value)| (*seq == 77).then_some(*value)).await;
+        assert_eq!((picked.expect("an answer"), invented.missed()), (100, 0));
+    });
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! An application's client with a program of which only one member answers: the other one redirects.
 
+use crate::application::block_on;
 use crate::plans::channel;
 use std::time::Duration;
 use suki_runtime::client::application::{Client, Options as ClientOptions};
@@ -128,8 +129,7 @@ fn a_client_asks_the_member_that_answers() {
         });
         (stop, server)
     });
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("an event loop");
-    runtime.block_on(async {
+    block_on(async {
         let options = ClientOptions { timeout: Duration::from_secs(20), ..ClientOptions::new(folder) };
         let number = |_: &(u64, u32), call: &Call| (call.i, call.target);
         let client = Client::connect(Clients, number, options).await.expect("both are there");

@@ -1,22 +1,20 @@
 //! The load driver and the client of applications with certificates, and with wrong ones.
 
+use crate::application::{block_on, connect};
 use crate::authority::{Authority, Valid};
 use crate::check_right;
-use crate::register::{self, Clients, Fault, PLAN, Registers, Request, serve, spec};
+use crate::register::{self, Clients, Fault, PLAN, Registers, serve, spec};
 use std::path::Path;
 use std::time::Duration;
-use suki_runtime::client::application::{Client, Error, Options};
+use suki_runtime::client::application::{Error, Options};
 use suki_runtime::client::drive;
 use suki_runtime::client::load::Load;
-use suki_runtime::client::workload::Call;
 
 /// What a call to processes with certificates yields, for a client with the certificate in `tls`.
 fn call(registers: &Path, tls: Option<&Path>, timeout: Duration) -> Result<u64, Error> {
-    let number = |request: &Request, call: &Call| (call.i, request.1, request.2);
     let options = Options { tls: tls.map(Path::to_path_buf), timeout, ..Options::new(registers) };
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("an event loop");
-    runtime.block_on(async {
-        let client = Client::connect(Clients(&PLAN), number, options).await?;
+    block_on(async {
+        let client = connect(&PLAN, options).await?;
         client.call((0, 1, Some(7))).await.map(|reply| reply.1)
     })
 }

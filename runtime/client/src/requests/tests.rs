@@ -15,6 +15,8 @@ struct Numbers {
     view: View,
 }
 
+const KEYED: Numbers = Numbers { keyed: true, view: View::Bag };
+
 impl Workload for Numbers {
     type Request = (u32, u64, u64);
     type Reply = (u64, Option<u32>);
@@ -84,70 +86,67 @@ fn replies_find_their_requests() {
 
 #[test]
 fn acked_is_below_everything_that_waits() {
-    let workload = Numbers { keyed: true, view: View::Bag };
     let mut requests = Requests::new(0);
-    let acked = |requests: &mut Requests<Numbers>, i| requests.issue(&workload, i, 0, 0, 0).map(|request| request.2);
+    let acked = |requests: &mut Requests<Numbers>, i| requests.issue(&KEYED, i, 0, 0, 0).map(|request| request.2);
     assert_eq!([1, 11, 21].map(|i| acked(&mut requests, i)), [Some(1); 3]);
-    requests.reply(&workload, &(11, None), b"", 0);
+    requests.reply(&KEYED, &(11, None), b"", 0);
     assert_eq!(acked(&mut requests, 31), Some(1));
-    requests.reply(&workload, &(1, None), b"", 0);
+    requests.reply(&KEYED, &(1, None), b"", 0);
     assert_eq!(acked(&mut requests, 41), Some(21));
     for i in [21, 31, 41] {
-        let _ = requests.reply(&workload, &(i, None), b"", 0);
+        let _ = requests.reply(&KEYED, &(i, None), b"", 0);
     }
     assert_eq!(acked(&mut requests, 51), Some(51), "nothing waits but itself");
 }
 
 #[test]
 fn redirects_are_followed_and_retries_try_the_next() {
-    let workload = Numbers { keyed: true, view: View::Bag };
     let mut requests = Requests::new(0);
-    assert_eq!(requests.issue(&workload, 0, 0, 0, 0), Some(&(0, 0, 0)));
-    let mut redirect = |member| word(&requests.reply(&workload, &(0, Some(member)), b"", 1));
+    assert_eq!(requests.issue(&KEYED, 0, 0, 0, 0), Some(&(0, 0, 0)));
+    let mut redirect = |member| word(&requests.reply(&KEYED, &(0, Some(member)), b"", 1));
     assert_eq!(["redirected", "ignored", "redirected", "ignored"].map(String::from), [2, 2, 1, 2].map(&mut redirect));
-    assert_eq!(requests.overdue(&workload, |_| 5, 5), [] as [usize; 0], "it was sent at 1");
-    assert_eq!(requests.overdue(&workload, |_| 4, 5), [0]);
+    assert_eq!(requests.overdue(&KEYED, |_| 5, 5), [] as [usize; 0], "it was sent at 1");
+    assert_eq!(requests.overdue(&KEYED, |_| 4, 5), [0]);
     assert_eq!(requests.request(0), Some(&(2, 0, 0)));
-    let outcome = requests.reply(&workload, &(0, None), b"same", 1);
+    let outcome = requests.reply(&KEYED, &(0, None), b"same", 1);
     assert_eq!(word(&outcome), "answered 0");
-    assert_eq!(word(&requests.reply(&workload, &(0, None), b"same", 1)), "repeated");
-    assert_eq!(word(&requests.reply(&workload, &(0, None), b"other", 1)), "wrong", "attempts have one answer");
+    assert_eq!(word(&requests.reply(&KEYED, &(0, None), b"same", 1)), "repeated");
+    assert_eq!(word(&requests.reply(&KEYED, &(0, None), b"other", 1)), "wrong", "attempts have one answer");
 }
 
 #[test]
 fn a_very_late_answer_to_a_retry_is_not_wrong() {
-    let (workload, mut requests) = (Numbers { keyed: true, view: View::Bag }, Requests::new(0));
-    requests.issue(&workload, 0, 0, 0, 0);
-    assert_eq!(requests.overdue(&workload, |_| 4, 5), [0]);
+    let mut requests = Requests::new(0);
+    requests.issue(&KEYED, 0, 0, 0, 0);
+    assert_eq!(requests.overdue(&KEYED, |_| 4, 5), [0]);
     for i in 0..=ANSWERED_MAX as u64 {
-        requests.reply(&workload, &(i, None), b"", 6);
-        requests.issue(&workload, i + 1, 0, 0, 6);
+        requests.reply(&KEYED, &(i, None), b"", 6);
+        requests.issue(&KEYED, i + 1, 0, 0, 6);
     }
     let late = [(0, ""), (0, ""), (0, ""), (0, "other"), (1 << 20, "")];
-    let late = late.map(|(i, payload)| word(&requests.reply(&workload, &(i, None), payload.as_bytes(), 7)));
+    let late = late.map(|(i, payload)| word(&requests.reply(&KEYED, &(i, None), payload.as_bytes(), 7)));
     assert_eq!(late, ["repeated", "repeated", "repeated", "wrong", "wrong"]);
     for i in 1 << 21..(1 << 21) + 2 * ANSWERED_MAX as u64 {
-        requests.issue(&workload, i, 0, 0, 0);
-        requests.overdue(&workload, |_| 4, 5);
-        requests.reply(&workload, &(i, None), b"", 6);
+        requests.issue(&KEYED, i, 0, 0, 0);
+        requests.overdue(&KEYED, |_| 4, 5);
+        requests.reply(&KEYED, &(i, None), b"", 6);
     }
-    assert_eq!(word(&requests.reply(&workload, &(0, None), b"", 7)), "ignored");
+    assert_eq!(word(&requests.reply(&KEYED, &(0, None), b"", 7)), "ignored");
 }
 
 #[test]
 fn the_attempts_at_a_read_may_have_different_answers() {
-    let workload = Numbers { keyed: true, view: View::Bag };
     for answers_before_notice in [0, 1] {
         let mut requests = Requests::new(0);
-        requests.issue(&workload, 0, 0, 0, 0);
-        requests.issue(&workload, 1, 0, 0, 0);
-        assert_eq!(requests.overdue(&workload, |_| 4, 5), [0, 1]);
+        requests.issue(&KEYED, 0, 0, 0, 0);
+        requests.issue(&KEYED, 1, 0, 0, 0);
+        assert_eq!(requests.overdue(&KEYED, |_| 4, 5), [0, 1]);
         let mut outcomes = Vec::new();
         for (nth, (i, payload)) in [(0, b"one"), (0, b"two"), (1, b"one"), (1, b"two")].into_iter().enumerate() {
             if nth == answers_before_notice {
                 requests.allow_other_answers(0);
             }
-            outcomes.push(word(&requests.reply(&workload, &(i, None), payload, 6)));
+            outcomes.push(word(&requests.reply(&KEYED, &(i, None), payload, 6)));
         }
         assert_eq!(outcomes, ["answered 0", "repeated", "answered 1", "wrong"]);
     }
@@ -165,11 +164,10 @@ fn where_repetitions_do_not_count_each_attempt_may_have_its_answer() {
 
 #[test]
 fn what_nothing_answers_is_sent_and_not_waited_for() {
-    let workload = Numbers { keyed: true, view: View::Bag };
     let mut requests = Requests::new(0);
-    assert_eq!(requests.issue(&workload, ONE_WAY, 0, 0, 0), Some(&(0, ONE_WAY, ONE_WAY)));
+    assert_eq!(requests.issue(&KEYED, ONE_WAY, 0, 0, 0), Some(&(0, ONE_WAY, ONE_WAY)));
     assert_eq!(requests.waiting(), 0);
-    assert_eq!(requests.overdue(&workload, |_| 0, 9), [] as [usize; 0]);
+    assert_eq!(requests.overdue(&KEYED, |_| 0, 9), [] as [usize; 0]);
 }
 
 #[test]
@@ -194,33 +192,30 @@ fn what_may_stay_open_is_recognised_and_not_waited_for() {
 
 #[test]
 fn who_waits_in_vain_asks_ever_later() {
-    let workload = Numbers { keyed: true, view: View::Bag };
     let mut requests = Requests::new(0);
-    requests.issue(&workload, 0, 0, 0, 0);
+    requests.issue(&KEYED, 0, 0, 0, 0);
     let asked: Vec<u64> =
-        (0..70).filter(|now| !requests.overdue(&workload, |retries| 2 << retries, *now).is_empty()).collect();
+        (0..70).filter(|now| !requests.overdue(&KEYED, |retries| 2 << retries, *now).is_empty()).collect();
     assert_eq!(asked, [2, 6, 14, 30, 62]);
 }
 
 #[test]
 fn too_many_do_not_wait() {
-    let workload = Numbers { keyed: true, view: View::Bag };
     let mut requests = Requests::new(0);
-    let issued = (0..OUTSTANDING_MAX as u64 + 5).filter(|now| requests.issue(&workload, *now, 0, 0, 0).is_some());
+    let issued = (0..OUTSTANDING_MAX as u64 + 5).filter(|now| requests.issue(&KEYED, *now, 0, 0, 0).is_some());
     assert_eq!(issued.count(), OUTSTANDING_MAX);
 }
 
 #[test]
 fn who_is_missed_is_not_waited_for() {
-    let workload = Numbers { keyed: true, view: View::Bag };
     let mut requests = Requests::new(0);
-    requests.issue(&workload, 0, 0, 0, 0);
-    assert_eq!(requests.repeat_early(&workload, 5, 4), [] as [usize; 0]);
-    assert_eq!(requests.repeat_early(&workload, 5, 5), [0]);
+    requests.issue(&KEYED, 0, 0, 0, 0);
+    assert_eq!(requests.repeat_early(&KEYED, 5, 4), [] as [usize; 0]);
+    assert_eq!(requests.repeat_early(&KEYED, 5, 5), [0]);
     assert_eq!(requests.request(0), Some(&(0, 0, 0)), "the same member is asked");
-    assert_eq!(requests.repeat_early(&workload, 5, 50), [] as [usize; 0], "once");
-    assert_eq!(word(&requests.reply(&workload, &(0, None), b"same", 60)), "answered 0");
-    assert_eq!(word(&requests.reply(&workload, &(0, None), b"same", 70)), "repeated");
+    assert_eq!(requests.repeat_early(&KEYED, 5, 50), [] as [usize; 0], "once");
+    assert_eq!(word(&requests.reply(&KEYED, &(0, None), b"same", 60)), "answered 0");
+    assert_eq!(word(&requests.reply(&KEYED, &(0, None), b"same", 70)), "repeated");
 }
 
 /// Returns the targets of the requests in `slots`.
@@ -230,15 +225,15 @@ fn targets(requests: &Requests<Numbers>, slots: &[usize]) -> Vec<u32> {
 
 #[test]
 fn requests_avoid_members_without_a_connection() {
-    let (workload, mut requests) = (Numbers { keyed: true, view: View::Bag }, Requests::new(0));
-    assert!(requests.members_changed(&workload, vec![true, true, false], 0).is_empty());
-    assert!(requests.members_changed(&workload, vec![false, true, false], 0).is_empty());
+    let mut requests = Requests::new(0);
+    assert!(requests.members_changed(&KEYED, vec![true, true, false], 0).is_empty());
+    assert!(requests.members_changed(&KEYED, vec![false, true, false], 0).is_empty());
     assert!(!requests.is_failing_over(1), "the first connections are no failover");
-    assert_eq!(requests.issue(&workload, 1, 0, 0, 0).map(|request| request.0), Some(0));
-    assert_eq!(word(&requests.reply(&workload, &(1, Some(1)), b"", 1)), "ignored");
-    let late = requests.overdue(&workload, |_| 1, 2);
+    assert_eq!(requests.issue(&KEYED, 1, 0, 0, 0).map(|request| request.0), Some(0));
+    assert_eq!(word(&requests.reply(&KEYED, &(1, Some(1)), b"", 1)), "ignored");
+    let late = requests.overdue(&KEYED, |_| 1, 2);
     assert_eq!(targets(&requests, &late), [2], "a timeout skips the vacant slot");
-    let stranded = requests.members_changed(&workload, vec![false, true, true], 3);
+    let stranded = requests.members_changed(&KEYED, vec![false, true, true], 3);
     assert_eq!(targets(&requests, &stranded), [0], "a request does not wait for a member that has gone");
     let patience = |now_ns| requests.is_failing_over(now_ns);
     assert_eq!([patience(4), patience(60_000_000_000)], [true, false]);

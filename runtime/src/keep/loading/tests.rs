@@ -4,7 +4,7 @@ use crate::keep::sections::{self, Writer};
 use crate::keep::{Parts, Share};
 use crate::op::{Groups, Join, Keyed, Quorum, Unique, UniqueJoin, Until};
 use std::collections::BTreeMap;
-use std::path::Path;
+use tempfile::TempDir;
 
 const fn described(name: &'static str, op: &'static str, key: &'static str, entry: &'static str) -> Stream {
     Stream { name, part: "", op, place: "a.ir:1", location: "server", meaning: 1, key, entry, copied: None }
@@ -70,20 +70,21 @@ impl States {
 
 /// Saves states, and opens the files.
 fn saved(all: &mut [States]) -> Vec<Saved> {
-    let temporary = tempfile::tempdir().expect("a temporary directory");
-    let folder = temporary.path();
-    let file = |(at, states): (usize, &mut States)| {
-        let path = folder.join(at.to_string());
-        let mut writer = Writer::new(&path).expect("it can be written");
-        states.keep(&mut Parts::save(&mut writer)).expect("all of it can be saved");
-        writer.finish().expect("it can be written");
-        opened(&path)
-    };
-    all.iter_mut().enumerate().map(file).collect()
+    let file = |states: &mut States| opened(&stored(|parts| states.keep(parts)));
+    all.iter_mut().map(file).collect()
 }
 
-fn opened(path: &Path) -> Saved {
-    let mut file = File::open(path).expect("it is there");
+/// Writes a snapshot to a file in a new directory.
+fn stored(keep: impl FnOnce(&mut Parts<'_>) -> Result<(), KeepError>) -> TempDir {
+    let folder = tempfile::tempdir().expect("a temporary directory");
+    let mut writer = Writer::new(&folder.path().join("state")).expect("it can be written");
+    keep(&mut Parts::save(&mut writer)).expect("it can be saved");
+    writer.finish().expect("it can be written");
+    folder
+}
+
+fn opened(folder: &TempDir) -> Saved {
+    let mut file = File::open(folder.path().join("state")).expect("it is there");
     sections::check(&mut file).expect("nothing is damaged");
     Saved::of(file).expect("it has sections")
 }
@@ -138,17 +139,13 @@ fn maps_are_divided_by_their_keys() {
             parts.table("prices", &mut self.0, |key| Share::of(key, of))
         }
     }
-    let temporary = tempfile::tempdir().expect("a temporary directory");
-    let path = temporary.path().join("state");
     let mut all = Prices((0..100).map(|key| (key, key * 2)).collect());
-    let mut writer = Writer::new(&path).expect("it can be written");
-    all.keep(&mut Parts::save(&mut writer), 1).expect("it can be saved");
-    writer.finish().expect("it can be written");
+    let folder = stored(|parts| all.keep(parts, 1));
     let mut count = 0;
     for part in 0..3 {
         let (mut own, mut streams) = (Prices::default(), Vec::new());
         own.keep(&mut Parts::check(&mut streams), 3).expect("it can be saved");
-        let mut loading = Loading::take_over(vec![opened(&path)], part, &streams);
+        let mut loading = Loading::take_over(vec![opened(&folder)], part, &streams);
         own.keep(&mut Parts::load(&mut loading), 3).expect("it fits");
         assert!(own.0.iter().all(|(key, value)| Share::of(key, 3) == Share::Part(part) && *value == key * 2));
         count += own.0.len();
@@ -373,12 +370,9 @@ fn an_unnamed_list_replaces_the_initial_one_once() {
         crate::keep_table!(parts, state, sums, |_: &u64| Share::All);
         Ok::<(), KeepError>(())
     };
-    let temporary = tempfile::tempdir().expect("a temporary directory");
-    let path = temporary.path().join("state");
-    let mut writer = Writer::new(&path).expect("it can be written");
-    unnamed(&mut Parts::save(&mut writer), &mut State { sums: vec![4, 5] }).expect("it can be saved");
-    writer.finish().expect("it can be written");
-    for mut loading in [Loading::own(opened(&path)), Loading::take_over(vec![opened(&path), opened(&path)], 0, &[SUMS])]
+    let folder = stored(|parts| unnamed(parts, &mut State { sums: vec![4, 5] }));
+    for mut loading in
+        [Loading::own(opened(&folder)), Loading::take_over(vec![opened(&folder), opened(&folder)], 0, &[SUMS])]
     {
         let (parts, mut state) = (&mut Parts::load(&mut loading), State { sums: Vec::new() });
         parts.of(SUMS);
@@ -424,15 +418,12 @@ fn a_key_that_the_plan_hides_has_not_changed() {
 fn a_queue_of_long_arrays_is_saved_and_restored() {
     use crate::wire::form::{Bytes, Itself};
     let keep = |parts: &mut Parts<'_>, queue: &mut Vec<(u64, [u8; 40])>| {
-        parts.queue::<(Itself, Bytes), _>("sent", queue, Share::All).expect("the form supports the array");
+        parts.queue::<(Itself, Bytes), _>("sent", queue, Share::All)
     };
-    let temporary = tempfile::tempdir().expect("a temporary directory");
-    let (path, messages) = (temporary.path().join("state"), vec![(2, [7; 40]), (1, [9; 40])]);
+    let messages = vec![(2, [7; 40]), (1, [9; 40])];
     let (mut queue, mut restored) = (messages.clone(), Vec::new());
-    let mut writer = Writer::new(&path).expect("it can be written");
-    keep(&mut Parts::save(&mut writer), &mut queue);
-    writer.finish().expect("it can be written");
-    keep(&mut Parts::load(&mut Loading::own(opened(&path))), &mut restored);
+    let folder = stored(|parts| keep(parts, &mut queue));
+    keep(&mut Parts::load(&mut Loading::own(opened(&folder))), &mut restored).expect("the form supports the array");
     assert_eq!((&queue, &restored), (&messages, &messages));
 }
 
@@ -443,11 +434,10 @@ fn a_join_that_begins_to_free_its_pairs_loses_no_element_that_may_match() {
         let mut old = Join::<u64, u8, u8>::new();
         (0..lefts).for_each(|left| old.left(1, left));
         (0..rights).for_each(|right| old.right(1, right));
-        let mut writer = Writer::in_memory();
-        let mut parts = Parts::save(&mut writer);
-        parts.of(&PAIRS);
-        parts.rows("", &mut old, &|_| Share::All).expect("it is written to memory");
-        let saved = Saved::of(std::io::Cursor::new(writer.into_bytes())).expect("it is a snapshot");
+        let saved = written(|parts| {
+            parts.of(&PAIRS);
+            parts.rows("", &mut old, &|_| Share::All)
+        });
         let mut loading = Loading::take_over(vec![saved], 0, &[&PAIRS]);
         loading.is_same_plan = is_same_plan;
         let mut parts = Parts::load(&mut loading);
