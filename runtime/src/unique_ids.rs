@@ -82,7 +82,6 @@ pub mod prelude {
 
 /// One partition of a helper.
 #[derive(Clone, Copy, Debug)]
-#[doc(hidden)]
 pub struct Partition {
     pub part: u32,
     pub parts: u32,
@@ -128,7 +127,6 @@ impl Partition {
 
 /// The result of [`Partition::enter`].
 #[derive(Debug)]
-#[doc(hidden)]
 pub struct Entered(Option<(Partition, Addresses)>);
 
 impl Drop for Entered {
@@ -189,7 +187,6 @@ pub(crate) fn with_dictated<T>(offered: Vec<u64>, step: impl FnOnce() -> T) -> (
 }
 
 /// Makes this thread skip IDs as `seed` decides, so that a simulation finds programs that need consecutive ones.
-#[doc(hidden)]
 pub fn skip_by_seed(seed: Option<u32>) {
     SIMULATION_SEED.set(seed);
 }

@@ -92,7 +92,6 @@ pub struct Journal {
     /// By log: none for logs of other locations.
     logs: Vec<Option<Open>>,
     /// What interrupted writes had left.
-    #[doc(hidden)]
     pub cuts: Vec<Cut>,
     /// The process is durable: its elements are in the log of its turns, and are only noted here.
     is_noted: bool,
@@ -208,7 +207,6 @@ impl Journal {
     }
 
     /// Logs whose elements are stored by the host: see [`take`](Self::take).
-    #[doc(hidden)]
     pub fn hosted(plan: &Plan, place: Place) -> Journal {
         let open = || Open { path: PathBuf::new(), file: Stored::ByHost, pending: Vec::new() };
         let is_here = |log: &Log| plan.roles_at(place).any(|(role, _)| role == log.role);
@@ -216,19 +214,16 @@ impl Journal {
     }
 
     /// The logs of a durable process that computes its turns again.
-    #[doc(hidden)]
     pub fn noted() -> Journal {
         Journal { is_noted: true, ..Journal::default() }
     }
 
     /// Whether elements were appended in a durable process; forgets it.
-    #[doc(hidden)]
     pub fn take_noted(&mut self) -> bool {
         std::mem::take(&mut self.has_noted)
     }
 
     /// Takes the appended elements, by log. The host stores them.
-    #[doc(hidden)]
     pub fn take(&mut self) -> Vec<(u16, Vec<Vec<u8>>)> {
         let mut taken = Vec::new();
         for (log, open) in self.logs.iter_mut().enumerate() {

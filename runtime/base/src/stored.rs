@@ -2,7 +2,6 @@
 //!
 //! A process writes them with its program. Tools read them without it, for backups and upgrades.
 
-#[doc(hidden)]
 pub mod closure_text;
 pub mod first_form;
 pub mod head;

@@ -14,7 +14,6 @@ use std::sync::Arc;
 
 /// The result of a handshake.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub enum Greeting {
     /// The link has a connection.
     Connected,
@@ -28,7 +27,6 @@ pub enum Greeting {
 ///
 /// With a session, requests are resent on each connection until the process has them on disk. Without one, a request is resent only
 /// if no connection has taken all of it.
-#[doc(hidden)]
 pub struct Link {
     /// Without a session, only the outbox is used.
     session: Session,

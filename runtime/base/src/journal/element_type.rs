@@ -45,7 +45,6 @@ impl NewTypes {
     ///
     /// # Errors
     /// Fails if a log has elements for which this plan may issue other IDs.
-    #[doc(hidden)]
     pub fn check_issuers(
         &mut self,
         plan: &Plan,

@@ -103,7 +103,6 @@ impl Pipe {
         Poll::Ready(Ok(()))
     }
 
-    #[doc(hidden)]
     pub fn try_write(&self, bytes: &[u8]) -> io::Result<usize> {
         let mut state = self.state();
         let count = bytes.len().min(state.capacity - state.bytes.len());

@@ -118,7 +118,6 @@ impl Reading {
 }
 
 /// A reading half whose reads fail with `TimedOut` if the connection is silent. The caller must then drop both halves.
-#[doc(hidden)]
 pub struct Watched<'a> {
     reading: &'a mut Reading,
     /// The times of the checks. Only TCP needs them.

@@ -5,7 +5,6 @@ use crate::ClientId;
 
 /// The meaning of a notice.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub enum Kind {
     /// See `poison::fail`.
     Failed,
