@@ -1,8 +1,9 @@
 //! Encodes and decodes values: the protocol between an interpreter and the process that has the compiled closures.
 //!
-//! `verification/semantics/src/bytes.rs` implements the other side. Names are encoded for traces, and ignored when decoding.
+//! Both sides compile this file: `verification/semantics/src/bytes.rs` is a symbolic link to `runtime/src/value/bytes.rs`. Each has its own
+//! values and errors. Names are encoded for traces, and only the interpreter retains them.
 
-use super::{Value, ValueError};
+use super::{Value, ValueError, get_name};
 
 /// The deepest nesting of values.
 const DEPTH_MAX: usize = 200;
@@ -49,17 +50,17 @@ fn get_within(bytes: &mut &[u8], depth: usize) -> Result<Value, ValueError> {
             Value::Map(entries)
         }
         12 => {
-            let name = nameless(bytes)?;
+            let name = get_name(bytes)?;
             let mut fields = Vec::new();
             items(bytes, &mut |bytes| {
-                fields.push((nameless(bytes)?, get_within(bytes, depth)?));
+                fields.push((get_name(bytes)?, get_within(bytes, depth)?));
                 Ok(())
             })?;
             Value::Record(name, fields)
         }
         13 => {
             let position = get_u32(bytes)?;
-            let name = nameless(bytes)?;
+            let name = get_name(bytes)?;
             Value::Variant(position, name, Box::new(get_within(bytes, depth)?))
         }
         other => return Err(ValueError::new(format!("invalid value tag {other}"))),
@@ -80,7 +81,7 @@ pub fn get_u32(bytes: &mut &[u8]) -> Result<u32, ValueError> {
     Ok(u32::from_le_bytes(take(bytes)?))
 }
 
-fn get_bytes<'b>(bytes: &mut &'b [u8]) -> Result<&'b [u8], ValueError> {
+pub(super) fn get_bytes<'b>(bytes: &mut &'b [u8]) -> Result<&'b [u8], ValueError> {
     let length = get_u32(bytes)? as usize;
     let (front, rest) = bytes.split_at_checked(length).ok_or_else(|| ValueError::new("the value is truncated"))?;
     *bytes = rest;
@@ -165,16 +166,14 @@ pub fn put_text(text: &str, bytes: &mut Vec<u8>) {
     bytes.extend(text.as_bytes());
 }
 
-fn nameless(bytes: &mut &[u8]) -> Result<&'static str, ValueError> {
-    get_bytes(bytes).map(|_| "")
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
     fn values_survive_and_cut_off_ones_are_refused() {
+        // Each side gets the names in the form in which it decodes them.
+        let name = |letter: u8| get_name(&mut &[1, 0, 0, 0, letter][..]).expect("it is a text");
         let value = Value::Sequence(vec![
             Value::Unit,
             Value::Bool(true),
@@ -183,8 +182,8 @@ mod tests {
             Value::Float(7),
             Value::Bytes(vec![1, 2]),
             Value::Map(vec![(Value::Text("k".into()), Value::Option(None))]),
-            Value::Variant(2, "", Box::new(Value::Option(Some(Box::new(Value::Unsigned(9)))))),
-            Value::Record("", vec![("", Value::Unit)]),
+            Value::Variant(2, name(b'V'), Box::new(Value::Option(Some(Box::new(Value::Unsigned(9)))))),
+            Value::Record(name(b'R'), vec![(name(b'f'), Value::Unit)]),
         ]);
         let mut bytes = Vec::new();
         put(&value, &mut bytes);

@@ -15,3 +15,8 @@ pub use pipes::serve_pipes;
 pub use processes::Processes;
 pub use serve::serve;
 pub use state::{pack_state, unpack_state};
+
+/// Skips the name of a struct, field or variant, which only traces need.
+fn get_name(encoded: &mut &[u8]) -> Result<&'static str, ValueError> {
+    bytes::get_bytes(encoded).map(|_| "")
+}

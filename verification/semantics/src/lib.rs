@@ -51,6 +51,10 @@ pub use store::{Store, ValueId};
 pub use trace::{Event, format_trace};
 pub use value::Value;
 
+// The runtime shares the source of `bytes`, which imports these names.
+use bytes::get_text as get_name;
+use error::InterpretError as ValueError;
+
 /// The former name of [`CallResult`].
 #[deprecated(since = "0.1.1", note = "renamed to `CallResult`")]
 pub type Called = CallResult;
