@@ -7,7 +7,7 @@
 use crate::combiner::{KEYED_SUM, LIFT, REKEY, SUM, ZERO};
 use crate::{Closure, Item, Op, packing};
 use suki_names::{Code, Event, Name};
-use syn::{Expr, Member, Pat};
+use syn::{Expr, Pat};
 
 /// The key of an [`Idiom::LockChannel`].
 pub(crate) const LOCK_ROUTE: &str = "|message| message.route()";
@@ -101,10 +101,7 @@ impl Closure {
         };
         let (mut path, mut part) = (Vec::new(), &*call.receiver);
         while let Expr::Field(field) = part {
-            path.push(match &field.member {
-                Member::Named(name) => name.to_string(),
-                Member::Unnamed(position) => position.index.to_string(),
-            });
+            path.push(crate::check::member_name(&field.member));
             part = &field.base;
         }
         path.reverse();

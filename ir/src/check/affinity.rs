@@ -67,14 +67,6 @@ fn name(program: &Program, id: LocationId) -> &str {
     program.locations.get(id.index()).map_or("?", |location| &location.name)
 }
 
-fn verb(kind: AffinityKind) -> &'static str {
-    match kind {
-        AffinityKind::Colocate => "colocate",
-        AffinityKind::Separate => "separate",
-        AffinityKind::Fuse => "fuse",
-    }
-}
-
 fn contradiction(
     program: &Program,
     forbidden: &Affinity,
@@ -82,7 +74,7 @@ fn contradiction(
     pair: (LocationId, LocationId),
 ) -> Diagnostic {
     let (a, b) = (name(program, pair.0), name(program, pair.1));
-    let verb = verb(merged.kind);
+    let verb = crate::text::affinity_word(merged.kind);
     Diagnostic::new(Code::AffinityConflict, forbidden.span, format!("`{a}` and `{b}` are both separated and colocated"))
         .label(format!("conflicts with `{verb}`"))
         .note(merged.span, format!("`{verb}` places them together"))

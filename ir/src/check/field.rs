@@ -2,6 +2,7 @@
 
 use super::Vocabulary;
 use super::lattice;
+use super::resolve::BASIC_TYPES;
 use super::vocabulary::Fields;
 use crate::Ty;
 use std::collections::BTreeSet;
@@ -10,39 +11,8 @@ use std::collections::BTreeSet;
 const FIELD_DEPTH_MAX: usize = 8;
 /// How many fields [`Vocabulary::field_path`] looks at.
 const FIELDS_SEEN_MAX: usize = 4_096;
-/// Types without fields that programs need not declare.
-const FIELDLESS: [&str; 30] = [
-    "u8",
-    "u16",
-    "u32",
-    "u64",
-    "u128",
-    "usize",
-    "i8",
-    "i16",
-    "i32",
-    "i64",
-    "i128",
-    "isize",
-    "bool",
-    "char",
-    "f32",
-    "f64",
-    "String",
-    "str",
-    "ClientId",
-    "MemberId",
-    "Option",
-    "Result",
-    "Vec",
-    "VecDeque",
-    "BTreeMap",
-    "BTreeSet",
-    "HashMap",
-    "HashSet",
-    "BinaryHeap",
-    "Duration",
-];
+/// Types without fields that programs import from the standard library.
+const FIELDLESS: [&str; 7] = ["VecDeque", "BTreeMap", "BTreeSet", "HashMap", "HashSet", "BinaryHeap", "Duration"];
 
 /// Where a field may be.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -92,7 +62,7 @@ impl Vocabulary {
 
     /// Returns whether the code of the program can name a type by `name` alone.
     pub(crate) fn is_type_in_scope(&self, name: &str) -> bool {
-        let is_prelude = FIELDLESS.iter().take_while(|it| **it != "VecDeque").any(|it| *it == name) || name == "Box";
+        let is_prelude = BASIC_TYPES.contains(&name) || name == "Box";
         is_prelude || self.structs.contains_key(name) || self.enums.contains_key(name) || self.imported.contains(name)
     }
 
@@ -121,7 +91,8 @@ impl Vocabulary {
             Ty::Tuple(_) | Ty::Array(..) => true,
             Ty::Path(name, _) => {
                 let declared = self.structs.contains_key(name) || self.enums.contains_key(name);
-                (declared && !self.transparent.contains(name)) || FIELDLESS.contains(&name.as_str())
+                (declared && !self.transparent.contains(name))
+                    || BASIC_TYPES.iter().chain(&FIELDLESS).any(|it| it == name)
             }
         }
     }

@@ -14,41 +14,13 @@ const VALUES: [&str; 14] = [
     "None", "Some", "Ok", "Err", "drop", "self", "Self", "self_id", "ClientId", "Max", "Min", "SetUnion", "MapUnion",
     "Pair",
 ];
-/// Types that need no declaration.
-const TYPES: [&str; 32] = [
-    "u8",
-    "u16",
-    "u32",
-    "u64",
-    "u128",
-    "usize",
-    "i8",
-    "i16",
-    "i32",
-    "i64",
-    "i128",
-    "isize",
-    "f32",
-    "f64",
-    "bool",
-    "char",
-    "str",
-    "String",
-    "Option",
-    "Result",
-    "Vec",
-    "Box",
-    "Self",
-    "ClientId",
-    "MemberId",
-    "Max",
-    "Min",
-    "SetUnion",
-    "MapUnion",
-    "Pair",
-    "Lww",
-    "UniqueIds",
+/// Types without fields that every program can name.
+pub(super) const BASIC_TYPES: [&str; 23] = [
+    "u8", "u16", "u32", "u64", "u128", "usize", "i8", "i16", "i32", "i64", "i128", "isize", "f32", "f64", "bool",
+    "char", "str", "String", "Option", "Result", "Vec", "ClientId", "MemberId",
 ];
+/// The other types that need no declaration.
+const TYPES: [&str; 9] = ["Box", "Self", "Max", "Min", "SetUnion", "MapUnion", "Pair", "Lww", "UniqueIds"];
 /// Types of the standard library that programs use, with their modules.
 const IMPORTED: [(&str, &str); 10] = [
     ("BTreeMap", "collections"),
@@ -168,7 +140,8 @@ impl Vocabulary {
     }
 
     fn has_type(&self, name: &str) -> bool {
-        TYPES.contains(&name)
+        BASIC_TYPES.contains(&name)
+            || TYPES.contains(&name)
             || self.structs.contains_key(name)
             || self.enums.contains_key(name)
             || self.imported.contains(name)

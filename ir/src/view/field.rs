@@ -1,8 +1,9 @@
 //! Readable names for fields of stream elements.
 
+use crate::check::member_name;
 use crate::{Closure, LocationKind, Op, OperatorId, Program, Stream};
 use quote::ToTokens;
-use syn::{Expr, Member};
+use syn::Expr;
 
 /// Names the field at `path` in the output of `operator` by tracing it back to where it is computed.
 ///
@@ -64,13 +65,7 @@ fn select(expr: &Expr, path: &[&str]) -> Option<String> {
         Expr::Tuple(tuple) => select(tuple.elems.get(path.first()?.parse().ok()?)?, &path[1..]),
         Expr::Unary(unary) if matches!(unary.op, syn::UnOp::Deref(_)) => select(&unary.expr, path),
         Expr::MethodCall(call) if call.method == "clone" => select(&call.receiver, path),
-        Expr::Field(field) => {
-            let member = match &field.member {
-                Member::Named(name) => name.to_string(),
-                Member::Unnamed(position) => position.index.to_string(),
-            };
-            select(&field.base, &[&[member.as_str()], path].concat())
-        }
+        Expr::Field(field) => select(&field.base, &[&[member_name(&field.member).as_str()], path].concat()),
         Expr::Path(name) => Some([&[name.path.get_ident()?.to_string().as_str()], path].concat().join(".")),
         _ => None,
     }
@@ -89,8 +84,7 @@ mod tests {
 
     #[test]
     fn fields_are_named_after_the_expressions_that_compute_them() {
-        let (program, diagnostics) = crate::parse(PROGRAM);
-        assert!(diagnostics.is_empty(), "{diagnostics:?}");
+        let program = crate::text::tests::sound(PROGRAM);
         let (streams, _) = crate::infer(&program);
         let name = |stream: &str, path: &[&str]| {
             let id = program.operator_ids().find(|id| program.operator(*id).name.as_deref() == Some(stream));

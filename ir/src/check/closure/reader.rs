@@ -258,7 +258,7 @@ impl<'a> Reader<'a> {
 }
 
 /// How a field is called: by its name or its position.
-pub(in crate::check) fn member_name(member: &syn::Member) -> String {
+pub(crate) fn member_name(member: &syn::Member) -> String {
     match member {
         syn::Member::Named(name) => name.to_string(),
         syn::Member::Unnamed(index) => index.index.to_string(),

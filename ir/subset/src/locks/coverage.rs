@@ -6,6 +6,7 @@
 use super::{Entry, Variants, reads_item};
 use crate::eval::{Part, is_fresh_id, list_of};
 use crate::limits::CASES_MAX;
+use crate::lower::member;
 use crate::split::PartitionedTable;
 use crate::{Reader, Type, Unknown, Value, unknown};
 use std::cell::RefCell;
@@ -29,13 +30,6 @@ struct Listed {
     entry: Option<(usize, Value)>,
 }
 
-fn name(member: &syn::Member) -> String {
-    match member {
-        syn::Member::Named(ident) => crate::lower::name(ident),
-        syn::Member::Unnamed(index) => index.index.to_string(),
-    }
-}
-
 fn contains(value: &Value, is: &dyn Fn(&Value) -> bool) -> bool {
     is(value) || value.parts().into_iter().any(|part| contains(part, is))
 }
@@ -51,7 +45,7 @@ impl Scope {
     fn value(&self, expr: &Expr) -> Option<Value> {
         match expr {
             Expr::Reference(it) => self.value(&it.expr),
-            Expr::Field(it) => Some(self.value(&it.base)?.field(&name(&it.member))),
+            Expr::Field(it) => Some(self.value(&it.base)?.field(&member(&it.member))),
             Expr::Tuple(it) => it.elems.iter().map(|item| self.value(item)).collect::<Option<_>>().map(Value::tuple),
             Expr::Path(it) => self.variables.iter().rfind(|(name, _)| it.path.is_ident(name)).map(|it| it.1.clone()),
             _ => None,
@@ -84,7 +78,7 @@ impl Scope {
                 pattern
                     .fields
                     .iter()
-                    .try_for_each(|it| self.bind(&it.pat, subject.payload(&variant, &name(&it.member))))?;
+                    .try_for_each(|it| self.bind(&it.pat, subject.payload(&variant, &member(&it.member))))?;
                 self.tests.push((subject, variant));
                 self.run(body, listed)
             }

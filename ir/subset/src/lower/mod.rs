@@ -66,7 +66,7 @@ pub(crate) fn is_harmless(attribute: &syn::Attribute) -> bool {
     attribute.path().segments.first().is_some_and(|first| is_listed(HARMLESS, &name(&first.ident)))
 }
 
-fn member(member: &syn::Member) -> String {
+pub(crate) fn member(member: &syn::Member) -> String {
     match member {
         syn::Member::Named(ident) => name(ident),
         syn::Member::Unnamed(syn::Index { index, span: _ }) => index.to_string(),
