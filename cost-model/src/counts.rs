@@ -6,6 +6,7 @@ use crate::limits::RESTATED_STEPS;
 use crate::{Profile, rates};
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
+use suki_ir::reach::reached;
 use suki_ir::{Clause, Kind, LocationKind, Op, OperatorId, Program, Shape, Stream};
 
 /// The relative difference up to which a count confirms a declared rate.
@@ -105,6 +106,12 @@ impl Counts {
     }
 }
 
+/// Returns the operators `from` and all that depend on them.
+fn downstream(program: &Program, from: Vec<OperatorId>) -> BTreeSet<OperatorId> {
+    let consumers = program.consumers();
+    reached(from, |id| consumers[id.index()].iter().copied())
+}
+
 /// Returns the sum of the weights of the `drive` clauses of an input.
 fn weight(program: &Program, id: OperatorId) -> f64 {
     let clauses = program.workload.iter().flat_map(|workload| &workload.clauses);
@@ -113,17 +120,6 @@ fn weight(program: &Program, id: OperatorId) -> f64 {
         _ => 0.0,
     });
     weights.sum()
-}
-
-/// Returns the `open` operators and all that depend on them.
-fn downstream(program: &Program, mut open: Vec<OperatorId>) -> BTreeSet<OperatorId> {
-    let (consumers, mut found) = (program.consumers(), BTreeSet::new());
-    while let Some(id) = open.pop() {
-        if found.insert(id) {
-            open.extend(&consumers[id.index()]);
-        }
-    }
-    found
 }
 
 /// Returns the size of the sender's ID that `id` adds to each element. The size of a channel in a profile excludes it.

@@ -5,8 +5,9 @@
 
 use super::monotone::{Atom, Datalog, Relation, Rule, Term};
 use super::syntax::{Fault, Type, fault};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt::Write;
+use suki_ir::reach::reached;
 
 /// Names that rows and variables may not have: those of locations, words of the language, and Rust's.
 pub const TAKEN: &[&str] = &[
@@ -199,17 +200,8 @@ fn rows(datalog: &Datalog, relation: &Relation) -> Result<String, Fault> {
 
 /// Whether rows of `to` are made of those of `from`, over however many rules.
 fn leads_to(datalog: &Datalog, from: &str, to: &str) -> bool {
-    let (mut open, mut seen) = (vec![to], BTreeSet::new());
-    while let Some(at) = open.pop() {
-        if at == from {
-            return true;
-        }
-        if seen.insert(at) {
-            let rules = datalog.rules.iter().filter(|rule| rule.head.relation == at);
-            open.extend(rules.flat_map(|rule| rule.atoms.iter().map(|atom| atom.relation.as_str())));
-        }
-    }
-    false
+    let rules = |relation| datalog.rules.iter().filter(move |rule| rule.head.relation == relation);
+    reached([to], |at| rules(at).flat_map(|rule| &rule.atoms).map(|atom| atom.relation.as_str())).contains(from)
 }
 
 /// What an element of a stream looks like.

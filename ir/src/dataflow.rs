@@ -4,6 +4,7 @@
 use crate::check::operators_that_free;
 use crate::delivery::Delivery;
 pub use crate::delivery::writer;
+use crate::reach::{marked, post_order};
 use crate::{AffinityKind, Kind, LocationId, LocationKind, Op, OperatorId, Program, Stream, scope};
 
 /// A use of a stream: its reader, and the position of the argument.
@@ -110,17 +111,11 @@ pub fn hands_over_directly(program: &Program, op: &Op, from: LocationId) -> bool
 
 /// By operator, whether its result is used.
 fn live(program: &Program) -> Vec<bool> {
-    let mut live = vec![false; program.operators.len()];
     // Entries and `next_round` decide which epochs and rounds there are, even if nothing reads them.
     let enters_epoch = |op: &Op| scope::entered(op).is_some_and(|tick| program.tick_kind(tick).is_epoch());
     let lasts = |op: &Op| matches!(op.kind(), Kind::Sink | Kind::Effect) || *op == Op::NextRound || enters_epoch(op);
-    let mut open: Vec<OperatorId> = program.operator_ids().filter(|id| lasts(&program.operator(*id).op)).collect();
-    while let Some(id) = open.pop() {
-        if !std::mem::replace(&mut live[id.index()], true) {
-            open.extend(&program.operator(id).inputs);
-        }
-    }
-    live
+    let ends = program.operator_ids().filter(|id| lasts(&program.operator(*id).op));
+    marked(program, ends, |id| program.operator(id).inputs.iter().copied())
 }
 
 /// Whether an operator's result is later than its argument. Every cycle has such an operator.
@@ -130,23 +125,10 @@ fn is_later(op: &Op) -> bool {
 
 /// Operators in post-order: those for which `waits` is true come after their arguments, unless they are in a cycle.
 pub fn inputs_first(program: &Program, waits: impl Fn(&Op) -> bool) -> Vec<OperatorId> {
-    let mut order = Vec::with_capacity(program.operators.len());
-    let mut seen = vec![false; program.operators.len()];
-    for root in program.operator_ids() {
-        let mut stack = vec![(root, 0)];
-        while let Some((id, position)) = stack.pop() {
-            if position == 0 && std::mem::replace(&mut seen[id.index()], true) {
-                continue;
-            }
-            let operator = program.operator(id);
-            match operator.inputs.get(position).filter(|_| waits(&operator.op)) {
-                Some(input) => {
-                    stack.push((id, position + 1));
-                    stack.push((*input, 0));
-                }
-                None => order.push(id),
-            }
-        }
-    }
-    order
+    let inputs = |at: usize| {
+        let operator = &program.operators[at];
+        operator.inputs.iter().filter(|_| waits(&operator.op)).map(|input| input.index())
+    };
+    let count = program.operators.len();
+    post_order(count, 0..count, inputs).into_iter().map(OperatorId::new).collect()
 }

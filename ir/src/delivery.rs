@@ -11,7 +11,7 @@ use crate::connectors::is_write;
 pub use crate::guarantees::collects_sequences;
 use crate::guarantees::{self, Guarantees};
 use crate::op::Matters;
-use crate::reach::reached;
+use crate::reach::{marked, reached};
 use crate::{Kind, Op, OperatorId, Order, Program, Stream, key_order};
 pub use bundle::Bundle;
 use std::collections::BTreeSet;
@@ -63,12 +63,7 @@ impl Delivery {
         let read = program.operator_ids().filter(|id| graph.reads_order(*id) && !waived(*id));
         let read = read.filter_map(|id| graph.first(id));
         let forks = bundles.iter().flat_map(|bundle| bundle.roots.iter().copied());
-        let (mut needed, mut open) = (vec![false; streams.len()], read.chain(forks).collect::<Vec<_>>());
-        while let Some(id) = open.pop() {
-            if !std::mem::replace(&mut needed[id.index()], true) && !waived(id) {
-                open.extend(graph.order_source(id));
-            }
-        }
+        let needed = marked(program, read.chain(forks), |id| graph.order_source(id).filter(|_| !waived(id)));
         by_sender.iter_mut().zip(&needed).for_each(|(keeps, needed)| *keeps &= needed);
         let takes = |id: OperatorId| {
             let depends = || graph.reads_order(id) || needed[id.index()] && graph.order_source(id).is_some();

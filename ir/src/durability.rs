@@ -5,6 +5,7 @@
 //! module derives the rest. Every answer is `false` for an operator outside lazy locations.
 
 use crate::op::{State, Timing};
+use crate::reach::marked;
 use crate::{Fact, Kind, Op, OperatorId, Program, Stream};
 
 /// The durability of each stream of a program or plan.
@@ -48,14 +49,7 @@ impl Durability {
         }
         let readers = |id: OperatorId| readers[id.index()].iter().copied();
         let closure = |is_first: &dyn Fn(OperatorId) -> bool, next: &dyn Fn(OperatorId) -> Vec<OperatorId>| {
-            let mut reached = vec![false; streams.len()];
-            let mut open: Vec<OperatorId> = program.operator_ids().filter(|id| is_first(*id)).collect();
-            while let Some(id) = open.pop() {
-                if !std::mem::replace(&mut reached[id.index()], true) {
-                    open.extend(next(id));
-                }
-            }
-            reached
+            marked(program, program.operator_ids().filter(|id| is_first(*id)), next)
         };
 
         let is_marked = |id: OperatorId| has(id, Fact::Volatile);
@@ -151,8 +145,7 @@ mod tests {
 
     /// Returns the names of the streams of `text` that have a property.
     fn named(text: &str, has: fn(&Durability, OperatorId) -> bool) -> Vec<String> {
-        let (program, errors) = crate::parse(text);
-        assert_eq!(errors, []);
+        let program = crate::text::tests::sound(text);
         let durability = Durability::of(&program, &crate::infer(&program).0);
         let found = program.operator_ids().filter(|id| has(&durability, *id));
         found.filter_map(|id| program.operator(id).name.clone()).collect()

@@ -11,8 +11,9 @@
 
 pub(crate) mod transfer;
 
+use crate::reach::propagate;
 use crate::{Kind, LocationId, LocationKind, Op, OperatorId, Order, Program, Stream, combiner, key_order, packing};
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::BTreeSet;
 pub use transfer::Results;
 use transfer::{GapEffect, OrderEffect, Transfer};
 
@@ -65,16 +66,12 @@ impl Guarantees {
             has_items: false,
             free_order: None,
         };
-        let (mut found, readers) = (Vec::from_iter(streams.iter().map(unknown)), program.consumers());
-        let (mut open, mut is_open) = (VecDeque::from_iter(program.operator_ids()), vec![true; streams.len()]);
+        let mut found = Vec::from_iter(streams.iter().map(unknown));
         // An operator is visited again only if it depends on a later one, as on a cycle.
-        while let Some(id) = open.pop_front() {
-            is_open[id.index()] = false;
+        propagate(&Vec::from_iter(program.operator_ids()), &program.consumers(), |id| {
             let derived = pass.derive(id, &found);
-            if std::mem::replace(&mut found[id.index()], derived) != derived {
-                open.extend(readers[id.index()].iter().filter(|it| !std::mem::replace(&mut is_open[it.index()], true)));
-            }
-        }
+            std::mem::replace(&mut found[id.index()], derived) != derived
+        });
         Self(found)
     }
 

@@ -2,7 +2,8 @@
 //! program has been read.
 
 use crate::op::Ticks;
-use crate::{Op, Program, Quoted};
+use crate::reach::marked;
+use crate::{Op, OperatorId, Program, Quoted};
 
 /// The positions of each `enumerate` outside ticks: what comes before it leads to an operator whose result is outside, by way
 /// of operators that may be on either side. This does not depend on the order in which operators are written, and writing one
@@ -19,21 +20,10 @@ fn outside(program: &Program) -> Vec<usize> {
 
 /// For each operator whether its result is outside ticks.
 fn results_outside(program: &Program) -> Vec<bool> {
-    let ticks = |at: usize| program.operators[at].op.properties().ticks;
-    let leaves = |at: &usize| matches!(ticks(*at), Ticks::Outside | Ticks::Leave | Ticks::EndAtomic);
-    let mut next: Vec<usize> = (0..program.operators.len()).filter(leaves).collect();
-    let mut outside = vec![false; program.operators.len()];
-    next.iter().for_each(|at| outside[*at] = true);
-    let consumers = program.consumers();
-    while let Some(at) = next.pop() {
-        for reader in consumers[at].iter().map(|id| id.index()) {
-            if !outside[reader] && matches!(ticks(reader), Ticks::Any | Ticks::Both) {
-                outside[reader] = true;
-                next.push(reader);
-            }
-        }
-    }
-    outside
+    let (consumers, ticks) = (program.consumers(), |id: &OperatorId| program.operator(*id).op.properties().ticks);
+    let leaves = |id: &OperatorId| matches!(ticks(id), Ticks::Outside | Ticks::Leave | Ticks::EndAtomic);
+    let follows = |id: &OperatorId| matches!(ticks(id), Ticks::Any | Ticks::Both);
+    marked(program, program.operator_ids().filter(leaves), |id| consumers[id.index()].iter().copied().filter(follows))
 }
 
 /// Whether nothing is to be written out.

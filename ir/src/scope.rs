@@ -55,17 +55,6 @@ impl Program {
     }
 }
 
-/// Returns the readers of each operator. Unlike [`Program::consumers`], it tolerates the missing inputs of a text with errors.
-pub(crate) fn readers(program: &Program) -> Vec<Vec<OperatorId>> {
-    let mut readers = vec![Vec::new(); program.operators.len()];
-    for id in program.operator_ids() {
-        for input in &program.operator(id).inputs {
-            readers.get_mut(input.index()).into_iter().for_each(|readers| readers.push(id));
-        }
-    }
-    readers
-}
-
 /// Returns the scope of each operator's result without inferring types. For a valid program, this is [`Stream::scope`].
 ///
 /// An operator that mixes scopes gets the one declared last, whatever the order of the statements.
@@ -76,7 +65,7 @@ pub(crate) fn of_operators(program: &Program) -> Vec<Option<TickId>> {
     }
     let named = |id: OperatorId| program.operator(id).op.tick().filter(|tick| program.tick_kind(*tick).is_scope());
     let mut open: Vec<(OperatorId, TickId)> = program.operator_ids().filter_map(|id| Some((id, named(id)?))).collect();
-    let (readers, mut seen) = (readers(program), HashSet::new());
+    let (readers, mut seen) = (program.consumers(), HashSet::new());
     while let Some((id, scope)) = open.pop() {
         if !seen.insert((id, scope)) {
             continue;
@@ -158,11 +147,8 @@ pub fn participants(program: &Program, streams: &[Stream], scope: TickId) -> BTr
 
 /// Returns all operators whose elements can reach `id` through operators that `pass`. It is among them only if it lies on a cycle.
 pub fn upstream(program: &Program, id: OperatorId, pass: impl Fn(OperatorId) -> bool) -> BTreeSet<OperatorId> {
-    let (mut seen, mut open) = (BTreeSet::new(), vec![id]);
-    while let Some(id) = open.pop() {
-        open.extend(program.operator(id).inputs.iter().filter(|input| pass(**input) && seen.insert(**input)));
-    }
-    seen
+    let inputs = |id| program.operator(id).inputs.iter().copied().filter(|input| pass(*input));
+    crate::reach::reached(inputs(id), inputs)
 }
 
 /// Returns by operator whether it yields a *history*: the result of a `persist`, or a stream that is computed from histories alone.
@@ -172,7 +158,7 @@ pub fn histories(program: &Program) -> Vec<bool> {
     let is_incremental =
         |op: &Op| matches!(op.kind(), Kind::Stateless | Kind::Keyed | Kind::Aggregate) || *op == Op::CrossProduct;
     let mut found = vec![false; program.operators.len()];
-    let readers = readers(program);
+    let readers = program.consumers();
     let mut open: Vec<OperatorId> =
         program.operator_ids().filter(|id| program.operator(*id).op == Op::Persist).collect();
     while let Some(id) = open.pop() {

@@ -13,6 +13,7 @@ use serde::Serialize;
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 use suki_cost_model::{Estimate, Flush, Profile, Target, estimate};
+use suki_ir::reach::reached;
 use suki_ir::{
     AffinityKind, Diagnostic, Fact, Kind, LocationKind, Op, Operator, OperatorId, Order, Program, Shape, Stream,
 };
@@ -191,17 +192,8 @@ fn feeds_recovered_log(program: &Program, consumers: &[Vec<OperatorId>], operato
     let is_recovered = |log: &str| {
         program.operators.iter().any(|operator| operator.op.recovers().is_some_and(|(known, _)| known == log))
     };
-    let (mut open, mut seen) = (vec![operator], vec![false; program.operators.len()]);
-    while let Some(id) = open.pop() {
-        if std::mem::replace(&mut seen[id.index()], true) {
-            continue;
-        }
-        if matches!(&program.operator(id).op, Op::PersistTo { log } if is_recovered(log)) {
-            return true;
-        }
-        open.extend(&consumers[id.index()]);
-    }
-    false
+    let mut behind = reached([operator], |id| consumers[id.index()].iter().copied()).into_iter();
+    behind.any(|id| matches!(&program.operator(id).op, Op::PersistTo { log } if is_recovered(log)))
 }
 
 /// Inserts `unordered()` after `operator`.

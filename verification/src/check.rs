@@ -16,6 +16,7 @@ use crate::{barrier, combiner, handlers, hoisting, locks, packing, scopes, ticks
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::borrow::Cow;
 use suki_ir::check::{Memo, Vocabulary, parsed_items};
+use suki_ir::reach::reached;
 use suki_ir::{Kind, LocationId, LocationKind, Op, OperatorId, Order, Program, Stream, TickId};
 use suki_rewrites::{Certificate, Distribution, FORMAT_VERSION, Logical};
 use suki_subset::Subset;
@@ -387,15 +388,9 @@ fn unused_instances(
     classes: &mut Congruence<'_>,
 ) -> Vec<Refusal> {
     // Of both programs every stream, and what its term is made of.
-    let mut open: Vec<TermId> = [logic, planned].into_iter().flat_map(Encoding::streams).collect();
-    let mut own: FxHashSet<TermId> = FxHashSet::default();
+    let streams = [logic, planned].into_iter().flat_map(Encoding::streams);
     let without_order: FxHashMap<TermId, TermId> = unseen.iter().copied().collect();
-    while let Some(term) = open.pop() {
-        if own.insert(term) {
-            open.extend(terms.children(term));
-            open.extend(without_order.get(&term));
-        }
-    }
+    let own = reached(streams, |term| terms.children(term).iter().chain(without_order.get(&term)).copied());
     let mut own: FxHashSet<TermId> = own.into_iter().map(|term| classes.class(term)).collect();
     // A step between both may be of a term that neither has, and what it is made of may be rewritten, too.
     let mut known = 0;

@@ -8,6 +8,7 @@ use crate::charge::Costs;
 use crate::region::Route;
 use crate::{LOOPBACK_DELAY_NS, Target};
 use std::collections::BTreeSet;
+use suki_ir::reach::reached;
 use suki_ir::{Kind, LocationId, Op, OperatorId, Program};
 
 /// Returns the median delay of a message from `from` to `to`, between their nearest members.
@@ -107,19 +108,9 @@ fn is_answered_by_leader(costs: &Costs, output: OperatorId) -> bool {
 /// Returns the operators that usually wait for `id`, up to those that leave the fault domain.
 fn downstream(costs: &Costs, id: OperatorId) -> BTreeSet<OperatorId> {
     let consumers = costs.program.consumers();
-    let (mut found, mut pending) = (BTreeSet::new(), vec![id]);
-    while let Some(id) = pending.pop() {
-        for &next in &consumers[id.index()] {
-            if waits_for(costs, next).contains(&id.index())
-                && costs.rates.of(next).total > 0.0
-                && found.insert(next)
-                && !leaves(costs, next)
-            {
-                pending.push(next);
-            }
-        }
-    }
-    found
+    let waits = |next, id: OperatorId| waits_for(costs, next).contains(&id.index()) && costs.rates.of(next).total > 0.0;
+    let waiting = |id: OperatorId| consumers[id.index()].iter().copied().filter(move |next| waits(*next, id));
+    reached(waiting(id), |id| waiting(id).filter(move |_| !leaves(costs, id)))
 }
 
 fn leaves(costs: &Costs, id: OperatorId) -> bool {

@@ -4,7 +4,7 @@ use super::vocabulary::{Fields, Vocabulary, parsed};
 use crate::connectors::{
     BYTES, LINES, STDOUT, appended_sink, function, hidden, is_there, is_use, leading_function, options, polled_file,
 };
-use crate::scope::{readers, split};
+use crate::scope::split;
 use crate::{Code, Diagnostic, Op, Operator, Program, Span, Ty, closest};
 use quote::ToTokens;
 use syn::visit::{self, Visit};
@@ -65,7 +65,7 @@ pub(super) fn misplaced_splits(program: &Program) -> Vec<Diagnostic> {
         Diagnostic::new(Code::WrongLocation, program.operator(id).span, "this file cannot be split among partitions")
             .help(help)
     };
-    marked.filter(|id| !split::is_valid(program, &readers(program), *id)).map(report).collect()
+    marked.filter(|id| !split::is_valid(program, &program.consumers(), *id)).map(report).collect()
 }
 
 /// Whether the state of an operator is a program that reads and writes bytes: one of its closures makes it.

@@ -6,6 +6,7 @@ use super::graph::Graph;
 use super::place::{Clock, Place};
 use super::watermark;
 use crate::op::{Ticks, Timing};
+use crate::reach::post_order;
 use crate::scope::entered;
 use crate::{Code, Diagnostic, Kind, LocationKind, Op, OperatorId, TickId, Ty};
 use std::collections::{HashMap, VecDeque};
@@ -95,79 +96,26 @@ impl<'a> Waits<'a> {
     }
 }
 
-/// The strongly connected component of each operator that lies on an undelayed cycle.
+/// The strongly connected component of each operator that lies on an undelayed cycle, by Kosaraju's algorithm.
 fn cycles(waits: &Waits) -> Vec<Option<u32>> {
-    let mut tarjan = Tarjan::new(waits);
-    for id in waits.graph.program.operator_ids() {
-        tarjan.visit(id);
+    let count = waits.graph.program.operators.len();
+    let awaited = |at: usize| waits.awaited(OperatorId::new(at)).map(|input| input.index());
+    let mut waiting = vec![Vec::new(); count];
+    for at in 0..count {
+        awaited(at).for_each(|input| waiting[input].push(at));
     }
-    tarjan.cycles
-}
-
-/// Tarjan's algorithm, without recursion: chains may be longer than the machine's stack is deep.
-struct Tarjan<'a> {
-    waits: &'a Waits<'a>,
-    index: Vec<u32>,
-    low: Vec<u32>,
-    open: Vec<bool>,
-    path: Vec<OperatorId>,
-    next: u32,
-    cycles: Vec<Option<u32>>,
-}
-
-impl<'a> Tarjan<'a> {
-    fn new(waits: &'a Waits<'a>) -> Self {
-        let n = waits.graph.program.operators.len();
-        let (index, low, open) = (vec![0; n], vec![0; n], vec![false; n]);
-        Self { waits, index, low, open, path: Vec::new(), next: 0, cycles: vec![None; n] }
-    }
-
-    fn enter(&mut self, id: OperatorId) -> (OperatorId, Vec<OperatorId>) {
-        self.next += 1;
-        self.index[id.index()] = self.next;
-        self.low[id.index()] = self.next;
-        self.open[id.index()] = true;
-        self.path.push(id);
-        (id, self.waits.awaited(id).collect())
-    }
-
-    fn visit(&mut self, root: OperatorId) {
-        if self.index[root.index()] != 0 {
-            return;
-        }
-        let mut stack = vec![self.enter(root)];
-        while let Some((id, rest)) = stack.last_mut() {
-            let id = *id;
-            match rest.pop() {
-                Some(input) if self.index[input.index()] == 0 => stack.push(self.enter(input)),
-                Some(input) if self.open[input.index()] => {
-                    self.low[id.index()] = self.low[id.index()].min(self.index[input.index()]);
-                }
-                Some(_) => {}
-                None => {
-                    stack.pop();
-                    if let Some((reader, _)) = stack.last() {
-                        self.low[reader.index()] = self.low[reader.index()].min(self.low[id.index()]);
-                    }
-                    self.close(id);
-                }
+    let mut components = vec![None; count];
+    for root in post_order(count, 0..count, awaited).into_iter().rev() {
+        let mut open = vec![root];
+        while let Some(at) = open.pop() {
+            if components[at].is_none() {
+                components[at] = Some(root as u32);
+                open.extend(&waiting[at]);
             }
         }
     }
-
-    /// Closes the component whose first operator is `id`.
-    fn close(&mut self, id: OperatorId) {
-        if self.low[id.index()] != self.index[id.index()] {
-            return;
-        }
-        let start = self.path.iter().rposition(|open| *open == id).unwrap_or(0);
-        let members = self.path.split_off(start);
-        let is_cycle = members.len() > 1 || self.waits.awaited(id).any(|input| input == id);
-        for member in members {
-            self.open[member.index()] = false;
-            self.cycles[member.index()] = is_cycle.then_some(self.index[id.index()]);
-        }
-    }
+    let is_on_cycle = |at: usize| awaited(at).any(|input| components[input] == components[at]);
+    (0..count).map(|at| components[at].filter(|_| is_on_cycle(at))).collect()
 }
 
 /// A shortest undelayed cycle through `start`, in the direction of the data.

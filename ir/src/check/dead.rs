@@ -1,19 +1,14 @@
 //! Operators that feed only one another: nobody sees what they do.
 
 use super::graph::Graph;
+use crate::reach::marked;
 use crate::{Code, Diagnostic, Kind, Op, OperatorId};
 
 /// Warns once of each group of operators whose results go round in cycles and nowhere else.
 pub(super) fn check(graph: &Graph) -> Vec<Diagnostic> {
-    let mut alive = vec![false; graph.program.operators.len()];
     // What nobody reads is reported by itself, with all that leads to it.
     let ends = graph.program.operator_ids().filter(|id| graph.consumers(*id).is_empty() || is_seen(&graph.op(*id).op));
-    let mut reached: Vec<OperatorId> = ends.collect();
-    while let Some(id) = reached.pop() {
-        if !std::mem::replace(&mut alive[id.index()], true) {
-            reached.extend(graph.inputs(id));
-        }
-    }
+    let mut alive = marked(graph.program, ends, |id| graph.inputs(id));
     let mut diagnostics = Vec::new();
     for id in graph.program.operator_ids() {
         if alive[id.index()] {

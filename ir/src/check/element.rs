@@ -15,7 +15,7 @@ use crate::membership::CHANGE;
 use crate::op::builtin_aggregate;
 use crate::slots::is_in_order;
 use crate::{Closure, Diagnostic, ElementType, LocationKind, Op, OperatorId, Shape, Ty};
-use std::collections::{HashMap, VecDeque};
+use std::collections::HashMap;
 
 /// How often one operator's type may become more definite.
 const REFINEMENTS_MAX: u8 = 16;
@@ -43,10 +43,7 @@ pub(super) fn forward(
     let mut types = vec![Ty::Unknown; places.len()];
     let mut found: HashMap<OperatorId, Vec<Diagnostic>> = HashMap::new();
     let mut refinements = vec![0u8; places.len()];
-    let mut queue: VecDeque<OperatorId> = graph.order.iter().copied().collect();
-    let mut queued = vec![true; places.len()];
-    while let Some(id) = queue.pop_front() {
-        queued[id.index()] = false;
+    graph.propagate(|id| {
         let ty = bounded(if is_heeded(id) { pass.derived(&types, id) } else { pass.result(&types, id) });
         let errors = std::mem::take(&mut pass.errors);
         if !errors.is_empty() {
@@ -60,16 +57,13 @@ pub(super) fn forward(
             old if old.agrees(&ty) => old.merged(&ty),
             old => old.clone(),
         };
-        if ty != *old && refinements[id.index()] < REFINEMENTS_MAX {
+        let is_refined = ty != *old && refinements[id.index()] < REFINEMENTS_MAX;
+        if is_refined {
             refinements[id.index()] += 1;
             types[id.index()] = ty;
-            for reader in graph.consumers(id) {
-                if !std::mem::replace(&mut queued[reader.index()], true) {
-                    queue.push_back(*reader);
-                }
-            }
         }
-    }
+        is_refined
+    });
     (types, found)
 }
 

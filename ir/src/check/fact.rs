@@ -4,6 +4,7 @@ use super::Vocabulary;
 use super::field::FieldSearch;
 use super::graph::Graph;
 use crate::fact::Constrained;
+use crate::reach::marked;
 use crate::suggest::closest;
 use crate::{Code, Diagnostic, Fact, Kind, Op, OperatorId, Ty};
 
@@ -151,14 +152,7 @@ fn selectivity(graph: &Graph, id: OperatorId, share: f64) -> Option<Diagnostic> 
 
 /// Elements of a stream that never leads back to itself are on no way around.
 fn in_flight(graph: &Graph, id: OperatorId, most: u64) -> Option<Diagnostic> {
-    let mut reached = vec![false; graph.program.operators.len()];
-    let mut open: Vec<OperatorId> = graph.inputs(id).collect();
-    while let Some(next) = open.pop() {
-        if !std::mem::replace(&mut reached[next.index()], true) {
-            open.extend(graph.inputs(next));
-        }
-    }
-    let (label, help) = if !reached[id.index()] {
+    let (label, help) = if !marked(graph.program, graph.inputs(id), |id| graph.inputs(id))[id.index()] {
         ("not part of a cycle", "put it on a stream that is part of a cycle")
     } else if most == 0 {
         ("would allow no elements", "expected 1 or more")

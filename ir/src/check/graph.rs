@@ -1,6 +1,7 @@
 //! The operator graph as the passes walk it. Tolerates dangling ids, which texts with errors may leave behind.
 
 use super::place::Clock;
+use crate::dataflow::inputs_first;
 use crate::{Kind, LocationId, LocationKind, Op, Operator, OperatorId, Program, Span, TickId, TickKind, Ty};
 use std::collections::HashMap;
 
@@ -24,47 +25,17 @@ pub(super) struct Graph<'a> {
 impl<'a> Graph<'a> {
     /// The graph of `program`.
     pub fn of(program: &'a Program) -> Self {
-        let mut consumers = vec![Vec::new(); program.operators.len()];
-        for id in program.operator_ids() {
-            for input in &program.operator(id).inputs {
-                if let Some(readers) = consumers.get_mut(input.index()) {
-                    readers.push(id);
-                }
-            }
-        }
         let locations = program.location_ids().map(|id| (program.location(id).name.as_str(), id)).collect();
         let ticks = program.ticks.iter().enumerate().rev();
         let ticks =
             ticks.filter(|(_, tick)| tick.kind.parent().is_none() && !matches!(tick.kind, TickKind::Windows { .. }));
         let ticks = ticks.map(|(i, tick)| (tick.at, TickId::new(i))).collect();
-        let mut graph = Self { program, consumers, locations, ticks, order: Vec::new() };
-        graph.order = graph.inputs_first();
-        graph
+        Self { program, consumers: program.consumers(), locations, ticks, order: inputs_first(program, |_| true) }
     }
 
-    /// Depth first, on a stack of our own: chains may be longer than the machine's stack is deep.
-    fn inputs_first(&self) -> Vec<OperatorId> {
-        let mut order = Vec::with_capacity(self.program.operators.len());
-        let mut seen = vec![false; self.program.operators.len()];
-        let mut stack = Vec::new();
-        for root in self.program.operator_ids() {
-            if !std::mem::replace(&mut seen[root.index()], true) {
-                stack.push((root, 0));
-            }
-            while let Some((id, next)) = stack.pop() {
-                if next == self.op(id).inputs.len() {
-                    order.push(id);
-                    continue;
-                }
-                stack.push((id, next + 1));
-                if let Some(input) = self.input(id, next)
-                    && !std::mem::replace(&mut seen[input.index()], true)
-                {
-                    stack.push((input, 0));
-                }
-            }
-        }
-        order
+    /// Calls `update` for all operators, inputs first, and again for the readers of each one that it reports as changed.
+    pub fn propagate(&self, update: impl FnMut(OperatorId) -> bool) {
+        crate::reach::propagate(&self.order, &self.consumers, update);
     }
 
     /// The operator `id`.

@@ -4,20 +4,15 @@ use super::graph::Graph;
 use super::hint::step_has_attribute;
 use super::place::Place;
 use crate::op::OnLoss;
+use crate::reach::marked;
 use crate::{Code, Diagnostic, Fact, Kind, LocationId, Op, OperatorId, Program, Span};
 use std::collections::{HashMap, VecDeque};
 
 /// Whether each operator's result may lack elements that a lossy hop has lost.
 pub(super) fn losses(graph: &Graph, places: &[Place]) -> Vec<bool> {
-    let mut lossy = vec![false; graph.program.operators.len()];
     let may_lose = |id: &OperatorId| is_lossy(graph, *id) || rejoining_ends(graph, places, *id).next().is_some();
-    let mut reached: Vec<OperatorId> = graph.program.operator_ids().filter(may_lose).collect();
-    while let Some(id) = reached.pop() {
-        if !std::mem::replace(&mut lossy[id.index()], true) {
-            reached.extend(graph.consumers(id).iter().filter(|next| !tolerates(&graph.op(**next).op)));
-        }
-    }
-    lossy
+    let affected = |id| graph.consumers(id).iter().copied().filter(|next| !tolerates(&graph.op(*next).op));
+    marked(graph.program, graph.program.operator_ids().filter(may_lose), affected)
 }
 
 fn is_lossy(graph: &Graph, id: OperatorId) -> bool {

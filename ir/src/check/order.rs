@@ -9,7 +9,6 @@ use super::place::{Clock, Place};
 use crate::op::ResultOrder;
 use crate::scope::split;
 use crate::{Closure, Code, Diagnostic, LocationKind, Op, OperatorId, Order, Shape, connectors, key_order};
-use std::collections::VecDeque;
 
 /// Operators that the search for the place where order was lost looks at.
 const BLAME_STEPS_MAX: usize = 100;
@@ -17,20 +16,10 @@ const BLAME_STEPS_MAX: usize = 100;
 /// The order of every operator's result.
 pub(super) fn orders(graph: &Graph, places: &[Place]) -> Vec<Order> {
     let mut orders = vec![Order::Total; places.len()];
-    let mut queue: VecDeque<OperatorId> = graph.order.iter().copied().collect();
-    let mut queued = vec![true; places.len()];
-    while let Some(id) = queue.pop_front() {
-        queued[id.index()] = false;
+    graph.propagate(|id| {
         let order = derived(graph, places, &orders, id).min(orders[id.index()]);
-        if order != orders[id.index()] {
-            orders[id.index()] = order;
-            for reader in graph.consumers(id) {
-                if !std::mem::replace(&mut queued[reader.index()], true) {
-                    queue.push_back(*reader);
-                }
-            }
-        }
-    }
+        std::mem::replace(&mut orders[id.index()], order) != order
+    });
     orders
 }
 

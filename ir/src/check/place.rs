@@ -7,7 +7,6 @@ use super::graph::Graph;
 use super::shape;
 use crate::op::Ticks;
 use crate::{Kind, LocationId, Op, OperatorId, Shape, TickId, scope};
-use std::collections::VecDeque;
 
 /// Which tick a stream belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -49,21 +48,11 @@ impl Place {
 /// The place of every operator.
 pub(super) fn places(graph: &Graph) -> Vec<Place> {
     let mut places = vec![Place::UNKNOWN; graph.program.operators.len()];
-    let mut queue: VecDeque<OperatorId> = graph.order.iter().copied().collect();
-    let mut queued = vec![true; places.len()];
     let scopes = scope::of_operators(graph.program);
-    while let Some(id) = queue.pop_front() {
-        queued[id.index()] = false;
+    graph.propagate(|id| {
         let place = places[id.index()].filled_from(derived(graph, &places, id, scopes[id.index()].is_some()));
-        if place != places[id.index()] {
-            places[id.index()] = place;
-            for reader in graph.consumers(id) {
-                if !std::mem::replace(&mut queued[reader.index()], true) {
-                    queue.push_back(*reader);
-                }
-            }
-        }
-    }
+        std::mem::replace(&mut places[id.index()], place) != place
+    });
     places
 }
 

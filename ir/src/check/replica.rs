@@ -51,14 +51,9 @@ fn stores(op: &Op) -> bool {
 
 /// All that is made of the results of `from` in the same fault domain, hops to others included.
 fn forward(graph: &Graph, from: impl IntoIterator<Item = OperatorId>) -> BTreeSet<OperatorId> {
-    let mut found = BTreeSet::new();
-    let mut reached: Vec<OperatorId> = from.into_iter().collect();
-    while let Some(id) = reached.pop() {
-        if found.insert(id) && graph.op(id).op.kind() != Kind::Hop {
-            reached.extend(graph.consumers(id));
-        }
-    }
-    found
+    crate::reach::reached(from, |id| {
+        graph.consumers(id).iter().copied().filter(move |_| graph.op(id).op.kind() != Kind::Hop)
+    })
 }
 
 /// What `id` is made of in the same fault domain, without the hops by which it comes.

@@ -5,6 +5,7 @@
 
 use super::graph::Graph;
 use super::place::{Clock, Place};
+use crate::reach::reached;
 use crate::scope::{ends, filters, upstream};
 use crate::{Code, Diagnostic, Kind, Op, OperatorId, Shape, TickId};
 use std::collections::{BTreeMap, BTreeSet};
@@ -143,10 +144,8 @@ impl Tick<'_> {
     /// A cycle without a filter is state. One that joins or aggregates its elements waits for others, as votes do, and those cause a
     /// tick. That does not hold if it selects elements by their position, or waits for a `snapshot`.
     fn releases_by_tick(&self, defer: OperatorId, before: &BTreeSet<OperatorId>) -> bool {
-        let (mut cycle, mut open) = (BTreeSet::new(), vec![defer]);
-        while let Some(id) = open.pop() {
-            open.extend(self.graph.consumers(id).iter().filter(|next| before.contains(next) && cycle.insert(**next)));
-        }
+        let readers = |id| self.graph.consumers(id).iter().copied().filter(|next| before.contains(next));
+        let cycle = reached(readers(defer), readers);
         let is_single = |id: &OperatorId| self.places[id.index()].shape == Some(Shape::Optional);
         let selects = |id: &OperatorId| *self.op(*id) == Op::Enumerate || is_single(id);
         let combines = |id: &OperatorId| {

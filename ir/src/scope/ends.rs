@@ -1,6 +1,6 @@
 //! Finiteness: the streams that the end of input reaches.
 
-use super::{entered, is_finite_source, of_operators, readers, upstream};
+use super::{entered, is_finite_source, of_operators, upstream};
 use crate::connectors::{READ_MS, polled_file};
 use crate::op::Ticks;
 use crate::{Fact, Kind, Op, OperatorId, Program, Stream, TickId, TickKind};
@@ -52,7 +52,7 @@ pub fn end_obstacle(program: &Program) -> Option<OperatorId> {
 
 /// Explains why a scope of `windows` would never write its last results: only files feed an entry, but their end does not reach it.
 pub fn unclosed_windows(program: &Program) -> Option<String> {
-    let (ends, readers, op) = (ends(program), readers(program), |id: &OperatorId| &program.operator(*id).op);
+    let (ends, readers, op) = (ends(program), program.consumers(), |id: &OperatorId| &program.operator(*id).op);
     let is_file = |id: &OperatorId| matches!(op(id), Op::Read { .. }) || polled_file(op(id)).is_some();
     let is_live = |id: &OperatorId| match op(id).kind() {
         Kind::Source => !is_finite_source(op(id)) && !is_poll_timer(program, *id, &readers[id.index()]),
@@ -82,7 +82,7 @@ struct EndGraph {
 }
 
 fn end_graph(program: &Program) -> EndGraph {
-    let (readers, count) = (readers(program), program.operators.len());
+    let (readers, count) = (program.consumers(), program.operators.len());
     let groups = groups(program, &readers);
     let node = |id: OperatorId| groups[id.index()].map_or(id.index(), |tick| count + tick.index());
     let forgets = program.location_ids().any(|at| program.rejoins(at))

@@ -77,7 +77,7 @@ pub fn bind_to_epochs(program: &mut Program) {
     if !program.has_scopes() {
         return;
     }
-    let (scopes, readers) = (scope::of_operators(program), scope::readers(program));
+    let (scopes, readers) = (scope::of_operators(program), program.consumers());
     let mut feeds = vec![false; scopes.len()];
     let enters = |op: &Op| scope::entered(op).is_some_and(|tick| program.tick_kind(tick).is_epoch());
     let entries = program.operators.iter().filter(|operator| enters(&operator.op));

@@ -9,7 +9,7 @@ use super::print::duration;
 use super::reader::Reader;
 use super::split::Statement;
 use crate::limits::SCOPES_MAX;
-use crate::{Code, Diagnostic, Kind, LocationId, LocationKind, Op, OperatorId, Program, Tick, TickId, TickKind, scope};
+use crate::{Code, Diagnostic, Kind, LocationId, LocationKind, Op, OperatorId, Program, Tick, TickId, TickKind};
 
 /// The keywords that declare a scope.
 pub(super) const SCOPE_WORDS: [&str; 2] = ["epoch", "rounds"];
@@ -152,7 +152,7 @@ pub(super) fn place_numbers(program: &mut Program, numbers: &[OperatorId]) {
     if numbers.is_empty() {
         return;
     }
-    let readers = scope::readers(program);
+    let readers = program.consumers();
     let is_channel = |id: OperatorId| matches!(program.operator(id).op.kind(), Kind::Hop | Kind::Move);
     let named = |id: OperatorId| {
         let op = &program.operator(id).op;

@@ -40,14 +40,6 @@ impl Cycle {
 /// Returns for each operator whether it is reachable from `from`.
 fn reached(encoded: &Encoded, from: OperatorId) -> Vec<bool> {
     let consumers = encoded.program().consumers();
-    let mut reached = vec![false; consumers.len()];
-    let mut stack = vec![from];
-    while let Some(id) = stack.pop() {
-        for consumer in &consumers[id.index()] {
-            if !std::mem::replace(&mut reached[consumer.index()], true) {
-                stack.push(*consumer);
-            }
-        }
-    }
-    reached
+    let readers = |id: OperatorId| consumers[id.index()].iter().copied();
+    suki_ir::reach::marked(encoded.program(), readers(from), readers)
 }

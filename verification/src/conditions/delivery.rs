@@ -21,6 +21,7 @@ use crate::encode::View;
 use crate::kernel::terms::TermId;
 use crate::operators::any_aggregate;
 use std::collections::BTreeSet;
+pub use suki_ir::reach::reached;
 use suki_ir::{Op, OperatorId, Order, Shape};
 
 /// The class of each operator's term, in the source and in the plan. Empty if the programs have no terms.
@@ -207,20 +208,6 @@ impl<'a> Graph<'a> {
         let keeps = matches!(flow, Flow::Each | Flow::Inspect | Flow::Log | Flow::Running) || flow.is_channel();
         keeps && self.is_outside_ticks(id)
     }
-}
-
-/// Returns `from` and all operators that `next` leads to.
-pub fn reached<I: IntoIterator<Item = OperatorId>>(
-    from: impl IntoIterator<Item = OperatorId>,
-    next: impl Fn(OperatorId) -> I,
-) -> BTreeSet<OperatorId> {
-    let (mut found, mut open) = (BTreeSet::new(), Vec::from_iter(from));
-    while let Some(id) = open.pop() {
-        if found.insert(id) {
-            open.extend(next(id));
-        }
-    }
-    found
 }
 
 /// Returns the streams of the source that carry recovered elements or the items of a `source_iter`.

@@ -1,6 +1,7 @@
 //! Timers: their beats stay at home until a state or a tick group has heard them.
 
 use crate::operators::{Beats, properties};
+use suki_ir::reach::marked;
 use suki_ir::{OperatorId, Program};
 
 /// Which operators yield beats of a timer that no state has absorbed yet.
@@ -8,17 +9,10 @@ pub(super) struct Timers(Vec<bool>);
 
 impl Timers {
     pub(super) fn of(plan: &Program) -> Self {
-        let mut timed = vec![false; plan.operators.len()];
         let consumers = plan.consumers();
         let passes_on = |id: &OperatorId| properties(&plan.operator(*id).op).beats == Beats::Pass;
         let sources = plan.operator_ids().filter(|id| properties(&plan.operator(*id).op).beats == Beats::Begin);
-        let mut reached: Vec<OperatorId> = sources.collect();
-        while let Some(id) = reached.pop() {
-            if !std::mem::replace(&mut timed[id.index()], true) {
-                reached.extend(consumers[id.index()].iter().filter(|next| passes_on(next)));
-            }
-        }
-        Self(timed)
+        Self(marked(plan, sources, |id| consumers[id.index()].iter().copied().filter(passes_on)))
     }
 
     /// Whether the operator yields beats.

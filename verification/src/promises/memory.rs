@@ -6,9 +6,11 @@
 use super::Compared;
 use crate::kernel::terms::TermId;
 use crate::refusal::Refusal;
-use rustc_hash::{FxHashMap, FxHashSet};
+use rustc_hash::FxHashMap;
+use std::collections::BTreeSet;
 use suki_ir::Op;
 use suki_ir::check::operators_that_free;
+use suki_ir::reach::reached;
 use suki_rewrites::{Distribution, Logical};
 
 /// Returns the number of inputs whose elements an operator retains and may free. A further input is a watermark.
@@ -61,10 +63,10 @@ impl Compared<'_> {
     }
 
     /// Returns the classes of the source's operators that free their state, and of the projections of these joins.
-    fn freeing(&self) -> FxHashSet<TermId> {
+    fn freeing(&self) -> BTreeSet<TermId> {
         let source = self.source.view.program;
         if !source.operators.iter().any(|operator| freed_inputs(&operator.op) > 0) {
-            return FxHashSet::default();
+            return BTreeSet::new();
         }
         let mut related: FxHashMap<TermId, Vec<TermId>> = FxHashMap::default();
         for instance in self.instances.iter().filter(|instance| instance.rule == "project-before-join") {
@@ -74,14 +76,8 @@ impl Compared<'_> {
             }
         }
         let frees = operators_that_free(source).into_iter().zip(&self.source.classes);
-        let mut open: Vec<TermId> = frees.filter_map(|(frees, class)| frees.then_some(*class)).collect();
-        let mut found = FxHashSet::default();
-        while let Some(class) = open.pop() {
-            if found.insert(class) {
-                open.extend(related.get(&class).into_iter().flatten());
-            }
-        }
-        found
+        let frees = frees.filter_map(|(frees, class)| frees.then_some(*class));
+        reached(frees, |class| related.get(&class).into_iter().flatten().copied())
     }
 
     /// Returns the class of the join that a side of an instance is, or is applied to.

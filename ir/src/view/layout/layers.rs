@@ -1,6 +1,7 @@
 //! From top to bottom: every card below what it reads, but around cycles.
 
 use super::Boxes;
+use crate::reach::post_order;
 
 /// The layer of each card, from 0, with none empty.
 pub(super) fn layers(boxes: &Boxes) -> Vec<usize> {
@@ -35,28 +36,8 @@ fn compact(layer: Vec<usize>) -> Vec<usize> {
     layer.into_iter().map(|layer| used.binary_search(&layer).unwrap_or(0)).collect()
 }
 
-/// Depth first along the edges, those without anything before them first; whoever is finished last comes first. On a
-/// stack of our own: chains may be longer than the machine's stack is deep.
+/// Depth first along the edges, those without anything before them first; whoever is finished last comes first.
 fn finished_last_first(behind: &[Vec<usize>], before: &[Vec<usize>]) -> Vec<usize> {
-    let mut order = Vec::with_capacity(behind.len());
-    let mut seen = vec![false; behind.len()];
-    let roots = (0..behind.len()).filter(|card| before[*card].is_empty());
-    for root in roots.chain(0..behind.len()) {
-        if std::mem::replace(&mut seen[root], true) {
-            continue;
-        }
-        let mut stack = vec![(root, 0)];
-        while let Some((card, next)) = stack.pop() {
-            let Some(to) = behind[card].get(next) else {
-                order.push(card);
-                continue;
-            };
-            stack.push((card, next + 1));
-            if !std::mem::replace(&mut seen[*to], true) {
-                stack.push((*to, 0));
-            }
-        }
-    }
-    order.reverse();
-    order
+    let roots = (0..behind.len()).filter(|card| before[*card].is_empty()).chain(0..behind.len());
+    post_order(behind.len(), roots, |card| behind[card].iter().copied()).into_iter().rev().collect()
 }

@@ -2,6 +2,7 @@
 
 use super::{Space, keys};
 use crate::Key;
+use suki_ir::reach::marked;
 use suki_ir::{Op, OperatorId, Order};
 
 /// The use that an operator makes of the order of its input.
@@ -59,17 +60,9 @@ impl Space<'_> {
     pub(crate) fn observed_orders(&self) -> Vec<bool> {
         let uses: Vec<OrderUse> = self.source.operator_ids().map(|id| self.order_use(id)).collect();
         let observers = self.source.operator_ids().filter(|id| uses[id.index()] == OrderUse::Observes);
-        let mut open: Vec<OperatorId> = observers.flat_map(|id| self.inputs(id)).copied().collect();
-        let mut is_observed = vec![false; uses.len()];
-        while let Some(id) = open.pop() {
-            let is_ordered = self.streams[id.index()].order != Order::None;
-            if is_ordered
-                && !std::mem::replace(&mut is_observed[id.index()], true)
-                && uses[id.index()] == OrderUse::Passes
-            {
-                open.extend(self.inputs(id).first());
-            }
-        }
-        is_observed
+        let is_ordered = |id: &OperatorId| self.streams[id.index()].order != Order::None;
+        let passed = |id: OperatorId| self.inputs(id).first().copied().filter(|_| uses[id.index()] == OrderUse::Passes);
+        let read = observers.flat_map(|id| self.inputs(id)).copied().filter(is_ordered);
+        marked(&self.source, read, |id| passed(id).filter(is_ordered))
     }
 }

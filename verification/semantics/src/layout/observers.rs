@@ -194,14 +194,6 @@ impl Layout<'_> {
 }
 
 /// Returns the operators `open`, and all to which `next` leads from them.
-pub(crate) fn reached(mut open: Vec<OperatorId>, next: impl Fn(OperatorId) -> Vec<OperatorId>) -> Vec<OperatorId> {
-    let mut found = FxHashSet::default();
-    while let Some(id) = open.pop() {
-        if found.insert(id) {
-            open.extend(next(id));
-        }
-    }
-    let mut found: Vec<OperatorId> = found.into_iter().collect();
-    found.sort_unstable();
-    found
+pub(crate) fn reached(from: Vec<OperatorId>, next: impl Fn(OperatorId) -> Vec<OperatorId>) -> Vec<OperatorId> {
+    suki_ir::reach::reached(from, next).into_iter().collect()
 }

@@ -3,6 +3,7 @@
 use super::{Reader, SchedulingMode};
 use suki_ir::barrier::{is_announcement, rank};
 use suki_ir::delivery::Delivery;
+use suki_ir::reach::marked;
 use suki_ir::{Kind, Op, OperatorId, Order, Program, Shape, Stream};
 
 /// Whether an operator chooses when it takes elements.
@@ -80,19 +81,10 @@ pub(super) fn readers(
 
 /// Returns for each stream whether it carries the rare events of a barrier to the operator that applies them.
 fn announced(program: &Program, consumers: &[Vec<OperatorId>]) -> Vec<bool> {
-    let mut found = vec![false; consumers.len()];
-    let mut open: Vec<OperatorId> = program.operator_ids().filter(|id| is_announcement(program, *id)).collect();
-    while let Some(id) = open.pop() {
-        if !std::mem::replace(&mut found[id.index()], true) {
-            let passes = |op: &Op| matches!(op, Op::Union | Op::FlatMap(_)) || op.kind() == Kind::Aggregate;
-            open.extend(
-                consumers[id.index()]
-                    .iter()
-                    .filter(|reader| passes(&program.operator(**reader).op) || rank(program, **reader) == -1),
-            );
-        }
-    }
-    found
+    let passes = |op: &Op| matches!(op, Op::Union | Op::FlatMap(_)) || op.kind() == Kind::Aggregate;
+    let carries = |reader: &OperatorId| passes(&program.operator(*reader).op) || rank(program, *reader) == -1;
+    let announcements = program.operator_ids().filter(|id| is_announcement(program, *id));
+    marked(program, announcements, |id| consumers[id.index()].iter().copied().filter(carries))
 }
 
 /// Whether an operator has its own queue before a disk from which some location recovers.

@@ -152,16 +152,10 @@ impl Placing<'_> {
         maximum: OperatorId,
     ) -> Result<(), String> {
         let is_batch = |id: &OperatorId| matches!(self.op(*id), Op::Batch(_));
-        // The partitioned streams of the tick from which those in `open` are computed.
-        let upstream = |mut open: Vec<OperatorId>| {
-            let mut found = BTreeSet::new();
-            while let Some(id) = open.pop() {
-                if flows.get(&id).is_some_and(|flow| !flow.is_shared()) && found.insert(id) && !is_batch(&id) {
-                    open.extend(self.inputs(id));
-                }
-            }
-            found
-        };
+        let is_partitioned = |id: &OperatorId| flows.get(id).is_some_and(|flow| !flow.is_shared());
+        let inputs = |id| self.inputs(id).iter().copied().filter(move |input| !is_batch(&id) && is_partitioned(input));
+        // The partitioned streams of the tick from which the given ones are computed.
+        let upstream = |streams: Vec<OperatorId>| reached(streams.into_iter().filter(is_partitioned), inputs);
         let exits = flows.keys().copied().filter(|id| properties(self.op(*id)).term == TermKind::Exit);
         let requests = upstream(exits.collect());
         let has_key = |id: &OperatorId| matches!(self.distribution(*id), Distribution::Hash(_));

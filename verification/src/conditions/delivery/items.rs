@@ -96,7 +96,7 @@ pub(super) fn renumbered(plan: &Graph<'_>) -> Vec<Broken> {
     let (program, mut broken) = (plan.view.program, Vec::new());
     let scans = suki_ir::unique_ids::scans(program);
     let family = |id: OperatorId| program.location(program.family(plan.view.streams[id.index()].at));
-    let behind = |start| {
+    let behind = |start: OperatorId| {
         let is_rebuilt = |id: &OperatorId| plan.flow(*id) != Flow::Hop || !family(*id).wishes.durable;
         reached([start], |id| plan.readers[id.index()].iter().copied().filter(is_rebuilt))
     };
