@@ -1,10 +1,10 @@
 //! Future events, ordered by time and then by insertion.
 
-use std::cmp::Ordering;
+use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 /// An event.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Event {
     /// An unordered message arrives.
     Arrival(u32),
@@ -56,32 +56,18 @@ impl Event {
     }
 }
 
-#[derive(Debug, PartialEq, Eq)]
+/// The numbers of entries differ, so their events are never compared.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Entry {
     at_us: u64,
     number: u64,
     event: Event,
 }
 
-impl Ord for Entry {
-    #[inline]
-    fn cmp(&self, other: &Self) -> Ordering {
-        // `BinaryHeap` pops the largest entry first.
-        (other.at_us, other.number).cmp(&(self.at_us, self.number))
-    }
-}
-
-impl PartialOrd for Entry {
-    #[inline]
-    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
-        Some(self.cmp(other))
-    }
-}
-
 /// A priority queue of events.
 #[derive(Debug, Default)]
 pub struct EventQueue {
-    entries: BinaryHeap<Entry>,
+    entries: BinaryHeap<Reverse<Entry>>,
     pushed: u64,
     /// The last entry inserted before the current round, and how many entries of the round are left.
     round: (u64, usize),
@@ -92,18 +78,18 @@ impl EventQueue {
     #[inline]
     pub fn push(&mut self, at_us: u64, event: Event) {
         self.pushed += 1;
-        self.entries.push(Entry { at_us, number: self.pushed, event });
+        self.entries.push(Reverse(Entry { at_us, number: self.pushed, event }));
     }
 
     /// Returns the time of the earliest event.
     pub fn next_us(&self) -> Option<u64> {
-        self.entries.peek().map(|entry| entry.at_us)
+        self.entries.peek().map(|Reverse(entry)| entry.at_us)
     }
 
     /// Removes the earliest event, and returns its time.
     #[inline]
     pub fn pop(&mut self) -> Option<(u64, Event)> {
-        let entry = self.entries.pop()?;
+        let Reverse(entry) = self.entries.pop()?;
         if entry.number <= self.round.0 {
             self.round.1 -= 1;
         }
