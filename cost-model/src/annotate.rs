@@ -95,10 +95,8 @@ mod tests {
     ///
     /// `split` and `sent` are the initial facts of the `flat_map` and of the `send` after it, and `expect` has their final facts.
     fn check(split: &[Fact], sent: &[Fact], expect: [&[Fact]; 2]) {
-        let mut draft = Draft::default();
-        let clients = draft.clients();
+        let (mut draft, input) = Draft::with_input();
         let (reader, counter) = (draft.process("reader"), draft.process("counter"));
-        let input = draft.input(clients);
         let lines = draft.op(send(reader), &[input]);
         let words = draft.op(Op::FlatMap(f()), &[lines]);
         let arrived = draft.op(send(counter), &[words]);

@@ -239,41 +239,7 @@ mod tests {
     use super::*;
 
     fn ty(text: &str) -> Ty {
-        fn read(ty: &syn_like::Tree) -> Ty {
-            match ty.name.as_str() {
-                "()" => Ty::Tuple(ty.arguments.iter().map(read).collect()),
-                "_" => Ty::Unknown,
-                name => Ty::Path(name.to_string(), ty.arguments.iter().map(read).collect()),
-            }
-        }
-        read(&syn_like::parse(text))
-    }
-
-    /// A parser for types in tests. It reads `name(argument, ..)`, and tuples as `(argument, ..)`.
-    mod syn_like {
-        pub struct Tree {
-            pub name: String,
-            pub arguments: Vec<Tree>,
-        }
-
-        pub fn parse(text: &str) -> Tree {
-            let text = text.trim();
-            let Some(open) = text.find('(') else { return Tree { name: text.to_string(), arguments: Vec::new() } };
-            let inside = &text[open + 1..text.len() - 1];
-            let (mut depth, mut start, mut arguments) = (0, 0, Vec::new());
-            for (i, letter) in inside.char_indices().chain([(inside.len(), ',')]) {
-                match letter {
-                    '(' => depth += 1,
-                    ')' => depth -= 1,
-                    ',' if depth == 0 => {
-                        arguments.push(parse(&inside[start..i]));
-                        start = i + 1;
-                    }
-                    _ => {}
-                }
-            }
-            Tree { name: if open == 0 { "()".to_string() } else { text[..open].to_string() }, arguments }
-        }
+        Vocabulary::default().ty(&syn::parse_str(text).expect("it is a type"))
     }
 
     #[test]
@@ -300,15 +266,15 @@ mod tests {
             .enums
             .insert("Op".to_string(), vec![("Get".to_string(), vec![]), ("Put".to_string(), vec![field("0", "u64")])]);
         vocabulary.structs.insert("Request".to_string(), vec![field("seq", "u64"), field("op", "Op")]);
-        vocabulary.structs.insert("List".to_string(), vec![field("next", "Option(Box(List))")]);
+        vocabulary.structs.insert("List".to_string(), vec![field("next", "Option<Box<List>>")]);
         let check = |text: &str, bytes: f64| assert_eq!(size(&vocabulary, &ty(text)), known(bytes), "{text}");
         check("u64", 8.0);
-        check("Option(u32)", 5.0);
-        check("(MemberId(proposers), bool)", 5.0);
+        check("Option<u32>", 5.0);
+        check("(MemberId<proposers>, bool)", 5.0);
         check("Op", 8.0);
         check("(ClientId, Request)", 24.0);
         let check_unknown = |text: &str| assert!(!size(&vocabulary, &ty(text)).known, "{text}");
-        check_unknown("Vec(u64)");
+        check_unknown("Vec<u64>");
         check_unknown("(u64, _)");
         check_unknown("List");
         assert_eq!(size(&vocabulary, &Ty::Array(Box::new(ty("u8")), Some(16))), known(16.0));

@@ -302,13 +302,11 @@ mod tests {
     #[test]
     fn replicated_streams_do_not_divide() {
         let estimate = |parts: u32| {
-            let mut draft = Draft::default();
-            let clients = draft.clients();
+            let (mut draft, input) = Draft::with_input();
             let process = draft.process("p");
             let helper = draft.helper("h", process, parts);
-            let input = draft.input(clients);
             let all = draft.ops([send(process), Op::Replicate { to: helper }, Op::Map(f())], input);
-            let input = draft.input(clients);
+            let input = draft.input();
             let split = draft.ops([send(process), Op::Exchange { to: helper, key: f() }], input);
             let joined = draft.op(Op::Join { until: None }, &[split, all]);
             draft.output(joined);
@@ -326,13 +324,11 @@ mod tests {
     #[test]
     fn fused_locations_are_one_role() {
         let estimate = |fused: bool| {
-            let mut draft = Draft::default();
-            let clients = draft.clients();
+            let (mut draft, input) = Draft::with_input();
             let (p, q, c) = (draft.process("p"), draft.process("q"), draft.cluster("c", 4));
             if fused {
                 draft.fuse(&[p, q, c]);
             }
-            let input = draft.input(clients);
             let replies = draft.ops([send(p), send(q), broadcast(c), demux(c)], input);
             draft.output(replies);
             draft.estimate(&cluster(), Flush::Each)
@@ -372,9 +368,8 @@ mod tests {
         let per_s = |streams: usize, turns_per_s: f64| {
             let mut target = cluster();
             target.link.turn.turns_per_s = turns_per_s;
-            let mut draft = Draft::default();
-            let (clients, p, q) = (draft.clients(), draft.process("p"), draft.process("q"));
-            let input = draft.input(clients);
+            let (mut draft, input) = Draft::with_input();
+            let (p, q) = (draft.process("p"), draft.process("q"));
             let requests = draft.ops([send(p)], input);
             let sent: Vec<_> = (0..streams).map(|_| draft.ops([send(q)], requests)).collect();
             for sent in sent {
@@ -394,9 +389,8 @@ mod tests {
         let mut target = cluster();
         target.link.turn.turns_per_s = 20.0;
         let busy_share = |logs: usize, target: &Target| {
-            let mut draft = Draft::default();
-            let (clients, p) = (draft.clients(), draft.process("p"));
-            let input = draft.input(clients);
+            let (mut draft, input) = Draft::with_input();
+            let p = draft.process("p");
             let mut stream = draft.ops([send(p)], input);
             for log in 0..logs {
                 stream = draft.op(Op::PersistTo { log: format!("log{log}") }, &[stream]);

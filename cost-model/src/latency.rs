@@ -301,11 +301,9 @@ mod tests {
 
     #[test]
     fn latency_includes_the_disk_and_local_queues() {
-        let mut draft = Draft::default();
-        let clients = draft.clients();
+        let (mut draft, input) = Draft::with_input();
         let (p, q) = (draft.process("p"), draft.process("q"));
         draft.fuse(&[p, q]);
-        let input = draft.input(clients);
         let logged = draft.ops([send(p), send(q), Op::PersistTo { log: "log".to_string() }], input);
         draft.output(logged);
         check(&draft, 2.0 * message_ns(1.0) + 5.0 + 1_300.0 + 180_000.0);
@@ -313,10 +311,8 @@ mod tests {
 
     /// Returns a program with one process, in which `build` adds the operators between the input and the output.
     fn between(build: impl Fn(&mut Draft, OperatorId) -> OperatorId) -> Draft {
-        let mut draft = Draft::default();
-        let clients = draft.clients();
+        let (mut draft, input) = Draft::with_input();
         let p = draft.process("p");
-        let input = draft.input(clients);
         let requests = draft.op(send(p), &[input]);
         draft.name(requests, "requests");
         let replies = build(&mut draft, requests);

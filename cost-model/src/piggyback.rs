@@ -62,14 +62,12 @@ mod tests {
 
     /// Returns a program whose leader collects votes from acceptors and notifies replicas, with its accept, vote and commit operators.
     fn consensus(is_fused: bool) -> (Draft, [OperatorId; 3]) {
-        let mut draft = Draft::default();
-        let clients = draft.clients();
+        let (mut draft, input) = Draft::with_input();
         let (leader, acceptors) = (draft.process("leader"), draft.cluster("acceptors", 3));
         let replicas = draft.cluster("replicas", 3);
         if is_fused {
             draft.fuse(&[leader, acceptors, replicas]);
         }
-        let input = draft.input(clients);
         let requests = draft.op(send(leader), &[input]);
         let accepts = draft.op(broadcast(acceptors), &[requests]);
         let votes = draft.ops([Op::Map(f()), send(leader)], accepts);

@@ -240,11 +240,9 @@ mod tests {
 
     /// Returns a program with a stream of rate 1 at a process, and a cluster of three members.
     fn start() -> (Draft, OperatorId, LocationId, LocationId) {
-        let mut draft = Draft::default();
-        let clients = draft.clients();
+        let (mut draft, input) = Draft::with_input();
         let process = draft.process("p");
         let cluster = draft.cluster("c", 3);
-        let input = draft.input(clients);
         let stream = draft.op(send(process), &[input]);
         draft.name(stream, "requests");
         (draft, stream, process, cluster)

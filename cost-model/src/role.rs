@@ -143,11 +143,9 @@ mod tests {
 
     /// Returns the CPU time of the hottest partition of a server that replies to each request.
     fn load_ns(parts: u32) -> f64 {
-        let mut draft = Draft::default();
-        let clients = draft.clients();
+        let (mut draft, input) = Draft::with_input();
         let server = draft.process("server");
         let part = draft.helper("part", server, parts);
-        let input = draft.input(clients);
         let answers = draft.ops([Op::Send { to: part, key: Some(f()) }, Op::Map(f())], input);
         draft.output(answers);
         draft.estimate(&Target::shipped("emulated-cluster").unwrap(), Flush::Turn).roles[0].load_ns

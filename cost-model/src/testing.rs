@@ -55,14 +55,18 @@ pub(crate) fn cluster() -> Target {
 }
 
 impl Draft {
+    /// Returns a program with only clients and one input of theirs, and that input.
+    pub fn with_input() -> (Self, OperatorId) {
+        let mut draft = Self::default();
+        draft.location("clients", LocationKind::External);
+        let input = draft.input();
+        (draft, input)
+    }
+
     pub fn location(&mut self, name: &str, kind: LocationKind) -> LocationId {
         let id = LocationId::new(self.program.locations.len());
         self.program.locations.push(Location::new(name, kind));
         id
-    }
-
-    pub fn clients(&mut self) -> LocationId {
-        self.location("clients", LocationKind::External)
     }
 
     pub fn process(&mut self, name: &str) -> LocationId {
@@ -129,9 +133,9 @@ impl Draft {
         ops.into_iter().fold(from, |input, op| self.op(op, &[input]))
     }
 
-    pub fn input(&mut self, at: LocationId) -> OperatorId {
+    pub fn input(&mut self) -> OperatorId {
         let element = Closure::from_canonical("T", Span::NONE);
-        self.op(Op::Input { port: "in".to_string(), element, at }, &[])
+        self.op(Op::Input { port: "in".to_string(), element, at: LocationId(0) }, &[])
     }
 
     pub fn output(&mut self, from: OperatorId) -> OperatorId {
@@ -176,31 +180,23 @@ pub(crate) fn rate(total: f64, hottest: f64) -> Rate {
 
 /// Returns the voting program, in which `leader` counts the votes of three participants.
 pub(crate) fn voting() -> Draft {
-    let mut draft = Draft::default();
-    let clients = draft.clients();
-    let leader = draft.process("leader");
-    let participants = draft.cluster("participants", 3);
-    let input = draft.input(clients);
-    let requests = draft.op(send(leader), &[input]);
-    let votes = draft.ops([Op::Map(f()), broadcast(participants), Op::Map(f()), send(leader)], requests);
-    let ready = draft.ops([quorum(3), Op::Map(f())], votes);
-    let left = draft.op(Op::Map(f()), &[requests]);
-    let joined = draft.op(Op::Join { until: None }, &[left, ready]);
-    let replies = draft.op(Op::Map(f()), &[joined]);
-    draft.output(replies);
-    draft
+    voting_with(|_, leader| (vec![send(leader)], send(leader)))
 }
 
 /// Returns a plan for the voting program. The leader only relays, and a helper with `parts` partitions broadcasts, counts and replies.
 pub(crate) fn voting_plan(parts: u32) -> Draft {
-    let mut draft = Draft::default();
-    let clients = draft.clients();
-    let leader = draft.process("leader");
-    let participants = draft.cluster("participants", 3);
-    let fan = draft.helper("fan", leader, parts);
-    let input = draft.input(clients);
-    let requests = draft.ops([send(leader), Op::Exchange { to: fan, key: f() }], input);
-    let back = Op::Send { to: fan, key: Some(f()) };
+    voting_with(|draft, leader| {
+        let fan = draft.helper("fan", leader, parts);
+        (vec![send(leader), Op::Exchange { to: fan, key: f() }], Op::Send { to: fan, key: Some(f()) })
+    })
+}
+
+/// Builds the voting program with the channels of its requests and of its votes, which `channels` returns for the leader.
+fn voting_with(channels: impl FnOnce(&mut Draft, LocationId) -> (Vec<Op>, Op)) -> Draft {
+    let (mut draft, input) = Draft::with_input();
+    let (leader, participants) = (draft.process("leader"), draft.cluster("participants", 3));
+    let (forth, back) = channels(&mut draft, leader);
+    let requests = draft.ops(forth, input);
     let votes = draft.ops([Op::Map(f()), broadcast(participants), Op::Map(f()), back], requests);
     let ready = draft.ops([quorum(3), Op::Map(f())], votes);
     let left = draft.op(Op::Map(f()), &[requests]);

@@ -148,10 +148,8 @@ mod tests {
 
     /// Returns the throughput and bound of a program in which a token goes to another process and back for each request.
     fn token(most: Option<u64>, target: &Target) -> (f64, Bound) {
-        let mut draft = Draft::default();
-        let clients = draft.clients();
+        let (mut draft, input) = Draft::with_input();
         let (here, there) = (draft.process("here"), draft.process("there"));
-        let input = draft.input(clients);
         let requests = draft.op(send(here), &[input]);
         let union = draft.op(Op::Union, &[requests, draft.later(2)]);
         let away = draft.ops([send(there), send(here)], union);

@@ -83,9 +83,7 @@ mod tests {
 
     /// Returns the system calls per second of the first process in a chain of `length`.
     fn calls_per_s(length: usize) -> f64 {
-        let mut draft = Draft::default();
-        let clients = draft.clients();
-        let mut stream = draft.input(clients);
+        let (mut draft, mut stream) = Draft::with_input();
         for number in 0..length {
             let process = draft.process(&format!("p{number}"));
             stream = draft.ops([send(process)], stream);
