@@ -133,23 +133,18 @@ impl Renumbered {
 
 #[cfg(test)]
 mod tests {
-    use crate::parse;
+    use crate::text::tests::sound;
 
     #[test]
     fn placement_is_put_aside() {
-        let read = |text: &str| {
-            let (program, diagnostics) = parse(text);
-            assert_eq!(diagnostics, []);
-            program
-        };
-        let plan = read(
+        let plan = sound(
             "process leader; external clients; helper helpers of leader[3];
              let requests = clients.input::<(u64, u64)>(\"requests\").send(leader);
              let moved = requests.exchange(helpers, |x| x.1.0);
              let counted = moved.map(|(client, (id, _))| (client, id));
              clients.output(\"replies\", counted.gather(leader));",
         );
-        let logic = read(
+        let logic = sound(
             "process leader; external clients;
              let requests = clients.input::<(u64, u64)>(\"requests\").send(leader);
              let counted = requests.map(|(client, (id, _))| (client, id));

@@ -49,8 +49,7 @@ mod tests {
              let entries = clients.input::<Entry>(\"in\").send(leader).map(|(_, entry)| entry);
              {statements} clients.output(\"out\", log.map(|entry| (entry.to, entry.value)));"
         );
-        let (program, errors) = crate::parse(&text);
-        assert_eq!(errors, []);
+        let program = crate::text::tests::sound(&text);
         missing_agreement(&program)
     }
 

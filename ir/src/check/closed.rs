@@ -66,8 +66,7 @@ mod tests {
     #[track_caller]
     fn check(statements: &str, expect: Closedness) {
         let text = format!("process p; external c; let x = c.input::<String>(\"in\").send(p); {statements}");
-        let (program, errors) = crate::parse(&text);
-        assert_eq!(errors, []);
+        let program = crate::text::tests::sound(&text);
         let found = closedness(&program, &Vocabulary::of(&program), &mut Memo::default());
         let y = program.operators.iter().position(|operator| operator.name.as_deref() == Some("y")).expect("a `y`");
         assert_eq!(found[y], expect);

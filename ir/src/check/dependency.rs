@@ -112,8 +112,7 @@ mod tests {
 
     #[track_caller]
     fn check(text: &str, expect: &str) {
-        let (program, errors) = crate::parse(text);
-        assert!(errors.is_empty(), "{errors:?}");
+        let program = crate::text::tests::sound(text);
         assert_eq!(crate::parse(&program.to_string()).0, program);
         let (found, wrong) = dependencies(&program);
         let found = found.iter().map(|one| format!("{} = {}", one.name, one.requirement));

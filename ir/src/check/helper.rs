@@ -76,8 +76,7 @@ fn fused_helpers(program: &Program) -> Vec<Diagnostic> {
 mod tests {
     #[track_caller]
     fn check(declarations: &str, expected: &[&str]) {
-        let (program, diagnostics) = crate::parse(declarations);
-        assert_eq!(diagnostics, []);
+        let program = crate::text::tests::sound(declarations);
         let messages: Vec<String> = super::check(&program).into_iter().map(|found| found.message).collect();
         assert_eq!(messages, expected);
     }

@@ -1,7 +1,8 @@
 //! Tables of two texts and what differs.
 
 use super::{compare, twins};
-use crate::{Program, infer, parse};
+use crate::infer;
+use crate::text::tests::sound;
 
 const PROGRAM: &str = r#"
 struct Request { id: u64 }
@@ -13,15 +14,9 @@ clients.output("replies", ready);
 workload { observe("replies", bag); }
 "#;
 
-fn read(text: &str) -> Program {
-    let (program, diagnostics) = parse(text);
-    assert_eq!(diagnostics, [], "{text}");
-    program
-}
-
 #[track_caller]
 fn check(before: &str, after: &str, expect: &[&str]) {
-    let (a, b) = (read(before), read(after));
+    let (a, b) = (sound(before), sound(after));
     let found: Vec<String> = compare((&a, &infer(&a).0), (&b, &infer(&b).0))
         .into_iter()
         .map(|it| {
@@ -79,7 +74,7 @@ workload { observe("replies", bag); }
         "added operator `exchange(fan, |x| x.1.id)` in `moved`: - -> at `leader`",
     ];
     check(PROGRAM, plan, &expect);
-    let (program, plan) = (read(PROGRAM), read(plan));
+    let (program, plan) = (sound(PROGRAM), sound(plan));
     let twins = twins(&program, &plan);
     let names: Vec<&str> = program
         .operator_ids()

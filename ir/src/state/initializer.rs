@@ -41,10 +41,9 @@ mod tests {
 
     #[track_caller]
     fn check(items: &str, init: &str, expect: bool) {
-        let (program, errors) = crate::parse(&format!(
+        let program = crate::text::tests::sound(&format!(
             "{items} process p; let x = p.interval(1s).key_by(|_| 0).scan(|| {init}, |n, _, out| out.push(*n));"
         ));
-        assert_eq!(errors, []);
         assert_eq!(program.operator_ids().any(|id| has_pure_initializer(&program, id)), expect);
     }
 

@@ -118,8 +118,7 @@ mod tests {
     fn the_attribute_distinct_changes_neither_hashes_nor_keys() {
         let describe = |mark: &str| {
             let text = format!("process p; let x = p.interval(1s).key_by({mark} move |_| 0).count();");
-            let (program, errors) = crate::parse(&text);
-            assert_eq!(errors, []);
+            let program = crate::text::tests::sound(&text);
             let (streams, count) = (crate::infer(&program).0, OperatorId(2));
             (Meanings::of(&program, &streams).get(count), key_text(&program, &streams, count))
         };

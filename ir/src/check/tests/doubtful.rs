@@ -96,8 +96,7 @@ fn an_underscore_allows_any_state_in_its_statement_to_grow() {
 fn a_quorum_of_all_frees_only_keys_that_cannot_be_noticed_twice() {
     let frees = |text: &str| {
         let again = "requests.map(|(_, r)| r.key).broadcast(members).send(leader)";
-        let (program, errors) = crate::parse(&format!("{}let again = {again}; {text}", super::PRELUDE));
-        assert_eq!(errors, []);
+        let program = crate::text::tests::sound(&format!("{}let again = {again}; {text}", super::PRELUDE));
         crate::check::operators_that_free(&program) != crate::check::joins_that_free(&program)
     };
     let joined = "again.quorum(|key| *key, 3).map(|key| (key, ()))";

@@ -82,8 +82,7 @@ fn streams(text: &str, expect: &[(&str, &str)]) {
 
 /// Streams by name, whatever is said of the program besides errors.
 fn described(text: &str, expect: &[(&str, &str)]) {
-    let (program, errors) = parse(text);
-    assert_eq!(errors, []);
+    let program = crate::text::tests::sound(text);
     let (streams, diagnostics) = infer(&program);
     assert!(!diagnostics.iter().any(Diagnostic::is_error), "{}", said(text).join("\n"));
     let found = expect.iter().map(|(name, _)| {

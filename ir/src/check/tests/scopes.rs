@@ -14,9 +14,7 @@ let _saved = all.write_to(csv("out.csv"));
 "#;
 
 fn program(statements: &str) -> Program {
-    let (program, errors) = parse(&format!("{PRELUDE}{statements}"));
-    assert_eq!(errors, []);
-    program
+    crate::text::tests::sound(&format!("{PRELUDE}{statements}"))
 }
 
 /// Returns a valid program with its streams, after checking that it survives text and JSON.

@@ -5,8 +5,7 @@ use super::*;
 /// Expects the declarations that `ty` relies on, or the reason why it is opaque.
 #[track_caller]
 fn check(items: &str, ty: &str, expect: &str) {
-    let (program, errors) = crate::parse(&format!("{items} external c; let x = c.input::<{ty}>(\"in\");"));
-    assert_eq!(errors, []);
+    let program = crate::text::tests::sound(&format!("{items} external c; let x = c.input::<{ty}>(\"in\");"));
     let vocabulary = Vocabulary::of(&program);
     let found =
         Transparency::of(&program, &vocabulary).check_channel(&vocabulary.ty(&syn::parse_str(ty).expect("a type")));

@@ -8,12 +8,8 @@ use crate::{Code, parse, text::read};
 #[track_caller]
 fn check(text: &str, expect: &str) {
     let program = sound(&format!("{PRELUDE}{text}"));
-    round_trip(&program);
     assert_eq!(crate::canonicalize(program.clone()), program);
-    let printed = program.to_string();
-    let marker = "let requests = clients.input::<u64>(\"requests\").send(leader);\n";
-    let (_, after) = printed.split_once(marker).expect("the prelude is printed");
-    assert_eq!(after.trim_end(), expect);
+    super::grammar::check(text, expect);
 }
 
 /// The errors of a text after the prelude, each as `CODE culprit: message`, with the culprits of its notes.

@@ -17,7 +17,7 @@ fn the_examples_survive_the_round_trip() {
 
 /// A statement after the prelude, and how it is printed.
 #[track_caller]
-fn check(statement: &str, expect: &str) {
+pub(super) fn check(statement: &str, expect: &str) {
     let program = sound(&format!("{PRELUDE}{statement}"));
     round_trip(&program);
     let printed = program.to_string();

@@ -30,7 +30,7 @@ let requests = clients.input::<u64>(\"requests\").send(leader);
 
 /// The program of a text without diagnostics.
 #[track_caller]
-fn sound(text: &str) -> Program {
+pub(crate) fn sound(text: &str) -> Program {
     let (program, diagnostics) = parse(text);
     assert_eq!(diagnostics, [], "{text}");
     program
