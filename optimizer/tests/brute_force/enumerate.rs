@@ -74,18 +74,9 @@ impl Walk<'_> {
 
     /// Whether `from` reads `to`, by way of what is chosen.
     fn leads_to(&self, from: SiteId, to: SiteId) -> bool {
-        let mut seen = IdVec::filled(false, self.plan.0.len());
-        let mut stack = vec![from];
-        while let Some(site) = stack.pop() {
-            if site == to {
-                return true;
-            }
-            let way = self.plan.0[site];
-            if !std::mem::replace(&mut seen[site], true) && way != WayId::NONE {
-                stack.extend(self.problem().strong_needs(way));
-            }
-        }
-        false
+        let chosen = |site: SiteId| Some(self.plan.0[site]).filter(|way| *way != WayId::NONE).into_iter();
+        let needs = |site| chosen(site).flat_map(|way| self.problem().strong_needs(way)).copied();
+        suki_ir::reach::reached([from], needs).contains(&to)
     }
 
     fn take(&mut self) -> Option<()> {

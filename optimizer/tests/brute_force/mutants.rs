@@ -293,12 +293,8 @@ fn aside_of_replicas(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
 
 fn spread_replicas(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     let Role::Split(domain, _) = demand.place.role else { return Vec::new() };
-    match demand.place.distribution {
-        Distribution::Hash(_) => {
-            vec![Offer { means: Implementation::Move, needs: smallvec![replicas_of(encoded, domain, demand.stream)] }]
-        }
-        _ => Vec::new(),
-    }
+    let is_hashed = matches!(demand.place.distribution, Distribution::Hash(_));
+    offer_if(is_hashed, Implementation::Move, || replicas_of(encoded, domain, demand.stream))
 }
 
 fn gathered_replicas(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
@@ -307,27 +303,17 @@ fn gathered_replicas(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
 }
 
 fn everywhere(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
-    match demand.place.distribution {
-        Distribution::Replicated => {
-            vec![Offer {
-                means: Implementation::Widen,
-                needs: smallvec![at(encoded, demand, Distribution::Any, demand.stream)],
-            }]
-        }
-        _ => Vec::new(),
-    }
+    let is_replicated = demand.place.distribution == Distribution::Replicated;
+    offer_if(is_replicated, Implementation::Widen, || at(encoded, demand, Distribution::Any, demand.stream))
 }
 
 fn narrowed(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
-    match demand.place.distribution {
-        Distribution::Hash(_) => {
-            vec![Offer {
-                means: Implementation::Widen,
-                needs: smallvec![at(encoded, demand, Distribution::Any, demand.stream)],
-            }]
-        }
-        _ => Vec::new(),
-    }
+    let is_hashed = matches!(demand.place.distribution, Distribution::Hash(_));
+    offer_if(is_hashed, Implementation::Widen, || at(encoded, demand, Distribution::Any, demand.stream))
+}
+
+fn offer_if(holds: bool, means: Implementation, need: impl FnOnce() -> Need) -> Vec<Offer> {
+    Vec::from_iter(holds.then(|| Offer { means, needs: smallvec![need()] }))
 }
 
 /// The table with a wrong rule behind it, under the name of the right one.

@@ -2,10 +2,9 @@
 
 use crate::composition::assert_gains;
 use crate::sequences::{planned, program};
-use crate::support::plan::{gain, named};
+use crate::support::plan::{assert_refused, gain, named};
 use crate::support::{example, read};
 use suki_optimizer::Outcome;
-use suki_verification::check;
 
 const BATCHES: &str = r#"
     process p; external clients; epoch e at p: batches(2ms);
@@ -29,6 +28,5 @@ fn the_operators_of_an_epoch_must_keep_their_inputs() {
     let Outcome { mut plan, certificate, .. } = planned(BATCHES, false);
     let (left, entered) = (named(&plan, "left"), named(&plan, "entered"));
     plan.operators[left.index()].inputs = vec![entered];
-    let refusals = check(&read(BATCHES).0, &plan, &certificate).expect_err("`unique` is bypassed");
-    assert!(refusals.iter().any(|it| it.to_string().contains("reads another stream")), "{refusals:#?}");
+    assert_refused(&read(BATCHES).0, &plan, &certificate, "reads another stream");
 }

@@ -1,7 +1,7 @@
 //! Partial aggregation: plans with combiners, compared with other plans.
 
 use crate::sequences::{planned, program};
-use crate::support::plan::gain;
+use crate::support::plan::{gain, uses};
 use crate::support::read;
 use suki_ir::Op;
 use suki_ir::delivery::Delivery;
@@ -21,10 +21,6 @@ const HEAD: &str = r#"
 fn reporting(statements: &str, value: &str) -> String {
     let report = format!("beats.cross_singleton({value}).map(|(_, value)| (ClientId::new(0), value.clone()))");
     format!("{HEAD} {statements} clients.output(\"report\", {report}.all_ticks());")
-}
-
-fn combines(outcome: &Outcome) -> bool {
-    outcome.rules.iter().any(|rule| rule.name == "combine-before-send")
 }
 
 #[test]
@@ -73,7 +69,8 @@ fn combiners_pass_a_union_without_new_closures() {
     let united = "events.map(|event| event.value).batch(t).union(others.batch(t)).persist().max()";
     for (statements, value) in [(others, united), (carried, "top")] {
         let [free, compiled] = [false, true].map(|rust| planned(&reporting(statements, value), rust));
-        assert!(combines(&compiled) && gain(&compiled) > 8.0, "{value}: {}x\n{}", gain(&compiled), compiled.plan);
+        assert!(uses(&compiled, "combine-before-send") > 0, "{value}\n{}", compiled.plan);
+        assert!(gain(&compiled) > 8.0, "{value}: {}x\n{}", gain(&compiled), compiled.plan);
         assert_eq!(compiled.plan, free.plan);
     }
 }

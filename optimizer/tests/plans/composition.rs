@@ -1,29 +1,15 @@
 //! Rewrites across maps, joins, ticks and channels.
 
 use crate::sequences::planned;
-use crate::support::plan::gain;
+use crate::support::plan::{assert_refused, gain};
 use crate::support::read;
 use suki_optimizer::Outcome;
-use suki_verification::check;
 
 #[track_caller]
 pub fn assert_gains(text: &str, least: f64) -> Outcome {
     let outcome = planned(text, false);
     assert!(gain(&outcome) >= least, "{}x\n{}", gain(&outcome), outcome.plan);
     outcome
-}
-
-/// Makes one replacement in a source, its plan and its certificate, and expects a refusal. Returns the plan of the new source.
-#[track_caller]
-pub fn forged(text: &str, [old, new]: [&str; 2], reason: &str) -> Outcome {
-    let Outcome { plan, certificate, .. } = planned(text, false);
-    assert!(text.contains(old), "{old}");
-    let certificate = serde_json::to_string(&certificate).expect("it has a JSON form").replace(old, new);
-    let [source, plan] = [text, &plan.to_string()].map(|text| read(&text.replace(old, new)).0);
-    let refusals =
-        check(&source, &plan, &serde_json::from_str(&certificate).expect("it is a certificate")).expect_err(reason);
-    assert!(refusals.iter().any(|it| it.to_string().contains(reason)), "{refusals:#?}\n{plan}");
-    planned(&text.replace(old, new), false)
 }
 
 const PHOTOS: &str = r#"
@@ -37,8 +23,7 @@ const PHOTOS: &str = r#"
 #[test]
 fn a_map_that_may_panic_does_not_move_before_its_filter() {
     let Outcome { plan, certificate, .. } = crate::sequences::plan(PHOTOS, 1);
-    let refusals = check(&plan, &read(PHOTOS).0, &certificate).expect_err("`score` sees more elements");
-    assert!(refusals.iter().any(|it| it.to_string().contains("cannot move")), "{refusals:#?}");
+    assert_refused(&plan, &read(PHOTOS).0, &certificate, "cannot move");
 }
 
 const JOINS: &str = r#"

@@ -1,25 +1,15 @@
 //! The optimizer's trade-offs between machines, cores, messages and latency, and the constraints that it must meet.
 
-use crate::support::plan::{gain, helpers};
-use crate::support::{example, read, with_fixed_addresses};
+use crate::support::plan::{gain, helpers, optimized};
+use crate::support::{cluster, example, read, with_fixed_addresses};
 use suki_cost_model::{Bound, Flush, Profile, Target, estimate};
 use suki_ir::AffinityKind;
 use suki_optimizer::alternatives::{Change, alternative, laws};
 use suki_optimizer::limits::MACHINE_GAIN_MIN;
 use suki_optimizer::{Failure, Goal, Interrupt, Objective, Outcome, optimize};
 
-fn cluster() -> Target {
-    crate::support::target("emulated-cluster")
-}
-
 fn goal(machines: u32) -> Goal {
     Goal { machines_max: Some(machines), ..Goal::default() }
-}
-
-#[track_caller]
-fn plan(text: &str, target: &Target, goal: &Goal) -> Outcome {
-    let found = optimize(&read(text).0, &Profile::default(), target, goal);
-    found.unwrap_or_else(|failure| panic!("no plan: {failure}"))
 }
 
 fn fused(outcome: &Outcome) -> usize {
@@ -32,11 +22,11 @@ fn fused(outcome: &Outcome) -> usize {
 fn decouples_with_machines_and_fuses_without() {
     let text =
         example("paxos").replace("external clients;", "external clients;\ncolocate(proposers, acceptors, replicas);");
-    let many = plan(&text, &cluster(), &goal(20));
-    let apart = plan(&example("paxos"), &cluster(), &goal(20));
+    let many = optimized(&text, &cluster(), &goal(20));
+    let apart = optimized(&example("paxos"), &cluster(), &goal(20));
     let gains = [&many, &apart].map(|it| gain(it) / (1.0 + MACHINE_GAIN_MIN).powi(it.after.machines as i32));
     assert!(!helpers(&many.plan).is_empty() && gains[0] >= gains[1], "{gains:?}\n{}", many.plan);
-    let few = plan(&text, &Target::shipped("loopback").expect("it is shipped"), &Goal::default());
+    let few = optimized(&text, &Target::shipped("loopback").expect("it is shipped"), &Goal::default());
     assert!(helpers(&few.plan).is_empty() && fused(&few) == 1, "{}", few.plan);
 }
 
@@ -45,7 +35,7 @@ fn decouples_with_machines_and_fuses_without() {
 fn batching_pays_where_messages_are_expensive() {
     let (program, profile) = (read(&example("voting")).0, Profile::default());
     let gain = |target: &Target| {
-        let base = plan(&example("voting"), target, &goal(4)).after.throughput_per_s;
+        let base = optimized(&example("voting"), target, &goal(4)).after.throughput_per_s;
         let found = alternative(&program, &profile, target, &goal(4), (Change::FlushTurn, base));
         found.expect("there is a plan").gain
     };
@@ -61,8 +51,8 @@ fn batching_pays_where_messages_are_expensive() {
 fn every_machine_adds_throughput() {
     let path = format!("{}/../../benches/programs/paxos_steady.ir", env!("CARGO_MANIFEST_DIR"));
     let text = std::fs::read_to_string(path).expect("it is there");
-    let found = plan(&text, &cluster(), &goal(20));
-    let fewer = plan(&text, &cluster(), &goal(found.after.machines as u32 - 1));
+    let found = optimized(&text, &cluster(), &goal(20));
+    let fewer = optimized(&text, &cluster(), &goal(found.after.machines as u32 - 1));
     let gain = found.after.throughput_per_s / fewer.after.throughput_per_s;
     assert!(gain >= 1.0 + MACHINE_GAIN_MIN, "{gain} by the last of {} machines", found.after.machines);
 }
@@ -70,7 +60,7 @@ fn every_machine_adds_throughput() {
 /// Votes are spread until the relay binds, through which every command goes; more machines change nothing.
 #[test]
 fn voting_stops_at_the_relay() {
-    let [some, many] = [20, 60].map(|machines| plan(&with_fixed_addresses("voting"), &cluster(), &goal(machines)));
+    let [some, many] = [20, 60].map(|machines| optimized(&with_fixed_addresses("voting"), &cluster(), &goal(machines)));
     assert!(gain(&many) < gain(&some) * 1.01 && gain(&some) > 2.0, "{} and {}", gain(&some), gain(&many));
     assert!(many.after.machines < 20, "{} machines", many.after.machines);
     // What more helpers would bring is not worth a machine.
@@ -83,17 +73,17 @@ fn voting_stops_at_the_relay() {
 #[ignore = "slow: plans Paxos under a latency limit"]
 fn a_limit_that_the_fastest_plan_meets_changes_nothing() {
     let free = Goal { flush: Flush::Turn, ..goal(20) };
-    let found = plan(&example("paxos"), &cluster(), &free);
+    let found = optimized(&example("paxos"), &cluster(), &free);
     let limited = Goal { latency_ns_max: Some(found.after.latency_ns_p50 * 1.1), ..free };
-    assert_eq!(plan(&example("paxos"), &cluster(), &limited).plan.to_string(), found.plan.to_string());
+    assert_eq!(optimized(&example("paxos"), &cluster(), &limited).plan.to_string(), found.plan.to_string());
 }
 
 /// A helper is a hop more.
 #[test]
 fn the_latency_objective_never_increases_latency() {
     for name in ["voting", "paxos", "kvs"] {
-        let throughput = plan(&example(name), &cluster(), &goal(20));
-        let latency = plan(&example(name), &cluster(), &Goal { objective: Objective::Latency, ..goal(20) });
+        let throughput = optimized(&example(name), &cluster(), &goal(20));
+        let latency = optimized(&example(name), &cluster(), &Goal { objective: Objective::Latency, ..goal(20) });
         assert!(latency.after.latency_ns_p50 <= latency.before.latency_ns_p50, "{name}\n{}", latency.plan);
         assert!(latency.after.latency_ns_p50 <= throughput.after.latency_ns_p50, "{name}\n{}", latency.plan);
         assert!(latency.extraction.bound <= latency.after.latency_ns_p50 * (1.0 + 1e-9), "{:?}", latency.extraction);
@@ -103,16 +93,16 @@ fn the_latency_objective_never_increases_latency() {
 #[test]
 fn no_plan_violates_the_constraints() {
     for name in ["voting", "kvs"] {
-        let free = plan(&example(name), &cluster(), &goal(20));
+        let free = optimized(&example(name), &cluster(), &goal(20));
         let (fast, before) = (free.after.throughput_per_s, &free.before);
         // As little latency as without helpers, but not quite as little as with them.
         let least = Goal { latency_ns_max: Some(before.latency_ns_p50), ..goal(20) };
-        let found = plan(&example(name), &cluster(), &least);
+        let found = optimized(&example(name), &cluster(), &least);
         assert!(found.after.latency_ns_p50 <= before.latency_ns_p50, "{name}\n{}", found.plan);
         assert!(found.after.throughput_per_s >= before.throughput_per_s * (1.0 - 1e-9), "{name}");
         // The fastest answers at half the throughput.
         let half = Goal { objective: Objective::Latency, throughput_per_s_min: Some(fast / 2.0), ..goal(20) };
-        let found = plan(&example(name), &cluster(), &half);
+        let found = optimized(&example(name), &cluster(), &half);
         assert!(found.after.throughput_per_s >= fast / 2.0, "{name}\n{}", found.plan);
         assert!(found.after.latency_ns_p50 <= free.after.latency_ns_p50, "{name}\n{}", found.plan);
         let too_much = Goal { throughput_per_s_min: Some(fast * 3.0), ..goal(20) };
@@ -125,13 +115,13 @@ fn no_plan_violates_the_constraints() {
 #[test]
 fn machines_are_as_few_as_the_throughput_needs() {
     for name in ["voting", "kvs"] {
-        let least = 2.0 * plan(&example(name), &cluster(), &goal(4)).before.throughput_per_s;
+        let least = 2.0 * optimized(&example(name), &cluster(), &goal(4)).before.throughput_per_s;
         let smallest = (1..=20).find(|machines| {
             let found = optimize(&read(&example(name)).0, &Profile::default(), &cluster(), &goal(*machines));
             found.is_ok_and(|found| found.after.throughput_per_s >= least)
         });
         let asked = Goal { objective: Objective::Machines, throughput_per_s_min: Some(least), ..goal(20) };
-        let found = plan(&example(name), &cluster(), &asked);
+        let found = optimized(&example(name), &cluster(), &asked);
         assert_eq!(Some(found.after.machines as u32), smallest, "{name}\n{}", found.plan);
         assert!(found.after.throughput_per_s >= least, "{name}");
         assert!(found.extraction.bound <= found.after.machines as f64, "{:?}", found.extraction);
@@ -141,7 +131,7 @@ fn machines_are_as_few_as_the_throughput_needs() {
 #[test]
 fn a_larger_budget_is_no_slower_under_a_latency_limit() {
     let limited = |machines| Goal { latency_ns_max: Some(300e3), ..goal(machines) };
-    let gains = [10, 20].map(|machines| gain(&plan(&example("paxos"), &cluster(), &limited(machines))));
+    let gains = [10, 20].map(|machines| gain(&optimized(&example("paxos"), &cluster(), &limited(machines))));
     assert!(gains[0] > 1.5 && gains[1] >= gains[0], "{gains:?}");
 }
 
@@ -149,7 +139,7 @@ fn a_larger_budget_is_no_slower_under_a_latency_limit() {
 #[test]
 fn a_required_throughput_overrides_the_minimum_gain_per_machine() {
     let asked = Goal { throughput_per_s_min: Some(6_850.0), ..goal(20) };
-    let found = plan(&with_fixed_addresses("voting"), &cluster(), &asked);
+    let found = optimized(&with_fixed_addresses("voting"), &cluster(), &asked);
     assert_eq!((found.after.throughput_per_s >= 6_850.0, found.after.machines), (true, 9));
 }
 
@@ -170,7 +160,7 @@ fn prices_limit_machines() {
     let each = target.machine.price_per_hour.expect("it is stated");
     for machines in [4_u32, 7] {
         let goal = Goal { price_per_hour_max: Some(each * f64::from(machines) * 1.01), ..goal(20) };
-        let found = plan(&example("voting"), &target, &goal);
+        let found = optimized(&example("voting"), &target, &goal);
         assert!(found.after.machines <= u64::from(machines), "{}", found.plan);
         assert!(found.after.price_per_hour <= goal.price_per_hour_max, "{:?}", found.after.price_per_hour);
     }
@@ -187,9 +177,9 @@ fn regions_are_kept_apart() {
             .replace("external clients;", &format!("external clients;\n{near}"))
     };
     let target = Target::shipped("loopback").expect("it is shipped");
-    let [same, other] = ["eu", "us"].map(|leader| plan(&text(leader), &target, &Goal::default()));
+    let [same, other] = ["eu", "us"].map(|leader| optimized(&text(leader), &target, &Goal::default()));
     assert_eq!((fused(&same), fused(&other)), (1, 0), "{}\n{}", same.plan, other.plan);
-    let spread = plan(&text("us"), &cluster(), &goal(20));
+    let spread = optimized(&text("us"), &cluster(), &goal(20));
     assert!(!helpers(&spread.plan).is_empty(), "{}", spread.plan);
     for helper in helpers(&spread.plan) {
         assert!(spread.plan.location(spread.plan.family(helper)).wishes.region.is_some(), "{}", spread.plan);
@@ -201,18 +191,18 @@ fn regions_are_kept_apart() {
 fn an_interrupted_search_returns_a_plan() {
     let interrupt = Interrupt::default();
     interrupt.cancel();
-    let found = plan(&example("paxos"), &cluster(), &Goal { interrupt: Some(interrupt), ..goal(20) });
+    let found = optimized(&example("paxos"), &cluster(), &Goal { interrupt: Some(interrupt), ..goal(20) });
     assert!(gain(&found) >= 1.0 - 1e-9 && found.extraction.gap <= 1.0, "{:?}", found.extraction);
     assert_eq!(found.extraction.stop, suki_optimizer::Stop::Time);
     let patient = Goal { interrupt: Some(Interrupt::default()), ..goal(6) };
-    assert_eq!(plan(&example("kvs"), &cluster(), &patient).extraction.stop, suki_optimizer::Stop::Optimal);
+    assert_eq!(optimized(&example("kvs"), &cluster(), &patient).extraction.stop, suki_optimizer::Stop::Optimal);
 }
 
 /// The way of a token gets longer with each helper on it.
 #[test]
 fn a_cycle_that_limits_throughput_is_not_decoupled() {
     let goal = Goal { flush: Flush::Turn, ..goal(20) };
-    let found = plan(&example("token_ring"), &cluster(), &goal);
+    let found = optimized(&example("token_ring"), &cluster(), &goal);
     assert_eq!((found.before.bound, found.after.machines), (Bound::Cycle, found.before.machines), "{}", found.plan);
     assert!(found.after.throughput_per_s >= found.before.throughput_per_s, "{}", found.plan);
 }
@@ -233,10 +223,10 @@ fn networks_count_where_messages_are_large() {
     target.runtime.payload_ns_per_byte = 0.0;
     for (cores, network_bytes_per_s) in [(1.0, 1.25e9), (1.0, 1.25e8), (4.0, 1.25e9), (4.0, 1.25e8)] {
         (target.machine.cores, target.machine.network_bytes_per_s) = (cores, None);
-        let blind = plan(&text, &target, &goal);
+        let blind = optimized(&text, &target, &goal);
         target.machine.network_bytes_per_s = Some(network_bytes_per_s);
         let blind = estimate(&blind.plan, &blind.streams, &Profile::default(), &target, goal.flush);
-        let found = plan(&text, &target, &goal);
+        let found = optimized(&text, &target, &goal);
         assert_eq!(found.before.bound, Bound::Network);
         let per_s_min = blind.throughput_per_s.max(1.3 * found.before.throughput_per_s);
         assert!(found.after.throughput_per_s >= per_s_min, "{:?}\n{blind:?}", found.after);
@@ -250,9 +240,9 @@ fn networks_count_where_messages_are_large() {
 fn helpers_need_a_larger_gain_if_the_skew_of_a_demux_is_assumed() {
     let goal = Goal { flush: Flush::Turn, ..goal(20) };
     let target = Target::shipped("emulated-cluster").expect("it is built in");
-    let assumed = plan(&example("total_order").replace("#[balanced]\n", ""), &target, &goal);
+    let assumed = optimized(&example("total_order").replace("#[balanced]\n", ""), &target, &goal);
     let possible = assumed.extraction.bound_throughput_per_s / assumed.before.throughput_per_s;
     assert!((1.3..1.5).contains(&possible) && helpers(&assumed.plan).is_empty(), "{possible}\n{}", assumed.plan);
-    let known = plan(&example("primary_backup"), &target, &Goal { machines_max: Some(4), ..goal });
+    let known = optimized(&example("primary_backup"), &target, &Goal { machines_max: Some(4), ..goal });
     assert!((1.25..1.5).contains(&gain(&known)), "{}\n{}", gain(&known), known.plan);
 }

@@ -1,9 +1,8 @@
 //! Plans of programs with epochs: what they gain, what stays at root processes, and the forged plans that the checker rejects.
 
 use crate::sequences::{checked, planned};
-use crate::support::plan::{Ask, gain};
+use crate::support::plan::{Ask, assert_refused, gain, named};
 use crate::support::read;
-use suki_cost_model::Flush;
 use suki_ir::check::Vocabulary;
 use suki_ir::{Op, Program};
 use suki_optimizer::certificate_as_written;
@@ -20,7 +19,7 @@ fn word_count_scales_until_its_reader_is_the_bottleneck() {
         let outcome = planned(WORD_COUNT, keeps_closures);
         assert!(gain(&outcome) >= 4.0, "{}x\n{}", gain(&outcome), outcome.plan);
     }
-    let within = |machines| checked(&Ask { flush: Flush::Turn, ..Ask::machines(machines) }, WORD_COUNT);
+    let within = |machines| checked(&Ask::per_turn(machines), WORD_COUNT);
     let gains: Vec<f64> = (2..12).map(|machines| gain(&within(machines))).collect();
     assert_eq!(within(8).after.machines, 8, "the root process that deals the file is one of them");
     assert!(gains.is_sorted(), "{gains:?}");
@@ -30,7 +29,7 @@ fn word_count_scales_until_its_reader_is_the_bottleneck() {
 fn word_count_on_two_processes_sends_counts() {
     let bare = WORD_COUNT.replace("#[selectivity(10.0)]", "").replace("#[cost_ns(400)] ", "");
     for text in [WORD_COUNT, &bare] {
-        let plan = checked(&Ask { flush: Flush::Turn, ..Ask::machines(2) }, text).plan;
+        let plan = checked(&Ask::per_turn(2), text).plan;
         let sends = plan.operators.iter().filter(|it| matches!(it.op, Op::Send { .. }));
         let sent: Vec<&Op> = sends.map(|send| &plan.operator(send.inputs[0]).op).collect();
         assert_eq!(sent, [&Op::Entries], "{plan}");
@@ -55,8 +54,7 @@ const GRAPH: &str = include_str!("../../../benches/jobs/graph.ir");
 fn rates_in_a_loop_grow_with_its_rounds() {
     let rate = |text: &str, name: &str| {
         let (program, streams) = read(text);
-        let id = program.operator_ids().find(|id| program.operator(*id).name.as_deref() == Some(name));
-        suki_cost_model::rates(&program, &streams, &Default::default()).of(id.expect("it exists")).total
+        suki_cost_model::rates(&program, &streams, &Default::default()).of(named(&program, name)).total
     };
     let looped = program("let x: (u64, u64) = rows.batch(level).union(x.next_round()); let out = x.all_ticks();");
     assert_eq!([rate(&looped, "x"), rate(&looped.replace("in pane", "in pane: at_most(5000)"), "x")], [10.0, 5000.0]);
@@ -127,33 +125,32 @@ fn traps_are_not_rewritten() {
 
 /// Makes the same replacement in a source and in its widest plan, and expects a refusal.
 #[track_caller]
-fn assert_refused(statements: &str, sends_late: bool, [old, new]: [&str; 2], reason: &str) {
+fn assert_forged(statements: &str, sends_late: bool, [old, new]: [&str; 2], reason: &str) {
     let (plan, certificate) = widest(statements, sends_late);
     assert!(plan.to_string().contains(old), "{plan}");
     let [source, plan] = [program(statements), plan.to_string()].map(|text| suki_ir::parse(&text.replace(old, new)).0);
-    let refusals = check(&source, &plan, &certificate).expect_err(reason);
-    assert!(refusals.iter().any(|it| it.to_string().contains(reason)), "{refusals:#?}\n{plan}");
+    assert_refused(&source, &plan, &certificate, reason);
 }
 
 #[test]
 fn forged_plans_are_rejected() {
     let filter = "let out = rows.filter(|x| x.1 > 0);";
-    assert_refused(filter, true, ["x.1 > 0", "7 / x.1 > 0"], "cannot move");
-    assert_refused(filter, true, [".unordered()", ".filter(|x| x.1 < 9)"], "observes an order");
-    assert_refused("let out = rows.unique();", false, ["unique()", "sort()"], "observes an order");
-    assert_refused(SORTED_GROUPS, false, ["key_by(|x| x.0)", "key_by(|x| x.1)"], "pulled back");
-    assert_refused(filter, false, ["csv(\"in\")", "parquet(\"in\")"], "cannot be split");
-    assert_refused(filter, false, ["filter(|x| x.1 > 0)", "inspect(|x| x.1.to_string())"], "needs all of an epoch");
+    assert_forged(filter, true, ["x.1 > 0", "7 / x.1 > 0"], "cannot move");
+    assert_forged(filter, true, [".unordered()", ".filter(|x| x.1 < 9)"], "observes an order");
+    assert_forged("let out = rows.unique();", false, ["unique()", "sort()"], "observes an order");
+    assert_forged(SORTED_GROUPS, false, ["key_by(|x| x.0)", "key_by(|x| x.1)"], "pulled back");
+    assert_forged(filter, false, ["csv(\"in\")", "parquet(\"in\")"], "cannot be split");
+    assert_forged(filter, false, ["filter(|x| x.1 > 0)", "inspect(|x| x.1.to_string())"], "needs all of an epoch");
     let ordered = "let out = timed.key_by(|x| x.0).fold(|| 0u64, #[commutative] |all, x| *all += x.1).entries();";
-    assert_refused(ordered, false, ["#[commutative] |all", "|all"], "observes an order");
+    assert_forged(ordered, false, ["#[commutative] |all", "|all"], "observes an order");
     let hidden = "let out = rows.map(|x| Shown { id: x.0, n: x.1 }); struct Shown { id: u64, n: u64 }";
-    assert_refused(hidden, false, ["Shown { id: x.0", "Hidden { id: x.0"], "cannot be sent");
+    assert_forged(hidden, false, ["Shown { id: x.0", "Hidden { id: x.0"], "cannot be sent");
     let sum = "let out = rows.reduce(#[commutative] |a, b| a.1 += b.1);";
-    assert_refused(sum, true, ["a.1 += b.1", "a.1 += 1"], "the step is not known");
+    assert_forged(sum, true, ["a.1 += b.1", "a.1 += 1"], "the step is not known");
     let count = "let out = rows.key_by(|x| x.0).count().entries();";
-    assert_refused(count, true, ["*merged += partial", "*merged += 1"], "does not merge");
+    assert_forged(count, true, ["*merged += partial", "*merged += 1"], "does not merge");
     let swapped = "let out = rows.map(|x| (x.1, x.0)).join(rows);";
-    assert_refused(swapped, false, ["(x.1, x.0)", "(x.0, x.1)"], "pulled back");
+    assert_forged(swapped, false, ["(x.1, x.0)", "(x.0, x.1)"], "pulled back");
 }
 
 #[test]
@@ -167,7 +164,6 @@ fn inputs_that_are_partitioned_by_another_key_are_rejected() {
         *plan.operators[channel].op.closures_mut()[0] =
             suki_ir::Closure::from_canonical(key.to_closure_text(), suki_ir::Span::NONE);
         certificate.placements[channel].distribution = Distribution::Hash(key);
-        let refusals = check(&read(&program(&statements)).0, &plan, &certificate).expect_err("the keys differ");
-        assert!(refusals.iter().any(|it| it.to_string().contains("on one side")), "{refusals:#?}");
+        assert_refused(&read(&program(&statements)).0, &plan, &certificate, "on one side");
     }
 }

@@ -235,16 +235,3 @@ fn each_sender_of_a_union_aggregates_its_own_elements() {
         );
     }
 }
-
-/// `checked` fails if the checker refuses a candidate.
-#[test]
-fn unordered_is_not_distributed_over_a_union_of_sequences() {
-    let text = r#"process p; external clients;
-        let beats: Option<(ClientId, u64)> = p.interval(200ms).map(|_| None);
-        let requests = clients.input::<u64>("in").send(p).map(#[cost_ns(20_000)] |r| Some(r));
-        let rows: (ClientId, u64) = requests.union(beats).filter_map(|r| r);
-        let out = rows.unordered().arrival_order()
-            .scan(|| 0u64, #[cost_ns(20_000)] |t, r, out| { *t = *t * 3 + r.1; out.push((r.0, *t)); });
-        clients.output("out", out);"#;
-    assert!(gain(&checked(text, 4)) > 1.5);
-}

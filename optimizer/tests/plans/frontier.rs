@@ -1,7 +1,8 @@
 //! The guarantees of extraction: monotone in the budget, close to its bound, and no worse than the best plans known.
 
+use crate::support::plan::{optimized, within};
 use crate::support::search::Search;
-use crate::support::{EXAMPLES, example, read};
+use crate::support::{EXAMPLES, cluster, example, read};
 use suki_cost_model::{Flush, Profile};
 use suki_optimizer::extract::{Task, extract};
 use suki_optimizer::limits::MACHINE_GAIN_MIN;
@@ -27,16 +28,7 @@ const BEST: [(&str, [(f64, u64); 2]); 14] = [
 ];
 
 fn plan(name: &str, goal: Goal) -> Outcome {
-    plan_text(&example(name), goal)
-}
-
-fn plan_text(text: &str, goal: Goal) -> Outcome {
-    let target = crate::support::target("emulated-cluster");
-    optimize(&read(text).0, &Profile::default(), &target, &goal).expect("a plan")
-}
-
-fn within(machines: u32) -> Goal {
-    Goal { flush: Flush::Turn, machines_max: Some(machines), ..Goal::default() }
+    optimized(&example(name), &cluster(), &goal)
 }
 
 #[test]
@@ -91,7 +83,7 @@ fn avoiding_a_relay_does_not_lower_the_throughput_of_a_larger_budget() {
 
 /// Plans an example with every budget, and checks that throughput never falls and never exceeds its bound.
 fn check_monotone(name: &str, budget_max: u32) {
-    let (program, target) = (read(&example(name)).0, crate::support::target("emulated-cluster"));
+    let (program, target) = (read(&example(name)).0, cluster());
     let mut last = 0.0;
     for budget in 1..=budget_max {
         let Outcome { after, extraction, .. } = match optimize(&program, &Profile::default(), &target, &within(budget))
@@ -144,7 +136,7 @@ fn the_fastest_plan_is_within_five_percent_of_its_bound() {
 #[test]
 fn a_plan_with_rates_behind_an_aggregate_stays_below_its_bound() {
     for text in [include_str!("../bounds/peak_by_hand.ir"), include_str!("../bounds/tickets_by_hand.ir")] {
-        let Outcome { after, extraction, plan, .. } = plan_text(text, within(20));
+        let Outcome { after, extraction, plan, .. } = optimized(text, &cluster(), &within(20));
         assert!(after.throughput_per_s <= extraction.bound, "{} and {extraction:?}\n{plan}", after.throughput_per_s);
     }
 }
@@ -166,7 +158,7 @@ fn the_optimizer_has_at_most_twenty_limits() {
 #[test]
 fn a_distant_optimum_is_found() {
     let text = include_str!("../../../tests/simulation/programs/settings.ir");
-    let Outcome { before, after, .. } = plan_text(text, Goal { flush: Flush::Turn, ..Goal::default() });
+    let Outcome { before, after, .. } = optimized(text, &cluster(), &Goal { flush: Flush::Turn, ..Goal::default() });
     assert!(after.throughput_per_s > 3.0 * before.throughput_per_s, "{}", after.throughput_per_s);
 }
 

@@ -2,7 +2,6 @@
 
 use crate::support::plan::{Ask, gain, helpers};
 use crate::support::{example, read};
-use suki_cost_model::Flush;
 use suki_ir::{AffinityKind, Fact, LocationId, Operator};
 use suki_optimizer::{Failure, Goal, Outcome, fusions};
 use suki_rewrites::language::condition::{Condition, Conditions};
@@ -100,7 +99,7 @@ fn only_the_separated_locations_of_a_group_stay_apart() {
     assert_eq!(ways("colocate(a, c); separate(a, b); separate(b, c);"), ["", "ac"]);
     let declarations = "process a; process b; process c; colocate(b, c); separate(a, c); colocate(a, b);";
     let text = crate::sizing::pipeline(declarations, &[("a", 0), ("b", 0), ("c", 0)]);
-    let outcome = crate::sequences::checked(&Ask { flush: Flush::Turn, ..Ask::machines(20) }, &text);
+    let outcome = crate::sequences::checked(&Ask::per_turn(20), &text);
     assert_eq!(fused(&outcome).len(), 2, "{}", outcome.plan);
 }
 
@@ -114,7 +113,7 @@ fn fusing_that_costs_throughput_is_not_done() {
 #[test]
 fn helpers_of_fused_locations_may_share_processes_too() {
     let text = include_str!("../../../tests/simulation/programs/colocated.ir");
-    let outcome = crate::sequences::checked(&Ask { flush: Flush::Turn, ..Ask::machines(6) }, text);
+    let outcome = crate::sequences::checked(&Ask::per_turn(6), text);
     let (plan, groups) = (&outcome.plan, outcome.plan.groups(AffinityKind::Fuse));
     assert!(groups.len() == 2 && groups[1].iter().all(|at| plan.parts(*at) == 3), "{plan}");
     assert_eq!(outcome.after.machines, 6);

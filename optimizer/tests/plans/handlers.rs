@@ -1,7 +1,7 @@
 //! Handlers that plans split, and the edits that must prevent a split.
 
 use crate::sequences::planned;
-use crate::support::plan::gain;
+use crate::support::plan::{gain, named};
 use crate::support::read;
 use suki_ir::handler_part::{HandlerSplit, SplitRule, splits};
 use suki_ir::{Op, Program};
@@ -57,8 +57,7 @@ fn leader(rule: SplitRule, edits: &[(&str, &str)]) -> String {
 /// Returns whether the planner lets `rule` move just the votes, and the program in which they are moved regardless.
 fn with_votes_moved(source: &Program, rule: SplitRule) -> (bool, Option<Program>) {
     let (streams, memo) = (suki_ir::infer(source).0, Memo::of(source));
-    let scan =
-        source.operator_ids().find(|id| source.operator(*id).name.as_deref() == Some("effects")).expect("it exists");
+    let scan = named(source, "effects");
     let Some(handler) = memo.subset().handler(source, &streams, scan) else { return (false, None) };
     let split = HandlerSplit { rule, scan, moved: vec!["Event::Vote".into()], name: "effects".into(), meaning: 0 };
     let is_offered = check_streams(source, &streams, scan).is_ok() && movable(&handler, rule, 1) == Some([1].into());

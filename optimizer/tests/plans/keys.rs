@@ -1,6 +1,6 @@
 //! The choice of partitioning keys among the fields of an operator's key, and the gain of keys with few values.
 
-use crate::support::plan::{Ask, checked, gain};
+use crate::support::plan::{Ask, assert_refused, checked, gain};
 use suki_cost_model::Flush;
 use suki_optimizer::Outcome;
 
@@ -121,11 +121,7 @@ fn planner_and_checker_refuse_a_key_inside_an_unknown_type() {
     let (mut outcome, source) = (crate::sequences::planned(&known, true), crate::support::read(&unknown).0);
     assert_eq!(routed_by(&outcome), ["user"]);
     outcome.plan.items.clone_from(&source.items);
-    let refusals = suki_verification::check(&source, &outcome.plan, &outcome.certificate).unwrap_err();
-    assert!(
-        refusals.iter().any(|refusal| refusal.to_string().contains("`1.user.id` does not have a valid key type")),
-        "{refusals:?}"
-    );
+    assert_refused(&source, &outcome.plan, &outcome.certificate, "`1.user.id` does not have a valid key type");
 }
 
 /// The printed key omits dereferences and inlines constants, so rustc would reject these plans.

@@ -1,13 +1,12 @@
 //! The e-graph grows linearly with the program.
 
-use crate::support::plan::{Ask, gain};
+use crate::support::plan::{Ask, assert_accepted, gain};
 use crate::support::random::Random;
 use crate::support::{large, read};
-use suki_cost_model::{Flush, Profile};
 use suki_ir::{Closure, Op, Span};
+use suki_optimizer::Stop;
 use suki_optimizer::limits::ALGEBRA_NODES_MIN;
 use suki_optimizer::saturate::{Saturated, saturate, saturate_by, saturate_within};
-use suki_optimizer::{Goal, Stop, optimize};
 use suki_rewrites::analyses::Encoded;
 use suki_rewrites::language::{Derived, Node, Side};
 use suki_rewrites::limits::NODES_MAX;
@@ -110,13 +109,11 @@ fn rules_without_end_are_stopped() {
 fn large_programs_are_spread_over_helpers() {
     for (operators, locations, seed) in [(500, 20, 2), (500, 20, 5), (1_000, 50, 1)] {
         let text = large::tree(operators, locations, seed);
-        let (program, _) = read(&text);
         let found = Ask::machines(2 * locations as u32).of(&text);
         let at = format!("{operators} operators on {locations} locations, seed {seed}");
         assert!(gain(&found) > 1.6, "{at}: {}", gain(&found));
         assert!(found.after.throughput_per_s <= found.extraction.bound_throughput_per_s, "{at}");
-        let refused = suki_verification::check(&program, &found.plan, &found.certificate).err();
-        assert_eq!(refused.map(|refusals| refusals.iter().map(ToString::to_string).collect::<Vec<_>>()), None, "{at}");
+        assert_accepted(&text, &found);
     }
 }
 
@@ -132,10 +129,7 @@ fn large_programs_come_near_to_their_bound() {
 #[test]
 #[ignore = "slow: plans many or large programs"]
 fn large_programs_that_write_once_a_turn_stay_below_their_bound() {
-    let text = large::tree(3_000, 30, 1);
-    let goal = Goal { machines_max: Some(60), flush: Flush::Turn, ..Goal::default() };
-    let target = crate::support::target("emulated-cluster");
-    let found = optimize(&read(&text).0, &Profile::default(), &target, &goal).expect("there is a plan");
+    let found = Ask::per_turn(60).of(&large::tree(3_000, 30, 1));
     assert!(gain(&found) > 1.6, "{}", gain(&found));
     assert!(found.after.throughput_per_s <= found.extraction.bound_throughput_per_s, "{:?}", found.extraction);
     assert!(found.extraction.gap < 0.4, "{}", found.extraction.gap);

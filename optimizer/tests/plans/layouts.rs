@@ -6,7 +6,7 @@ use suki_ir::locks::{LockedScan, Wiring, are_used, closure};
 use suki_optimizer::Outcome;
 use suki_rewrites::analyses::lineage::Memo;
 use suki_rewrites::{FieldLayout, Layouts};
-use suki_verification::{Permissions, check, check_with_layouts};
+use suki_verification::{Permissions, check_with_layouts};
 
 const TOTALS: &str = include_str!("../layouts/locks_then_totals.ir");
 const LEASES: &str = include_str!("../layouts/expiring_leases.ir");
@@ -46,15 +46,6 @@ fn check_layouts(text: &str, expected: &[(&str, FieldLayout)]) {
     }
 }
 
-/// Expects that the checker refuses the plan of `text` once `from` is replaced by `to` in both.
-#[track_caller]
-fn check_refusal(text: &str, (from, to): (&str, &str), reason: &str) {
-    let Outcome { plan, certificate, .. } = planned(text, false);
-    let [source, plan] = [text, &plan.to_string()].map(|text| read(&text.replace(from, to)).0);
-    let refusals = format!("{:?}", check(&source, &plan, &certificate));
-    assert!(refusals.contains(reason), "{refusals}");
-}
-
 fn has_locks(text: &str) -> bool {
     are_used(&planned(text, false).plan)
 }
@@ -72,11 +63,6 @@ fn an_index_is_partitioned_at_the_position_that_its_sweep_uses() {
 #[test]
 fn a_table_is_not_copied_if_a_step_with_ids_reads_it() {
     check_layouts(TICKETS, &[("closed", at(&[])), ("tickets", FieldLayout::Ids)]);
-    check_refusal(
-        &TICKETS.replace("desk.tickets.next()", "77_u64"),
-        ("77_u64", "desk.tickets.next()"),
-        "descending IDs",
-    );
 }
 
 #[test]

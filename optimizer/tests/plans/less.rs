@@ -1,14 +1,9 @@
 //! Programs that send, join or keep more than they read, and plans that do not.
 
 use crate::sequences::{plan, program};
-use crate::support::plan::{Ask, gain};
+use crate::support::plan::{Ask, gain, uses};
 use suki_ir::{Kind, Op, OperatorId};
 use suki_optimizer::{Outcome, optimize};
-
-/// How often a rule is used.
-fn uses(outcome: &Outcome, rule: &str) -> usize {
-    outcome.rules.iter().find(|used| used.name == rule).map_or(0, |used| used.times)
-}
 
 /// The element types of all that is sent between processes, clients aside.
 fn sent(outcome: &Outcome) -> Vec<String> {

@@ -1,8 +1,7 @@
 //! Steps that access several keys, and the plans that lock them.
 
 use crate::sequences::planned;
-use crate::support::plan::gain;
-use suki_optimizer::Outcome;
+use crate::support::plan::{gain, uses};
 
 const BANK: &str = r#"
 use std::collections::BTreeMap;
@@ -28,17 +27,13 @@ fn bank(from: &str, to: &str) -> String {
     BANK.replace(from, to)
 }
 
-fn locks(outcome: &Outcome) -> bool {
-    outcome.rules.iter().any(|rule| rule.name == "lock-keys")
-}
-
 #[test]
 fn steps_with_two_keys_or_a_list_of_keys_are_partitioned() {
     let list = bank(CREDIT, "for other in &order.others { state.0.insert(*other, amount); }");
     let only_list = list.replace("from: u64, to: u64, ", "").replace("state.0.remove(&order.from).unwrap_or(1)", "1");
     for text in [BANK, &list, &only_list] {
         let outcome = planned(text, false);
-        assert!(locks(&outcome) && gain(&outcome) > 10.0, "{}x\n{}", gain(&outcome), outcome.plan);
+        assert!(uses(&outcome, "lock-keys") > 0 && gain(&outcome) > 10.0, "{}x\n{}", gain(&outcome), outcome.plan);
         let scan = outcome.plan.operators.iter().find_map(|it| suki_ir::locks::LockedScan::of(&it.op));
         assert_eq!(scan.map(|scan| scan.may_have_many_keys()), Some(text != BANK));
     }

@@ -1,11 +1,11 @@
 //! Plans and prices of clusters whose members come and go.
 
-use crate::support::plan::{Ask, gain, helpers, named, runs_at};
+use crate::support::plan::{Ask, gain, helpers, named, optimized, predict, runs_at, within};
 use crate::support::{example, read};
-use suki_cost_model::{Estimate, Flush, Profile, Target, estimate};
+use suki_cost_model::{Profile, Target};
 use suki_ir::durability::Durability;
 use suki_ir::{Fact, Kind, Op, Program};
-use suki_optimizer::{Goal, Outcome, optimize};
+use suki_optimizer::{Outcome, optimize};
 
 /// A store with expensive keys, which every node applies and confirms. Reads need no log, and writes wait for it.
 const STORE: &str = r#"
@@ -29,17 +29,10 @@ fn durable() -> Target {
     crate::support::target("emulated-cluster").durable()
 }
 
-fn predict(text: &str, target: &Target) -> Estimate {
-    let (program, streams) = read(text);
-    estimate(&program, &streams, &Profile::default(), target, Flush::Turn)
-}
-
 /// Returns the plan, which the checker has accepted.
 fn plan(text: &str) -> Outcome {
-    let (source, _) = read(text);
-    let goal = Goal { flush: Flush::Turn, machines_max: Some(16), ..Goal::default() };
-    let outcome = optimize(&source, &Profile::default(), &durable(), &goal).unwrap();
-    assert_certified(&source, &outcome);
+    let outcome = optimized(text, &durable(), &within(16));
+    assert_certified(&read(text).0, &outcome);
     outcome
 }
 
@@ -112,7 +105,7 @@ fn paxos_keeps_its_gain_with_lossy_channels() {
             operator.facts.push(Fact::Lossy);
         }
     }
-    let ask = Ask { flush: Flush::Turn, ..Ask::machines(20) };
+    let ask = Ask::per_turn(20);
     let outcome = optimize(&source, &Profile::default(), &ask.target(), &ask.goal()).unwrap();
     assert_certified(&source, &outcome);
     assert!(gain(&outcome) >= 3.0 && !helpers(&outcome.plan).is_empty(), "{}", gain(&outcome));

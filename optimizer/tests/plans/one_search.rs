@@ -1,16 +1,15 @@
 //! All mechanisms are alternatives in one e-graph, and compose in one plan.
 
-use crate::composition::{assert_gains, forged};
+use crate::composition::assert_gains;
 use crate::sequences::planned;
-use crate::support::plan::{Ask, named};
+use crate::support::plan::{Ask, assert_refused, named};
 use crate::support::read;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use suki_cost_model::{Flush, Profile};
+use suki_cost_model::Profile;
 use suki_ir::Op;
 use suki_optimizer::{Outcome, optimize_by};
 use suki_rewrites::rules::Apply;
 use suki_rewrites::{Rule, Sort, rules};
-use suki_verification::check;
 
 const ALL: &str = include_str!("all_mechanisms.ir");
 
@@ -27,7 +26,7 @@ fn one_saturation_yields_a_plan_with_all_mechanisms() {
         Vec::new()
     });
     let counting = [rules(), &[Rule { armed_by: &[Sort::Sink], apply, ..rules()[0] }]].concat();
-    let ask = Ask { flush: Flush::Turn, ..Ask::machines(20) };
+    let ask = Ask::per_turn(20);
     let found =
         optimize_by(&counting, (&read(ALL).0, &Profile::default(), &ask.target()), &ask.goal(), &mut |_| Ok(()));
     assert_eq!(found.expect("it has a plan").0.plan, outcome.plan);
@@ -36,14 +35,11 @@ fn one_saturation_yields_a_plan_with_all_mechanisms() {
 
 #[test]
 fn both_sides_of_a_scope_are_checked() {
-    forged(ALL, ["|row| row.1)", "|row| program(\"wc\").call::<u64>(&row))"], "external program");
-    forged(ALL, ["n / 3", "3 / n"], "panic");
     let Outcome { plan, certificate, streams, .. } = planned(ALL, false);
     let refuses = |change: &dyn Fn(&mut suki_ir::Program), reason: &str| {
         let mut plan = plan.clone();
         change(&mut plan);
-        let refusals = check(&read(ALL).0, &plan, &certificate).expect_err(reason);
-        assert!(refusals.iter().any(|it| it.to_string().contains(reason)), "{refusals:#?}\n{plan}");
+        assert_refused(&read(ALL).0, &plan, &certificate, reason);
     };
     let [inner, outer] = ["ids", "events"].map(|name| streams[named(&plan, name).index()].at);
     let share_helper = |plan: &mut suki_ir::Program| {

@@ -1,8 +1,9 @@
 //! Prices of deployed programs: logs, the gateway, key distributions, and messages within a cluster.
 
-use crate::support::{example, read};
+use crate::support::plan::{gain, named, optimized, predict, within};
+use crate::support::{cluster, example, read};
 use suki_cost_model::{Bound, Estimate, Flush, Profile, Target, estimate, rates};
-use suki_optimizer::{Goal, Outcome, optimize};
+use suki_optimizer::Outcome;
 
 const STORE: &str = r#"
     use std::store;
@@ -16,22 +17,8 @@ const STORE: &str = r#"
     clients.output("replies", replies);
     clients.output("redirects", redirects);"#;
 
-fn cluster() -> Target {
-    crate::support::target("emulated-cluster")
-}
-
-fn predict(text: &str, target: &Target) -> Estimate {
-    let (program, streams) = read(text);
-    estimate(&program, &streams, &Profile::default(), target, Flush::Turn)
-}
-
 fn plan(text: &str, target: &Target, machines_max: u32) -> Outcome {
-    let goal = Goal { flush: Flush::Turn, machines_max: Some(machines_max), ..Goal::default() };
-    optimize(&read(text).0, &Profile::default(), target, &goal).unwrap()
-}
-
-fn gain(outcome: &Outcome) -> f64 {
-    outcome.after.throughput_per_s / outcome.before.throughput_per_s
+    optimized(text, target, &within(machines_max))
 }
 
 #[track_caller]
@@ -43,8 +30,7 @@ fn assert_near(found: f64, expected: f64, tolerance: f64) {
 fn rates_of<const N: usize>(text: &str, names: [&str; N]) -> [f64; N] {
     let (program, streams) = read(text);
     let found = rates(&program, &streams, &Profile::default());
-    let named = |name| program.operator_ids().find(|id| program.operator(*id).name.as_deref() == Some(name));
-    names.map(|name| found.of(named(name).unwrap()).total)
+    names.map(|name| found.of(named(&program, name)).total)
 }
 
 /// Returns a counter for each key, with `facts` on the counts.

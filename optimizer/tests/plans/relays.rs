@@ -1,6 +1,5 @@
 //! Elements with unread fields that are relayed from cluster to cluster.
 
-use crate::support::plan::Ask;
 use crate::support::read;
 use suki_optimizer::Stop;
 use suki_optimizer::saturate::saturate_within;
@@ -46,9 +45,6 @@ fn each_channel_adds_as_many_nodes_as_the_one_before() {
 #[test]
 fn relays_are_planned() {
     for ending in [".map(|x| x.0)", ".map(|x| (x.0, x.1))"] {
-        let text = relays(2, ending);
-        let found = Ask::machines(10).of(&text);
-        let refused = suki_verification::check(&read(&text).0, &found.plan, &found.certificate).err();
-        assert_eq!(refused.map(|refusals| refusals.iter().map(ToString::to_string).collect::<Vec<_>>()), None);
+        crate::sequences::plan(&relays(2, ending), 10);
     }
 }

@@ -1,22 +1,11 @@
 //! Root processes that share a machine with a partition.
 
-use crate::sequences::checked;
-use crate::support::plan::{Ask, gain};
-use crate::support::read;
-use suki_cost_model::{Estimate, Flush, Profile, estimate};
+use crate::support::plan::{checked, gain, optimized, predict, within};
+use crate::support::{cluster, target};
 use suki_ir::Op;
 use suki_optimizer::Outcome;
 
 const IDLE: &str = include_str!("../cases/idle_home.ir");
-
-fn planned(text: &str, machines: u32) -> Outcome {
-    checked(&Ask { flush: Flush::Turn, ..Ask::machines(machines) }, text)
-}
-
-fn predict(text: &str, target: &str) -> Estimate {
-    let (program, streams) = read(text);
-    estimate(&program, &streams, &Profile::default(), &crate::support::target(target), Flush::Turn)
-}
 
 fn shares(outcome: &Outcome) -> bool {
     outcome.plan.locations.iter().any(|location| location.wishes.with_root)
@@ -24,14 +13,14 @@ fn shares(outcome: &Outcome) -> bool {
 
 #[test]
 fn a_timer_needs_no_machine_of_its_own() {
-    let (outcome, tuned) = (planned(IDLE, 20), planned(include_str!("../cases/idle_home_by_hand.ir"), 20));
+    let (outcome, tuned) = (checked(IDLE, 20), checked(include_str!("../cases/idle_home_by_hand.ir"), 20));
     assert!(shares(&outcome) && gain(&outcome) >= 0.99 * gain(&tuned), "{}\n{}", gain(&outcome), outcome.plan);
     assert_eq!(outcome.after.roles.iter().map(|role| role.machines).collect::<Vec<_>>(), [0, 20]);
 }
 
 #[test]
 fn the_timer_still_fires_once_for_each_member() {
-    let plan = planned(IDLE, 20).plan;
+    let plan = checked(IDLE, 20).plan;
     let timers =
         plan.operators.iter().filter_map(|it| if let Op::Interval { at, .. } = it.op { Some(at) } else { None });
     assert_eq!(timers.collect::<Vec<_>>(), [plan.location_named("zones").unwrap()]);
@@ -43,19 +32,23 @@ fn the_loads_of_one_machine_add_up() {
         let moved = clients.input::<u64>("in").send(server).exchange(parts, |x| x.1.clone());
         clients.output("out", moved.map(#[cost_ns(3000)] |x| x));"#;
     let shared = apart.replace("helper parts", "#[with_root] helper parts");
-    let [before, after] = [apart, &shared].map(|text| predict(text, "emulated-cluster"));
+    let [before, after] = [apart, &shared].map(|text| predict(text, &cluster()));
     assert_eq!([before.machines, after.machines], [4, 3]);
     let sum_ns = after.roles[0].load_ns + before.roles[1].load_ns;
     assert!((after.roles[1].load_ns / sum_ns - 1.0).abs() < 0.02, "{before:#?} {after:#?}");
     assert!(after.throughput_per_s < 0.95 * before.throughput_per_s);
-    assert_eq!(predict(&shared, "loopback"), predict(apart, "loopback"), "one box has no machines to share");
+    assert_eq!(
+        predict(&shared, &target("loopback")),
+        predict(apart, &target("loopback")),
+        "one box has no machines to share"
+    );
 }
 
 #[test]
 fn sharing_is_monotone_and_within_the_bound() {
     let mut last = 0.0;
     for budget in 5..=30 {
-        let Outcome { after, extraction, .. } = planned(IDLE, budget);
+        let Outcome { after, extraction, .. } = checked(IDLE, budget);
         assert!((last..=extraction.bound).contains(&after.throughput_per_s), "{budget}: {after:?} {extraction:?}");
         assert!(after.machines <= budget.into() && extraction.gap < 0.05, "{budget}: {after:?} {extraction:?}");
         last = after.throughput_per_s;
@@ -65,7 +58,6 @@ fn sharing_is_monotone_and_within_the_bound() {
 #[test]
 fn a_root_process_that_wakes_often_gets_its_own_machine() {
     let target = suki_cost_model::Target::shipped("emulated-cluster").unwrap();
-    let goal = Ask { flush: Flush::Turn, ..Ask::machines(6) }.goal();
     let shares_with = |period: &str| {
         let text = format!(
             r#"process server; external clients;
@@ -73,7 +65,7 @@ fn a_root_process_that_wakes_often_gets_its_own_machine() {
             clients.output("out", clients.input::<u64>("in").send(server).map(#[cost_ns(200)] |x| x));
             workload {{ observe("out", bag); }}"#
         );
-        let outcome = suki_optimizer::optimize(&read(&text).0, &Profile::default(), &target, &goal).unwrap();
+        let outcome = optimized(&text, &target, &within(6));
         assert!(outcome.after.throughput_per_s <= outcome.extraction.bound, "{}", outcome.plan);
         shares(&outcome)
     };

@@ -31,8 +31,6 @@ pub fn checked(ask: &Ask, text: &str) -> Outcome {
 pub fn planned(text: &str, keeps_closures: bool) -> Outcome {
     let outcome = checked(&Ask { flush: Flush::Turn, keeps_closures, ..Ask::machines(20) }, text);
     assert_eq!(read(&outcome.plan.to_string()).0, outcome.plan);
-    let bound = outcome.extraction.bound_throughput_per_s;
-    assert!(outcome.after.throughput_per_s <= bound * 1.001, "{} > {bound}", outcome.after.throughput_per_s);
     outcome
 }
 

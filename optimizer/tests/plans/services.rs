@@ -29,7 +29,7 @@ fn programs_gain_without_advice() {
     for folder in ["services", "programs"] {
         println!("\n{folder}");
         let gains = programs(folder).into_iter().map(|(name, text)| {
-            let found = gain(&checked(&Ask { flush: Flush::Turn, ..Ask::machines(20) }, &text));
+            let found = gain(&checked(&Ask::per_turn(20), &text));
             println!("{found:>7.2}x  {name}");
             assert!(found > 0.999, "{name}: {found}");
             found

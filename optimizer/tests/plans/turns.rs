@@ -1,12 +1,12 @@
 //! Plans of programs whose turns sync logs, at the shipped prices.
 
-use crate::support::{example, read};
-use suki_cost_model::{Flush, LogCost, Profile, Target};
-use suki_optimizer::{Goal, Outcome, optimize};
+use crate::support::example;
+use crate::support::plan::optimized;
+use suki_cost_model::{Flush, LogCost, Target};
+use suki_optimizer::{Goal, Outcome};
 
 fn plan(name: &str, target: &Target) -> Outcome {
-    let goal = Goal { flush: Flush::Turn, ..Goal::default() };
-    optimize(&read(&example(name)).0, &Profile::default(), target, &goal).expect("a plan")
+    optimized(&example(name), target, &Goal { flush: Flush::Turn, ..Goal::default() })
 }
 
 fn shipped() -> Target {

@@ -41,6 +41,10 @@ pub fn target(name: &str) -> Target {
     target
 }
 
+pub fn cluster() -> Target {
+    target("emulated-cluster")
+}
+
 /// The text of a program of the folder of examples.
 pub fn example(name: &str) -> String {
     let path = format!("{}/../../examples/{name}.ir", env!("CARGO_MANIFEST_DIR"));

@@ -1,9 +1,10 @@
 //! Plans, queried by the names of their `let`s.
 
 use super::{example, read};
-use suki_cost_model::{Flush, Isolation, Profile, Target};
+use suki_cost_model::{Estimate, Flush, Isolation, Profile, Target, estimate};
 use suki_ir::{Kind, LocationId, LocationKind, Op, OperatorId, Program, Stream};
 use suki_optimizer::{Failure, Goal, Outcome, optimize};
+use suki_rewrites::Certificate;
 
 /// What is asked of the optimizer.
 #[derive(Clone)]
@@ -26,6 +27,11 @@ impl Ask {
             keeps_closures: false,
             flush: Flush::Each,
         }
+    }
+
+    /// One write for each turn, in place of one for each message.
+    pub fn per_turn(machines: u32) -> Ask {
+        Ask { flush: Flush::Turn, ..Ask::machines(machines) }
     }
 
     /// Whole cores, to which a message costs no more than fifty operators.
@@ -86,6 +92,29 @@ pub fn promised() -> [(&'static str, u32); 4] {
     [("voting", 20), ("two_pc", 46), ("kvs", 10), ("paxos", 20)]
 }
 
+/// Returns the goal of so many machines, with one write for each turn.
+pub fn within(machines: u32) -> Goal {
+    Ask::per_turn(machines).goal()
+}
+
+/// Plans a program without a profile.
+#[track_caller]
+pub fn optimized(text: &str, target: &Target, goal: &Goal) -> Outcome {
+    let found = optimize(&read(text).0, &Profile::default(), target, goal);
+    found.unwrap_or_else(|failure| panic!("no plan: {failure}"))
+}
+
+/// Estimates a program as it is written, with one write for each turn.
+pub fn predict(text: &str, target: &Target) -> Estimate {
+    let (program, streams) = read(text);
+    estimate(&program, &streams, &Profile::default(), target, Flush::Turn)
+}
+
+/// Counts the uses of a rule in a plan.
+pub fn uses(outcome: &Outcome, rule: &str) -> usize {
+    outcome.rules.iter().filter(|used| used.name == rule).map(|used| used.times).sum()
+}
+
 pub fn gain(outcome: &Outcome) -> f64 {
     outcome.after.throughput_per_s / outcome.before.throughput_per_s
 }
@@ -120,7 +149,7 @@ pub fn operators_at(outcome: &Outcome, at: LocationId, fits: impl Fn(&Op) -> boo
 /// Plans a program for so many machines with one write for each turn, and requires that the checker accepts the plan.
 #[track_caller]
 pub fn checked(text: &str, machines: u32) -> Outcome {
-    let outcome = Ask { flush: Flush::Turn, ..Ask::machines(machines) }.of(text);
+    let outcome = Ask::per_turn(machines).of(text);
     assert_accepted(text, &outcome);
     outcome
 }
@@ -132,4 +161,11 @@ pub fn assert_accepted(text: &str, Outcome { plan, certificate, .. }: &Outcome) 
     let verdict =
         suki_verification::check_with_layouts(&read(text).0, plan, certificate, &layouts, &Default::default());
     assert_eq!(verdict.err(), None, "\n{text}\n{plan}");
+}
+
+/// Requires that the checker refuses a plan, and that some refusal contains `reason`.
+#[track_caller]
+pub fn assert_refused(source: &Program, plan: &Program, certificate: &Certificate, reason: &str) {
+    let refusals = suki_verification::check(source, plan, certificate).expect_err(reason);
+    assert!(refusals.iter().any(|it| it.to_string().contains(reason)), "{reason}: {refusals:#?}\n{plan}");
 }

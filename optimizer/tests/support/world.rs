@@ -2,6 +2,7 @@
 
 use super::read;
 use egg::Id;
+use std::collections::BTreeSet;
 use suki_ir::{LocationId, Program};
 use suki_optimizer::saturate::{Saturated, saturate};
 use suki_rewrites::analyses::encode::encode_with;
@@ -14,8 +15,8 @@ use suki_rewrites::{Distribution, Key, Logical, Role};
 pub struct World {
     pub program: Program,
     pub saturated: Saturated,
-    /// By site: whether some way of filling the sinks leads to it.
-    reached: Vec<bool>,
+    /// The sites that some way of filling the sinks leads to.
+    reached: BTreeSet<usize>,
 }
 
 impl World {
@@ -26,7 +27,8 @@ impl World {
         let conditions = dropped.iter().fold(Conditions::all(), |held, condition| held.without(*condition));
         let saturated = saturate(encode_with(&program, &streams, conditions));
         assert!(!saturated.space.roots.is_empty(), "no sink can be filled");
-        let reached = reached(&saturated.space);
+        let needs = |site: usize| saturated.space.sites[site].choices.iter().flat_map(|choice| &choice.needs).copied();
+        let reached = suki_ir::reach::reached(saturated.space.roots.iter().copied(), needs);
         World { program, saturated, reached }
     }
 
@@ -52,8 +54,8 @@ impl World {
 
     /// All sites that some plan could use, with their choices.
     pub fn choices(&self) -> impl Iterator<Item = (&Site, &Choice)> {
-        let sites = self.space().sites.iter().zip(&self.reached).filter(|(_, reached)| **reached);
-        sites.flat_map(|(site, _)| site.choices.iter().map(move |choice| (site, choice)))
+        let sites = self.reached.iter().map(|site| &self.space().sites[*site]);
+        sites.flat_map(|site| site.choices.iter().map(move |choice| (site, choice)))
     }
 
     /// The choices for the stream of a `let`.
@@ -69,12 +71,6 @@ impl World {
         let mut choices = self.choices_of(name);
         choices.retain(|(_, choice)| matches!(choice.means, Implementation::Execute(_)));
         choices
-    }
-
-    /// Whether the operator of a `let` may run at a place.
-    #[track_caller]
-    pub fn runs(&self, name: &str, fits: impl Fn(&Site) -> bool) -> bool {
-        self.executions(name).iter().any(|(site, _)| fits(site))
     }
 
     /// The sites that a choice reads.
@@ -96,17 +92,6 @@ impl World {
     pub fn domain(&self, site: &Site) -> LocationId {
         self.saturated.encoded.graph[site.stream].data.stream().family
     }
-}
-
-fn reached(space: &Space) -> Vec<bool> {
-    let mut reached = vec![false; space.sites.len()];
-    let mut stack = space.roots.clone();
-    while let Some(site) = stack.pop() {
-        if !std::mem::replace(&mut reached[site], true) {
-            stack.extend(space.sites[site].choices.iter().flat_map(|choice| &choice.needs));
-        }
-    }
-    reached
 }
 
 /// Whether a site is at a role that may have several parts.

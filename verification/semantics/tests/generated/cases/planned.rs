@@ -1,7 +1,7 @@
 //! `[[plan]]` cases: the plan that the optimizer finds for a program, and the checker's refusal after someone tampers with it.
 
 use super::expand::{Edit, edited, replaced};
-use crate::optimizer::plan::{assert_accepted, gain, helpers, named, runs_at};
+use crate::optimizer::plan::{assert_accepted, gain, helpers, named, runs_at, uses};
 use crate::optimizer::{read, target};
 use crate::support::said;
 use serde::Deserialize;
@@ -213,9 +213,7 @@ fn count(outcome: &Outcome, name: &str, argument: &str) -> usize {
         }
         ("operators", _) => operators().count(),
         ("partitioned", _) => operators().filter(|id| partitions(*id) > 1).count(),
-        (rule, "") if suki_rewrites::rules().iter().any(|it| it.name == rule) => {
-            outcome.rules.iter().filter(|used| used.name == rule).map(|used| used.times).sum()
-        }
+        (rule, "") if suki_rewrites::rules().iter().any(|it| it.name == rule) => uses(outcome, rule),
         _ => panic!("`{name}` is neither a rule nor a quantity"),
     }
 }
