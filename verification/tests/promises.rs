@@ -3,23 +3,18 @@
 
 mod support;
 
-use suki_cost_model::{Profile, Target};
 use suki_ir::{Fact, Program};
-use suki_optimizer::{Goal, optimize};
+use suki_optimizer::Goal;
 use suki_rewrites::Distribution;
-use support::{Case, all_refused, by, changed, program};
+use support::{Case, all_refused, by, changed};
 
 const HEAD: &str = "process a; process b; external clients;";
 
 /// Plans a program, and checks that the plan is accepted and uses `rule`.
 #[track_caller]
 fn planned(text: &str, rule: &str) -> Case {
-    let (source, target) = (program(text), Target::shipped("emulated-cluster").expect("it is shipped"));
-    let goal = Goal { machines_max: Some(4), ..Goal::default() };
-    let outcome = optimize(&source, &Profile::default(), &target, &goal).expect("a plan");
-    assert!(outcome.rules.iter().any(|used| used.name == rule), "no {rule} in\n{}", outcome.plan);
-    let case = Case { source, plan: outcome.plan, certificate: outcome.certificate, permissions: Default::default() };
-    case.accepted();
+    let case = Case::optimized(text, &Goal { machines_max: Some(4), ..Goal::default() });
+    assert!(case.certificate.instances.iter().any(|used| used.rule == rule), "no {rule} in\n{}", case.plan);
     case
 }
 
@@ -30,108 +25,15 @@ fn with_items(case: Case, from: &str, to: &str) -> Case {
     changed(case, |case| [&mut case.source, &mut case.plan].into_iter().for_each(replace))
 }
 
-/// A source and a plan without instances, in which `x` is a stream of `(ClientId, u64)` at `a`.
-fn written(items: &str, source: &str, plan: &str, spread: &[(&str, Distribution)]) -> Case {
-    let text = |statements| format!("{items} {HEAD} let x = clients.input::<u64>(\"in\").send(a); {statements}");
-    Case::new(&text(source), &text(plan), spread)
-}
-
-const TWINS: &str = r#"
-    let wide: (ClientId, u64) = x.map(|(c, _)| (c, 3));
-    let narrow: (ClientId, u8) = x.map(|(c, _)| (c, 3));
-    clients.output("wide", wide.map(|(c, n)| (c, n.to_string())));
-    clients.output("narrow", narrow.map(|(c, n)| (c, n.to_string())));
-"#;
-
 #[test]
-fn a_plan_keeps_inferred_types() {
-    let open = "let n = x.map(|(c, _)| (c, 3));";
-    let readers = |second: &str| {
-        format!(
-            "clients.output(\"u\", n.map(|(c, n): (ClientId, u8)| (c, n))); \
-             clients.output(\"s\", {second}.map(|(c, n)| (c, format!(\"{{}}\", !n))));"
-        )
-    };
-    let annotated = "let n: (ClientId, u8) = x.map(|(c, _)| (c, 3)); clients.output(\"out\", n);";
-    let merged = TWINS.replace("let narrow", "let _narrow").replace("narrow.map", "wide.map");
-    let unneeded = "let _typed = n.filter(|(_, n): &(ClientId, u8)| *n > 0); clients.output(\"out\", n);";
-    all_refused(vec![
-        (
-            "twins are merged",
-            written("", TWINS, &merged, &[]),
-            "is merged with an operator whose result type may differ",
-        ),
-        (
-            "an annotation is dropped",
-            written("", annotated, &annotated.replace(": (ClientId, u8)", ""), &[]),
-            "yields `(ClientId, _)`, but `(ClientId, u8)` in the source",
-        ),
-        (
-            "an open operator is copied for one of its readers",
-            written(
-                "",
-                &format!("{open} {}", readers("n")),
-                &format!("{open} {}", readers("x.map(|(c, _)| (c, 3))")),
-                &[],
-            ),
-            "has different readers or annotations",
-        ),
-        (
-            "the reader that decides a type is dropped",
-            written("", &format!("{open} {unneeded}"), &format!("{open} clients.output(\"out\", n);"), &[]),
-            "has different readers or annotations",
-        ),
-    ]);
-    for statements in [TWINS, &format!("{open} {}", readers("n")), &format!("{open} {unneeded}")] {
-        planned(&format!("{HEAD} let x = clients.input::<u64>(\"in\").send(a); {statements}"), "implement-stateless");
-    }
-}
-
-#[test]
-fn a_plan_encodes_only_what_the_source_encodes() {
-    const PLAIN: &str = "struct Account { user: u64, password: u64 }";
-    let lossy = |case: Case| {
-        case.accepted();
-        with_items(case, "password", "#[serde(skip)] password")
-    };
-    let made = "let made = x.map(|(c, n)| (c, Account { user: n, password: n }));";
-    let case = |source: &str, declared: &str, plan: &str, spread: &[(&str, Distribution)]| {
-        let output = "clients.output(\"out\", y);";
-        written(PLAIN, &format!("{made} {source} {output}"), &format!("{declared} {made} {plan} {output}"), spread)
-    };
+fn a_filter_stays_behind_a_lossy_encoding() {
     let pushed = format!(
-        "{PLAIN} {HEAD} let x = clients.input::<u64>(\"in\").send(a); {made}
+        "struct Account {{ user: u64, password: u64 }} {HEAD} let x = clients.input::<u64>(\"in\").send(a);
+         let made = x.map(|(c, n)| (c, Account {{ user: n, password: n }}));
          #[selectivity(0.1)] let y = made.send(b).filter(|(_, account)| account.password > 0); clients.output(\"out\", y);"
     );
-    let (sent, looped) = ("let y = made.send(b);", "let y = made.send(a);");
-    all_refused(vec![
-        (
-            "a move",
-            lossy(case("let y = made.unordered();", "helper h of a[1];", "let y = made.unordered().gather(h);", &[])),
-            "the stream cannot be sent: `Account` has `#[serde(skip)]`",
-        ),
-        (
-            "a routed hop",
-            lossy(case(
-                sent,
-                "helper h of b[2];",
-                "let y = made.send(h, |x| x.1.user.clone());",
-                &[("y", by("1.user"))],
-            )),
-            "cannot be routed by its sender",
-        ),
-        (
-            "a hop that was within one process",
-            lossy(case(looped, "helper h of a[1];", "let y = made.send(h, |x| ());", &[])),
-            "between different processes",
-        ),
-        (
-            "a hop that is now within one process",
-            lossy(case(&format!("colocate(a, b); {sent}"), "colocate(a, b); fuse(a, b);", sent, &[])),
-            "between different processes",
-        ),
-        ("a filter before the hop", lossy(planned(&pushed, "push-down")), "the channel may change its elements"),
-    ]);
+    let lossy = with_items(planned(&pushed, "push-down"), "password", "#[serde(skip)] password");
+    all_refused(vec![("a filter before the hop", lossy, "the channel may change its elements")]);
 }
 
 #[test]

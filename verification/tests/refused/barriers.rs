@@ -1,10 +1,10 @@
 //! Plans with a barrier: the optimizer's plan is accepted, and refused after one change.
 
-use suki_cost_model::{Flush, Profile, Target};
+use crate::support::program;
+use crate::{assert_refused, planned};
 use suki_ir::barrier::{Step, remove};
 use suki_ir::{Op, OperatorId, Program};
-use suki_optimizer::{Goal, optimize};
-use suki_rewrites::{Certificate, Origin};
+use suki_rewrites::Origin;
 use suki_verification::check;
 
 const QUOTA: &str = include_str!("../../../optimizer/tests/programs/quota.ir");
@@ -13,28 +13,8 @@ const TARIFF: &str = include_str!("../../../optimizer/tests/programs/tariff.ir")
 const SETTINGS: &str = include_str!("../../../optimizer/tests/programs/settings.ir");
 const VOTERS: &str = include_str!("../../../optimizer/tests/programs/voters.ir");
 
-fn parse(text: &str) -> Program {
-    let (program, diagnostics) = suki_ir::parse(text);
-    assert!(!diagnostics.iter().any(suki_ir::Diagnostic::is_error), "{diagnostics:#?}\n{text}");
-    program
-}
-
-fn planned(source: &str) -> (Program, Certificate) {
-    let target = Target::shipped("emulated-cluster").expect("it is shipped");
-    let goal = Goal { flush: Flush::Turn, ..Goal::default() };
-    let outcome = optimize(&parse(source), &Profile::default(), &target, &goal).expect("there is a plan");
-    assert_eq!(check(&parse(source), &outcome.plan, &outcome.certificate).err(), None);
-    (outcome.plan, outcome.certificate)
-}
-
 fn find(plan: &Program, step: Step) -> OperatorId {
     plan.operator_ids().find(|id| plan.operator(*id).op == Op::Barrier(step)).expect("the plan has the step")
-}
-
-#[track_caller]
-fn assert_refused(source: &str, plan: &Program, certificate: &Certificate, reason: &str) {
-    let refusals = check(&parse(source), plan, certificate).expect_err(reason);
-    assert!(refusals.iter().any(|refusal| refusal.to_string().contains(reason)), "{reason}: {refusals:#?}");
 }
 
 #[test]
@@ -46,7 +26,7 @@ fn copies_need_their_barrier() {
         for Origin { plan, .. } in &mut certificate.origins {
             *plan = OperatorId::new(kept.binary_search(plan).expect("barriers have no origins"));
         }
-        assert!(check(&parse(source), &plan, &certificate).is_err(), "{plan}");
+        assert!(check(&program(source), &plan, &certificate).is_err(), "{plan}");
     }
 }
 
@@ -59,12 +39,12 @@ fn results_must_wait_for_all_partitions() {
         for half in &plan.operator(signals).inputs {
             let mut deaf = plan.clone();
             deaf.operators[hold.index()].inputs[1] = *half;
-            assert_refused(source, &deaf, &certificate, "not wired correctly");
+            assert_refused(&program(source), &deaf, &certificate, "not wired correctly");
         }
         let mut leaking = plan.clone();
         let inputs = leaking.operators.iter_mut().flat_map(|operator| &mut operator.inputs);
         inputs.filter(|input| **input == hold).for_each(|input| *input = held);
-        assert_refused(source, &leaking, &certificate, "not wired correctly");
+        assert_refused(&program(source), &leaking, &certificate, "not wired correctly");
     }
 }
 
@@ -81,10 +61,10 @@ fn conditions_on_the_closures_are_checked() {
         // Only the step changes. The routing key of the plan stays the same.
         let source = QUOTA.replace(from, to);
         let is_scan = |op: &Op| matches!(op, Op::Scan { .. });
-        let scan = parse(&source).operators.into_iter().find(|it| is_scan(&it.op)).expect("it has a scan").op;
+        let scan = program(&source).operators.into_iter().find(|it| is_scan(&it.op)).expect("it has a scan").op;
         let mut plan = plan.clone();
         plan.operators.iter_mut().filter(|it| is_scan(&it.op)).for_each(|it| it.op = scan.clone());
-        assert_refused(&source, &plan, &certificate, reason);
+        assert_refused(&program(&source), &plan, &certificate, reason);
     }
 }
 
@@ -101,15 +81,15 @@ fn requests_that_raise_a_maximum_must_have_no_order() {
     let unordered = |program: &Program| {
         program.operator_ids().find(|id| program.operator(*id).op == Op::Unordered).expect("it discards the order")
     };
-    let (planned, written) = (unordered(&plan), unordered(&parse(OFFERS)));
+    let (planned, written) = (unordered(&plan), unordered(&program(OFFERS)));
     for ordered in [".filter(|_| true)", ".arrival_order()"] {
         let source = OFFERS.replace(".unordered()", ordered);
         let (mut plan, mut certificate) = (plan.clone(), certificate.clone());
-        let op = parse(&source).operator(written).op.clone();
+        let op = program(&source).operator(written).op.clone();
         certificate.origins.extend((op == Op::ArrivalOrder).then_some(Origin { plan: planned, source: written }));
         certificate.origins.sort_by_key(|origin| (origin.plan, origin.source));
         plan.operators[planned.index()].op = op;
-        assert_refused(&source, &plan, &certificate, "contribute to the shared maximum have an order");
+        assert_refused(&program(&source), &plan, &certificate, "contribute to the shared maximum have an order");
     }
 }
 
@@ -124,7 +104,12 @@ fn a_sequencer_must_restore_each_stream() {
         ("process server;", "struct W; impl Clone for W { fn clone(&self) -> W { W } } process server;"),
     ];
     for (from, to) in changes {
-        assert_refused(SETTINGS, &parse(&plan.to_string().replace(from, to)), &certificate, "sequencer is not wired");
+        assert_refused(
+            &program(SETTINGS),
+            &program(&plan.to_string().replace(from, to)),
+            &certificate,
+            "sequencer is not wired",
+        );
     }
     let [floors, fees] = ["floors", "fees"].map(|name| {
         let reads = |input: &OperatorId| plan.operator(*input).name.as_deref() == Some(name);
@@ -132,7 +117,7 @@ fn a_sequencer_must_restore_each_stream() {
     });
     let mut swapped = plan.clone();
     swapped.operators.swap(floors, fees);
-    assert_refused(SETTINGS, &swapped, &certificate, "not proved equal");
+    assert_refused(&program(SETTINGS), &swapped, &certificate, "not proved equal");
 }
 
 #[test]
@@ -142,5 +127,5 @@ fn settings_must_share_one_channel() {
         |name: &str| plan.operator_ids().find(|id| plan.operator(*id).name.as_deref() == Some(name)).expect(name);
     let (channel, unpacked, fees) = (named("barrier_events"), named("barrier_events_2"), named("fees"));
     plan.operators[unpacked.index()] = suki_ir::Operator::new(plan.operator(channel).op.clone(), vec![fees]);
-    assert_refused(SETTINGS, &plan, &certificate, "sequencer is not wired");
+    assert_refused(&program(SETTINGS), &plan, &certificate, "sequencer is not wired");
 }

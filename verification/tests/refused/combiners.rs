@@ -1,10 +1,11 @@
 //! Plans with a combiner: the optimizer's plan is accepted, and refused after one change of the source, the plan or both.
 
-use suki_cost_model::{Flush, Profile, Target};
-use suki_ir::{Op, Operator, OperatorId, Program};
-use suki_optimizer::{Goal, optimize};
-use suki_rewrites::{Certificate, Distribution, Key, Placement};
-use suki_verification::check;
+use crate::support::{Case, program};
+use crate::{assert_refused, planned};
+use suki_cost_model::Flush;
+use suki_ir::{Op, Operator, OperatorId};
+use suki_optimizer::Goal;
+use suki_rewrites::{Distribution, Key, Placement};
 
 const SOURCE: &str = r#"
     process p; external clients; tick t at p;
@@ -15,40 +16,20 @@ const SOURCE: &str = r#"
     clients.output("out", beats.cross_singleton(total).map(|(_, total)| (ClientId::new(0), *total)).all_ticks());
 "#;
 
-fn parse(text: &str) -> Program {
-    let (program, diagnostics) = suki_ir::parse(text);
-    assert!(!diagnostics.iter().any(suki_ir::Diagnostic::is_error), "{diagnostics:#?}\n{text}");
-    program
-}
-
-fn planned() -> (Program, Certificate) {
-    let target = Target::shipped("emulated-cluster").expect("it is shipped");
-    let goal = Goal { flush: Flush::Turn, ..Goal::default() };
-    let outcome = optimize(&parse(SOURCE), &Profile::default(), &target, &goal).expect("there is a plan");
-    assert_eq!(check(&parse(SOURCE), &outcome.plan, &outcome.certificate).err(), None);
-    (outcome.plan, outcome.certificate)
-}
-
-#[track_caller]
-fn assert_refused(source: &Program, plan: &Program, certificate: &Certificate, reason: &str) {
-    let refusals = check(source, plan, certificate).expect_err(reason);
-    assert!(refusals.iter().any(|refusal| refusal.to_string().contains(reason)), "{reason}: {refusals:#?}");
-}
-
 #[test]
 fn conditions_on_the_source_are_checked() {
-    let (plan, certificate) = planned();
+    let (plan, certificate) = planned(SOURCE);
     let replaced = |text: &str, from: &str, to: &str| {
         assert!(text.contains(from), "{from} in {text}");
-        parse(&text.replace(from, to))
+        program(&text.replace(from, to))
     };
     let [source, miscounting] = [SOURCE, &plan.to_string()].map(|text| replaced(text, "a.0 += b.0", "a.0 += 1"));
     assert_refused(&source, &miscounting, &certificate, "the step is not known");
 
     let asks = format!("{SOURCE} clients.output(\"asked\", arrived.batch(t).all_ticks());");
-    assert_refused(&parse(&asks), &plan, &certificate, "delays only some paths");
+    assert_refused(&program(&asks), &plan, &certificate, "delays only some paths");
 
-    let mut confirming = parse(SOURCE);
+    let mut confirming = program(SOURCE);
     let batch = confirming.operator_ids().find(|id| matches!(confirming.operator(*id).op, Op::Batch(_)));
     confirming.operators.push(Operator::new(Op::AllTicks, vec![batch.expect("it has a batch")]));
     assert_refused(&confirming, &plan, &certificate, "an operator that is no aggregate");
@@ -63,30 +44,25 @@ fn conditions_on_the_source_are_checked() {
 
 #[test]
 fn items_must_not_hide_the_names_of_a_combiner() {
-    let (plan, certificate) = planned();
-    let target = Target::shipped("emulated-cluster").expect("it is shipped");
-    let goal = Goal { flush: Flush::Turn, ..Goal::default() };
-    let is_combined = |source: &Program| {
-        let outcome = optimize(source, &Profile::default(), &target, &goal).expect("there is a plan");
-        outcome.certificate.instances.iter().any(|instance| instance.rule == "combine-before-send")
-    };
+    let (plan, certificate) = planned(SOURCE);
+    let is_combined = |text: &str| planned(text).1.instances.iter().any(|it| it.rule == "combine-before-send");
     for item in ["const partial: u64 = 1;", "struct merged;", "use std::u64::MAX as key;"] {
-        let source = parse(&format!("{item} {SOURCE}"));
-        assert_refused(&source, &plan, &certificate, "the name of a parameter");
+        let source = format!("{item} {SOURCE}");
+        assert_refused(&program(&source), &plan, &certificate, "the name of a parameter");
         assert!(!is_combined(&source), "{item}");
     }
-    assert!(is_combined(&parse(&format!("fn key() {{}} struct Vec {{ x: u64 }} {SOURCE}"))));
+    assert!(is_combined(&format!("fn key() {{}} struct Vec {{ x: u64 }} {SOURCE}")));
 
     // A filter inside the tick makes the combiner pack its results into vectors.
     let packed = SOURCE.replace(".persist()", ".filter(|pair| pair.1 > 0).persist()");
-    let source = parse(&format!("struct Vec {{ x: u64 }} {packed}"));
-    assert_refused(&source, &plan, &certificate, "a `Vec` of its own");
-    assert!(is_combined(&parse(&packed)) && !is_combined(&source));
+    let source = format!("struct Vec {{ x: u64 }} {packed}");
+    assert_refused(&program(&source), &plan, &certificate, "a `Vec` of its own");
+    assert!(is_combined(&packed) && !is_combined(&source));
 }
 
 #[test]
 fn the_plan_must_have_the_combiner_of_the_rule() {
-    let (source, (mut plan, certificate)) = (parse(SOURCE), planned());
+    let (source, (mut plan, certificate)) = (program(SOURCE), planned(SOURCE));
     let mut without = certificate.clone();
     without.instances.retain(|instance| instance.rule != "combine-before-send");
     assert_refused(&source, &plan, &without, "tick combiner_1");
@@ -98,7 +74,7 @@ fn the_plan_must_have_the_combiner_of_the_rule() {
 
 #[test]
 fn partial_results_must_stay_in_order() {
-    let (source, (mut plan, mut certificate)) = (parse(SOURCE), planned());
+    let (source, (mut plan, mut certificate)) = (program(SOURCE), planned(SOURCE));
     let gather = plan.operator_ids().find(|id| matches!(plan.operator(*id).op, Op::Gather { .. }));
     let gather = gather.expect("partial results are gathered");
     let to = plan.location_ids().find(|at| plan.parts(*at) > 1).expect("there are partitions");
@@ -120,11 +96,9 @@ fn each_operand_of_a_union_needs_a_private_and_reliable_send() {
         let odd = right.filter(|n| *n % 2 == 1);
         let total = left.union(odd).count().snapshot(t);
         clients.output("out", p.interval(1s).batch(t).cross_singleton(total).map(|(_, n)| (ClientId::new(0), *n)).all_ticks());"#;
-    let target = Target::shipped("emulated-cluster").expect("it is shipped");
     let goal = Goal { flush: Flush::Turn, machines_max: Some(3), ..Goal::default() };
-    let outcome = optimize(&parse(UNITED), &Profile::default(), &target, &goal).expect("there is a plan");
-    let (plan, certificate) = (&outcome.plan, &outcome.certificate);
-    assert_eq!((plan.ticks.len(), check(&parse(UNITED), plan, certificate).err()), (3, None), "{plan}");
+    let Case { plan, certificate, .. } = &Case::optimized(UNITED, &goal);
+    assert_eq!(plan.ticks.len(), 3, "{plan}");
     for (from, to, reason) in [
         ("let right", "#[lossy] let right", "does more than pass"),
         ("*n % 2 == 1", "7 / *n == 1", "may panic"),
@@ -134,9 +108,9 @@ fn each_operand_of_a_union_needs_a_private_and_reliable_send() {
             "does not come from a `send`",
         ),
     ] {
-        assert_refused(&parse(&UNITED.replace(from, to)), plan, certificate, reason);
+        assert_refused(&program(&UNITED.replace(from, to)), plan, certificate, reason);
     }
-    let mut shared = parse(UNITED);
+    let mut shared = program(UNITED);
     let odd = shared.operator_ids().find(|id| shared.operator(*id).name.as_deref() == Some("odd"));
     shared.operators.push(Operator::new(Op::Unique, vec![odd.expect("it is named")]));
     assert_refused(&shared, plan, certificate, "an operator that is no aggregate");

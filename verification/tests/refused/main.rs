@@ -15,4 +15,20 @@ mod combiners;
 mod declarations;
 mod siblings;
 
-use support::{all_refused, changed};
+use suki_cost_model::Flush;
+use suki_ir::Program;
+use suki_optimizer::Goal;
+use suki_rewrites::Certificate;
+use support::{Case, all_refused, changed, said};
+
+/// Returns the accepted plan of a program with one write for each turn, and its certificate.
+fn planned(text: &str) -> (Program, Certificate) {
+    let Case { plan, certificate, .. } = Case::optimized(text, &Goal { flush: Flush::Turn, ..Goal::default() });
+    (plan, certificate)
+}
+
+#[track_caller]
+fn assert_refused(source: &Program, plan: &Program, certificate: &Certificate, reason: &str) {
+    let refusals = said(&suki_verification::check(source, plan, certificate).expect_err(reason));
+    assert!(refusals.contains(reason), "{reason}: {refusals}");
+}

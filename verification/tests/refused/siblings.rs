@@ -2,9 +2,9 @@
 
 use crate::all_refused;
 use crate::support::{Case, by, changed};
-use suki_cost_model::{Flush, Profile, Target};
+use suki_cost_model::Flush;
 use suki_ir::{Closure, Op, Span};
-use suki_optimizer::{Goal, optimize};
+use suki_optimizer::Goal;
 use suki_rewrites::Distribution;
 
 const TORN: &str = "only some results of one element";
@@ -54,11 +54,7 @@ fn only_a_released_certificate_may_separate_the_siblings_of_a_library_step() {
 #[test]
 fn the_lists_of_each_key_are_wired_as_expected() {
     let source = program("", "let got: (u64, u64) = pairs.flat_map(|it| [it, (it.1, it.0)]);");
-    let mut packed = Case::new(&source, &source, &[]);
-    let (target, goal) = (Target::shipped("emulated-cluster").unwrap(), Goal { flush: Flush::Turn, ..Goal::default() });
-    let outcome = optimize(&packed.source, &Profile::default(), &target, &goal).expect("there is a plan");
-    (packed.plan, packed.certificate) = (outcome.plan, outcome.certificate);
-    packed.accepted();
+    let packed = Case::optimized(&source, &Goal { flush: Flush::Turn, ..Goal::default() });
     let with = |name: &str, text: &str| {
         changed(packed.clone(), |case| {
             let claims = case.plan.operators.iter_mut().zip(&case.certificate.placements);

@@ -2,7 +2,9 @@
 #![allow(dead_code, missing_docs)]
 
 use std::collections::BTreeMap;
+use suki_cost_model::{Profile, Target};
 use suki_ir::{Kind, LocationKind, Op, OperatorId, Program, infer, parse};
+use suki_optimizer::{Goal, Outcome, optimize};
 use suki_rewrites::{Certificate, Distribution, FORMAT_VERSION, Instance, Key, Logical, Origin, Placement, Term};
 use suki_verification::{Checked, Permissions, Refusal, check_with};
 
@@ -45,13 +47,22 @@ impl Case {
         Case { source, plan, certificate, permissions: Permissions::default() }
     }
 
+    /// The optimizer's plan for the shipped `emulated-cluster`, which the checker must accept.
+    pub fn optimized(text: &str, goal: &Goal) -> Case {
+        let (source, target) = (program(text), Target::shipped("emulated-cluster").expect("it is shipped"));
+        let Outcome { plan, certificate, .. } = optimize(&source, &Profile::default(), &target, goal).expect("a plan");
+        let case = Case { source, plan, certificate, permissions: Permissions::default() };
+        case.accepted();
+        case
+    }
+
     pub fn check(&self) -> Result<Checked, Vec<Refusal>> {
         check_with(&self.source, &self.plan, &self.certificate, &self.permissions)
     }
 
     pub fn accepted(&self) {
         if let Err(refusals) = self.check() {
-            panic!("refused: {}", said(&refusals));
+            panic!("refused: {}\n{}", said(&refusals), self.plan);
         }
     }
 
@@ -78,12 +89,6 @@ impl Case {
     pub fn instance(&mut self, rule: &str, left: u32, right: u32) {
         self.certificate.instances.push(Instance { rule: rule.into(), left, right });
     }
-
-    /// The operator of the source whose result is called `name`.
-    pub fn source_op(&self, name: &str) -> Op {
-        let named = |operator: &&suki_ir::Operator| operator.name.as_deref() == Some(name);
-        self.source.operators.iter().find(named).unwrap_or_else(|| panic!("no operator {name}")).op.clone()
-    }
 }
 
 pub fn said(refusals: &[Refusal]) -> String {
@@ -101,17 +106,10 @@ pub fn key(path: &str) -> Key {
 
 /// The hops of `program` that lie on a cycle or may lose elements.
 fn feedback(program: &Program) -> Vec<OperatorId> {
-    let (consumers, (streams, _)) = (program.consumers(), infer(program));
-    let on_cycle = |id: &OperatorId| {
-        let (mut seen, mut open) = (vec![false; program.operators.len()], consumers[id.index()].clone());
-        while let Some(next) = open.pop() {
-            if !std::mem::replace(&mut seen[next.index()], true) {
-                open.extend(&consumers[next.index()]);
-            }
-        }
-        (seen[id.index()] || program.may_lose(&streams, *id)) && program.operator(*id).op.kind() == Kind::Hop
-    };
-    program.operator_ids().filter(on_cycle).collect()
+    let streams = infer(program).0;
+    let on_cycle = |id| suki_ir::scope::upstream(program, id, |_| true).contains(&id);
+    let hops = program.operator_ids().filter(|id| program.operator(*id).op.kind() == Kind::Hop);
+    hops.filter(|id| on_cycle(*id) || program.may_lose(&streams, *id)).collect()
 }
 
 /// The k-th operator of a sort in the plan is the k-th of that sort in the source.
