@@ -3,7 +3,6 @@
 //! The initializer of each such `scan` has an attribute `#[part("version 1; rule split-handler; role front; ..")]`. The checker reads the
 //! claimed split from it, a program in Rust finds its compiled closures, and a migration finds the owner of each field.
 
-#[doc(hidden)]
 pub mod pattern;
 
 use crate::{HASH_START, Op, OperatorId, Program, hash_text};

@@ -65,7 +65,6 @@ impl LockedScan {
     }
 
     /// Returns whether an event may have so many keys that the runtime locks those of a partition in one visit.
-    #[doc(hidden)]
     pub fn may_have_many_keys(&self) -> bool {
         self.keys.text().contains(" for ") || self.keys.text().matches(" keys.").count() > FEW_KEYS_MAX
     }
@@ -168,7 +167,6 @@ impl Wiring {
 }
 
 /// Returns `plan` with each `scan` as its program has it, and without the operators of its locks.
-#[doc(hidden)]
 pub fn remove(plan: &Program) -> Program {
     let (wirings, mut plain) = (Wiring::all(plan), plan.clone());
     let added = Vec::from_iter(wirings.iter().filter(|it| it.bypass(&mut plain).is_some()).flat_map(Wiring::added));

@@ -22,7 +22,6 @@ fn has_name(text: &str) -> bool {
 }
 
 /// Lists the scans whose state may contain a source of IDs: its initializer or its stated type names [`TYPE`], directly or through items.
-#[doc(hidden)]
 pub fn scans(program: &Program) -> BTreeSet<OperatorId> {
     let Some(items) = is_mentioned(program).then(|| Items::of(program)) else { return BTreeSet::new() };
     let has_ids = |id: &OperatorId| {
@@ -37,7 +36,6 @@ pub fn scans(program: &Program) -> BTreeSet<OperatorId> {
 /// Lists the operators whose state the elements of `recovers` may rebuild, including those sources.
 ///
 /// These elements also cross channels, unless the receiver is declared durable and so keeps its own state.
-#[doc(hidden)]
 pub fn replaying(program: &Program, recovers: &[OperatorId]) -> BTreeSet<OperatorId> {
     let readers = program.consumers();
     // The checks also read programs whose locations have not all been resolved.

@@ -31,7 +31,6 @@ pub(super) fn retries(graph: &Graph) -> Vec<Retries> {
 /// Returns the streams on which `#[unique(..)]` admits the retries of clients.
 ///
 /// Retries also pass a log. An `#[idempotent]` scan may remove them, so a key that is declared behind one admits none.
-#[doc(hidden)]
 pub fn retried_streams(program: &Program) -> BTreeSet<OperatorId> {
     retried_by_clients(&Graph::of(program))
 }

@@ -40,7 +40,6 @@ pub fn check_streams(program: &Program, streams: &[Stream], scan: OperatorId) ->
 
 /// Returns a function that runs [`check_streams`] for any `scan` of the program, and computes each analysis at most once. It leaves
 /// a handler before an unordered watermark whole only if `conditions` require that.
-#[doc(hidden)]
 pub fn stream_checker(
     program: &Program,
     streams: &[Stream],
@@ -92,7 +91,6 @@ fn check_location(program: &Program, stream: &Stream) -> Result<(), StreamObstac
 /// operators in place of the `replaced` ones.
 ///
 /// The two may have no common stream any more if they come from different parts.
-#[doc(hidden)]
 pub fn keeps_watermarks(source: (&Program, &[Stream]), split: (&Program, &[Stream]), replaced: &[OperatorId]) -> bool {
     let [before, after] = [source, split].map(|(program, streams)| Delivery::of(program, streams).bundles);
     before.iter().all(|bundle| {

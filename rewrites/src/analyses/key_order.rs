@@ -108,8 +108,8 @@ pub fn order_key(program: &Program, streams: &[Stream], reader: OperatorId) -> V
 }
 
 /// A key that advice may offer for an `ordered_by`.
-#[doc(hidden)]
 pub struct OrderKey {
+    /// The text of the closure that computes the key.
     pub closure: String,
     /// The path of the field that it selects from each variant. The field of a variant is called `Variant.field`.
     pub fields: Vec<Vec<String>>,
@@ -118,7 +118,6 @@ pub struct OrderKey {
 }
 
 /// Lists the keys for the input of `reader` that select a field with the same `meaning` from each variant.
-#[doc(hidden)]
 pub fn order_keys<M: PartialEq>(
     (program, streams): (&Program, &[Stream]),
     reader: OperatorId,

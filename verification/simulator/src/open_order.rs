@@ -54,7 +54,6 @@ pub fn begin_siblings() {
 
 /// Declares that the next element which a [`Shuffle`] collects must stay behind the earlier ones with the same `key`.
 #[inline]
-#[doc(hidden)]
 pub fn keep_order_of(key: &impl Hash) {
     if is_enabled() {
         KEY.set(Some(BuildHasherDefault::<DefaultHasher>::default().hash_one(key)));

@@ -19,11 +19,9 @@ const FIELDS_MAX: usize = 16;
 const TAKEN_APART_MAX: usize = 4;
 
 /// The attribute with which an author allows a plan to send a closure's input wherever the program sends its results.
-#[doc(hidden)]
 pub const PUBLIC_INPUT: &str = "public_input";
 
 /// Returns whether a receiver of the results of `stage` may also get its `input`: the results contain it, or the author allows it.
-#[doc(hidden)]
 pub fn may_disclose_input(vocabulary: &Vocabulary, stage: &Op, input: &Ty) -> bool {
     let copies_all =
         |closure: &ExprClosure| Copies::of(vocabulary, input, closure, Passing::Owned).find(&[Path::new()]);
