@@ -5,11 +5,11 @@ mod verbs;
 
 use crate::args::Voice;
 use crate::cmd::plan;
-use crate::input::read;
 use clap::error::ErrorKind;
 use clap::parser::ValueSource;
 use clap::{ColorChoice, Command, CommandFactory, FromArgMatches, Id, Parser};
 use std::ffi::OsString;
+use std::path::Path;
 use verbs::Verb;
 
 /// An optimizing compiler for distributed programs
@@ -45,11 +45,15 @@ pub fn command() -> Command {
 
 /// Parses the arguments of this process. Exits if they are invalid or ask for help.
 pub fn parse() -> Args {
-    read::COMMAND_NAMES.get_or_init(|| Verb::NAMES);
     let color = color_asked(std::env::args_os());
     // The layout of the help is computed only if something will be printed.
     let with_help = |_| help::with_overview(command()).color(color).get_matches();
     let mut command = Args::command().color(color);
+    let first = std::env::args_os().nth(1).unwrap_or_default().to_string_lossy().into_owned();
+    if let Some(verb) = intended_command(&first) {
+        let message = format!("`{first}` is neither a command nor a file: did you mean `suki-opt {verb}`?");
+        command.error(ErrorKind::InvalidSubcommand, message).exit();
+    }
     let matches = command.try_get_matches_from_mut(std::env::args_os()).unwrap_or_else(with_help);
     let voice = ["message_format", "color", "Voice"];
     let given = |id: &Id| matches.value_source(id.as_str()) == Some(ValueSource::CommandLine);
@@ -63,6 +67,12 @@ pub fn parse() -> Args {
         deploy.note_given(matches);
     }
     args
+}
+
+/// Returns the command of which `word` is a misspelling. The parser would take such a word for the file to plan.
+fn intended_command(word: &str) -> Option<&'static str> {
+    let is_unknown = word.chars().all(char::is_alphabetic) && !Verb::NAMES.contains(&word) && !Path::new(word).exists();
+    suki_ir::closest(word, Verb::NAMES.iter().copied()).filter(|_| is_unknown)
 }
 
 /// What `--color` says, before anything is parsed: errors of parsing must heed it too.

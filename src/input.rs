@@ -2,4 +2,5 @@
 
 pub mod connectors;
 pub mod constants;
+pub mod examples;
 pub mod read;

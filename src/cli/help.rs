@@ -15,7 +15,7 @@ type Entry = (&'static str, &'static str, &'static [&'static str]);
 const TASKS: &[(&str, &[Entry])] = &[
     ("Plan", &[
         ("plan", "Find a faster plan for a program (the default)", &[
-            "examples/paxos.ir",
+            "paxos/paxos.ir",
             "app.ir --max-machines 8 --emit plan,ir=plan.ir,html=plan.html",
         ]),
         ("generate", "Generate the Rust workspace of that plan", &["app.ir code", "app.ir code --max-machines 8"]),
@@ -25,12 +25,12 @@ const TASKS: &[(&str, &[Entry])] = &[
     ]),
     ("Verify", &[
         ("verify", "Check a program against its workload, and its plan against it", &[
-            "examples/paxos.ir",
+            "paxos/paxos.ir",
             "app.ir --requests 3 --diagram bug.svg",
             "certificate.json --source app.ir --plan plan.ir",
         ]),
         ("simulate", "Simulate a program and its plan under faults", &[
-            "examples/paxos.ir --survives acceptors=1",
+            "paxos/paxos.ir --survives acceptors=1",
             "app.ir --seed 17 --trace",
             "app.ir --plan source --diagram bug.svg",
         ]),
@@ -38,16 +38,18 @@ const TASKS: &[(&str, &[Entry])] = &[
     ]),
     ("Run and measure", &[
         ("run", "Run a program on this machine, under its workload or as a service", &[
-            "examples/store.ir --http 8080 --data data",
-            "examples/paxos.ir --seconds 10 --kill proposers/0/0",
+            "store/store.ir --http 8080 --data data",
+            "paxos/paxos.ir --seconds 10 --kill proposers/0/0",
         ]),
-        ("bench", "Measure a program against its plans", &["examples/paxos.ir --flush turn", "app.ir --hosts hosts.toml"]),
-        ("tune", "Fit the cost model to a program, and keep its fastest plan", &["app.ir --budget 12"]),
+        ("bench", "Measure a program against its plans", &["paxos/paxos.ir --flush turn", "app.ir --hosts hosts.toml"]),
+        ("tune", "Fit the cost model to a program, and keep its fastest plan", &["app.ir --max-machines 12"]),
         ("profile", "Measure a program's rates and costs, for --profile", &["app.ir --out app.profile.toml"]),
         ("calibrate", "Measure this machine, for --target", &["--out here.toml"]),
     ]),
     ("Write programs", &[
-        ("new", "Create a starter program or service", &["votes", "--rust votes", "--service seats"]),
+        ("new", "Create a starter program or service, or write an example", &[
+            "votes", "paxos --example multipaxos", "--rust votes", "--service seats",
+        ]),
         ("check", "Report errors and warnings", &["app.ir"]),
         ("fmt", "Format programs, or convert them to and from JSON", &["app.ir", "--as json app.ir"]),
         ("library", "List or print the protocols of the standard library", &["", "replicated"]),
@@ -71,7 +73,7 @@ const TASKS: &[(&str, &[Entry])] = &[
         ("certificates", "Create or renew TLS certificates", &["plan.ir --out tls"]),
     ]),
     ("Deploy to Kubernetes", &[
-        ("deploy", "Deploy or upgrade a program", &["examples/store.ir --http", "app.ir --dry-run"]),
+        ("deploy", "Deploy or upgrade a program", &["store/store.ir --http", "app.ir --dry-run"]),
         ("status", "Show the processes of a deployment", &["store"]),
         ("admin", "Inspect or repair a deployed Rust service", &["overdue --deployed seats"]),
         ("undeploy", "Remove a deployment", &["store"]),
@@ -118,7 +120,7 @@ const HEADINGS: &[Heading] = &[
 const MAIN_FLAGS: [&str; 3] = ["emit", "max-machines", "target"];
 
 const FIRST_STEPS: [&str; 4] =
-    ["new votes", "plan votes/votes.ir", "verify votes/votes.ir", "bench votes/votes.ir --budget 8 --flush turn"];
+    ["new paxos --example multipaxos", "plan paxos/paxos.ir", "verify paxos/paxos.ir", "bench paxos/paxos.ir"];
 
 /// Adds examples and headings to all commands.
 pub fn with_details(root: Command) -> Command {

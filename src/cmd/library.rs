@@ -1,5 +1,6 @@
 //! `suki-opt library`: the protocols that programs use by `use std::NAME;`.
 
+use crate::input::examples;
 use crate::problem::Problem;
 use crate::text::did_you_mean;
 use crate::ui::Ui;
@@ -25,7 +26,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
         None => {
             let names: Vec<&str> = LIBRARY.iter().map(|module| module.name).collect();
             let problem = Problem::could_not_run(format!("the library has no `{name}`"));
-            Err(problem.help(did_you_mean(name, "the library has", &names)))
+            Err(problem.help(examples::hint(name).unwrap_or_else(|| did_you_mean(name, "the library has", &names))))
         }
     }
 }

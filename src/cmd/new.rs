@@ -1,20 +1,26 @@
-//! `suki-opt new`: a small program to begin with.
+//! `suki-opt new`: a small program to begin with, or one of the examples.
 
 mod dependency;
 
+use crate::input::examples::{self, EXAMPLES};
 use crate::problem::{Problem, reason};
+use crate::text::did_you_mean;
 use crate::ui::Ui;
 use std::fs::{DirBuilder, OpenOptions};
 use std::io::Write;
 use std::path::Path;
 
-/// Create a directory with a small starter program
+/// Create a directory with a small starter program, or with one of the examples
 #[derive(Debug, clap::Args)]
 #[command(group(clap::ArgGroup::new("package").args(["rust", "service"])))]
 pub struct Args {
     /// Name of the program: letters, digits, `-` and `_`
     #[arg(value_name = "NAME")]
     name: String,
+
+    /// Write this example instead of the starter program, such as multipaxos, paxos, raft, two_pc or store
+    #[arg(long, value_name = "EXAMPLE", conflicts_with = "package")]
+    example: Option<String>,
 
     /// Create a Cargo package with the program as a Rust function
     #[arg(long)]
@@ -67,6 +73,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
         return Err(Problem::could_not_run(format!("a program cannot be called `{name}`"))
             .help("begin with a letter; letters, digits, `-` and `_` may follow"));
     }
+    let text = args.example.as_deref().map_or(Ok(PROGRAM), example)?;
     let source = if args.rust || args.service { Some(dependency::source(args.suki.as_deref(), ui)?) } else { None };
     let folder = Path::new(name);
     DirBuilder::new().create(folder).map_err(|error| {
@@ -81,11 +88,20 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
         return crate_of(name, folder, &source, (files, run), ui);
     }
     let program = folder.join(format!("{name}.ir"));
-    write(&program, &PROGRAM.replace(PLACEHOLDER, name))?;
+    write(&program, &text.replace(PLACEHOLDER, name))?;
     write(&folder.join("README.md"), &README.replace(PLACEHOLDER, name))?;
-    let next = format!("{}\n\n  suki-opt check {1}\n  suki-opt {1}\n", program.display(), program.display());
-    ui.product(&next)
-        .map_err(|error| Problem::could_not_run(format!("could not write to standard output: {}", reason(&error))))
+    if args.example.is_none() && examples::find(name).is_some() {
+        ui.say(&format!("this is the starter program; `--example {name}` writes the example of that name instead"));
+    }
+    ui.write(&format!("{0}\n\n  suki-opt check {0}\n  suki-opt {0}\n", program.display()))
+}
+
+/// Returns the text of an example, or a problem that lists all names.
+fn example(name: &str) -> Result<&'static str, Problem> {
+    examples::find(name).ok_or_else(|| {
+        let names = Vec::from_iter(EXAMPLES.iter().map(|(name, _)| *name));
+        Problem::could_not_run(format!("unknown example `{name}`")).help(did_you_mean(name, "the examples are", &names))
+    })
 }
 
 /// Writes the files of a crate, and prints the next steps. `run` is the command that starts it.
@@ -103,9 +119,7 @@ fn crate_of(name: &str, folder: &Path, source: &str, (files, run): (Package, &st
         let text = text.replace(PLACEHOLDER, called).replace(CRATE, &in_code).replace(SOURCE, source);
         write(&folder.join(file), &text)?;
     }
-    let next = format!("{name}/src/lib.rs\n\n  cd {name}\n  cargo test\n  cargo run -- {run}\n");
-    ui.product(&next)
-        .map_err(|error| Problem::could_not_run(format!("could not write to standard output: {}", reason(&error))))
+    ui.write(&format!("{name}/src/lib.rs\n\n  cd {name}\n  cargo test\n  cargo run -- {run}\n"))
 }
 
 fn write(path: &Path, text: &str) -> Result<(), Problem> {

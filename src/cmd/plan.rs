@@ -151,7 +151,8 @@ fn product(kind: Product, plan: &CheckedPlan, file: &FileRequest, args: &Args, u
             let budgets = front::few_budgets(plan);
             live.say(&format!("planning for {}", counted(budgets.len(), "budget")));
             let points = front::plans(plan, &budgets).map_err(|error| file.problem(error))?;
-            html::page(plan, &Report::of(plan, file.name(), file.warnings, None), &front::front(points))
+            let report = Report::of(plan, file.name(), file.warnings, None);
+            html::page(plan, &report, &front::front(points), file.sources().as_ref())
         }
         Product::Terraform => terraform::file(plan, &read::stem(Path::new(file.name())), ui)?,
         Product::Rust => {

@@ -1,19 +1,16 @@
 //! Reading what the command line names.
 
+use super::examples;
 use crate::problem::{Line, Problem, reason};
 use crate::text::{Text, counted, did_you_mean};
 use crate::ui::Ui;
 use std::fs::File;
 use std::io::Read;
 use std::path::Path;
-use std::sync::OnceLock;
 use suki_cost_model::{Target, TunedProfile};
 use suki_ir::limits::TEXT_BYTES_MAX;
 use suki_ir::text::Reading;
 use suki_ir::{Clause, Program, json};
-
-/// The names of the commands, which the dispatcher sets. A missing file may be a misspelled command.
-pub static COMMAND_NAMES: OnceLock<&[&str]> = OnceLock::new();
 
 /// The environment variable with the name of the program on standard input.
 const STDIN_NAME: &str = "SUKI_STDIN_NAME";
@@ -156,19 +153,16 @@ fn bytes(path: &Path) -> std::io::Result<Vec<u8>> {
 fn missing(path: &Path, help: &str) -> String {
     let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
     let name = path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
+    let example = examples::hint(&path.to_string_lossy());
     let Ok(entries) = std::fs::read_dir(folder) else {
-        return format!("directory {} does not exist", folder.display());
+        return example.unwrap_or_else(|| format!("directory {} does not exist", folder.display()));
     };
     let mut names: Vec<String> =
         entries.flatten().map(|entry| entry.file_name().to_string_lossy().into_owned()).collect();
     names.sort();
-    let close = |known: Vec<&str>| suki_ir::closest(&name, known).map(str::to_string);
-    if let Some(verb) = COMMAND_NAMES.get().and_then(|names| close(names.to_vec())) {
-        return format!("did you mean `suki-opt {verb}`?");
-    }
-    match close(names.iter().map(String::as_str).collect()) {
+    match suki_ir::closest(&name, names.iter().map(String::as_str)) {
         Some(near) => format!("did you mean {}?", path.with_file_name(near).display()),
-        None => help.into(),
+        None => example.unwrap_or_else(|| help.into()),
     }
 }
 

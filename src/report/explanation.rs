@@ -29,6 +29,9 @@ pub struct Explanation {
     /// The rules that put them there.
     #[serde(serialize_with = "by_name")]
     pub rules: Vec<&'static Rule>,
+    /// Whether the page states these rules even without a `place`.
+    #[serde(skip)]
+    pub verbose: bool,
     /// The reasons why the bottleneck does not use more machines, the most fundamental first.
     pub obstacles: Vec<Limit>,
     /// What the author, the budget or the command could allow, best first.
@@ -99,6 +102,7 @@ impl Explanation {
             bottleneck: plan.after().bottleneck.clone(),
             runner_up,
             rules: rules().iter().filter(|rule| operators.iter().any(|placed| placed.rule == rule.name)).collect(),
+            verbose: false,
             operators,
             obstacles: Limit::all(plan, sources),
             more,

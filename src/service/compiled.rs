@@ -17,8 +17,8 @@ use suki_ir::state::{CHECKER_VERSION, plan_file};
 use suki_ir::{Diagnostic, Program};
 use suki_supervisor::{RESUMED_VARIABLE, RunDirectory};
 
-/// How files begin that Linux can run.
-const EXECUTABLE: &[u8] = b"\x7fELF";
+/// The magic numbers of executables: ELF, 64-bit Mach-O, and a universal binary of macOS.
+const MAGIC: [&[u8; 4]; 3] = [b"\x7fELF", b"\xcf\xfa\xed\xfe", b"\xca\xfe\xba\xbe"];
 
 /// What such a program says of itself.
 #[derive(Debug, Deserialize)]
@@ -78,11 +78,11 @@ pub struct Compiled {
 impl Compiled {
     /// Whether there is such a program at `path`.
     pub fn is_at(path: &Path) -> bool {
-        let mut begin = [0; EXECUTABLE.len()];
+        let mut begin = [0; 4];
         // A pipe can be read only once.
         path.is_file()
             && File::open(path).and_then(|mut file| file.read_exact(&mut begin)).is_ok()
-            && begin == EXECUTABLE
+            && MAGIC.contains(&&begin)
     }
 
     /// Asks the program at `path` what it is, as planned or `as_written`; none if that is a text.

@@ -21,6 +21,8 @@ const OPERATOR_CHARACTERS_MAX: usize = 32;
 const STATEMENT_CHARACTERS_MAX: usize = 20;
 /// Characters of the list of partitioning keys.
 const KEYS_CHARACTERS_MAX: usize = 24;
+/// Characters of the opening sentence, above which it counts locations instead of naming them.
+const SENTENCE_CHARACTERS_MAX: usize = 110;
 /// Lines of the page, without its diff, unless its locations and advice alone need more.
 const LINES_MAX: usize = 25;
 
@@ -50,7 +52,7 @@ impl Render for PlanPage<'_> {
 
 /// The whole page.
 fn page(planned: &CheckedPlan, report: &Report, verbose: bool, paint: Paint) -> String {
-    let mut page = heading(planned, report, paint);
+    let mut page = format!("{}\n{}", paint.bold(&opening(planned, report)), heading(planned, report));
     let plain = |_: usize, line: &str| line.to_string();
     let titled = |row: usize, line: &str| if row == 0 { paint.bold(line) } else { line.to_string() };
     section(&mut page, &steps(planned, report), plain);
@@ -87,15 +89,55 @@ fn line(planned: &CheckedPlan, report: &Report) -> String {
     )
 }
 
-fn heading(planned: &CheckedPlan, report: &Report, paint: Paint) -> String {
+/// Returns the sentence that opens the page: the predicted gain, the machines, and what the plan changes.
+fn opening(planned: &CheckedPlan, report: &Report) -> String {
+    let throughput = report.gain.map_or("unbounded throughput".into(), |gain| format!("{gain:.2}x the throughput"));
+    let (before, after) = (report.before.machines, report.after.machines);
+    let machines = count(after as usize, instance(planned).0, instance(planned).1);
+    let instead = if before == after { String::new() } else { format!(" instead of {before}") };
+    let sentence = |names_max| {
+        let how = match changes(planned, report, names_max).as_slice() {
+            [] => "with the program as written".into(),
+            changes => format!("by {}", changes.join(" and ")),
+        };
+        format!("Predicted: {throughput} on {machines}{instead}, {how}.")
+    };
+    Some(sentence(2)).filter(|it| it.len() <= SENTENCE_CHARACTERS_MAX).unwrap_or_else(|| sentence(0))
+}
+
+/// Lists what the plan does to the program, as in "partitioning `leader`". More than `names_max` locations are only counted.
+fn changes(planned: &CheckedPlan, report: &Report, names_max: usize) -> Vec<String> {
+    let change_of = |name: &str| {
+        let helpers = report.locations.iter().filter(|it| it.source == name && it.kind != Kind::Source);
+        let is_fused = report.locations.iter().any(|it| it.name != name && role_includes(&it.name, name));
+        let split = helpers.map(|it| it.count).max().map(|parts| if parts > 1 { "partitioning" } else { "decoupling" });
+        if is_fused { Some("fusing") } else { split }
+    };
+    let mut changes = Vec::new();
+    for verb in ["partitioning", "decoupling", "fusing"] {
+        let roles = planned.before().roles.iter().filter(|role| change_of(&role.name) == Some(verb));
+        match Vec::from_iter(roles.map(|role| format!("`{}`", role.name))) {
+            names if names.len() > names_max => {
+                changes.push(format!("{verb} {}", count(names.len(), "location", "locations")))
+            }
+            names => changes.extend((!names.is_empty()).then(|| format!("{verb} {}", names.join(" and ")))),
+        }
+    }
+    changes.extend((planned.after().gateways() > 1).then(|| "adding gateways".into()));
+    if changes.is_empty() && (planned.checked().instances > 0 || pays(report)) {
+        changes.push("rewriting operators".into());
+    }
+    changes
+}
+
+fn heading(planned: &CheckedPlan, report: &Report) -> String {
     let writes = match planned.goal().flush {
         Flush::Each => "one write per message",
         Flush::Turn => "one write per turn",
     };
     let machines = count(report.machines_max as usize, instance(planned).0, instance(planned).1);
-    let name = paint.bold(&report.program);
     let prices = if planned.options().target.factors().is_some() { "tuned" } else { "uncalibrated" };
-    format!("{name} on {}, at most {machines}, {writes}, {prices}\n", report.target)
+    format!("{} on {}, at most {machines}, {writes}, {prices}", report.program, report.target)
 }
 
 /// What an instance has for itself, one and many.
@@ -415,7 +457,7 @@ fn advice(report: &Report) -> Vec<(&'static str, String)> {
 }
 
 /// Breaks a text at spaces into lines of at most [`REASON_CHARACTERS_MAX`] characters. A longer word has its own line.
-fn wrapped(text: &str) -> Vec<String> {
+pub(super) fn wrapped(text: &str) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
     for word in text.split(' ') {
         match lines.last_mut() {
@@ -429,9 +471,7 @@ fn wrapped(text: &str) -> Vec<String> {
 }
 
 fn closing(planned: &CheckedPlan, report: &Report) -> String {
-    let as_before = |location: &Location| location.kind == Kind::Source && location.name == location.source;
-    let is_rewritten = planned.checked().instances > 0;
-    let verdict = match !is_rewritten && report.locations.iter().all(as_before) && planned.after().gateways() <= 1 {
+    let verdict = match changes(planned, report, 0).is_empty() {
         true if report.obstacle.is_some() => "",
         true if planned.source().has_scopes() || report.extraction.stop == Stop::GainTooSmall => "",
         true if has_limits(planned) => "no plan within the constraints is better; ",

@@ -1,6 +1,7 @@
 //! Why a plan is as it is, for each reader.
 
 use super::number::{count, per_s, percent};
+use super::page::wrapped;
 use super::paint::Paint;
 use super::table::{Table, flush_left, right, section, table};
 use super::{Render, json};
@@ -15,65 +16,18 @@ const CALL_CHARACTERS_MAX: usize = 44;
 
 impl Render for Explanation {
     fn page(&self, paint: Paint) -> String {
-        let mut page = String::new();
         let of = self.place.as_ref().map_or(String::new(), |place| format!("`{place}` in "));
-        page.push_str(&paint.bold(&format!(
-            "{of}{}: {} as written, {} planned, bottleneck `{}`",
-            self.program,
-            per_s(self.before_per_s),
-            per_s(self.after_per_s),
-            self.bottleneck
-        )));
-        page.push('\n');
-        if let Some(RunnerUp { per_s: rate, machines, bottleneck }) = &self.runner_up {
-            page.push_str(&format!(
-                "the runner-up: {} on {machines} machines, bottleneck `{bottleneck}`\n",
-                per_s(*rate)
-            ));
-        }
-        let titled = |row: usize, line: &str| if row == 0 { paint.bold(line) } else { line.to_string() };
-        section(&mut page, &operators(&self.operators), titled);
-        let hidden = self.operators.len().saturating_sub(OPERATORS_SHOWN_MAX);
-        if hidden > 0 {
-            page.push_str(&format!(
-                "  {} not shown; `--message-format json` lists all\n",
-                count(hidden, "cheaper operator is", "cheaper operators are")
-            ));
-        }
-        for rule in &self.rules {
-            page.push_str(&format!("\n  {}: {}\n", paint.bold(rule.name), rule.statement));
-            page.push_str(&format!("    if       {}\n    because  {}\n", rule.condition, rule.reason));
-        }
-        if !self.obstacles.is_empty() {
-            page.push_str(&format!("\n{}\n", paint.bold("obstacles at the bottleneck, the most fundamental first")));
-        }
-        for obstacle in &self.obstacles {
-            page.push_str(&format!("  {obstacle}\n    help: {}\n", obstacle.fix));
-        }
-        page.push_str(&format!("\n{}\n", paint.bold("changes that would raise throughput, each planned separately")));
-        suggestions(&mut page, &self.more, "none found in the program, the budget or the flags");
-        page.push_str(&format!(
-            "\n{}\n",
-            paint.bold("gains blocked by rule conditions, which are needed for correctness")
-        ));
-        suggestions(&mut page, &self.laws, "none: no rule condition blocks a better plan");
-        let sections = [
-            ("closures outside the subset that the checker can analyze", &self.unreadable),
-            ("conditions that prevent a barrier for shared state", &self.barriers),
-            ("aggregates without a combiner", &self.combiners),
-        ];
-        let described = |Unreadable { statement, operator, expression, reason, fix }: &Unreadable| {
-            let subject = if expression == operator { String::new() } else { format!(": `{expression}`") };
-            let cause = format!("`{operator}` in `{statement}`{subject} {reason}");
-            self.obstacles.iter().all(|shown| shown.cause != cause).then(|| format!("  {cause}\n    help: {fix}\n"))
-        };
-        for (title, found) in sections {
-            let entries: String = found.iter().filter_map(described).collect();
-            if !entries.is_empty() {
-                page.push_str(&format!("\n{}\n{entries}", paint.bold(title)));
-            }
-        }
-        page
+        let [before, after] = [self.before_per_s, self.after_per_s].map(per_s);
+        let title =
+            format!("{of}{}: bottleneck `{}`, {after} planned, {before} as written", self.program, self.bottleneck);
+        let runner_up =
+            self.runner_up.as_ref().map_or(String::new(), |RunnerUp { per_s: rate, machines, bottleneck }| {
+                format!("the runner-up: {} on {machines} machines, bottleneck `{bottleneck}`\n", per_s(*rate))
+            });
+        let mut parts = [limits(self, paint), placements(self, paint)];
+        // The question about a place is answered by its operators.
+        parts.rotate_left(usize::from(self.place.is_some()));
+        format!("{}\n{runner_up}{}", paint.bold(&title), parts.concat())
     }
 
     /// One line each.
@@ -102,6 +56,57 @@ impl Render for Explanation {
     }
 }
 
+/// Describes what keeps the plan from being faster, and the changes that would help.
+fn limits(found: &Explanation, paint: Paint) -> String {
+    let with_help = |cause: &str, fix: &str| paragraph("  ", cause) + &paragraph("    help: ", fix);
+    let unreadable = |all: &[Unreadable]| -> String {
+        let described = |Unreadable { statement, operator, expression, reason, fix }: &Unreadable| {
+            let subject = if expression == operator { String::new() } else { format!(": `{expression}`") };
+            let cause = format!("`{operator}` in `{statement}`{subject} {reason}");
+            found.obstacles.iter().all(|shown| shown.cause != cause).then(|| with_help(&cause, fix))
+        };
+        all.iter().filter_map(described).collect()
+    };
+    let obstacles = found.obstacles.iter().map(|it| with_help(&it.to_string(), &it.fix)).collect();
+    let more = suggestions(&found.more, "none found in the program, the budget or the flags");
+    let laws = suggestions(&found.laws, "none: no rule condition blocks a better plan");
+    let sections = [
+        ("obstacles at the bottleneck, the most fundamental first", obstacles),
+        ("changes that would raise throughput, each planned separately", more),
+        ("gains blocked by rule conditions, which are needed for correctness", laws),
+        ("closures outside the subset that the checker can analyze", unreadable(&found.unreadable)),
+        ("conditions that prevent a barrier for shared state", unreadable(&found.barriers)),
+        ("aggregates without a combiner", unreadable(&found.combiners)),
+    ];
+    let filled = sections.iter().filter(|(_, entries)| !entries.is_empty());
+    filled.map(|(title, entries)| format!("\n{}\n{entries}", paint.bold(title))).collect()
+}
+
+/// Lists where the operators are. Their rules follow only on request: with `--verbose`, or for one place.
+fn placements(found: &Explanation, paint: Paint) -> String {
+    let mut page = String::new();
+    let titled = |row: usize, line: &str| if row == 0 { paint.bold(line) } else { line.to_string() };
+    section(&mut page, &operators(&found.operators), titled);
+    let hidden = found.operators.len().saturating_sub(OPERATORS_SHOWN_MAX);
+    if hidden > 0 {
+        let hidden = count(hidden, "cheaper operator is", "cheaper operators are");
+        page += &format!("  {hidden} not shown; `--message-format json` lists all\n");
+    }
+    if !found.verbose && found.place.is_none() {
+        return page + "  `--verbose` prints these rules with their conditions\n";
+    }
+    for rule in &found.rules {
+        page += &format!("\n  {}: {}\n", paint.bold(rule.name), rule.statement);
+        page += &(paragraph("    if       ", rule.condition) + &paragraph("    because  ", rule.reason));
+    }
+    page
+}
+
+/// Wraps `text` after `label`, and indents its further lines as far.
+fn paragraph(label: &str, text: &str) -> String {
+    format!("{label}{}\n", wrapped(text).join(&format!("\n{}", " ".repeat(label.len()))))
+}
+
 fn operators(operators: &[Placed]) -> Table {
     let total_ns: f64 = operators.iter().map(|placed| placed.cpu_ns).sum();
     let mut order: Vec<usize> = (0..operators.len()).collect();
@@ -125,22 +130,13 @@ fn operators(operators: &[Placed]) -> Table {
     table
 }
 
-fn suggestions(page: &mut String, suggestions: &[Suggestion], none: &str) {
-    if suggestions.is_empty() {
-        page.push_str(&format!("  {none}\n"));
-        return;
-    }
-    let mut table = table();
-    for suggestion in suggestions {
-        let alternative = &suggestion.alternative;
+fn suggestions(suggestions: &[Suggestion], none: &str) -> String {
+    let mut page = if suggestions.is_empty() { paragraph("  ", none) } else { String::new() };
+    for Suggestion { alternative, how, words, test, diff, .. } in suggestions {
         let rate = per_s(Some(alternative.throughput_per_s).filter(|rate| rate.is_finite()));
-        table.add_row([rate, format!("{:.2}x", alternative.gain), suggestion.words.clone(), suggestion.how.clone()]);
+        page += &paragraph(&format!("  {:.2}x  ", alternative.gain), &format!("{rate} with {how}: {words}"));
+        page.extend(test.iter().map(|test| format!("         test after the patch: {test}\n")));
+        page.extend(diff.as_deref());
     }
-    right(&mut table, &[0, 1]);
-    flush_left(&mut table);
-    for (row, suggestion) in table.lines().zip(suggestions) {
-        page.push_str(&format!("  {}\n", row.trim_end()));
-        page.extend(suggestion.test.iter().map(|test| format!("      test after the patch: {test}\n")));
-        page.extend(suggestion.diff.as_deref());
-    }
+    page
 }

@@ -38,7 +38,14 @@ async function use(page, scheme) {
   assert.ok(ready > 0, "the script came to its end");
   assert.equal(await evaluate("document.documentElement.dataset.theme"), scheme);
 
-  // The page opens on all machines, and says that the gain is a prediction.
+  // The page opens on the first change, with its source line.
+  assert.deepEqual([await count(".pane[data-side=plan] .row.picked"), await count(".pane[data-side=program] .row.twin")], [1, 1]);
+  assert.match(await text("#detail"), /\.ir:\d+  \S.*moved from/s);
+  await picture("change");
+  await key("Escape");
+
+  // It shows all machines, and says that the gain is a prediction.
+  await key("m", "m");
   const isWhole = await evaluate(`(() => { const image = document.getElementById("machines"), { bottom, right, height } = image.getBoundingClientRect();
     return image.naturalWidth > 0 && height > 600 && bottom <= innerHeight && right <= innerWidth; })()`);
   assert.ok(isWhole, "the diagram of machines fills the window");

@@ -3,6 +3,11 @@
 use crate::support::{scratch, suki_opt};
 use serde_json::Value;
 
+/// Joins the lines of a page, because its line breaks depend on the length of paths.
+pub fn unwrapped(page: &str) -> String {
+    page.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
 /// A table by key. Tests put an obstacle in place of a part of it.
 pub const TABLE: &str = r#"use std::collections::BTreeMap;
 process server; process archive; external clients;
@@ -208,7 +213,7 @@ fn a_program_in_rust_is_told_that_packing_needs_a_closure() {
             .scan(|| 0u64, |tags, (client, _), out| { *tags += 1; for _ in 0..*tags / 999 { out.push(client); } }).values();
         clients.output("rows", _found.arrival_order().scan(|| 0u64, |n, client, out| { *n += 1; out.push((client, *n)); }));"#;
     assert!(report("packing", text)["gain"].as_f64() > Some(8.0));
-    let page = summary("packing", text, &["--for-rust"]).split_whitespace().collect::<Vec<_>>().join(" ");
+    let page = unwrapped(&summary("packing", text, &["--for-rust"]));
     assert!(page.contains("all results of one element together needs a new closure"), "{page}");
 }
 
@@ -275,7 +280,7 @@ fn a_closure_with_a_private_input_is_blamed() {
         clients.output("out", hashed.send(back));"#;
     let explain = |text: &str| {
         let file = scratch("advice_private.ir", text).display().to_string();
-        suki_opt(&["explain", &file, "--max-machines", "2"]).stdout
+        unwrapped(&suki_opt(&["explain", &file, "--max-machines", "2"]).stdout)
     };
     let page = explain(text);
     // The division may panic, so no attribute would move it.
@@ -304,7 +309,7 @@ fn a_key_with_two_values_is_blamed() {
 fn the_page_has_all_words_of_the_advice() {
     let text = QUOTA.replace(".unordered()", "");
     let (report, page) = (report("page", &text), summary("page", &text, &[]));
-    let joined = page.split_whitespace().collect::<Vec<_>>().join(" ");
+    let joined = unwrapped(&page);
     let (obstacle, step) = (&report["obstacle"], &report["refused"]);
     // The planned edit replaces the general help.
     assert!(!page.contains("  help  "), "{page}");
@@ -378,7 +383,7 @@ fn other_budgets_are_predicted_as_they_are_planned() {
 #[test]
 fn siblings_are_blamed_and_the_advice_names_what_it_gives_up() {
     let text = include_str!("../simulation/soundness/clearing.ir");
-    let summary = summary("siblings", text, &[]).split_whitespace().collect::<Vec<_>>().join(" ");
+    let summary = unwrapped(&summary("siblings", text, &[]));
     assert!(summary.contains("`scan` in `totals` must get all results of one element together"), "{summary}");
     assert!(
         summary.contains("does not matter, and a tick or scan may see only some results of one element"),

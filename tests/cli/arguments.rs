@@ -28,6 +28,12 @@ fn files_that_cannot_be_read() {
 }
 
 #[test]
+fn a_macos_executable_is_not_read_as_text() {
+    let file = scratch("mach_o", b"\xcf\xfa\xed\xfe\x0c\0\0\x01").display().to_string();
+    check(&suki_opt(&["run", &file, "--http", "0", "--data", &format!("{file}.data")]), 2, &["does not start"]);
+}
+
+#[test]
 fn unknown_words_get_the_closest() {
     check(&suki_opt(&[VOTING, "--emit", "plna"]), 2, &["unknown output `plna`: did you mean `plan`?"]);
     check(

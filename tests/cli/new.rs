@@ -1,13 +1,18 @@
 //! `suki-opt new`: the program that everybody begins with.
 
-use crate::support::{command, run, suki_opt, with_stdin};
-use std::path::Path;
+use crate::support::{command, root, run, suki_opt, with_stdin};
+use std::path::{Path, PathBuf};
+
+fn empty_folder(name: &str) -> PathBuf {
+    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
+    let _ = std::fs::remove_dir_all(&folder);
+    std::fs::create_dir_all(&folder).expect("it can be made");
+    folder
+}
 
 #[test]
 fn a_new_program_checks_plans_and_is_formatted() {
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("new");
-    let _ = std::fs::remove_dir_all(&folder);
-    std::fs::create_dir_all(&folder).expect("it can be made");
+    let folder = empty_folder("new");
     let made = run(command(&["new", "my_protocol-2"]).current_dir(&folder));
     assert_eq!((made.code, made.stderr.as_str()), (0, ""));
     assert!(made.stdout.starts_with("my_protocol-2/my_protocol-2.ir\n"), "{}", made.stdout);
@@ -24,10 +29,38 @@ fn a_new_program_checks_plans_and_is_formatted() {
 }
 
 #[test]
+fn the_executable_writes_every_example() {
+    let folder = empty_folder("new-examples");
+    for group in ["", "ask/", "consensus/", "epochs/"] {
+        let files = std::fs::read_dir(root().join("examples").join(group)).expect("it exists").flatten();
+        for file in files.map(|entry| entry.path()).filter(|path| path.is_file()) {
+            let example = format!("{group}{}", file.file_stem().expect("it has a name").display());
+            let name = example.replace('/', "-");
+            run(command(&["new", &name, "--example", &example]).current_dir(&folder)).succeeds();
+            assert_eq!(std::fs::read(folder.join(format!("{name}/{name}.ir"))).ok(), std::fs::read(file).ok());
+        }
+    }
+}
+
+#[test]
+fn a_search_for_an_example_leads_to_its_command() {
+    let folder = empty_folder("new-hints");
+    let check = |args: &[&str], code, expected: &str| {
+        let run = run(command(args).current_dir(&folder));
+        assert!(run.code == code && run.stderr.contains(expected), "{run:?}");
+    };
+    check(&["paxos.ir", "--emit", "plan"], 2, "`suki-opt new paxos --example paxos`");
+    check(&["verify", "examples/paxos.ir"], 2, "`suki-opt new paxos --example paxos`");
+    check(&["run", "examples/epochs/bfs.ir"], 2, "`suki-opt new bfs --example epochs/bfs`");
+    check(&["library", "raft"], 2, "`suki-opt new raft --example raft`");
+    check(&["new", "paxos", "--example", "paxo"], 2, "did you mean `paxos`? the examples are: cart, ");
+    check(&["new", "paxos"], 0, "`--example paxos`");
+    check(&["new", "paxos", "--example", "paxos"], 2, "nothing is written over");
+}
+
+#[test]
 fn a_new_crate_has_the_name_everywhere() {
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("new-rust");
-    let _ = std::fs::remove_dir_all(&folder);
-    std::fs::create_dir_all(&folder).expect("it can be made");
+    let folder = empty_folder("new-rust");
     let made = run(command(&["new", "--rust", "Two-Phase"]).current_dir(&folder));
     assert!(made.code == 0 && made.stderr.contains("builds only on this machine"), "{made:?}");
     let read = |file: &str| std::fs::read_to_string(folder.join("Two-Phase").join(file)).expect(file);
@@ -56,9 +89,7 @@ fn a_new_crate_has_the_name_everywhere() {
 /// `suki/tests/services` compiles the template and runs its tests.
 #[test]
 fn a_new_service_has_the_name_everywhere() {
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("new-service");
-    let _ = std::fs::remove_dir_all(&folder);
-    std::fs::create_dir_all(&folder).expect("it can be made");
+    let folder = empty_folder("new-service");
     let made = run(command(&["new", "--service", "my-seats", "--suki", "file:///suki#abc"]).current_dir(&folder));
     assert!(made.code == 0 && made.stdout.contains("cargo run -- run --http 8080"), "{made:?}");
     let read = |file: &str| std::fs::read_to_string(folder.join("my-seats").join(file)).expect(file);

@@ -63,8 +63,14 @@ fn a_page_stands_alone() {
     for operator in operators {
         assert!(operator["rule"].is_string() && operator["type"].is_string(), "{operator}");
     }
+    let written = data["sides"][0]["operators"].as_array().expect("there are some");
+    let quorum = written.iter().position(|it| it["call"].as_str().is_some_and(|call| call.starts_with("quorum(")));
+    assert_eq!(
+        data["lines"][quorum.expect("there is one")],
+        serde_json::json!(["examples/voting.ir:18", "let ready = votes.quorum(|vote| vote.id, N);"])
+    );
     let twins = operators.iter().filter(|operator| operator["twin"].is_u64()).count();
-    assert_eq!(twins, data["sides"][0]["operators"].as_array().map_or(0, Vec::len), "all but moves have a twin");
+    assert_eq!(twins, written.len(), "all but moves have a twin");
 }
 
 /// Returns points along an SVG path of absolute `M`, `L`, `Q` and `C` commands.

@@ -147,6 +147,20 @@ fn only_an_unchanged_program_has_no_better_plan() {
     assert_eq!(["examples/echo.ir", "benches/mechanisms/join_order.ir"].map(says_so), [true, false]);
 }
 
+/// The goldens have plans that partition, and programs that stay as written.
+#[test]
+fn the_first_sentence_names_each_kind_of_change() {
+    let check = |file, machines, flags: &[&str], expected: &str| {
+        let page = plan(file, machines, flags).stdout;
+        assert!(page.lines().next().is_some_and(|line| line.ends_with(expected)), "{page}");
+    };
+    check("benches/mechanisms/join_order.ir", "1", &[], "on 1 machine, by rewriting operators.");
+    check("examples/kvs.ir", "8", &["--gateway"], "on 8 machines instead of 2, by adding gateways.");
+    check("examples/voting.ir", "5", &["--fixed-addresses"], "on 5 machines instead of 4, by decoupling `leader`.");
+    let fused = ["--objective", "latency", "--colocate", "leader,participants"];
+    check("examples/voting.ir", "20", &fused, "by fusing `leader` and `participants`.");
+}
+
 #[test]
 fn the_page_and_the_report_count_gateways() {
     let page = plan("examples/kvs.ir", "8", &["--gateway"]).stdout;

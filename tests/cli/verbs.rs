@@ -18,7 +18,12 @@ fn flags_of_planning_are_not_flags_of_verbs() {
     check(&suki_opt(&["check", "examples/voting.ir", "--emit", "ir"]), 2, "", &["--emit"]);
     let run = suki_opt(&["--message-format", "short", "check", "tests/errors/cycle.ir"]);
     check(&run, 1, "", &["tests/errors/cycle.ir:7:20: error[S0011]"]);
+}
+
+#[test]
+fn a_misspelled_command_names_the_right_one() {
     check(&suki_opt(&["chekc"]), 2, "", &["did you mean `suki-opt check`?"]);
+    check(&suki_opt(&["verfy", "examples/voting.ir", "--requests", "3"]), 2, "", &["did you mean `suki-opt verify`?"]);
 }
 
 #[test]

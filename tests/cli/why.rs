@@ -1,5 +1,6 @@
 //! `suki-opt explain FILE`: where everything is and why, and what would allow more.
 
+use crate::advice::unwrapped;
 use crate::support::{scratch, suki_opt};
 use serde_json::Value;
 
@@ -114,6 +115,15 @@ fn a_place_has_its_operators_and_their_rules() {
 }
 
 #[test]
+fn obstacles_come_first_and_rules_only_on_request() {
+    let [page, verbose] = [&[][..], &["--verbose"]]
+        .map(|flags| suki_opt(&[&["explain", "examples/lock_service.ir"], flags].concat()).stdout);
+    assert!(page.starts_with("examples/lock_service.ir: bottleneck `server`"), "{page}");
+    assert!(page.split("\n\n").nth(1).is_some_and(|section| section.starts_with("obstacles")), "{page}");
+    assert_eq!([&page, &verbose].map(|text| text.contains("\n    because  ")), [false, true], "{page}{verbose}");
+}
+
+#[test]
 fn unknown_places_get_the_closest() {
     let run = suki_opt(&["explain", "examples/voting.ir", "redy"]);
     assert_eq!(run.code, 2);
@@ -191,7 +201,7 @@ fn the_help_for_an_order_names_the_operator_of_the_obstacle() {
     let text = r#"process server; cluster copies[3]; external clients;
         let log = clients.input::<u64>("in").send(server).arrival_order().broadcast(copies);
         clients.output("out", log);"#;
-    let page = suki_opt(&["explain", &scratch("why_order.ir", text).display().to_string()]).stdout;
+    let page = unwrapped(&suki_opt(&["explain", &scratch("why_order.ir", text).display().to_string()]).stdout);
     assert!(page.contains("the results of `arrival_order`") && page.contains("after the `arrival_order`"), "{page}");
 }
 

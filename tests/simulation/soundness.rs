@@ -63,16 +63,17 @@ fn explain_names_the_expression_outside_the_subset() {
     for (program, expected) in [
         (
             "counter_helper",
-            "`scan` in `ids`: `next` may change a value that all keys share\n    help: partitions can change only values",
+            "`scan` in `ids`: `next` may change a value that all keys share help: partitions can change only values",
         ),
         ("cfg_let", "`#[cfg]` may change which code is compiled"),
         ("const_generic", "`fn window` is generic"),
         ("mut_self", "`self` may change after it is bound"),
         ("key_div", "`sample.time / sample.width` may panic"),
-        ("typed_mask", "has an ambiguous type\n    help: give the literal a suffix"),
+        ("typed_mask", "has an ambiguous type help: give the literal a suffix"),
     ] {
         let explained =
             suki_opt(&["explain", &format!("tests/simulation/soundness/{program}.ir"), "--max-machines", "4"]);
-        assert!(explained.stdout.contains(expected), "{program}: {explained:?}");
+        let unwrapped = explained.stdout.split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(unwrapped.contains(expected), "{program}: {explained:?}");
     }
 }

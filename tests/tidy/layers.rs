@@ -24,7 +24,7 @@ const LAYERS: [(&str, &[&str]); 13] = [
         "cmd",
         &["args", "problem", "report", "text", "ui", "input", "output", "build", "simulation", "planning", "service"],
     ),
-    ("cli", &["args", "problem", "ui", "input", "cmd"]),
+    ("cli", &["args", "problem", "ui", "cmd"]),
 ];
 
 /// The commands that run another command, or its part inside a pod. All other shared code belongs to a lower layer.

@@ -19,8 +19,9 @@ use suki_rewrites::rules;
 /// `suki-opt explain partition` shows a rule, its conditions, why it holds, and a counterexample without the
 /// conditions. `suki-opt explain join` shows all rules about an operator.
 ///
-/// `suki-opt explain FILE [LOCATION|OPERATOR]` shows the rule behind each placement. It also predicts the gain of changes
-/// such as adding a fact, removing a constraint or using more machines.
+/// `suki-opt explain FILE` shows the bottleneck of the plan and its obstacles. It also predicts the gain of changes such as
+/// adding a fact, removing a constraint or using more machines. With a LOCATION or OPERATOR, it first shows the rules that
+/// placed those operators.
 #[derive(Debug, clap::Args)]
 #[group(id = "explain")]
 pub struct Args {
@@ -32,6 +33,10 @@ pub struct Args {
     #[arg(value_name = "LOCATION|OPERATOR")]
     place: Option<String>,
 
+    /// With a program: also print each rule that the plan uses, with its conditions
+    #[arg(long)]
+    verbose: bool,
+
     /// What to plan with.
     #[command(flatten)]
     search: Search,
@@ -42,15 +47,15 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     let text = match (Code::find(&args.what), &args.place) {
         (None, None) if args.what.starts_with(RULE) => rule(&args.what[RULE.len()..], ui)?,
         (Some(found), None) => code::page(found, ui).ok_or_else(|| unknown(&args.what))?,
-        _ if is_file(&args.what) => plan(Path::new(&args.what), args.place.as_deref(), &args.search, ui)?,
+        _ if is_file(&args.what) => plan(args, ui)?,
         _ => rules_about(&args.what, ui).ok_or_else(|| unknown(&args.what))?,
     };
     ui.write(&text)
 }
 
-/// Plans the program in `file`, and explains the plan: all of it, or what is at `place`.
-fn plan(file: &Path, place: Option<&str>, search: &Search, ui: &Ui) -> Result<String, Problem> {
-    let file = FileRequest::read(file, search, ui)?;
+/// Plans the program, and explains the plan: all of it, or one place.
+fn plan(args: &Args, ui: &Ui) -> Result<String, Problem> {
+    let (file, place) = (FileRequest::read(Path::new(&args.what), &args.search, ui)?, args.place.as_deref());
     let plan = file.plan()?;
     let live = ui.live();
     live.say("evaluating alternatives");
@@ -58,7 +63,7 @@ fn plan(file: &Path, place: Option<&str>, search: &Search, ui: &Ui) -> Result<St
         let known: Vec<&str> = unknown.known.iter().map(String::as_str).collect();
         Problem::could_not_run(unknown.to_string()).help(did_you_mean(&unknown.name, "available", &known))
     })?;
-    Ok(ui.render(&explanation))
+    Ok(ui.render(&Explanation { verbose: args.verbose, ..explanation }))
 }
 
 /// What the name of a rule stands behind.

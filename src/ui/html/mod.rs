@@ -5,6 +5,7 @@
 mod graph;
 mod steps;
 
+use super::place::{Place, located};
 use crate::report::Report;
 use graph::Graph;
 use serde::Serialize;
@@ -12,8 +13,13 @@ use steps::Step;
 use suki_driver::front::Point;
 use suki_driver::{CheckedPlan, CostedProgram};
 use suki_ir::compare::twins;
+use suki_ir::view::in_short;
+use suki_ir::{Sources, Span};
 use suki_rewrites::Rule;
 use suki_rewrites::rules::rules;
+
+/// Characters of a source line.
+const LINE_CHARACTERS_MAX: usize = 160;
 
 const FRAME: &str = include_str!("page.html");
 const STYLE: &str = include_str!("style.css");
@@ -38,17 +44,25 @@ struct Data<'a> {
     report: &'a Report,
     /// What other budgets bring, by machines.
     front: &'a [Point],
-    /// The diagram of machines as SVG, which the page opens on.
+    /// The diagram of machines as SVG.
     machines: String,
     sides: [Graph; 2],
+    /// The source line of each operator of the program, as `FILE:LINE` and its text.
+    lines: Vec<Option<[String; 2]>>,
     /// How program became plan.
     steps: Vec<Step>,
     /// The rules that the steps speak of.
     rules: Vec<&'static Rule>,
 }
 
-/// The whole page.
-pub fn page(planned: &CheckedPlan, report: &Report, front: &[Point]) -> String {
+fn source_line(sources: &Sources, span: Span) -> Option<[String; 2]> {
+    let (file, range) = located(sources, span)?;
+    let line = Place::of(&file.text, range.start).line;
+    Some([format!("{}:{line}", file.name), in_short(file.text.lines().nth(line - 1)?.trim(), LINE_CHARACTERS_MAX)])
+}
+
+/// The whole page. `sources` has the files of the program, unless it is written in Rust.
+pub fn page(planned: &CheckedPlan, report: &Report, front: &[Point], sources: Option<&Sources>) -> String {
     let (source, plan) = (CostedProgram::source(planned), CostedProgram::plan(planned));
     let twins = twins(planned.source(), planned.program());
     let steps = steps::steps(planned, &twins);
@@ -61,6 +75,7 @@ pub fn page(planned: &CheckedPlan, report: &Report, front: &[Point]) -> String {
             Graph::of("program", &source, &twins.forth, |_| None),
             Graph::of("plan", &plan, &twins.back, |id| planned.certificate().placements.get(id.index())),
         ],
+        lines: planned.source().operators.iter().map(|it| source_line(sources?, it.span)).collect(),
         rules: rules().iter().filter(used).collect(),
         steps,
     };

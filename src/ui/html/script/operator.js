@@ -1,14 +1,26 @@
 // ---- What is said of an operator: where the mouse is, and of the one that is picked.
 const laneOf = ({ side }, id) => side.lanes[side.cards[side.operators[id].card].lane];
+/** Whether an operator of the plan is at another location than in the program. */
+function isMoved(id) {
+  const { twin } = panes[1].side.operators[id];
+  return twin != null && laneOf(panes[0], twin).name !== laneOf(panes[1], id).name;
+}
 const facts = (pane, id) => {
   const it = pane.side.operators[id], lane = laneOf(pane, id);
-  const list = [["at", lane.name + (lane.instances ? `, ${many(lane.instances, "instance")}` : "")], ["type", it.type], ["order", it.order],
+  const moved = pane.index && isMoved(id) ? `; moved from ${laneOf(panes[0], it.twin).name}` : "";
+  const list = [["at", lane.name + (lane.instances ? `, ${many(lane.instances, "instance")}` : "") + moved], ["type", it.type], ["order", it.order],
     ["rate", `${rate(it.rate)} per unit of workload, ${it.says}`], ["element", bytes(it.bytes) + " encoded"],
     ["cost", `${time(it.cpu_ns)} CPU per unit` + (it.network_bytes ? `, ${bytes(it.network_bytes)} on the network` : "")]];
   if (it.rule) list.push(["rule", it.rule]);
   if (it.spread) list.push(["distribution", it.spread]);
   return list;
 };
+/** The source line of an operator, or of the one in the program that it stands for. */
+function sourceLine(pane, id) {
+  const written = pane.index ? pane.side.operators[id].twin : id, [place, text] = data.lines[written] ?? [];
+  const words = written == null ? "<span>added by the plan</span>" : place && `<span>${escaped(place)}</span>  ${escaped(text)}`;
+  return words ? `<p class="call source">${words}</p>` : "";
+}
 /** How many of the facts any operator has. */
 const OWN = 6;
 
@@ -19,7 +31,7 @@ function hover(pane, event) {
     tip.innerHTML = `<b>${escaped(card.title)}</b>${card.operators.map((id) => `<b class="call">${escaped(short(pane.side.operators[id].call, 80))}</b>`).join("")}`;
   } else if (row) {
     const id = +row.dataset.op, lines = facts(pane, id).map(([name, words]) => `<span>${name}</span> ${escaped(words)}`);
-    tip.innerHTML = `<b class="call">${escaped(short(pane.side.operators[id].call, 240))}</b>${lines.join("<br>")}`;
+    tip.innerHTML = `<b class="call">${escaped(short(pane.side.operators[id].call, 240))}</b>${sourceLine(pane, id)}${lines.join("<br>")}`;
   } else if (path) {
     const edge = pane.side.edges[path.dataset.edge], it = pane.side.operators[edge.from];
     tip.innerHTML = `${rate(edge.rate)} <span>elements per unit of</span> ${escaped(it.type)}`;
@@ -51,8 +63,8 @@ function detail(pane, id) {
   const { side } = pane, it = side.operators[id], rule = rules.get(it.rule), known = facts(pane, id), other = panes[1 - pane.index];
   const there = it.twin == null ? [["plan", "no direct counterpart"]] : [["plan", laneOf(other, it.twin).name], ["rule", other.side.operators[it.twin].rule || "–"]];
   const why = rule ? [...known.slice(OWN), ["statement", rule.statement], ["theorem", rule.theorem]] : pane.index === 0 ? there : known.slice(OWN);
-  return `<p class="call"><b>${escaped(side.cards[it.card].title)}</b>  ${escaped(it.call)}</p>` + terms(known.slice(0, OWN)) + terms(why) +
-    (rule ? terms([["if", rule.condition], ["because", rule.reason]]) : "");
+  return `<p class="call"><b>${escaped(side.cards[it.card].title)}</b>  ${escaped(it.call)}</p>` + sourceLine(pane, id) +
+    terms(known.slice(0, OWN)) + terms(why) + (rule ? terms([["if", rule.condition], ["because", rule.reason]]) : "");
 }
 const KEY = [["heat", "CPU usage"], ["flow", "element rate"], ["away", "between locations"], ["idle", "idle"]]
   .map(([name, words]) => `<span><i class="key ${name}"></i> ${words}</span>`).join(" ");

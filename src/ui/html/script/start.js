@@ -23,6 +23,7 @@ function show(what) {
   ["fit", "all"].forEach((id) => (byId(id).disabled = what === "machines"));
   document.querySelectorAll("#shown button").forEach((it) => it.setAttribute("aria-pressed", String(it.dataset.show === what)));
   each(fit);
+  if (picked) pick(picked.pane, picked.id);
 }
 /** Leaves the diagram of machines, for an action that concerns operators. */
 const showOperators = () => byId("panes").dataset.show === "machines" && show("both");
@@ -80,5 +81,11 @@ paint(dark.matches);
 drawFront();
 goTo(last);
 byId("machines").src = `data:image/svg+xml,${encodeURIComponent(data.machines)}`;
-show("machines");
+// The page opens on the topmost operator that the plan moves, or else on the first rewrite. A plan without changes opens on its machines.
+const top = (id) => source.places[plan.side.operators[id].twin][1];
+const [moved] = plan.side.operators.flatMap((it, id) => (it.rate > 0 && isMoved(id) ? id : [])).sort((a, b) => top(a) - top(b));
+const rewritten = data.steps.find((it) => !it.places)?.source[0];
+if (moved != null) pick(plan, moved);
+else if (rewritten != null) pick(source, rewritten);
+show(picked ? "both" : "machines");
 document.documentElement.dataset.ready = String(Math.round(performance.now()));
