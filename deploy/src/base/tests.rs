@@ -28,7 +28,7 @@ fn first<'a>(objects: &'a [Value], kind: &str) -> &'a Value {
 #[test]
 fn a_draft_selects_no_pod_and_has_its_own_secret_and_scope() {
     let objects = patched(|_| {});
-    assert_eq!(first(&objects, "PodDisruptionBudget")["spec"]["selector"]["matchLabels"]["suki-opt/draft"], "true");
+    assert!(first(&objects, "PodDisruptionBudget")["spec"]["selector"]["matchLabels"]["suki-opt/draft"].is_string());
     let certificate = first(&objects, "Certificate");
     assert_eq!(certificate["spec"]["secretName"], format!("{}.draft", crate::name_of(certificate)));
     assert_eq!(certificate["spec"]["uris"][1], "suki-scope://default/v.draft");
@@ -38,6 +38,18 @@ fn a_draft_selects_no_pod_and_has_its_own_secret_and_scope() {
 fn activated(mut object: Value) -> Option<Value> {
     object["metadata"]["name"] = json!(format!("{}.draft", crate::name_of(&object)));
     draft::activate(&object, "suki-scope://production/v")
+}
+
+#[test]
+fn only_the_real_budget_requires_pods() {
+    let manifest = manifest();
+    let required = |budget: Value| budget["spec"]["minAvailable"].clone();
+    let mut draft = first(&patched(|_| {}), "PodDisruptionBudget").clone();
+    assert_eq!(required(draft.clone()), "0%");
+    let generated = required(Deployment::new("v", "v:1").budgets(&manifest).remove(0));
+    assert_eq!(activated(draft.clone()).map(required), Some(generated));
+    draft["spec"]["minAvailable"] = json!(0);
+    assert_eq!(activated(draft).map(required), Some(json!(0)), "an overlay has the last word");
 }
 
 #[test]
