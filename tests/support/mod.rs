@@ -18,6 +18,37 @@ pub fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
 
+/// Reads a text file. A relative path begins at the [`root`].
+#[track_caller]
+pub fn read(path: impl AsRef<Path>) -> String {
+    let path = root().join(path);
+    std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
+}
+
+/// Returns a path as text, for a command line.
+pub fn utf8(path: &Path) -> &str {
+    path.to_str().expect("it is UTF-8")
+}
+
+/// Returns `text` with the first occurrence of each pattern replaced. Every pattern must occur.
+#[track_caller]
+pub fn changed(text: &str, changes: &[(&str, &str)]) -> String {
+    changes.iter().fold(text.to_string(), |text, (from, to)| {
+        assert!(text.contains(from), "`{from}` is missing:\n{text}");
+        text.replacen(from, to, 1)
+    })
+}
+
+/// Returns the sorted names of the entries of a directory that end with `extension`, without it.
+#[track_caller]
+pub fn names_in(directory: impl AsRef<Path>, extension: &str) -> Vec<String> {
+    let entries = std::fs::read_dir(root().join(directory)).expect("the directory exists").flatten();
+    let name = |entry: std::fs::DirEntry| Some(entry.file_name().to_str()?.strip_suffix(extension)?.to_string());
+    let mut names: Vec<String> = entries.filter_map(name).collect();
+    names.sort();
+    names
+}
+
 /// Runs the binary in the package's folder.
 pub fn suki_opt(args: &[&str]) -> Run {
     run(&mut command(args))

@@ -9,11 +9,16 @@ use std::process::Command;
 pub use super::artifacts::cache;
 pub use harness::wait_until;
 
-/// Returns the command `suki-opt run` with a fixed seed, the quickest build and the shared cache.
-pub fn runner(args: &[&str]) -> Command {
-    let mut command = command(&[&["run", "--build", "dev", "--seed", "1"], args].concat());
+/// Returns a command of `suki-opt` that uses the shared cache.
+pub fn cached(args: &[&str]) -> Command {
+    let mut command = command(args);
     command.env("SUKI_CACHE", cache());
     command
+}
+
+/// Returns the command `suki-opt run` with a fixed seed, the quickest build and the shared cache.
+pub fn runner(args: &[&str]) -> Command {
+    cached(&[&["run", "--build", "dev", "--seed", "1"], args].concat())
 }
 
 /// Starts a command, and returns when it waits for the lock on `folder`. Its standard error goes to the scratch file `log`.

@@ -46,8 +46,30 @@ impl Run {
     /// Checks the exit code, and that standard error contains `words`.
     #[track_caller]
     pub fn exits(self, code: i32, words: &str) -> Run {
-        assert!(self.code == code && self.stderr.contains(words), "expected code {code} and `{words}`: {self:?}");
+        self.reports(code, &[words])
+    }
+
+    /// Checks the exit code, and that standard error contains all `phrases`.
+    #[track_caller]
+    pub fn reports(self, code: i32, phrases: &[&str]) -> Run {
+        let missing = Vec::from_iter(phrases.iter().filter(|phrase| !self.stderr.contains(**phrase)));
+        assert!(self.code == code && missing.is_empty(), "expected code {code} and {missing:?}: {self:?}");
         self
+    }
+
+    /// Checks the exit code, and that standard output contains all `phrases`.
+    #[track_caller]
+    pub fn prints(self, code: i32, phrases: &[&str]) -> Run {
+        let missing = Vec::from_iter(phrases.iter().filter(|phrase| !self.stdout.contains(**phrase)));
+        assert!(self.code == code && missing.is_empty(), "expected code {code} and the output {missing:?}: {self:?}");
+        self
+    }
+
+    /// Checks like [`Run::reports`], and that standard output is empty.
+    #[track_caller]
+    pub fn refuses(self, code: i32, phrases: &[&str]) -> Run {
+        assert!(self.stdout.is_empty(), "expected no output: {self:?}");
+        self.reports(code, phrases)
     }
 
     /// Returns standard output, followed by standard error.

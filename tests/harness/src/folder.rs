@@ -54,6 +54,14 @@ impl Drop for Folder {
     }
 }
 
+/// Writes a file, after creating its directory if that is missing.
+#[track_caller]
+pub fn write(path: impl AsRef<Path>, contents: impl AsRef<[u8]>) {
+    let path = path.as_ref();
+    std::fs::create_dir_all(path.parent().expect("a file has a directory")).expect("the directory can be created");
+    std::fs::write(path, contents).expect("the file can be written");
+}
+
 /// Waits until no other thread or process holds the lock on the file at `path`, and holds it until the result is dropped.
 ///
 /// Creates the file and its directory if they are missing, and keeps its contents otherwise.
