@@ -25,9 +25,9 @@ mod resources;
 mod rollout;
 mod stand_in;
 
-use crate::support::runs::{assert_all_answered, cache, wait_until};
-use crate::support::{Run, command, copy_executable, fresh, in_rust, root, run, scratch, suki_opt};
-use harness::{Failure, Gateway, Response};
+use crate::support::runs::{assert_all_answered, cache, cached, wait_until};
+use crate::support::{Run, command, copy_executable, fresh, in_rust, read, root, run, scratch, suki_opt, utf8};
+use harness::{Failure, Gateway, Response, write};
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -55,9 +55,7 @@ fn deploy_with(path: &Path, args: &[&str]) -> Run {
 
 #[track_caller]
 fn refused(name: &str, script: Option<&str>, args: &[&str], words: &[&str]) {
-    let run = deploy_with(&path_with(name, script), args);
-    assert_eq!((run.code, run.stdout.as_str()), (2, ""), "{run:?}");
-    words.iter().for_each(|word| assert!(run.stderr.contains(word), "{word:?} is missing in\n{}", run.stderr));
+    deploy_with(&path_with(name, script), args).refuses(2, words);
 }
 
 /// Checks the exit code, and that the output contains all `words`.
@@ -199,11 +197,7 @@ fn a_program_in_rust_is_all_of_its_processes() {
     assert!(sets.iter().all(|container| container["command"][0] == "begin"), "{sets:?}");
     let gateway = items.iter().find(|item| item["kind"] == "Deployment").map(container).expect("there is one");
     assert_eq!([&gateway["command"][0], &gateway["command"][1]], ["begin", "gateway"]);
-    let refused = deploy(&[]);
-    assert_eq!(refused.code, 2, "{refused:?}");
-    for words in ["begin: it was built without TLS support", "features = [\"tls\"]", "--without-tls"] {
-        assert!(refused.stderr.contains(words), "{words:?} is missing in\n{}", refused.stderr);
-    }
+    deploy(&[]).reports(2, &["begin: it was built without TLS support", "features = [\"tls\"]", "--without-tls"]);
     deploy(&["--max-machines", "4"]).exits(2, "planning flags");
     deploy(&["--without-tls", "--drop", "x"]).succeeds();
     run(&mut command(&["deploy", "/bin/true", "--dry-run"])).exits(2, "/bin/true is no program of suki-opt");
@@ -229,7 +223,7 @@ impl Cluster {
         let label = json!({ "pod-security.kubernetes.io/enforce": "restricted" });
         let space = json!({ "apiVersion": "v1", "kind": "Namespace", "metadata": { "name": name, "labels": label } });
         let file = scratch(&format!("{name}.namespace.json"), space.to_string());
-        cluster.kubectl(&["apply", "-f", path_of(&file)]);
+        cluster.kubectl(&["apply", "-f", utf8(&file)]);
         cluster
     }
 
@@ -245,13 +239,11 @@ impl Cluster {
 
     fn command(&self, file: &Path, args: &[&str]) -> Command {
         let load = format!("{} load", root().join("tests/kubernetes/cluster").display());
-        let (file, load) = (path_of(file), ["--load", &load]);
+        let (file, load) = (utf8(file), ["--load", &load]);
         let all = ["deploy", file, "--build", "dev", "--disk", "100Mi"];
         let all = [&all[..], if args.contains(&"--load") { &[] } else { &load }].concat();
         let all = [all, if args.contains(&"--name") { vec![] } else { vec!["--name", self.name] }].concat();
-        let mut command = command(&[&all[..], &within(self.name), args, &["--message-format", "json"]].concat());
-        command.env("SUKI_CACHE", cache());
-        command
+        cached(&[&all[..], &within(self.name), args, &["--message-format", "json"]].concat())
     }
 
     /// Runs another command on the deployment.
@@ -261,9 +253,7 @@ impl Cluster {
 
     #[track_caller]
     fn kubectl(&self, args: &[&str]) -> String {
-        let ended = run(Command::new("kubectl").args(within(self.name)).args(args));
-        assert_eq!(ended.code, 0, "{args:?}: {}", ended.stderr);
-        ended.stdout
+        run(Command::new("kubectl").args(within(self.name)).args(args)).succeeds().stdout
     }
 
     /// The names of all pods with a process.
@@ -332,7 +322,7 @@ impl Cluster {
     fn create(&self, what: &str, items: &Value) -> PathBuf {
         let list = json!({ "apiVersion": "v1", "kind": "List", "items": items });
         let file = scratch(&format!("{}.{what}.json", self.name), list.to_string());
-        self.kubectl(&["create", "-f", path_of(&file)]);
+        self.kubectl(&["create", "-f", utf8(&file)]);
         file
     }
 
@@ -360,7 +350,7 @@ impl Cluster {
     #[track_caller]
     fn refuses_strangers(&self, image: &Value, file: &Path, pod: &str, instance: &str) {
         let theirs = scratch("theirs", "").with_extension("d");
-        assert_eq!(suki_opt(&["certificates", path_of(file), "--out", path_of(&theirs)]).code, 0);
+        assert_eq!(suki_opt(&["certificates", utf8(file), "--out", utf8(&theirs)]).code, 0);
         let files = format!("--from-file={}", theirs.join("client").display());
         let foreign = format!("{}-theirs", self.name);
         self.kubectl(&["create", "secret", "generic", &foreign, &files]);
@@ -395,10 +385,6 @@ impl Drop for Cluster {
     }
 }
 
-fn path_of(path: &Path) -> &str {
-    path.to_str().expect("it is UTF-8")
-}
-
 fn post(address: &str, body: &Value) -> Result<Value, String> {
     post_to(address, "requests", body)
 }
@@ -426,15 +412,13 @@ fn post_with(address: &str, input: &str, headers: &[(&str, &str)], body: &Value)
 
 /// Another version of a program, under the same name in a folder of its own.
 fn changed_file(file: &Path, folder: &str, changes: &[(&str, &str)]) -> PathBuf {
-    let mut text = std::fs::read_to_string(file).expect("it is there");
+    let mut text = read(file);
     for (before, after) in changes {
         assert!(text.contains(before), "{before}");
         text = text.replace(before, after);
     }
-    let folder = scratch(folder, "").with_extension("d");
-    std::fs::create_dir_all(&folder).expect("a folder");
-    let changed = folder.join(file.file_name().expect("it has a name"));
-    std::fs::write(&changed, text).expect("a file");
+    let changed = scratch(folder, "").with_extension("d").join(file.file_name().expect("it has a name"));
+    write(&changed, text);
     changed
 }
 

@@ -3,8 +3,8 @@
 //! The tests of overlays need the Kustomize of the real kubectl, so they belong to the Kubernetes tier.
 
 use super::stand_in::{StandIn, name, waiting};
-use super::{assert_fails, path_of, path_with};
-use crate::support::{command, root, run};
+use super::{assert_fails, path_with};
+use crate::support::{command, root, run, utf8};
 use serde_json::{Value, json};
 use std::process::Command;
 use std::time::Duration;
@@ -19,7 +19,7 @@ const PLAN: &str = "tests/golden/voting.plan.ir";
 /// Runs the body of the test called `test` in a child process, whose PATH begins with the simulated kubectl.
 fn with_cluster(test: &str, body: impl FnOnce(&StandIn)) {
     let (cluster, path) = (StandIn::new(test), std::env::var("PATH").expect("it is set"));
-    if path.starts_with(path_of(&cluster.dir)) {
+    if path.starts_with(utf8(&cluster.dir)) {
         return body(&cluster);
     }
     let path = format!("{}:{path}", cluster.dir.display());
@@ -74,7 +74,7 @@ impl Version {
         let overlay = json!({ "resources": ["base"], "namespace": kubectl().namespace, "patches": patches });
         std::fs::write(cluster.dir.join("kustomization.yaml"), overlay.to_string()).expect("a file");
         let path = std::env::var("PATH").expect("it is set");
-        let args = ["patch", "--local", "-k", path_of(&cluster.dir), "--type=merge", "--patch={}", "-o", "json"];
+        let args = ["patch", "--local", "-k", utf8(&cluster.dir), "--type=merge", "--patch={}", "-o", "json"];
         let ended = run(Command::new("kubectl").args(args).env("PATH", path.split_once(':').expect("it has more").1))
             .succeeds();
         let objects = serde_json::Deserializer::from_str(&ended.stdout).into_iter::<Value>();
@@ -279,6 +279,6 @@ fn a_launcher_is_not_copied_as_kubectl() {
     std::os::unix::fs::symlink("/bin/bash", dir.join("kubectl")).expect("a link");
     let script = "read -rd '' name < /proc/$$/cmdline; [[ $name = *kubectl ]] && echo 'Client Version: v1.34.0'";
     std::fs::write(dir.join("version"), script).expect("a file");
-    let mut deploy = command(&["deploy", path_of(&program), "--kustomize", "base"]);
+    let mut deploy = command(&["deploy", utf8(&program), "--kustomize", "base"]);
     assert_fails(&run(deploy.env("PATH", &dir).current_dir(&dir)), 2, &["bash does not run as kubectl"]);
 }

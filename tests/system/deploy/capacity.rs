@@ -1,8 +1,8 @@
 //! `deploy` requests the CPU of its prediction, and reports what a cluster cannot provide. A shell script stands in for kubectl.
 
-use super::{compiled, path_of, path_with};
+use super::{compiled, path_with};
 use crate::support::runs::cache;
-use crate::support::{command, run, scratch};
+use crate::support::{command, run, scratch, utf8};
 use serde_json::{Value, json};
 use std::path::PathBuf;
 
@@ -104,7 +104,7 @@ fn a_small_cluster_gets_smaller_requests_and_a_prediction() {
 #[test]
 fn a_rust_program_is_fitted_too() {
     let program = compiled();
-    let args = [&[path_of(&program), "--without-tls"][..], &GCP].concat();
+    let args = [&[utf8(&program), "--without-tls"][..], &GCP].concat();
     assert!(requests(&dry_run("rust-alone", &args, &[]).0).into_iter().max() > Some(400));
     let (objects, warnings) = dry_run("rust-fitted", &args, &[("get nodes", list(&[node("n0", "400m")]))]);
     assert!(requests(&objects).iter().sum::<u32>() <= 400);
@@ -142,5 +142,5 @@ fn as_many_gateways_run_as_the_plan_needs_and_at_least_two() {
     assert_eq!(pods(&["examples/echo.ir", "--max-machines", "1"]), 2);
     assert!((5..8).contains(&pods(&["examples/echo.ir", "--max-machines", "8"])));
     let program = compiled();
-    assert_eq!([pods(&[path_of(&program)]), pods(&[path_of(&program), "--max-machines", "6"])], [2, 3]);
+    assert_eq!([pods(&[utf8(&program)]), pods(&[utf8(&program), "--max-machines", "6"])], [2, 3]);
 }

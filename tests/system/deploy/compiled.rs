@@ -1,8 +1,8 @@
 //! A Rust program on the real cluster, beside a Helm release of the same name.
 
-use super::{Cluster, path_of, post};
+use super::{Cluster, post};
 use crate::program::Compiled;
-use crate::support::{root, run, scratch, version};
+use crate::support::{root, run, scratch, utf8, version};
 use serde_json::{Value, json};
 use std::path::Path;
 use std::process::Command;
@@ -62,7 +62,7 @@ fn a_program_in_rust_goes_on_with_its_state_on_kubernetes() {
         cluster.kubectl(&[
             "get",
             "-f",
-            path_of(&release),
+            utf8(&release),
             "-o",
             "jsonpath={.items[*].metadata['uid','deletionTimestamp']}",
         ])
@@ -90,13 +90,9 @@ fn a_program_in_rust_goes_on_with_its_state_on_kubernetes() {
     let plan = scratch("deployed.plan", "");
     Compiled { executable: third.clone(), plan: plan.clone() }.plan("4");
     let deploy_planned = |program: &Path| run(cluster.command(program, &flags).env("SUKI_PLAN", &plan));
-    let failed = deploy_planned(&broken);
-    for words in ["exited with code 1", "the previous version is running again"] {
-        assert!(failed.code == 2 && failed.stderr.contains(words), "{failed:?}");
-    }
+    deploy_planned(&broken).reports(2, &["exited with code 1", "the previous version is running again"]);
     assert_eq!(order(), [4, 2]);
-    let planned = deploy_planned(&third).succeeds();
-    let served = planned.json();
+    let served = deploy_planned(&third).succeeds().json();
     assert!(served["processes"].as_u64() > Some(3), "{served}");
     assert_eq!(order(), [5, 30]);
 

@@ -1,8 +1,8 @@
 //! Services that have epochs, use files, or ask another program.
 
 use super::stand_in::StandIn;
-use super::{Cluster, assert_fails, path_of, post, post_to};
-use crate::support::{in_rust, numbered, root, run, version};
+use super::{Cluster, assert_fails, post, post_to};
+use crate::support::{in_rust, numbered, root, run, utf8, version};
 use serde_json::json;
 use std::path::Path;
 
@@ -13,11 +13,11 @@ fn the_state_of_a_service_with_files_is_never_copied() {
     stand_in.cluster().objects.push(claim);
     let deploy = |number| {
         let flags = ["--name", "shop", "--volume", "files", "--without-tls", "--load", "true"];
-        run(stand_in.command(&["deploy", path_of(&version("files", number))]).args(flags))
+        run(stand_in.command(&["deploy", utf8(&version("files", number))]).args(flags))
     };
     deploy(1).succeeds();
     assert_fails(&deploy(2), 2, &["cannot upgrade shop", "`files`", "the previous version is still running"]);
-    let mut backup = stand_in.command(&["backup", "--deployed", "shop", path_of(&stand_in.dir.join("backup"))]);
+    let mut backup = stand_in.command(&["backup", "--deployed", "shop", utf8(&stand_in.dir.join("backup"))]);
     assert_fails(&run(&mut backup), 2, &["cannot back up shop"]);
 }
 

@@ -3,10 +3,11 @@
 use super::history::{counter_in_store, linearizable_during};
 use super::placement::evict;
 use super::replacement::{plan_with_helpers, until_answered};
-use super::{Cluster, POLL_INTERVAL, changed_file, path_of, post, post_to, post_with};
+use super::{Cluster, POLL_INTERVAL, changed_file, post, post_to, post_with};
 use crate::support::runs::wait_until;
-use crate::support::{fresh, in_rust, numbered, root, run, scratch};
+use crate::support::{fresh, in_rust, numbered, root, run, scratch, utf8};
 use crate::upgrade::poison::SUMS;
+use harness::write;
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -51,8 +52,7 @@ impl<'a> Repository<'a> {
     fn new(cluster: &'a Cluster) -> Self {
         let dir = fresh(&format!("{}-repository", cluster.name));
         for (name, text) in [("patches", COMPONENT), ("overlay", "resources: [../base]\ncomponents: [../patches]\n")] {
-            std::fs::create_dir_all(dir.join(name)).expect("a directory");
-            std::fs::write(dir.join(name).join("kustomization.yaml"), text).expect("a file");
+            write(dir.join(name).join("kustomization.yaml"), text);
         }
         cluster.kubectl(&["create", "serviceaccount", "ours"]);
         Repository(cluster, dir, &[])
@@ -61,7 +61,7 @@ impl<'a> Repository<'a> {
     /// Writes the base, and returns its [`FILES`].
     #[track_caller]
     fn write(&self, file: &Path, flags: &[&str]) -> [String; 2] {
-        self.0.try_deploy(file, &[&["--kustomize", path_of(&self.1.join("base"))], flags].concat()).succeeds();
+        self.0.try_deploy(file, &[&["--kustomize", utf8(&self.1.join("base"))], flags].concat()).succeeds();
         self.read()
     }
 
@@ -76,8 +76,7 @@ impl<'a> Repository<'a> {
 
     /// Applies the overlay, and returns the name of its Job.
     fn apply(&self) -> String {
-        let applied =
-            self.0.kubectl(&[&["apply", "-k", path_of(&self.1.join("overlay")), "-o", "name"], self.2].concat());
+        let applied = self.0.kubectl(&[&["apply", "-k", utf8(&self.1.join("overlay")), "-o", "name"], self.2].concat());
         applied.lines().find(|name| name.starts_with("job")).expect("it has a Job").into()
     }
 
@@ -200,7 +199,7 @@ fn kubectl_alone_installs_and_upgrades_a_store_on_kubernetes() {
         assert_eq!(uids()[1..], before[1..]);
 
         // `deploy` continues with the same patches, and gives them to a new member too.
-        cluster.deploy(&filtered, &["--no-stop", "--patches", path_of(&repository.1.join("patches"))]);
+        cluster.deploy(&filtered, &["--no-stop", "--patches", utf8(&repository.1.join("patches"))]);
         cluster.member("replace", &["nodes/1"]);
         cluster.assert_patched();
     });
@@ -215,8 +214,7 @@ fn a_refused_base_with_fewer_machines_leaves_the_majority_protected_on_kubernete
     cluster.kubectl(&["create", "quota", "limits", "--hard=limits.memory=100Gi"]);
     let deploy = |flag: &str, dir: &str| {
         let dir = repository.1.join(dir);
-        let mut deploy =
-            cluster.command(&store, &["--http", "--without-tls", "--context", "test", flag, path_of(&dir)]);
+        let mut deploy = cluster.command(&store, &["--http", "--without-tls", "--context", "test", flag, utf8(&dir)]);
         run(deploy.env("SUKI_PLAN", &plan)).succeeds();
     };
     deploy("--kustomize", "base");
@@ -267,8 +265,7 @@ fn a_service_in_rust_is_rolled_by_kubectl_and_administered_on_kubernetes() {
     assert_eq!(cluster.of_pods(".spec.containers[0].env[2].name"), ["MARK"; 3]);
     assert_eq!(add(2), Ok(json!(7)));
 
-    let keys = cluster.suki_opt(&["admin", "keys", "--deployed", "tally", "--key", "a"]);
-    assert!(keys.code == 0 && keys.stdout.contains("\"total\":7"), "{keys:?}");
+    cluster.suki_opt(&["admin", "keys", "--deployed", "tally", "--key", "a"]).prints(0, &["\"total\":7"]);
     cluster.suki_opt(&["admin", "retry", "--deployed", "tally", "failed/7/42"]).exits(1, "cannot retry failed/7/42");
     assert_eq!(cluster.suki_opt(&["undeploy", "tally", "--delete-data"]).code, 0);
     let kinds = "all,networkpolicies,serviceaccounts,rolebindings,roles";
@@ -292,10 +289,7 @@ fn a_message_that_keeps_crashing_a_process_is_skipped_on_kubernetes() {
         !held.is_null()
     });
     assert_eq!([&held["process"], &held["status"], &held["why"]], ["store/0/0", "held", "attempt to divide by zero"]);
-    assert_eq!(
-        cluster.suki_opt(&["quarantine", "skip", "--deployed", "sums", held["id"].as_str().expect("an ID")]).code,
-        0
-    );
+    cluster.suki_opt(&["quarantine", "skip", "--deployed", "sums", held["id"].as_str().expect("an ID")]).succeeds();
     cluster.kubectl(&["rollout", "status", "statefulset/sums-store-0-0", "--timeout=3m"]);
     assert_eq!(add(4), Ok(json!(2_050)));
 }

@@ -1,7 +1,7 @@
 //! On the real cluster: a service that grows and shrinks with its load. Its callers notice nothing but that some answers take longer.
 
-use super::{Cluster, changed_file, path_of, post};
-use crate::support::{root, scratch};
+use super::{Cluster, changed_file, post};
+use crate::support::{root, scratch, utf8};
 use harness::{Child, Signal};
 use serde_json::{Value, json};
 use std::process::Stdio;
@@ -53,7 +53,7 @@ fn a_service_follows_its_load_on_kubernetes() {
     assert_eq!(before, pods());
     // What it has logged says what it carries.
     let profile = scratch("store.profile.toml", "");
-    let args = ["profile", path_of(&file), "--deployed", "store", "--build", "dev", "--out", path_of(&profile)];
+    let args = ["profile", utf8(&file), "--deployed", "store", "--build", "dev", "--out", utf8(&profile)];
     cluster.suki_opt(&args).succeeds();
     let measured = Profile::parse(&std::fs::read_to_string(&profile).expect("it was written")).expect("a profile");
     assert_eq!(measured.streams["answered"].rate, Some(1.0), "{measured:?}");

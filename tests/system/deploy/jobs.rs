@@ -1,10 +1,10 @@
 //! Finite programs as Kubernetes Jobs, and the vote with which their pods end.
 
-use super::{Cluster, assert_fails, path_of};
+use super::{Cluster, assert_fails};
 use crate::epochs::jobs::{PROGRAM, table};
 use crate::program::Compiled;
 use crate::support::runs::wait_until;
-use crate::support::{fresh, in_rust, root, run, suki_opt};
+use crate::support::{fresh, in_rust, root, run, suki_opt, utf8};
 use serde_json::{Value, json};
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -23,7 +23,7 @@ fn supervise(dir: &Path, name: &str, script: &str) -> Result<String, String> {
     let process = JobProcess {
         name,
         processes: &["a".into(), "b".into()],
-        command: &["sh", "-c", &format!("cd \"$0\"; {script}; exec sleep 60"), path_of(data)].map(String::from),
+        command: &["sh", "-c", &format!("cd \"$0\"; {script}; exec sleep 60"), utf8(data)].map(String::from),
         data,
         shared: &dir.join("shared"),
         get: &get,
@@ -76,7 +76,7 @@ fn all_processes_of_a_job_report_the_failure_of_one() {
 
 #[test]
 fn a_job_whose_results_would_be_lost_is_refused() {
-    let deploy = |file: &Path, flags: &[&str]| suki_opt(&[&["deploy", path_of(file), "--dry-run"], flags].concat());
+    let deploy = |file: &Path, flags: &[&str]| suki_opt(&[&["deploy", utf8(file), "--dry-run"], flags].concat());
     let bfs = root().join("examples/epochs/bfs.ir");
     assert_fails(&deploy(&bfs, &[]), 1, &["edges.csv", "--volume"]);
     assert_fails(&deploy(&bfs, &["--volume", "files", "--http"]), 1, &["no clients"]);
@@ -119,8 +119,7 @@ impl Cluster {
     }
 
     fn job_state(&self) -> Value {
-        let status = self.suki_opt(&["status", self.name, "--message-format", "json"]);
-        serde_json::from_str::<Value>(&status.stdout).expect("it is JSON")["job"]["state"].take()
+        self.suki_opt(&["status", self.name, "--message-format", "json"]).json()["job"]["state"].take()
     }
 }
 
@@ -187,8 +186,7 @@ fn a_planned_job_in_rust_runs_again_with_new_input_on_kubernetes() {
     assert_fails(&deploy("files"), 1, &["words has failed", "book.txt"]);
     for (text, expected) in [("to be or\nnot to be\n", "be\t2\nnot\t1\nor\t1\nto\t2\n"), ("be\n", "be\t1\n")] {
         fs::write(files.join("book.txt"), text).expect("a file");
-        let ended = deploy("files").succeeds();
-        let finished = ended.json();
+        let finished = deploy("files").succeeds().json();
         assert!(finished["processes"].as_u64() > Some(2), "{finished}");
         let printed = finished["summary"][1].as_str().and_then(|line| line.strip_prefix("standard output is in "));
         assert_eq!(fs::read_to_string(files.join(printed.expect("it is named"))).expect("it exists"), expected);

@@ -1,10 +1,9 @@
 //! Deployments with `#[rejoin]` clusters: their objects, the start of a member's pod, and `member` against a simulated cluster.
 
-use super::path_of;
 use super::stand_in::{StandIn, name, waiting};
 use crate::members::cluster::{Cluster, Program};
-use crate::support::runs::{cache, wait_until};
-use crate::support::{Run, command, fresh, in_rust, run, scratch, suki_opt};
+use crate::support::runs::{cached, wait_until};
+use crate::support::{Run, command, fresh, in_rust, run, scratch, suki_opt, utf8};
 use harness::{Child, Signal};
 use serde_json::{Value, json};
 use std::process::{Command, Stdio};
@@ -26,9 +25,8 @@ workload {
 "#;
 
 fn objects(file: &str) -> Vec<Value> {
-    let mut deploy = command(&["deploy", file, "--plan", "source", "--dry-run"]);
-    let run = run(deploy.env("SUKI_CACHE", cache())).succeeds();
-    serde_json::from_str::<Value>(&run.stdout).expect("it is JSON")["items"].as_array().expect("it has items").clone()
+    let list = run(&mut cached(&["deploy", file, "--plan", "source", "--dry-run"])).succeeds().json();
+    list["items"].as_array().expect("it has items").clone()
 }
 
 #[test]
@@ -53,14 +51,13 @@ fn only_founders_have_pods_and_only_members_with_disks_have_claims() {
     let worker = |slot| format!("pool-workers-{slot}-0, 0 claims: suki-opt pod start /data -- workers");
     let expected =
         ["pool-workers-members needs 1".into(), "pool-front-0-0, 1 claims: front".into(), worker(0), worker(1)];
-    assert_eq!(all(path_of(&scratch("pool.ir", POOL))), expected);
+    assert_eq!(all(utf8(&scratch("pool.ir", POOL))), expected);
 }
 
 #[test]
 fn terraform_makes_nodes_for_the_founders() {
-    let emitted =
-        suki_opt(&["examples/store.ir", "--target", "gcp-n2-standard-4", "--max-machines", "3", "--emit", "terraform"]);
-    assert!(emitted.code == 0 && emitted.stdout.contains("ceil(3 /"), "{emitted:?}");
+    suki_opt(&["examples/store.ir", "--target", "gcp-n2-standard-4", "--max-machines", "3", "--emit", "terraform"])
+        .prints(0, &["ceil(3 /"]);
 }
 
 #[test]
@@ -78,10 +75,8 @@ fn a_pod_starts_only_a_member_that_has_been_created_and_never_creates_it_again()
     // The process loses its fault domain at its first start, and fails at the second.
     let script = "echo >> \"$0\"; [ $(wc -l < \"$0\") = 1 ] && exit 3; exit 9";
     let pod = |action: &str| {
-        let member = ["--cluster", "nodes", "--process", "nodes/1/0", "--storage", "a", "--record", path_of(&record)];
-        command(
-            &[&["pod", action, path_of(&data)], &member[..], &["--", "sh", "-c", script, path_of(&started)]].concat(),
-        )
+        let member = ["--cluster", "nodes", "--process", "nodes/1/0", "--storage", "a", "--record", utf8(&record)];
+        command(&[&["pod", action, utf8(&data)], &member[..], &["--", "sh", "-c", script, utf8(&started)]].concat())
     };
     publish(true);
     let log = std::fs::File::create(dir.join("log")).expect("a file");
@@ -104,9 +99,9 @@ fn a_pod_lets_the_previous_executable_finish_a_lazy_log() {
     let (dir, old) = (fresh("pod-lazy"), in_rust("suki-store"));
     let (data, record, new) = (dir.join("data"), dir.join("members"), dir.join("store"));
     std::fs::create_dir_all(dir.join("at")).expect("a directory");
-    assert_eq!(suki_opt(&["member", "init", path_of(&data), path_of(&old), "nodes/0"]).code, 0);
+    assert_eq!(suki_opt(&["member", "init", utf8(&data), utf8(&old), "nodes/0"]).code, 0);
     let mut process = Command::new(&old);
-    process.args(["--membership", path_of(&dir.join("at")), "--data", path_of(&data), "--durable", "yes"]);
+    process.args(["--membership", utf8(&dir.join("at")), "--data", utf8(&data), "--durable", "yes"]);
     let mut process = Child::start(process.env("SUKI_PROCESS", "nodes").stderr(Stdio::null()));
     wait_until("it listens", || dir.join("at/nodes-0-0").exists());
     // Its first turn is on disk after the next maintenance round.
@@ -121,9 +116,9 @@ fn a_pod_lets_the_previous_executable_finish_a_lazy_log() {
     assert!(copy.status().expect("a shell").success());
     for (program, has_snapshot) in [(&old, false), (&new, true)] {
         let member =
-            ["--cluster", "nodes", "--process", "nodes/0/0", "--storage", "0", "--lazy", "--record", path_of(&record)];
+            ["--cluster", "nodes", "--process", "nodes/0/0", "--storage", "0", "--lazy", "--record", utf8(&record)];
         let mut start =
-            command(&[&["pod", "start", path_of(&data)], &member[..], &["--", path_of(program), "--help"]].concat());
+            command(&[&["pod", "start", utf8(&data)], &member[..], &["--", utf8(program), "--help"]].concat());
         let started = run(start.env("SUKI_PROCESS", "nodes"));
         assert_eq!(data.join("nodes-0-0/state.1").exists(), has_snapshot, "{started:?}");
     }
@@ -131,18 +126,12 @@ fn a_pod_lets_the_previous_executable_finish_a_lazy_log() {
 
 fn deploy(cluster: &StandIn, args: &[&str]) -> Run {
     let store = in_rust("suki-store");
-    let all = ["deploy", path_of(&store), "--plan", "source", "--without-tls", "--load", "true", "--timeout", "4"];
+    let all = ["deploy", utf8(&store), "--plan", "source", "--without-tls", "--load", "true", "--timeout", "4"];
     run(&mut cluster.command(&[&all, args].concat()))
 }
 
 fn member(cluster: &StandIn, action: &str, args: &[&str]) -> Run {
     run(&mut cluster.command(&[&["member", action, "--deployed", "store"], args].concat()))
-}
-
-#[track_caller]
-fn succeeds(run: Run) -> Run {
-    assert_eq!(run.code, 0, "{run:?}");
-    run
 }
 
 /// The executable in the backup is a script, which stands for one that cannot load its snapshot while a file exists.
@@ -156,10 +145,10 @@ fn a_backup_that_cannot_be_loaded_is_not_deployed() {
     let script =
         format!("#!/bin/sh\ntest ! -e '{}' && exec '{}' \"$@\"", flag.display(), in_rust("suki-store").display());
     let replace = r#"for it in $(ls | grep -v '[.]'); do rm "$it" && echo "$0" > "$it" && chmod +x "$it"; done"#;
-    succeeds(run(Command::new("sh").args(["-c", replace, &script]).current_dir(service.data.join("programs"))));
+    run(Command::new("sh").args(["-c", replace, &script]).current_dir(service.data.join("programs"))).succeeds();
     service.ok(&format!("backup DIR {}", backup.display()));
     std::fs::write(&flag, "").expect("a file");
-    let refused = deploy(&cluster, &["--restore", path_of(&backup)]);
+    let refused = deploy(&cluster, &["--restore", utf8(&backup)]);
     assert!(refused.stderr.contains("cannot load its own snapshot") && identities(&cluster).is_empty(), "{refused:?}");
 }
 
@@ -185,7 +174,7 @@ fn founders_are_created_once_and_a_rollout_continues_without_a_lost_one() {
     });
     assert_eq!((deploy(&cluster, &[]).code, identities(&cluster)), (2, vec![Some(0), Some(0), None]));
     cluster.cluster().intercept = Box::new(|_, _| None);
-    succeeds(deploy(&cluster, &[]));
+    deploy(&cluster, &[]).succeeds();
     assert_eq!(identities(&cluster), [Some(0); 3]);
 
     let is_lost = |pod: &str, template: &Value| {
@@ -198,18 +187,13 @@ fn founders_are_created_once_and_a_rollout_continues_without_a_lost_one() {
     cluster.cluster().find("pod", "store-nodes-1-0-0").expect("it exists")["status"] =
         is_lost("store-nodes-1-0-0", &Value::Null).expect("it is lost");
     cluster.cluster().status = Box::new(is_lost);
-    let upgraded = succeeds(deploy(&cluster, &["--apart"]));
-    for words in ["one fault domain at a time", "`nodes` lacks 1 of 3 members, so requests may wait", "nodes/1 is down"]
-    {
-        assert!(upgraded.stderr.contains(words), "{upgraded:?}");
-    }
+    let words = ["one fault domain at a time", "`nodes` lacks 1 of 3 members, so requests may wait", "nodes/1 is down"];
+    deploy(&cluster, &["--apart"]).reports(0, &words);
     assert_eq!(identities(&cluster), [Some(0), None, Some(0)]);
-    let listed = succeeds(member(&cluster, "list", &[]));
-    for words in ["nodes/1 is lost: it is empty", "member replace --deployed store nodes/1"] {
-        assert!(listed.stderr.contains(words), "{listed:?}");
-    }
+    let words = ["nodes/1 is lost: it is empty", "member replace --deployed store nodes/1"];
+    member(&cluster, "list", &[]).reports(0, &words);
 
-    succeeds(member(&cluster, "replace", &["nodes/1"]));
+    member(&cluster, "replace", &["nodes/1"]).succeeds();
     assert!(identities(&cluster)[1] > Some(0));
 
     cluster.cluster().objects.retain(|object| object["kind"] != "ConfigMap");
@@ -223,7 +207,7 @@ fn founders_are_created_once_and_a_rollout_continues_without_a_lost_one() {
 #[test]
 fn a_resize_survives_a_conflict_an_interruption_and_a_rollout() {
     let cluster = StandIn::new("resize");
-    succeeds(deploy(&cluster, &[]));
+    deploy(&cluster, &[]).succeeds();
     cluster.cluster().find("configmap", "store").expect("it exists")["metadata"]["resourceVersion"] = json!("7");
     let mut writes = 0;
     cluster.cluster().intercept = Box::new(move |call, objects| {
@@ -241,9 +225,8 @@ fn a_resize_survives_a_conflict_an_interruption_and_a_rollout() {
     assert_eq!(identities(&cluster)[3..], [None, None]);
     cluster.cluster().intercept = Box::new(|_, _| None);
 
-    let deployed = succeeds(deploy(&cluster, &[]));
-    assert!(deployed.stderr.contains("member scale --deployed store nodes=5"), "{deployed:?}");
-    succeeds(member(&cluster, "scale", &["nodes=5"]));
+    deploy(&cluster, &[]).exits(0, "member scale --deployed store nodes=5");
+    member(&cluster, "scale", &["nodes=5"]).succeeds();
     let five = identities(&cluster);
     assert!(five.len() == 5 && five[3] > Some(0) && five[4] > Some(0), "{five:?}");
     let needed = || {
@@ -253,20 +236,16 @@ fn a_resize_survives_a_conflict_an_interruption_and_a_rollout() {
             .map(|it| it["spec"]["minAvailable"].clone())
     };
     let replaced = cluster.cluster().replaced.len();
-    succeeds(deploy(&cluster, &[]));
+    deploy(&cluster, &[]).succeeds();
     assert_eq!((identities(&cluster), needed()), (five, Some(json!(4))));
     assert_eq!(cluster.cluster().replaced.len(), replaced, "`member` must make the pods that `deploy` would");
-    succeeds(member(&cluster, "scale", &["nodes=3"]));
+    member(&cluster, "scale", &["nodes=3"]).succeeds();
     assert_eq!((identities(&cluster), needed()), (vec![Some(0); 3], Some(json!(2))));
 
     let upgrade = json!({ "id": "1", "image": "store:1", "phase": "restoring" }).to_string();
     cluster.cluster().find("configmap", "store").expect("it exists")["metadata"]["annotations"]["suki-opt/upgrade-v1"] =
         json!(upgrade);
-    for (refused, words) in [
-        (member(&cluster, "scale", &["nodes=5"]), "a rollout of store is in progress"),
-        (deploy(&cluster, &[]), "a restore into it has not finished"),
-        (suki_opt(&["member", "list", "store", "-n", "here"]), "require --deployed"),
-    ] {
-        assert!(refused.code == 2 && refused.stderr.contains(words), "{refused:?}");
-    }
+    member(&cluster, "scale", &["nodes=5"]).exits(2, "a rollout of store is in progress");
+    deploy(&cluster, &[]).exits(2, "a restore into it has not finished");
+    suki_opt(&["member", "list", "store", "-n", "here"]).exits(2, "require --deployed");
 }

@@ -33,10 +33,8 @@ fn objects_of_other_applications_are_not_overwritten() {
         (&format!("get statefulsets -l {OURS} "), json!({ "items": [object("voting-leader-0-0")] })),
         ("get statefulset voting-leader-0-0 ", object("voting-leader-0-0")),
     ];
-    let said = refusal("foreign", &answers).stderr;
-    for object in ["service/voting", "secret/voting-ca", "persistentvolumeclaim/data-voting-leader-0-0-0"] {
-        assert!(said.contains(object), "{object} is missing in {said}");
-    }
+    let foreign = ["service/voting", "secret/voting-ca", "persistentvolumeclaim/data-voting-leader-0-0-0"];
+    let said = refusal("foreign", &answers).reports(2, &foreign).stderr;
     assert!(!said.contains("statefulset/"), "{said}");
 }
 
@@ -48,11 +46,15 @@ fn volume_claims_with_earlier_names_are_not_abandoned() {
     assert!(said.contains("`leader-0-0` is now called `data-voting-leader-0-0-0`"), "{said}");
 }
 
+/// Returns the ConfigMap that a deployment of `voting.ir` leaves.
+fn record(name: &str) -> Value {
+    let list = deploy_with(&path_with(name, None), &["--plan", "source", "--dry-run"]).json();
+    json!({ "data": { "manifest.json": list["items"][0]["data"]["manifest.json"] } })
+}
+
 #[test]
 fn undeploy_deletes_only_objects_with_both_labels() {
-    let shown = deploy_with(&path_with("record", None), &["--plan", "source", "--dry-run"]);
-    let list = shown.json();
-    let record = json!({ "data": { "manifest.json": list["items"][0]["data"]["manifest.json"] } });
+    let record = record("record");
     let path = path_with("undeploy", Some(&kubectl(&[("get configmap voting ", record)])));
     run(command(&["undeploy", "voting", "--delete-data"]).env("PATH", &path)).succeeds();
     let calls = std::fs::read_to_string(path.join("kubectl.calls")).expect("kubectl was called");
@@ -63,9 +65,7 @@ fn undeploy_deletes_only_objects_with_both_labels() {
 
 /// Runs `undeploy --delete-data` with a kubectl that always lists one volume, unless `deletes` has succeeded for it.
 fn undeploy_with(name: &str, deletes: &str) -> Run {
-    let shown = deploy_with(&path_with(&format!("{name}-record"), None), &["--plan", "source", "--dry-run"]);
-    let list = shown.json();
-    let record = json!({ "data": { "manifest.json": list["items"][0]["data"]["manifest.json"] } });
+    let record = record(&format!("{name}-record"));
     let claims = json!({ "items": [{ "kind": "PersistentVolumeClaim", "metadata": { "name": "data" } }] });
     let script = format!(
         r#"case "$*" in

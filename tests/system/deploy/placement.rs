@@ -2,10 +2,10 @@
 //!
 //! Ten nodes exist only as objects: pods are assigned to them and never start, so the test sets their readiness itself.
 
+use super::Cluster;
 use super::capacity::{GCP, dry_run, list, node, of_kind};
-use super::{Cluster, path_of};
 use crate::support::runs::wait_until;
-use crate::support::scratch;
+use crate::support::{run, scratch, utf8};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::process::Command;
@@ -44,7 +44,7 @@ impl Drop for Nodes {
 }
 
 fn apply(cluster: &Cluster, name: &str, items: &[Value]) {
-    cluster.kubectl(&["apply", "-f", path_of(&scratch(&format!("{}.{name}.json", cluster.name), list(items)))]);
+    cluster.kubectl(&["apply", "-f", utf8(&scratch(&format!("{}.{name}.json", cluster.name), list(items)))]);
 }
 
 #[derive(Debug)]
@@ -116,11 +116,9 @@ pub(super) fn evict(cluster: &Cluster, pod: &str, is_dry_run: bool) -> bool {
     let file = scratch(&format!("{}.eviction.json", cluster.name), eviction.to_string());
     let query = if is_dry_run { "?dryRun=All" } else { "" };
     let path = format!("/api/v1/namespaces/{}/pods/{pod}/eviction{query}", cluster.name);
-    let ended = Command::new("kubectl").args(["create", "--raw", &path, "-f", path_of(&file)]).output();
-    let ended = ended.expect("there is kubectl");
-    let why = String::from_utf8_lossy(&ended.stderr);
-    assert!(ended.status.success() || why.contains("violate the pod's disruption budget"), "{why}");
-    ended.status.success()
+    let ended = run(Command::new("kubectl").args(["create", "--raw", &path, "-f", utf8(&file)]));
+    assert!(ended.code == 0 || ended.stderr.contains("violate the pod's disruption budget"), "{ended:?}");
+    ended.code == 0
 }
 
 /// Checks that any one node can be drained, and after the one with a helper only those of the same member or another cluster.

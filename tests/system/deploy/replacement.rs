@@ -3,13 +3,12 @@
 //!     tests/kubernetes/cluster run cargo test --workspace --test system replacement::long_campaign -- --ignored
 
 use super::members::POOL;
-use super::{Cluster, path_of, post};
+use super::{Cluster, post};
 use crate::program::Compiled;
-use crate::support::{Run, fresh, in_rust, run, scratch};
+use crate::support::{Run, fresh, in_rust, numbered, run, scratch, utf8};
 use harness::OnDrop;
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst};
 use std::time::{Duration, Instant};
 
@@ -73,6 +72,12 @@ fn under_load(request: impl Fn(u64) + Sync, scenario: impl FnOnce(&dyn Fn(&str) 
     answered.into_inner()
 }
 
+/// Writes new keys during a `scenario` of [`under_load`], and then checks that the store has all of them.
+#[track_caller]
+fn check_writes_during(address: &str, scenario: impl FnOnce(&dyn Fn(&str) -> u64)) {
+    check_keys(address, under_load(|key| write(address, key), scenario));
+}
+
 /// Plans the store with helpers, and returns the plan file.
 pub(super) fn plan_with_helpers(name: &str) -> PathBuf {
     let store = Compiled::example("suki-store", scratch(&format!("{name}.plan"), ""));
@@ -123,7 +128,7 @@ impl Cluster {
     /// Takes a backup, and returns its directory.
     #[track_caller]
     fn backup(&self, args: &[&str]) -> String {
-        let out = path_of(&fresh(&format!("{}-backup", self.name))).to_string();
+        let out = utf8(&fresh(&format!("{}-backup", self.name))).to_string();
         println!("{}", self.operate(&["backup"], &[&[&out[..]], args].concat()));
         out
     }
@@ -136,20 +141,16 @@ fn a_store_loses_no_write_to_replacement_and_restore_on_kubernetes() {
     let as_written = ["--without-tls", "--http", "--plan", "source"];
     assert_eq!(cluster.deploy(&store, &as_written)["processes"], 3);
     let (address, mut backup, mut saved) = (cluster.gateway(), String::new(), 0);
-    let written = under_load(
-        |key| write(&address, key),
-        |step| {
-            step("start");
-            cluster.lose_volume("nodes-1-0");
-            cluster.await_members("ready lost ready");
-            step("lost volume");
-            assert_eq!(cluster.member("replace", &["nodes/1"]), "ready ready ready");
-            saved = step("replace");
-            backup = cluster.backup(&[]);
-            step("backup");
-        },
-    );
-    check_keys(&address, written);
+    check_writes_during(&address, |step| {
+        step("start");
+        cluster.lose_volume("nodes-1-0");
+        cluster.await_members("ready lost ready");
+        step("lost volume");
+        assert_eq!(cluster.member("replace", &["nodes/1"]), "ready ready ready");
+        saved = step("replace");
+        backup = cluster.backup(&[]);
+        step("backup");
+    });
     let refused = cluster.try_deploy(&store, &[&as_written[..], &["--restore", &backup]].concat());
     assert!(refused.code == 2 && format!("{refused:?}").contains("nothing is ever overwritten"), "{refused:?}");
     drop(cluster);
@@ -172,54 +173,44 @@ fn long_campaign_resizes_a_store_on_kubernetes() {
     let cluster = Cluster::new("resized");
     cluster.deploy(&in_rust("suki-store"), &["--without-tls", "--http", "--plan", "source"]);
     let address = cluster.gateway();
-    let written = under_load(
-        |key| write(&address, key),
-        |step| {
-            std::thread::scope(|scope| {
-                let commands = [(); 2].map(|()| scope.spawn(|| cluster.member("scale", &["nodes=5"])));
-                commands.map(|command| assert_eq!(command.join().expect("it succeeds"), ["ready"; 5].join(" ")))
-            });
-            assert_eq!(cluster.pods().len(), 5);
-            step("3 to 5, by two commands");
-            assert_eq!(cluster.member("scale", &["nodes=3"]), "ready ready ready");
-            step("5 to 3");
-        },
-    );
-    check_keys(&address, written);
+    check_writes_during(&address, |step| {
+        std::thread::scope(|scope| {
+            let commands = [(); 2].map(|()| scope.spawn(|| cluster.member("scale", &["nodes=5"])));
+            commands.map(|command| assert_eq!(command.join().expect("it succeeds"), ["ready"; 5].join(" ")))
+        });
+        assert_eq!(cluster.pods().len(), 5);
+        step("3 to 5, by two commands");
+        assert_eq!(cluster.member("scale", &["nodes=3"]), "ready ready ready");
+        step("5 to 3");
+    });
 }
 
 #[test]
 #[ignore = "campaign: takes minutes, and needs a Kubernetes cluster"]
 fn long_campaign_upgrades_a_store_with_helpers_and_a_lost_member_on_kubernetes() {
     let (cluster, plan) = (Cluster::new("helpers"), plan_with_helpers("helpers"));
-    let (first, second) = (in_rust("suki-store"), fresh("helpers-next").with_extension("bin"));
-    let mut copy = Command::new("sh");
-    copy.args(["-c", "cp -f \"$0\" \"$1\" && echo >> \"$1\""]).args([&first, &second]);
-    assert!(copy.status().expect("a shell").success());
+    let first = in_rust("suki-store");
+    let second = numbered(&first, "helpers", 2);
     let deploy = |file: &Path, flags: &[&str]| {
         let flags = [&["--http", "--without-tls", "--timeout", "180"], flags].concat();
         run(cluster.command(file, &flags).env("SUKI_PLAN", &plan)).succeeds();
     };
     deploy(&first, &[]);
     let address = cluster.gateway();
-    let written = under_load(
-        |key| write(&address, key),
-        |step| {
-            cluster.lose_volume("nodes-1-0");
-            cluster.await_members("ready lost ready");
-            step("lost volume");
-            deploy(&second, &[]);
-            step("rolling upgrade");
-            deploy(&second, &["--plan", "source"]);
-            step("migration");
-            cluster.await_members("ready lost ready");
-            let refused = cluster.try_operate(&["backup"], &[path_of(&fresh("helpers-refused"))]);
-            assert!(refused.code == 2 && format!("{refused:?}").contains("--without nodes/1"), "{refused:?}");
-            cluster.backup(&["--without", "nodes/1"]);
-            step("backup without a member");
-        },
-    );
-    check_keys(&address, written);
+    check_writes_during(&address, |step| {
+        cluster.lose_volume("nodes-1-0");
+        cluster.await_members("ready lost ready");
+        step("lost volume");
+        deploy(&second, &[]);
+        step("rolling upgrade");
+        deploy(&second, &["--plan", "source"]);
+        step("migration");
+        cluster.await_members("ready lost ready");
+        let refused = cluster.try_operate(&["backup"], &[utf8(&fresh("helpers-refused"))]);
+        assert!(refused.code == 2 && format!("{refused:?}").contains("--without nodes/1"), "{refused:?}");
+        cluster.backup(&["--without", "nodes/1"]);
+        step("backup without a member");
+    });
 }
 
 #[test]

@@ -58,9 +58,7 @@ fn paxos_keeps_what_it_has_acknowledged_whatever_happens_to_its_pods_on_kubernet
     let unpullable = [&as_written[..], &["--image", "localhost:1/paxos", "--load", "true"]].concat();
     let before = cluster.generations();
     let (failed, undisturbed) = under_load(&address, &mut keys, || cluster.try_deploy(&next, &unpullable));
-    for words in ["cannot pull the image localhost:1/paxos:", "the previous version is still running"] {
-        assert!(failed.code == 2 && failed.stderr.contains(words), "{failed:?}");
-    }
+    failed.reports(2, &["cannot pull the image localhost:1/paxos:", "the previous version is still running"]);
     assert_eq!(cluster.generations(), before);
 
     let (upgraded, longest) = under_load(&address, &mut keys, || cluster.deploy(&next, &as_written));

@@ -2,9 +2,9 @@
 
 use super::capacity::{dry_run, list, node};
 use super::stand_in::{StandIn, name, waiting};
-use super::{compiled, path_of, refused};
+use super::{compiled, refused};
 use crate::support::runs::wait_until;
-use crate::support::{run, scratch};
+use crate::support::{run, scratch, utf8};
 use harness::{Child, Signal};
 use serde_json::{Value, json};
 use std::fs;
@@ -30,7 +30,7 @@ fn relay(test: &str, attributes: [&str; 2], count: usize, args: &[&str]) -> Stri
         node
     };
     let (file, nodes) = (scratch(&format!("{test}.ir"), text), (0..count).map(zoned).collect::<Vec<_>>());
-    let args = [&[path_of(&file), "--plan", "source", "--without-tls"], args].concat();
+    let args = [&[utf8(&file), "--plan", "source", "--without-tls"], args].concat();
     dry_run(test, &args, &[("get nodes", list(&nodes))]).1
 }
 
@@ -84,14 +84,12 @@ fn a_disk_of_a_few_bytes_is_refused() {
 
 fn deploying(cluster: &StandIn, args: &[&str]) -> Command {
     let program = compiled();
-    cluster
-        .command(&[&["deploy", path_of(&program), "--name", "app", "--without-tls", "--load", "true"], args].concat())
+    cluster.command(&[&["deploy", utf8(&program), "--name", "app", "--without-tls", "--load", "true"], args].concat())
 }
 
 #[track_caller]
 fn deploy(cluster: &StandIn, args: &[&str]) -> String {
-    let run = run(&mut deploying(cluster, args)).succeeds();
-    run.stderr
+    run(&mut deploying(cluster, args)).succeeds().stderr
 }
 
 #[test]

@@ -2,10 +2,9 @@
 
 mod operation;
 
-use super::path_of;
 use super::stand_in::{LAST_APPLIED, StandIn, name, ready, waiting};
 use crate::program::Compiled;
-use crate::support::{Run, command, in_rust, run};
+use crate::support::{Run, command, in_rust, run, utf8};
 use harness::{Child, Signal, build_once, wait_until};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -50,13 +49,13 @@ static DATA: LazyLock<PathBuf> = LazyLock::new(|| {
         let _ = std::fs::remove_dir_all(data);
         let mut service = harness::Service::stopped();
         let at = service.folder.at("at");
-        service.start(&mut FIRST.command(&["run", "--as-written", "--serve", &at, "--data", path_of(data)]));
+        service.start(&mut FIRST.command(&["run", "--as-written", "--serve", &at, "--data", utf8(data)]));
         assert!(service.stop(Signal::TERM).success());
     })
 });
 
 fn deploying(cluster: &StandIn, version: &Compiled, args: &[&str]) -> Command {
-    let all = ["deploy", path_of(&version.executable), "--without-tls", "--http"];
+    let all = ["deploy", utf8(&version.executable), "--without-tls", "--http"];
     let load: &[&str] = if args.contains(&"--load") { &[] } else { &["--load", "true"] };
     let mut command = cluster.command(&[&all, load, args].concat());
     command.env("SUKI_PLAN", &version.plan);
@@ -71,9 +70,7 @@ fn deploy(cluster: &StandIn, version: &Compiled, args: &[&str]) -> Run {
 /// Deploys with a short timeout, and checks that it fails with these `words`.
 #[track_caller]
 fn fails(cluster: &StandIn, version: &Compiled, args: &[&str], words: &[&str]) {
-    let run = run(&mut deploying(cluster, version, &[args, &["--timeout", "2"]].concat()));
-    assert_eq!(run.code, 2, "{run:?}");
-    words.iter().for_each(|word| assert!(run.stderr.contains(word), "{word:?} is missing in\n{}", run.stderr));
+    run(&mut deploying(cluster, version, &[args, &["--timeout", "2"]].concat())).reports(2, words);
 }
 
 /// Returns a cluster that runs [`FIRST`], with its state in the volumes.
@@ -81,9 +78,8 @@ fn running(name: &str) -> StandIn {
     let cluster = StandIn::new(name);
     deploy(&cluster, &FIRST, &[]);
     for (pod, process) in [(FRONT, "front-0-0"), (STORE, "store-0-0")] {
-        let mut copy = Command::new("cp");
-        copy.arg("-al").args([DATA.join(process), DATA.join("programs"), cluster.volume(pod)]);
-        assert!(copy.status().expect("cp starts").success());
+        run(Command::new("cp").arg("-al").args([DATA.join(process), DATA.join("programs"), cluster.volume(pod)]))
+            .succeeds();
     }
     cluster
 }
@@ -145,10 +141,13 @@ fn replaced(cluster: &StandIn) -> Vec<Vec<String>> {
     cluster.cluster().replaced.iter().map(|(_, pods)| pods.clone()).collect()
 }
 
-/// Waits until the pod of the store runs a process that is not ready.
-fn wait_for_new_store(cluster: &StandIn) {
+/// Starts a migration to [`PLANNED`], and returns once the state is committed. The new store does not become ready.
+fn stuck_migration(cluster: &StandIn) -> Child {
+    break_new_pods(cluster, waiting("ContainerCreating", 0), |name, pod| name == STORE && runs_process(pod));
+    let child = Child::start(deploying(cluster, &PLANNED, &[]).stdout(Stdio::null()).stderr(Stdio::piped()));
     let is_starting = |pod: &mut Value| runs_process(pod) && pod["status"] != ready();
     wait_until("it waits", || cluster.cluster().find("pod", STORE).is_some_and(is_starting));
+    child
 }
 
 fn has_paused(run: &Run) -> bool {
@@ -319,11 +318,8 @@ fn a_migration_is_undone_whichever_step_fails() {
 fn an_interrupted_migration_is_undone() {
     let cluster = running("interrupted");
     let before = Service::of(&cluster);
-    // The state is committed, and the new store is starting.
     let interrupt = |signal| {
-        break_new_pods(&cluster, waiting("ContainerCreating", 0), |name, pod| name == STORE && runs_process(pod));
-        let mut deploy = Child::start(deploying(&cluster, &PLANNED, &[]).stderr(Stdio::piped()));
-        wait_for_new_store(&cluster);
+        let mut deploy = stuck_migration(&cluster);
         deploy.signal(signal);
         deploy.finish().stderr
     };
@@ -438,5 +434,5 @@ fn the_trial_fails_if_an_executable_cannot_start() {
     let dir = super::path_with("trial", None);
     let mut broken = Command::new("sh");
     assert_eq!(run(broken.args(["-c", "head -c 2000 /bin/sh > server && chmod +x server"]).current_dir(&dir)).code, 0);
-    run(&mut command(&["pod", "try", path_of(&dir)])).exits(2, "path-trial/server");
+    run(&mut command(&["pod", "try", utf8(&dir)])).exits(2, "path-trial/server");
 }

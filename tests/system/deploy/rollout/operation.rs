@@ -31,14 +31,6 @@ fn a_pod_that_an_undo_has_paused_is_not_ready_and_is_replaced_first() {
     assert!(groups.len() == 2 && groups[0].contains(&STORE.into()), "{groups:?}");
 }
 
-/// Starts a migration to [`PLANNED`], and returns once the state is committed. The new store does not become ready.
-fn stuck_migration(cluster: &StandIn) -> Child {
-    break_new_pods(cluster, waiting("ContainerCreating", 0), |name, pod| name == STORE && runs_process(pod));
-    let child = Child::start(deploying(cluster, &PLANNED, &[]).stdout(Stdio::null()).stderr(Stdio::piped()));
-    wait_for_new_store(cluster);
-    child
-}
-
 /// Returns a cluster in which a migration was killed, and the state of its service before that.
 fn killed_migration(name: &str) -> (StandIn, Service) {
     let cluster = running(name);
@@ -118,7 +110,7 @@ fn omitted_flags_remove_nothing_until_they_are_unset() {
     let cluster = StandIn::new("flags");
     deploy(&cluster, &FIRST, &["--env", "REGION=north", "--env", "COLOR=teal"]);
     let bare = |args: &[&str]| {
-        let mut command = cluster.command(&[&["deploy", path_of(&FIRST.executable), "--load", "true"], args].concat());
+        let mut command = cluster.command(&[&["deploy", utf8(&FIRST.executable), "--load", "true"], args].concat());
         run(command.env("SUKI_PLAN", &FIRST.plan))
     };
     let before = Service::of(&cluster);
@@ -140,7 +132,7 @@ fn gateways_and_variables_of_a_release_without_stored_flags_remain() {
     let before = Service::of(&cluster);
     let forget = |record: &mut Value| record["metadata"]["annotations"]["suki-opt/flags-v1"].take();
     assert!(cluster.cluster().find("configmap", "shop").map(forget).is_some_and(|flags| flags.is_string()));
-    let mut bare = cluster.command(&["deploy", path_of(&FIRST.executable), "--load", "true", "--without-tls"]);
+    let mut bare = cluster.command(&["deploy", utf8(&FIRST.executable), "--load", "true", "--without-tls"]);
     assert_fails(
         &run(bare.env("SUKI_PLAN", &FIRST.plan)),
         0,
@@ -153,7 +145,7 @@ fn gateways_and_variables_of_a_release_without_stored_flags_remain() {
 fn a_stop_is_predicted_for_another_executable_of_a_service() {
     let (cluster, program) = (StandIn::new("methods"), in_rust("suki-tally"));
     let deploy = |program: &Path, flags: &[&str]| {
-        let words = ["deploy", path_of(program), "--name", "tally", "--load", "true", "--without-tls", "--no-stop"];
+        let words = ["deploy", utf8(program), "--name", "tally", "--load", "true", "--without-tls", "--no-stop"];
         run(cluster.command(&words).args(["--plan", "source"]).args(flags))
     };
     assert_fails(&deploy(&program, &[]), 0, &[]);
