@@ -3,8 +3,9 @@
 //! The commands run without a compiler. They leave the generated workspace, whose manifest shows the plan.
 
 use crate::support::runs::runner;
-use crate::support::{command, fresh, run, scratch, suki_opt};
-use std::path::{Path, PathBuf};
+use crate::support::{command, fresh, read, run, scratch, suki_opt, utf8};
+use harness::write;
+use std::path::PathBuf;
 use std::process::Command;
 use suki_codegen::Manifest;
 
@@ -30,17 +31,12 @@ fn of_run(test: &str, args: &[&str]) -> Manifest {
 fn released(test: &str) -> (PathBuf, Manifest) {
     let (data, plan) =
         (fresh(&format!("serving-{test}")), suki_opt(&[KVS, "--max-machines", "3", "--emit", "ir"]).stdout);
-    std::fs::create_dir_all(data.join("server-0-0")).expect("it can be created");
     for (name, text) in [("server-0-0/lock", ""), ("service", "http"), ("plan.ir", &plan)] {
-        std::fs::write(data.join(name), text).expect("it can be written");
+        write(data.join(name), text);
     }
-    let manifest = of_run(test, &[path(&data.join("plan.ir")), "--plan", "source"]);
+    let manifest = of_run(test, &[utf8(&data.join("plan.ir")), "--plan", "source"]);
     assert!(manifest.instances().count() >= 3);
     (data, manifest)
-}
-
-fn path(path: &Path) -> &str {
-    path.to_str().expect("it is UTF-8")
 }
 
 /// The gateway costs far more than these programs, so partitioning them gains nothing on one machine.
@@ -48,13 +44,13 @@ fn path(path: &Path) -> &str {
 fn a_service_without_a_budget_is_planned_for_this_machine() {
     let data = fresh("serving-local");
     for file in ["examples/echo.ir", KVS] {
-        let served = of_run("local", &[file, "--http", "0", "--data", path(&data)]).instances().count();
+        let served = of_run("local", &[file, "--http", "0", "--data", utf8(&data)]).instances().count();
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         assert!(served <= 1 + cores / 4, "{file}: {served} processes on {cores} cores");
     }
     let count = |flags: &[&str]| of_run("local", &[&[KVS], flags].concat()).instances().count();
-    assert!(count(&["--serve", path(&data), "--max-machines", "20"]) >= 20);
-    assert!(count(&["--serve", path(&data), "--target", "emulated-cluster"]) >= 20);
+    assert!(count(&["--serve", utf8(&data), "--max-machines", "20"]) >= 20);
+    assert!(count(&["--serve", utf8(&data), "--target", "emulated-cluster"]) >= 20);
     assert_eq!(count(&["--http", "0", "--max-machines", "1"]), 1);
     assert!(count(&[]) >= 20, "the workload runs on emulated machines");
 }
@@ -67,9 +63,9 @@ fn the_flags_of_a_service_reach_the_planner() {
             "serving-flags.ir",
             suki_opt(&[&[file, "--max-machines", "20", "--emit", "ir"], flags].concat()).stdout,
         );
-        of_run("flags", &[path(&plan), "--plan", "source"]).hash
+        of_run("flags", &[utf8(&plan), "--plan", "source"]).hash
     };
-    let served = of_run("flags", &[file, "--max-machines", "20", "--http", "0", "--data", path(&data), "--tls"]).hash;
+    let served = of_run("flags", &[file, "--max-machines", "20", "--http", "0", "--data", utf8(&data), "--tls"]).hash;
     assert_eq!(served, planned(&["--gateway", "--durable", "--tls"]));
     assert_ne!(served, planned(&[]));
 }
@@ -78,22 +74,21 @@ fn the_flags_of_a_service_reach_the_planner() {
 fn a_directory_of_a_release_keeps_its_plan() {
     let (data, stored) = released("kept");
     let served =
-        |file: &str, flags: &[&str]| of_run("kept", &[&[file, "--http", "0", "--data", path(&data)], flags].concat());
+        |file: &str, flags: &[&str]| of_run("kept", &[&[file, "--http", "0", "--data", utf8(&data)], flags].concat());
     assert_eq!(served(KVS, &[]).hash, stored.hash);
     assert_ne!(served(KVS, &["--plan", "optimised"]).hash, stored.hash);
     assert_eq!(served(KVS, &["--plan", "source"]).instances().count(), 1);
-    let text = std::fs::read_to_string(crate::support::root().join(KVS)).expect("it is there");
-    let edited = scratch("serving-edited.ir", text.replace("10_000", "20_000"));
-    assert_ne!(served(path(&edited), &[]).hash, stored.hash);
+    let edited = scratch("serving-edited.ir", read(KVS).replace("10_000", "20_000"));
+    assert_ne!(served(utf8(&edited), &[]).hash, stored.hash);
 }
 
 #[test]
 fn upgrade_chooses_like_run_unless_processes_are_started_by_hand() {
     let (data, stored) = released("upgrade");
-    let upgraded = |file| generated("upgrade", &mut command(&["upgrade", path(&data), file])).hash;
+    let upgraded = |file| generated("upgrade", &mut command(&["upgrade", utf8(&data), file])).hash;
     assert_eq!(upgraded(KVS), stored.hash);
     let other = "examples/voting.ir";
-    let served = of_run("upgrade", &[other, "--http", "0", "--data", path(&data)]).hash;
+    let served = of_run("upgrade", &[other, "--http", "0", "--data", utf8(&data)]).hash;
     assert_eq!(upgraded(other), served);
     ["plan.ir", "service"].iter().for_each(|name| std::fs::remove_file(data.join(name)).expect("it is there"));
     assert_ne!(upgraded(other), served);

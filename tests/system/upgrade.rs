@@ -11,7 +11,7 @@ mod wrong_plans;
 
 use crate::program::serve;
 use crate::support::runs::{cache, runner, wait_until};
-use crate::support::{Run, command, fresh, root, run, scratch};
+use crate::support::{Run, changed, command, fresh, names_in, read, run, scratch, suki_opt, utf8};
 use harness::{Gateway, Signal, run_cleanly, under_load};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -62,20 +62,20 @@ let seen",
     ),
 ];
 
-fn changed(text: &str, changes: &[(&str, &str)]) -> String {
-    changes.iter().fold(text.to_string(), |text, (from, to)| {
-        assert!(text.contains(from), "{from} is not there");
-        text.replacen(from, to, 1)
-    })
-}
-
-fn path(path: &Path) -> &str {
-    path.to_str().expect("it is UTF-8")
-}
-
 /// An empty folder for states.
 fn states(name: &str) -> PathBuf {
     fresh(&format!("upgrade-{name}"))
+}
+
+/// Returns the text of the plan of `file` for so many machines, which must contain `mark`.
+#[track_caller]
+fn plan_of(file: impl AsRef<Path>, machines: &str, mark: &str) -> String {
+    suki_opt(&[utf8(file.as_ref()), "--emit", "ir", "--max-machines", machines]).prints(0, &[mark]).stdout
+}
+
+/// Returns an input of a script, which waits for its answer.
+fn input(port: &str, value: impl Into<Value>) -> Value {
+    json!({"port": port, "value": value.into(), "wait": true})
 }
 
 /// Plays inputs to a program that goes on with `data`; what came, by port.
@@ -84,7 +84,7 @@ fn played(file: &Path, data: &Path, inputs: &[Value]) -> BTreeMap<String, Vec<Va
     let lines: Vec<String> = inputs.iter().map(ToString::to_string).collect();
     let name = file.file_stem().expect("it has a name").to_string_lossy().into_owned();
     let script = scratch(&format!("{name}-{}.jsonl", inputs.len()), lines.join("\n"));
-    let args = [path(file), "--plan", "source", "--data", path(data), "--script", path(&script)];
+    let args = [utf8(file), "--plan", "source", "--data", utf8(data), "--script", utf8(&script)];
     let run = run_cleanly(&mut runner(&args)).succeeds();
     let mut outputs: BTreeMap<String, Vec<Value>> = BTreeMap::new();
     for line in run.stdout.lines() {
@@ -95,7 +95,7 @@ fn played(file: &Path, data: &Path, inputs: &[Value]) -> BTreeMap<String, Vec<Va
 }
 
 fn order(id: u64, item: u32, count: u32) -> Value {
-    json!({"port": "orders", "value": {"id": id, "item": item, "count": count}, "wait": true})
+    input("orders", json!({"id": id, "item": item, "count": count}))
 }
 
 /// `suki-opt upgrade` and `migrate`, with the cache of all tests.
@@ -105,17 +105,17 @@ fn asked(args: &[&str]) -> Run {
 
 /// Returns the flags that select a file as written, and the quickest build.
 fn as_written(file: &Path) -> [&str; 5] {
-    [path(file), "--plan", "source", "--build", "dev"]
+    [utf8(file), "--plan", "source", "--build", "dev"]
 }
 
 /// Runs `suki-opt upgrade` to a file as written.
 fn upgraded(data: &Path, file: &Path, flags: &[&str]) -> Run {
-    asked(&[&["upgrade", path(data)], &as_written(file)[..], flags].concat())
+    asked(&[&["upgrade", utf8(data)], &as_written(file)[..], flags].concat())
 }
 
 /// Runs `suki-opt migrate` to a file as written.
 fn migrated(data: &Path, file: &Path, flags: &[&str]) -> Run {
-    asked(&[&["migrate", path(data), "--to"], &as_written(file)[..], flags].concat())
+    asked(&[&["migrate", utf8(data), "--to"], &as_written(file)[..], flags].concat())
 }
 
 /// What becomes of each stream.
@@ -149,8 +149,7 @@ clients.output(\"lists\", lists.map(|(((client, _), all), before)| (client, (all
 fn saved_lists_replace_their_initial_elements() {
     let data = states("lists");
     let check = |name: &str, text: &str, number: u64, expected: Value| {
-        let input = json!({"port": "numbers", "value": number, "wait": true});
-        let outputs = played(&scratch(name, text), &data, &[input]);
+        let outputs = played(&scratch(name, text), &data, &[input("numbers", number)]);
         assert_eq!(json!([outputs["sums"][0], outputs["lists"][0]]), expected);
     };
     check("lists.ir", LISTS, 1, json!([[1, 0], [[9, 1], [8]]]));
@@ -169,7 +168,7 @@ fn a_folder_without_states_is_refused_before_anything_is_built() {
     let data = states("no-states");
     std::fs::create_dir_all(data.join("other")).expect("a folder");
     // Nothing can be built without cargo.
-    run(command(&["upgrade", path(&data), "examples/kvs.ir", "--dry-run"]).env("PATH", ""))
+    run(command(&["upgrade", utf8(&data), "examples/kvs.ir", "--dry-run"]).env("PATH", ""))
         .exits(2, "contains no state of durable processes");
 }
 
@@ -186,7 +185,7 @@ fn a_shop_gets_new_versions() {
     assert!(!outputs.contains_key("firsts"), "a set is a state, too: {outputs:?}");
     // A stream is gone, and another one is called otherwise.
     let gone = changed(
-        &std::fs::read_to_string(&second).expect("it was written"),
+        &read(&second),
         &[
             ("let seen = orders.map(|(_, order)| order.id).unique();\n", ""),
             ("clients.output(\"new\", seen.map(|id| (ClientId::new(0), id)));\n", ""),
@@ -214,9 +213,10 @@ fn a_shop_gets_new_versions() {
     assert!(found["items"].1.starts_with("`u32` is now `String`: invalid type: integer `"), "{found:?}");
     assert_eq!(upgrade(&third, &[]).code, 1);
     // Renamed and changed at once.
-    let text = std::fs::read_to_string(&third).expect("it was written");
-    let sums =
-        changed(&text, &[("let totals", "let sums"), ("totals.values()", "sums.values()"), ("* 100)", "* 1000)")]);
+    let sums = changed(
+        &read(&third),
+        &[("let totals", "let sums"), ("totals.values()", "sums.values()"), ("* 100)", "* 1000)")],
+    );
     let more = ["--dry-run", "--drop", "seen"];
     let sums = scratch("shop5.ir", sums);
     let refused = upgrade(&sums, &more);
@@ -230,7 +230,7 @@ fn a_shop_gets_new_versions() {
     let outputs = played(&third, &data, &[order(4, 7, 1)]);
     assert_eq!(outputs["totals"], [json!([4, 306])]);
     // What was dropped is there again, and what has happened since is not.
-    run(&mut command(&["upgrade", path(&data), "--back"])).exits(0, "rolled back");
+    run(&mut command(&["upgrade", utf8(&data), "--back"])).exits(0, "rolled back");
     let outputs = played(&second, &data, &[order(3, 7, 1), order(5, 7, 1)]);
     assert_eq!(outputs["totals"], [json!([3, 306]), json!([5, 307])]);
     assert_eq!(outputs["new"], [Value::from(5)]);
@@ -240,10 +240,8 @@ fn a_shop_gets_new_versions() {
 #[ignore = "slow: builds its own programs"]
 fn registers_are_divided_over_parts_and_put_together_again() {
     let data = states("kvs");
-    let text = std::fs::read_to_string(root().join("examples/kvs.ir")).expect("it is there");
-    let plan = run(&mut command(&["examples/kvs.ir", "--emit", "ir", "--max-machines", "4"])).stdout;
-    let (one, several) = (scratch("registers.ir", text), scratch("registers4.ir", &plan));
-    assert!(plan.contains("helper server_part of server[4];"), "{plan}");
+    let plan = plan_of("examples/kvs.ir", "4", "helper server_part of server[4];");
+    let (one, several) = (scratch("registers.ir", read("examples/kvs.ir")), scratch("registers4.ir", &plan));
     let request = |seq: u64, key: u64, op: Value| json!({"port": "requests", "client": key % 3, "value": {"seq": seq, "key": key, "op": op}, "wait": key.is_multiple_of(9)});
     let puts: Vec<Value> = (0..200).map(|key| request(key, key, json!({"Put": key * 7}))).collect();
     assert_eq!(played(&one, &data, &puts)["replies"].len(), 200);
@@ -261,7 +259,7 @@ fn registers_are_divided_over_parts_and_put_together_again() {
     }
     // The same into another folder.
     let out = states("kvs4");
-    let migrate = migrated(&data, &several, &["--out", path(&out)]);
+    let migrate = migrated(&data, &several, &["--out", utf8(&out)]);
     assert_eq!((migrate.code, outcomes(&migrate)["answered"].0.as_str()), (0, "same"), "{migrate:?}");
     assert_eq!(played(&several, &out, &gets)["replies"].len(), 200);
 }
@@ -274,9 +272,8 @@ fn a_service_grows_and_shrinks_under_load() {
     const WRITERS: u64 = 4;
     const KEYS: u64 = 25;
     let data = states("service");
-    let text = std::fs::read_to_string(root().join("examples/kvs.ir")).expect("it is there");
-    let plan = run(&mut command(&["examples/kvs.ir", "--emit", "ir", "--max-machines", "4"])).stdout;
-    let (one, several) = (scratch("store.ir", text), scratch("store4.ir", &plan));
+    let plan = plan_of("examples/kvs.ir", "4", "helper server_part of server[4];");
+    let (one, several) = (scratch("store.ir", read("examples/kvs.ir")), scratch("store4.ir", &plan));
     let closure = changed(&plan, &[("Op::Get => *register,", "Op::Get => register.clone(),")]);
     let next = scratch("store4b.ir", closure);
     let mut service = serve(&one, &data);
@@ -327,7 +324,7 @@ fn a_service_grows_and_shrinks_under_load() {
         }
         assert_eq!(refused.load(Ordering::Relaxed), 0, "callers wait");
         let profile = scratch("service.profile.toml", "");
-        let of_service = ["profile", path(&one), "--data", path(&data), "--build", "dev", "--out", path(&profile)];
+        let of_service = ["profile", utf8(&one), "--data", utf8(&data), "--build", "dev", "--out", utf8(&profile)];
         asked(&of_service).succeeds();
         // Each request has one reply, whichever part gives it.
         let measured = Profile::parse(&std::fs::read_to_string(&profile).expect("it was written")).expect("a profile");
@@ -342,7 +339,6 @@ fn a_service_grows_and_shrinks_under_load() {
         }
     }
     service.stop(Signal::INT);
-    let names: Vec<_> =
-        std::fs::read_dir(&data).expect("it is there").flatten().map(|entry| entry.file_name()).collect();
+    let names = names_in(&data, "");
     assert!(names.contains(&"server_part-0-3".into()) && names.contains(&"before".into()), "{names:?}");
 }

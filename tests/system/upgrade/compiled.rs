@@ -1,8 +1,8 @@
 //! A program in Rust gets other versions and plans, with the commands of its own command line.
 
-use super::{outcomes, path, states};
+use super::{outcomes, states};
 use crate::program::Compiled;
-use crate::support::{Run, run};
+use crate::support::{Run, run, utf8};
 use harness::{Service, Signal, under_load};
 use serde_json::json;
 
@@ -37,16 +37,16 @@ fn versions_and_plans_go_on_after_crashes() {
     // Its plan is the same, and yet it would not say again what is in the log.
     check(&second, [2, 2], Signal::KILL);
     partition(&third);
-    let shown = asked(&third, &["upgrade", path(&data), "--dry-run"]);
+    let shown = asked(&third, &["upgrade", utf8(&data), "--dry-run"]);
     let found = outcomes(&shown);
     assert_eq!((shown.code, &*found["sold"].0, &*found["distinct"].0), (0, "changed", "new"), "{shown:?}");
     assert!(shown.stdout.contains("versions.rs:"), "{shown:?}");
     check(&third, [3, 30], Signal::INT);
-    let refused = asked(&first, &["upgrade", path(&data)]);
+    let refused = asked(&first, &["upgrade", utf8(&data)]);
     let found = outcomes(&refused);
     assert!(refused.code == 1 && found["sold"].1.contains("missing field `count`"), "{refused:?}");
     assert!(found["distinct"].1.contains("--drop distinct"), "{refused:?}");
-    assert_eq!(asked(&first, &["upgrade", path(&data), "--back"]).code, 0);
+    assert_eq!(asked(&first, &["upgrade", utf8(&data), "--back"]).code, 0);
     check(&first, [3, 1], Signal::INT);
 }
 
@@ -57,8 +57,7 @@ fn a_service_changes_over_under_load() {
     let [first, second, third] = [1, 2, 3].map(|number| Compiled::shop("live", number));
     let mut service = first.serve(&data);
     let change = |shop: &Compiled, how: &str| {
-        let changed = asked(shop, &["migrate", path(&data), "--live"]);
-        assert!(changed.code == 0 && changed.stdout.contains(how), "{changed:?}");
+        asked(shop, &["migrate", utf8(&data), "--live"]).prints(0, &[how]);
     };
     let call = |caller: u64, is_over: &dyn Fn() -> bool| {
         for round in (1..).take_while(|_| !is_over()) {
@@ -98,7 +97,7 @@ fn a_plan_without_a_current_stamp_is_checked_again() {
     let wrong = stamped.replace("|x| x.1.item.clone()", "|x| x.0.clone()");
     assert_ne!(wrong, stamped);
     std::fs::write(&shop.plan, &wrong).expect("it can be written");
-    run(crate::support::command(&["run", path(&shop.executable), "--http", "0"]).env("SUKI_PLAN", &shop.plan))
+    run(crate::support::command(&["run", utf8(&shop.executable), "--http", "0"]).env("SUKI_PLAN", &shop.plan))
         .exits(1, "checker has no proof");
     assert!(started(&wrong));
 }
@@ -108,7 +107,7 @@ fn a_plan_without_a_current_stamp_is_checked_again() {
 fn a_directory_keeps_its_plan_until_another_is_requested() {
     let (data, shop) = (states("rust-kept"), Compiled::shop("kept", 1));
     let processes = |flags: &[&str], sold: u64| {
-        let mut service = Service::of(shop.command(&["run", "--http", "0", "--data", path(&data)]).args(flags));
+        let mut service = Service::of(shop.command(&["run", "--http", "0", "--data", utf8(&data)]).args(flags));
         assert_eq!(order(&service, 7)[0], sold);
         let count = service.processes("--admin").len();
         assert!(service.stop(Signal::INT).success());
@@ -119,11 +118,11 @@ fn a_directory_keeps_its_plan_until_another_is_requested() {
     assert!(partitioned > 4);
     shop.run(&["plan"]).succeeds();
     assert_eq!(processes(&[], 2), partitioned);
-    assert!(asked(&shop, &["upgrade", path(&data)]).stdout.contains("\"is_own\":true"));
+    assert!(asked(&shop, &["upgrade", utf8(&data)]).stdout.contains("\"is_own\":true"));
     assert!(!data.join("before").exists());
     assert!(processes(&["--plan", "optimised"], 3) < partitioned, "the gateway limits the throughput on this machine");
     assert!(processes(&[], 4) < partitioned);
-    assert_eq!(asked(&shop, &["upgrade", path(&data), "--back"]).code, 0);
+    assert_eq!(asked(&shop, &["upgrade", utf8(&data), "--back"]).code, 0);
     assert_eq!(processes(&[], 3), partitioned);
     assert_eq!(processes(&["--as-written"], 4), 2);
     assert_eq!(processes(&[], 5), 2);

@@ -1,8 +1,8 @@
 //! Every example has the same states as written and as planned, so it can be migrated in both directions.
 
-use super::{path, states};
+use super::states;
 use crate::support::runs::{cache, runner};
-use crate::support::{command, root, run};
+use crate::support::{command, names_in, run, utf8};
 use std::collections::BTreeMap;
 use std::path::Path;
 
@@ -40,9 +40,9 @@ fn check(name: &str) {
     let home = if name == "auction" { "optimizer/tests/programs" } else { "examples" };
     let file = format!("{home}/{name}.ir");
     let [source, plan] = ["source", "plan"].map(|which| states(&format!("example-{name}-{which}")));
-    run(command(&[&file, "--emit", &format!("rust={}", path(&plan))]).env("SUKI_CACHE", cache())).succeeds();
+    run(command(&[&file, "--emit", &format!("rust={}", utf8(&plan))]).env("SUKI_CACHE", cache())).succeeds();
     // The workspace is generated, and its build fails at once.
-    let unbuilt = run(runner(&[&file, "--plan", "source", "--out", path(&source)]).env("CARGO", "/bin/false"));
+    let unbuilt = run(runner(&[&file, "--plan", "source", "--out", utf8(&source)]).env("CARGO", "/bin/false"));
     assert!(unbuilt.stderr.contains("cargo could not build"), "{unbuilt:?}");
     let (written, planned) = (kept(&source), kept(&plan));
     // These bounds show that `kept` still recognizes the generated code.
@@ -63,8 +63,7 @@ fn check(name: &str) {
 
 #[test]
 fn no_example_is_left_out() {
-    for entry in std::fs::read_dir(root().join("examples")).expect("they are there").flatten() {
-        let file = entry.file_name().to_string_lossy().into_owned();
-        assert!(file.strip_suffix(".ir").is_none_or(|name| NAMES.contains(&name)), "add {file} to the cases");
+    for name in names_in("examples", ".ir") {
+        assert!(NAMES.contains(&name.as_str()), "add {name} to the cases");
     }
 }

@@ -6,10 +6,10 @@
 //! SUKI_CHANGES=10 cargo test --workspace --test system long_campaign_of_plan_changes -- --ignored --nocapture
 //! ```
 
-use super::{migrated, states};
+use super::{migrated, plan_of, states};
 use crate::program::serve;
 use crate::support::runs::{assert_all_answered, wait_until};
-use crate::support::{command, root, run, scratch};
+use crate::support::{root, run, scratch};
 use fastrand::Rng;
 use harness::{Child, Service, Signal, under_load};
 use serde_json::{Value, json};
@@ -20,8 +20,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 /// An example as it is written, and as it is planned for so many machines.
 fn plans(example: &str, machines: &str) -> [PathBuf; 2] {
     let file = format!("examples/{example}.ir");
-    let plan = run(&mut command(&[&file, "--emit", "ir", "--max-machines", machines])).stdout;
-    assert!(plan.contains("\nhelper "), "{plan}");
+    let plan = plan_of(&file, machines, "\nhelper ");
     [root().join(file), scratch(&format!("{example}{machines}.ir"), plan)]
 }
 

@@ -1,8 +1,8 @@
 //! Unique IDs and locked keys survive kills and changes of the plan.
 
-use super::{path, played, states};
+use super::{plan_of, played, states};
 use crate::program::serve;
-use crate::support::{command, run, scratch};
+use crate::support::scratch;
 use harness::{Signal, under_load, wait_until};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -17,11 +17,8 @@ const WRITERS: u64 = 4;
 /// Returns the files of a program as written, and of its plans for each number of machines. All plans must contain `mark`.
 fn versions(name: &str, text: &str, machines: [&str; 2], mark: &str) -> [PathBuf; 3] {
     let written = scratch(&format!("{name}.ir"), text);
-    let [small, large] = machines.map(|machines| {
-        let plan = run(&mut command(&[path(&written), "--emit", "ir", "--max-machines", machines])).stdout;
-        assert!(plan.contains(mark), "{plan}");
-        scratch(&format!("{name}{machines}.ir"), &plan)
-    });
+    let planned = |machines| scratch(&format!("{name}{machines}.ir"), plan_of(&written, machines, mark));
+    let [small, large] = machines.map(planned);
     [written, small, large]
 }
 

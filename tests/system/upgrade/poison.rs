@@ -1,8 +1,7 @@
 //! A durable service outlives kills and poison requests, and a fixed version takes over from one that a message crashes.
 
-use super::path;
 use crate::program::serve;
-use crate::support::{command, fresh, run, scratch};
+use crate::support::{command, fresh, run, scratch, utf8};
 use harness::raw::Pending;
 use harness::{Service, Signal, wait_until};
 use serde_json::json;
@@ -54,7 +53,7 @@ fn poison(service: &Service, is_guarded: bool) -> Pending {
 /// Waits until a message is held, and returns its ID.
 fn held(data: &Path) -> String {
     let find = || {
-        let listed = run(&mut command(&["quarantine", "list", path(data), "--message-format", "json"])).json();
+        let listed = run(&mut command(&["quarantine", "list", utf8(data), "--message-format", "json"])).json();
         listed["messages"].as_array()?.iter().find(|message| message["status"] == "held").cloned()
     };
     wait_until("a held message", || find().is_some());
@@ -86,8 +85,8 @@ fn poison_requests_and_kills_do_not_stop_a_service() {
     assert_eq!(add(&service, 4, true), Some(3075));
 
     let _skipped = poison(&service, false);
-    assert_eq!(run(&mut command(&["quarantine", "skip", path(&data), "nonsense"])).code, 2);
-    assert_eq!(run(&mut command(&["quarantine", "skip", path(&data), &held(&data)])).code, 0);
+    assert_eq!(run(&mut command(&["quarantine", "skip", utf8(&data), "nonsense"])).code, 2);
+    assert_eq!(run(&mut command(&["quarantine", "skip", utf8(&data), &held(&data)])).code, 0);
     assert_eq!(add(&service, 4, false), Some(2050));
 
     let _fixed = poison(&service, false);

@@ -1,8 +1,9 @@
 //! Tables with partly known keys, and shared state, go from one instance to partitions, and back.
 
-use super::{played, states};
-use crate::support::{command, run, scratch};
+use super::{input, plan_of, played, states};
+use crate::support::scratch;
 use serde_json::json;
+use std::path::Path;
 
 const METERS: &str = r#"
 use std::collections::BTreeMap;
@@ -29,12 +30,10 @@ workload { observe("totals", bag); }
 #[ignore = "slow: builds its own programs"]
 fn entries_with_partly_known_keys_follow_their_partitions() {
     let (data, one) = (states("meters"), scratch("meters.ir", METERS));
-    let plan = run(&mut command(&[super::path(&one), "--emit", "ir", "--max-machines", "3"])).stdout;
-    assert!(plan.contains("helper meter_part of meter["), "{plan}");
+    let plan = plan_of(&one, "3", "helper meter_part of meter[");
     let several = scratch("meters3.ir", &plan);
     let striped = scratch("meters3_striped.ir", plan.replace("helper meter_part", "#[striped] helper meter_part"));
-    let input = |tenant: u64| json!({"port": "uses", "value": {"tenant": tenant, "hours": [1, 2]}, "wait": true});
-    let inputs: Vec<_> = (0..12).map(input).collect();
+    let inputs = Vec::from_iter((0..12).map(|tenant| input("uses", json!({"tenant": tenant, "hours": [1, 2]}))));
     for (round, file) in (1_u64..).zip([&one, &several, &several, &striped, &striped, &several, &one]) {
         assert_eq!(played(file, &data, &inputs)["totals"], vec![json!(2 * round); 12], "round {round}");
     }
@@ -68,14 +67,21 @@ clients.output("totals", totals.unordered());
 #[ignore = "slow: builds its own programs"]
 fn shared_state_is_copied_to_all_partitions_and_taken_from_one() {
     let (data, one) = (states("limits"), scratch("limits.ir", LIMITS));
-    let plan = run(&mut command(&[super::path(&one), "--emit", "ir", "--max-machines", "3"])).stdout;
-    assert!(plan.contains("barrier_hold"), "{plan}");
-    let several = scratch("limits3.ir", &plan);
-    let input = |port: &str, value: u64| json!({"port": port, "value": value, "wait": true});
+    let several = scratch("limits3.ir", plan_of(&one, "3", "barrier_hold"));
     let inputs: Vec<_> = [input("raises", 10)].into_iter().chain((0..12).map(|user| input("uses", user))).collect();
     for (round, file) in (1_u64..).zip([&one, &several, &several, &one]) {
         let expected = [vec![json!(round)], vec![json!(5 * round * (round + 1)); 12]].concat();
         assert_eq!(played(file, &data, &inputs)["totals"], expected, "round {round}");
+    }
+}
+
+/// Runs these versions of `totals.ir` in turn. Each gets twelve visits and an audit, which must count all earlier ones.
+#[track_caller]
+fn check_totals(data: &Path, files: [&Path; 4]) {
+    let inputs: Vec<_> = (0..12).map(|page| input("visits", page)).chain([input("audits", 7)]).collect();
+    for (round, file) in (1_u64..).zip(files) {
+        let expected = json!({"id": 7, "visits": 12 * round, "recent": 12, "pages": 12, "busiest": round});
+        assert_eq!(played(file, data, &inputs)["totals"], [expected], "round {round}");
     }
 }
 
@@ -84,15 +90,8 @@ fn shared_state_is_copied_to_all_partitions_and_taken_from_one() {
 fn accumulators_are_neither_lost_nor_doubled() {
     let (data, one) =
         (states("totals"), scratch("totals.ir", include_str!("../../../optimizer/tests/cases/totals.ir")));
-    let plan = run(&mut command(&[super::path(&one), "--emit", "ir", "--max-machines", "3"])).stdout;
-    assert!(plan.contains("barrier_partials"), "{plan}");
-    let several = scratch("totals3.ir", &plan);
-    let input = |port: &str, value: u64| json!({"port": port, "value": value, "wait": true});
-    let inputs: Vec<_> = (0..12).map(|page| input("visits", page)).chain([input("audits", 7)]).collect();
-    for (round, file) in (1_u64..).zip([&one, &several, &several, &one]) {
-        let expected = json!({"id": 7, "visits": 12 * round, "recent": 12, "pages": 12, "busiest": round});
-        assert_eq!(played(file, &data, &inputs)["totals"], [expected], "round {round}");
-    }
+    let several = scratch("totals3.ir", plan_of(&one, "3", "barrier_partials"));
+    check_totals(&data, [&one, &several, &several, &one]);
 }
 
 const TIMED: &str = r#"
@@ -120,11 +119,10 @@ clients.output("totals", totals.unordered());
 #[ignore = "slow: builds its own programs"]
 fn a_timer_behind_a_barrier_does_not_prevent_a_migration() {
     let (data, one) = (states("timed"), scratch("timed.ir", TIMED));
-    let plan = run(&mut command(&[super::path(&one), "--emit", "ir", "--max-machines", "4"])).stdout;
-    assert!(plan.contains("barrier_hold"), "{plan}");
+    let plan = plan_of(&one, "4", "barrier_hold");
     let (before, after) = plan.split_once(".interval(").expect("it has a timer");
     let several = scratch("timed4.ir", format!("{before}.interval(1ms{}", &after[after.find(')').unwrap_or(0)..]));
-    let inputs = Vec::from_iter((0..12).map(|user| json!({"port": "uses", "value": user, "wait": true})));
+    let inputs = Vec::from_iter((0..12).map(|user| input("uses", user)));
     for (round, file) in (1_u64..).zip([&several, &one]) {
         assert_eq!(played(file, &data, &inputs)["totals"], vec![json!(round); 12], "round {round}");
     }
@@ -136,15 +134,10 @@ fn a_timer_behind_a_barrier_does_not_prevent_a_migration() {
 fn a_hash_table_that_is_iterated_over_is_migrated() {
     let text = include_str!("../../../optimizer/tests/cases/totals.ir").replace("BTreeMap", "HashMap");
     let (data, one) = (states("hashed"), scratch("hashed.ir", text));
-    let plan = run(&mut command(&[super::path(&one), "--emit", "ir", "--max-machines", "3"])).stdout;
-    assert!(plan.contains("barrier_partials") && plan.contains("HashMap"), "{plan}");
+    let plan = plan_of(&one, "3", "barrier_partials");
+    assert!(plan.contains("HashMap"), "{plan}");
     let several = scratch("hashed3.ir", &plan);
-    let input = |port: &str, value: u64| json!({"port": port, "value": value, "wait": true});
-    let inputs: Vec<_> = (0..12).map(|page| input("visits", page)).chain([input("audits", 7)]).collect();
-    for (round, file) in (1_u64..).zip([&several, &one, &one, &several]) {
-        let expected = json!({"id": 7, "visits": 12 * round, "recent": 12, "pages": 12, "busiest": round});
-        assert_eq!(played(file, &data, &inputs)["totals"], [expected], "round {round}");
-    }
+    check_totals(&data, [&several, &one, &one, &several]);
 }
 
 const PRICES: &str = r#"
@@ -171,13 +164,11 @@ clients.output("prices", prices.unordered());
 #[ignore = "slow: builds its own programs"]
 fn a_table_goes_from_partitions_to_copies_and_back() {
     let planned = |name: &str, text: &str| {
-        let plan =
-            run(&mut command(&[super::path(&scratch(name, text)), "--emit", "ir", "--max-machines", "3"])).stdout;
-        assert!(plan.contains("helper ") && plan.contains("barrier_hold") == text.contains("hot_key"), "{plan}");
+        let plan = plan_of(scratch(name, text), "3", "helper ");
+        assert!(plan.contains("barrier_hold") == text.contains("hot_key"), "{plan}");
         scratch(&format!("planned_{name}"), plan)
     };
     let [copied, split] = [planned("hot.ir", PRICES), planned("even.ir", &PRICES.replace("#[hot_key(0.5)]", ""))];
-    let input = |port: &str, value: u64| json!({"port": port, "value": value, "wait": true});
     let (data, inputs) =
         (states("prices"), ["raises", "asks"].map(|port| Vec::from_iter((0..6).map(|item| input(port, item)))));
     for (round, file) in (1_u64..).zip([&split, &copied, &split]) {

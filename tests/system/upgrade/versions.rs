@@ -2,10 +2,10 @@
 //!
 //! A wrapper around cargo stands in for that version: it edits the generated sources before it builds them.
 
-use super::{path, states};
+use super::states;
 use crate::support::runs::{cache, runner};
-use crate::support::{Run, command, run, scratch};
-use harness::{Service, Signal, run_cleanly};
+use crate::support::{command, run, scratch, utf8};
+use harness::{Service, Signal, run_cleanly, write};
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -53,7 +53,7 @@ impl Counters {
         );
         let (text, cargo) = (scratch(&format!("{}-cargo.txt", self.name), script), self.file.with_extension("cargo"));
         crate::support::copy_executable(&text, &cargo);
-        let args = [path(&self.file), "--plan", "source", "--http", "0", "--data", path(&self.data)];
+        let args = [utf8(&self.file), "--plan", "source", "--http", "0", "--data", utf8(&self.data)];
         let mut command = runner(&[&args, flags].concat());
         if !edit.is_empty() {
             // The cache tells builds apart by the variables of cargo.
@@ -73,16 +73,15 @@ impl Counters {
         service.stop(signal);
     }
 
-    /// Checks that the current version refuses a folder without executables, and changes none of its states.
+    /// Checks that the current version refuses a folder without executables, says `why`, and changes none of its states.
     #[track_caller]
-    fn check_refused_without_executables(&self) -> Run {
+    fn check_refused_without_executables(&self, why: &str) {
         let (programs, aside) = (self.data.join("programs"), self.data.join("aside"));
         std::fs::rename(&programs, &aside).expect("the executables are kept");
         let before = files(&self.data);
-        let refused = run_cleanly(&mut self.command("", &[])).exits(2, "programs from a backup");
+        run_cleanly(&mut self.command("", &[])).reports(2, &["programs from a backup", why]);
         assert!(files(&self.data) == before, "the folder has changed");
         std::fs::rename(aside, programs).expect("it is there");
-        refused
     }
 }
 
@@ -99,15 +98,13 @@ fn code_with_other_output_or_channel_names_is_migrated() {
     let (other_bytes, other_names) = ("s/mark: 4711/mark: 7/", r#"s/name: "asked"/name: "send_1"/"#);
     let counters = Counters::new("versions");
     counters.check(other_bytes, &[], [1, 7], Signal::KILL);
-    let refused = counters.check_refused_without_executables();
-    assert!(refused.stderr.contains("produced different output"), "{refused:?}");
+    counters.check_refused_without_executables("produced different output");
     counters.check("", &[], [2, 4711], Signal::KILL);
     // The executable is another one, but it sends the same bytes.
     std::fs::remove_dir_all(counters.data.join("programs")).expect("the executables are kept");
     counters.check("s/mark: 4711/mark: 4710 + 1/", &[], [3, 4711], Signal::TERM);
     counters.check(other_names, &[], [4, 4711], Signal::KILL);
-    let refused = counters.check_refused_without_executables();
-    assert!(refused.stderr.contains("different channel or timer names"), "{refused:?}");
+    counters.check_refused_without_executables("different channel or timer names");
     counters.check("", &[], [5, 4711], Signal::TERM);
 }
 
@@ -117,7 +114,7 @@ fn keys_are_redistributed_for_another_partition_hash() {
     let counters = Counters::new("hashes");
     // Only a workspace outside the cache has its own copy of the runtime.
     let out = states("hashes-code");
-    counters.check("s/^const SEED: u64 = .*/const SEED: u64 = 1;/", &["--out", path(&out)], [1, 4711], Signal::TERM);
+    counters.check("s/^const SEED: u64 = .*/const SEED: u64 = 1;/", &["--out", utf8(&out)], [1, 4711], Signal::TERM);
     counters.check("", &[], [2, 4711], Signal::TERM);
     assert!(counters.data.join("before").is_dir());
 }
@@ -125,20 +122,19 @@ fn keys_are_redistributed_for_another_partition_hash() {
 #[test]
 fn upgrade_plans_like_emit_rust() {
     let (data, workspace) = (states("by-hand"), states("by-hand-code"));
-    std::fs::create_dir_all(data.join("server-0-0")).expect("a folder");
-    std::fs::write(data.join("server-0-0/lock"), "").expect("a file");
+    write(data.join("server-0-0/lock"), "");
     let (own_cache, program) = (states("by-hand-cache"), ["examples/kvs.ir", "--max-machines", "3"]);
     let hash = |manifest: PathBuf| {
         let text = std::fs::read_to_string(manifest).expect("it was generated");
         serde_json::from_str::<serde_json::Value>(&text).expect("it is JSON")["hash"].clone()
     };
     let emitted = |flags: &[&str]| {
-        let emit = ["--emit", &format!("rust={}", path(&workspace))].map(String::from);
+        let emit = ["--emit", &format!("rust={}", utf8(&workspace))].map(String::from);
         assert_eq!(run(command(&[&program, flags].concat()).args(emit).env("SUKI_CACHE", cache())).code, 0);
         hash(workspace.join("manifest.json"))
     };
     // It generates the code, and then cannot build it.
-    run(command(&["upgrade", path(&data)]).args(program).env("SUKI_CACHE", &own_cache).env("CARGO", "/bin/false"));
+    run(command(&["upgrade", utf8(&data)]).args(program).env("SUKI_CACHE", &own_cache).env("CARGO", "/bin/false"));
     let manifests =
         std::fs::read_dir(own_cache).expect("it was made").flatten().map(|it| it.path().join("manifest.json"));
     let upgraded: Vec<_> = manifests.filter(|manifest| manifest.exists()).map(hash).collect();

@@ -1,27 +1,27 @@
 //! State that a wrong plan has written is not merged, and the state of a right one is.
 
-use super::{changed, outcomes, path, played, states, upgraded};
+use super::{input, outcomes, played, states, upgraded};
 use crate::program::serve;
 use crate::support::runs::runner;
-use crate::support::{Run, root, run, scratch};
+use crate::support::{Run, changed, read, root, run, scratch, utf8};
 use harness::{Service, Signal};
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 
 fn ask(name: u64) -> Value {
-    json!({"port": "asks", "value": {"seq": 0, "name": name}, "wait": true})
+    input("asks", json!({"seq": 0, "name": name}))
 }
 
 #[test]
 #[ignore = "slow: builds its own programs"]
 fn a_split_counter_is_refused_until_it_is_dropped() {
     let (data, plan) = (states("wrong-plan"), root().join("tests/simulation/programs/wrong/counter_helper.ir"));
-    let text = std::fs::read_to_string(&plan).expect("it is there");
+    let text = read(&plan);
     let whole =
         text.replace("helper server_part of server[4];", "").replace("server_part, |x| x.1.name.clone()", "server");
     let whole = scratch("whole_counter.ir", whole);
     let script = scratch("asks.jsonl", (0..5).map(|name| format!("{}\n", ask(name))).collect::<String>());
-    let args = [path(&plan), "--plan", "source", "--data", path(&data), "--script", path(&script)];
+    let args = [utf8(&plan), "--plan", "source", "--data", utf8(&data), "--script", utf8(&script)];
     // With its guards suspended, the plan writes what an earlier release wrote.
     run(runner(&args).env("SUKI_DRAINING", "1")).succeeds();
     let upgrade = |flags: &[&str]| upgraded(&data, &whole, flags);
@@ -37,6 +37,13 @@ fn a_split_counter_is_refused_until_it_is_dropped() {
     assert_eq!(played(&whole, &data, &[ask(4)])["ids"], [json!([0, 4, 1])]);
 }
 
+/// Makes `data` keep a `plan` of `source` for so many machines, with a certificate.
+fn store_plan(data: &Path, source: &str, plan: &str, machines: u32, certificate: &Value) {
+    let hash = format!("{:016x}", suki_ir::hash_text(suki_ir::HASH_START, &suki_ir::parse(source).0.to_string()));
+    let origin = json!({"program": hash, "flags": {"max_machines": machines}, "certificate": certificate});
+    harness::write(data.join("plan.ir"), format!("{plan}\n// ---- Origin, format 1: {origin}\n"));
+}
+
 /// The stored plan acknowledges an order before its second table is on disk.
 #[test]
 #[ignore = "slow: builds its own programs"]
@@ -44,7 +51,6 @@ fn a_plan_that_syncs_too_little_is_replaced_with_its_data() {
     let (data, folder) = (states("unsynced"), root().join("tests/simulation/soundness"));
     let [source, plan, certificate] =
         ["synced_index.ir", "certified/synced_index.ir", "certified/synced_index.json"].map(|name| folder.join(name));
-    let read = |file: &Path| std::fs::read_to_string(file).expect("it is there");
     let is_found = |service: &Service, item: u64, is_write: bool| {
         let request = json!({"order": item + 100, "item": item, "is_write": is_write});
         service.call(&request)["found"] == true
@@ -52,16 +58,13 @@ fn a_plan_that_syncs_too_little_is_replaced_with_its_data() {
     let mut service = serve(&plan, &data);
     assert!((0..20).all(|item| is_found(&service, item, true)));
     service.stop(Signal::INT);
-    let hash = suki_ir::hash_text(suki_ir::HASH_START, &suki_ir::parse(&read(&source)).0.to_string());
-    let certificate: Value = serde_json::from_str(&read(&certificate)).expect("it is JSON");
-    let origin = json!({"program": format!("{hash:016x}"), "flags": {"max_machines": 6}, "certificate": certificate});
-    std::fs::write(data.join("plan.ir"), format!("{}\n// ---- Origin, format 1: {origin}\n", read(&plan)))
-        .expect("it can be written");
+    let certificate = serde_json::from_str(&read(&certificate)).expect("it is JSON");
+    store_plan(&data, &read(&source), &read(&plan), 6, &certificate);
 
-    let mut service = Service::of(&mut runner(&[path(&source), "--http", "0", "--data", path(&data)]));
+    let mut service = Service::of(&mut runner(&[utf8(&source), "--http", "0", "--data", utf8(&data)]));
     assert!((0..21).all(|item| is_found(&service, item, false) == (item < 20)));
     service.stop(Signal::INT);
-    assert!(read(&plan).contains("of stores") && !read(&data.join("plan.ir")).contains("of stores"));
+    assert!(read(&plan).contains("of stores") && !read(data.join("plan.ir")).contains("of stores"));
 }
 
 /// `close` always closes the room, so a barrier is right. [`IF_IDLE`] makes it depend on all guests.
@@ -86,7 +89,7 @@ clients.output("entered", entered.unordered());
 const IF_IDLE: [(&str, &str); 1] = [("room.is_closed = true;", "if room.guests.is_empty() { room.is_closed = true; }")];
 
 fn enter(guest: u64) -> Value {
-    json!({"port": "enters", "value": guest, "wait": true})
+    input("enters", guest)
 }
 
 /// Lets `guests` enter and then tries to close, under a plan in which each partition looks only at its own guests. The directory keeps
@@ -96,12 +99,9 @@ fn after_a_wrong_close(name: &str, guests: u64) -> (PathBuf, PathBuf) {
     let plan = suki_driver::plan(&right, &suki_driver::Options::default().within(3)).expect("it has a plan");
     assert!(suki_ir::barrier::has_barrier(plan.program()));
     let (source, wrong) = (changed(ROOM, &IF_IDLE), changed(&plan.program().to_string(), &IF_IDLE));
-    let close = json!({"port": "closes", "value": null, "wait": true});
+    let close = input("closes", Value::Null);
     played(&scratch(&format!("{name}_plan.ir"), &wrong), &data, &Vec::from_iter((0..guests).map(enter).chain([close])));
-    let hash = suki_ir::hash_text(suki_ir::HASH_START, &suki_ir::parse(&source).0.to_string());
-    let origin =
-        json!({"program": format!("{hash:016x}"), "flags": {"max_machines": 3}, "certificate": plan.certificate()});
-    std::fs::write(data.join("plan.ir"), format!("{wrong}\n// ---- Origin, format 1: {origin}\n")).expect("it is ours");
+    store_plan(&data, &source, &wrong, 3, &json!(plan.certificate()));
     (data, scratch(&format!("{name}.ir"), source))
 }
 
@@ -109,7 +109,7 @@ fn after_a_wrong_close(name: &str, guests: u64) -> (PathBuf, PathBuf) {
 fn resumed(source: &Path, data: &Path) -> Run {
     let name = source.file_stem().expect("it has a name").to_string_lossy();
     let script = scratch(&format!("{name}.jsonl"), format!("{}\n{}\n", enter(0), enter(100)));
-    let args = [path(source), "--max-machines", "3", "--data", path(data), "--script", path(&script)];
+    let args = [utf8(source), "--max-machines", "3", "--data", utf8(data), "--script", utf8(&script)];
     run(&mut runner(&args))
 }
 
@@ -117,8 +117,7 @@ fn resumed(source: &Path, data: &Path) -> Run {
 #[ignore = "slow: builds its own programs"]
 fn a_refused_barrier_is_replaced_with_its_data() {
     let (data, source) = after_a_wrong_close("room_full", 30);
-    let resumed = resumed(&source, &data).succeeds();
-    assert!(resumed.stderr.contains("is replaced: the current checker refuses it: "), "{resumed:?}");
+    resumed(&source, &data).exits(0, "is replaced: the current checker refuses it: ");
     assert!(!std::fs::read_to_string(data.join("plan.ir")).expect("it is there").contains(".barrier_hold("));
     let again = played(&source, &data, &Vec::from_iter((0..30).chain([100, 101]).map(enter)));
     assert_eq!(again["entered"], [vec![json!(false); 31], vec![json!(true)]].concat());
@@ -129,10 +128,10 @@ fn a_refused_barrier_is_replaced_with_its_data() {
 fn diverged_copies_are_refused_until_the_operator_chooses_a_value() {
     let (data, source) = after_a_wrong_close("room_diverged", 1);
     let (kept, refused) = (std::fs::read(data.join("plan.ir")).ok(), resumed(&source, &data));
-    assert_eq!(refused.code, 1, "{refused:?}");
-    for words in ["the partitions changed `is_closed`, which all keys share, to [false, true]", "#[default(VALUE)]"] {
-        assert!(refused.stderr.contains(words), "{refused:?}");
-    }
+    refused.reports(
+        1,
+        &["the partitions changed `is_closed`, which all keys share, to [false, true]", "#[default(VALUE)]"],
+    );
     assert!(kept == std::fs::read(data.join("plan.ir")).ok() && !data.join("before").exists());
 
     let renamed = changed(ROOM, &IF_IDLE).replace("is_closed", "is_shut");
