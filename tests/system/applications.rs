@@ -3,9 +3,9 @@
 
 use crate::emit::build;
 use crate::support::runs::{cache, runner, wait_until};
-use crate::support::{command, files, fresh, root, run, scratch};
+use crate::support::{command, files, fresh, read, root, run, scratch};
 use harness::raw::Pending;
-use harness::{Child, Gateway, Response, Service, Signal, run_cleanly};
+use harness::{Child, Gateway, Response, Service, Signal, run_cleanly, write};
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -33,7 +33,6 @@ pub fn stop(mut served: Service) {
 /// Builds an application that depends on the generated client crate of `example`, and returns its executable.
 fn build_application(example: &str, manifest: &str, main: &str) -> PathBuf {
     let folder = fresh(&format!("application-{example}"));
-    std::fs::create_dir_all(folder.join("src")).expect("a folder");
     let generated = std::fs::read_dir(cache()).expect("programs are built there").flatten().map(|it| it.path());
     let client = format!("{example}-client");
     // Other tests build changed programs of the same name.
@@ -45,8 +44,8 @@ fn build_application(example: &str, manifest: &str, main: &str) -> PathBuf {
     let found = crates.next().expect("it is generated");
     let written = manifest.replace(&format!("kvs/{client}"), &found.display().to_string());
     assert_ne!(written, manifest);
-    std::fs::write(folder.join("Cargo.toml"), written + "\n[workspace]\n").expect("a file");
-    std::fs::write(folder.join("src/main.rs"), main).expect("a file");
+    write(folder.join("Cargo.toml"), written + "\n[workspace]\n");
+    write(folder.join("src/main.rs"), main);
     std::fs::copy(found.with_file_name("Cargo.lock"), folder.join("Cargo.lock")).expect("it is there");
     let program = build(&folder).join("counter");
     // Crates in the cache read the plan hash from the end of their executable.
@@ -79,8 +78,7 @@ const IDEMPOTENT: &[(&str, &str)] = &[("Idempotency-Key", "k")];
 
 /// What the page says should be saved as `name`.
 fn saved(name: &str) -> String {
-    let page = std::fs::read_to_string(root().join("book/src/applications.md")).expect("it is there");
-    files(&page).into_iter().find(|(file, _)| *file == name).expect("the page has it").1
+    files(&read("book/src/applications.md")).into_iter().find(|(file, _)| *file == name).expect("the page has it").1
 }
 
 /// The application of the page, with enough to do that processes can be killed meanwhile.
@@ -158,8 +156,7 @@ fn clients_are_redirected() {
 #[test]
 fn an_application_can_call_two_programs() {
     let folder = fresh("application-of-two");
-    std::fs::create_dir_all(folder.join("src")).expect("a folder");
-    std::fs::write(folder.join("src/main.rs"), "fn main() {}").expect("a file");
+    write(folder.join("src/main.rs"), "fn main() {}");
     let mut manifest = String::from(
         "[package]\nname = \"two\"\nedition = \"2024\"\n\n[workspace]\nexclude = [\"voting\", \"echo\"]\n\n[dependencies]\n",
     );
@@ -168,15 +165,13 @@ fn an_application_can_call_two_programs() {
         run(command(&[&program, "--emit", &to]).env("SUKI_CACHE", cache())).succeeds();
         manifest.push_str(&format!("{name}-client = {{ path = \"{name}/{name}-client\" }}\n"));
     }
-    std::fs::write(folder.join("Cargo.toml"), manifest).expect("a file");
+    write(folder.join("Cargo.toml"), manifest);
     std::fs::copy(folder.join("echo/Cargo.lock"), folder.join("Cargo.lock")).expect("it is there");
     let mut cargo = Command::new(env!("CARGO"));
-    let ended = cargo.current_dir(&folder).args(["tree", "--offline", "--prefix", "none"]).output();
-    let ended = ended.expect("cargo can be started");
-    let tree = String::from_utf8_lossy(&ended.stdout);
+    let tree = run(cargo.current_dir(&folder).args(["tree", "--offline", "--prefix", "none"]));
     for name in ["voting", "echo"] {
         let runtime = format!("suki-runtime v{}-of-{name} ", env!("CARGO_PKG_VERSION"));
-        assert!(tree.contains(&runtime), "{tree}{}", String::from_utf8_lossy(&ended.stderr));
+        assert!(tree.stdout.contains(&runtime), "{tree:?}");
     }
 }
 

@@ -1,8 +1,8 @@
 //! `suki-opt bench`: short runs; fields and arithmetic, never speeds.
 
 use crate::program::Compiled;
-use crate::support::runs::{cache, wait_until};
-use crate::support::{command, run, scratch, suki_opt};
+use crate::support::runs::{cache, cached, wait_until};
+use crate::support::{changed, command, read, run, scratch, suki_opt, utf8};
 use harness::{Child, Folder, Process, Signal, run_cleanly};
 use serde_json::Value;
 use std::path::Path;
@@ -10,9 +10,7 @@ use std::process::{Command, Stdio};
 
 /// Returns the command for one short pair of runs, with the shared cache.
 fn bench(args: &[&str]) -> Command {
-    let mut command = command(&[&["bench", "--build", "dev", "--pairs", "1", "--warm-up", "0.2"], args].concat());
-    command.env("SUKI_CACHE", cache());
-    command
+    cached(&[&["bench", "--build", "dev", "--pairs", "1", "--warm-up", "0.2"], args].concat())
 }
 
 #[track_caller]
@@ -73,15 +71,10 @@ fn voting_is_measured_beside_its_plan() {
 #[test]
 #[ignore = "slow: builds its own programs"]
 fn a_program_that_is_wrong_is_not_measured() {
-    let text = std::fs::read_to_string(crate::support::root().join("examples/voting.ir")).expect("it is there");
-    let late = text.replace("map(|(id, (client, ()))| (client, id))", "map(|(id, (client, ()))| (client, id + 1))");
-    assert_ne!(late, text);
-    let file = scratch("off_by_one.ir", late);
-    let file = file.to_str().expect("it is UTF-8");
-    let args = [file, "--budget", "4", "--flush", "turn", "--clients", "2x2", "--slow-cpu", "--share", "0.1"];
-    let run = run_cleanly(&mut bench(&[&args[..], &["--seconds", "1"]].concat()));
-    assert_eq!((run.code, run.stdout.as_str()), (1, ""), "{run:?}");
-    assert!(run.stderr.contains("gave incorrect results, so it was not measured"), "{}", run.stderr);
+    let edit = ("map(|(id, (client, ()))| (client, id))", "map(|(id, (client, ()))| (client, id + 1))");
+    let file = scratch("off_by_one.ir", changed(&read("examples/voting.ir"), &[edit]));
+    let args = [utf8(&file), "--budget", "4", "--flush", "turn", "--clients", "2x2", "--slow-cpu", "--share", "0.1"];
+    run_cleanly(bench(&args).args(["--seconds", "1"])).refuses(1, &["gave incorrect results, so it was not measured"]);
 }
 
 /// Keeps a plan for 30 clients, and then compares it with itself without a compiler, at a rate that it cannot serve.
@@ -115,8 +108,7 @@ fn kept_executables_are_measured_again() {
 
     let again = ["--baseline", &plan, "--plan", &plan, "--rate", "1000000", "--clients", "2x20"];
     let empty_cache = Path::new(&kept).join("cache");
-    let second = run(bench(&common).args(again).env("SUKI_CACHE", &empty_cache));
-    assert!(second.code == 0 && second.stdout.contains("OVERLOADED, the baseline"), "{second:?}");
+    run(bench(&common).args(again).env("SUKI_CACHE", &empty_cache)).prints(0, &["OVERLOADED, the baseline"]);
     assert!(!empty_cache.exists(), "nothing is built");
     let repeated = cell();
     assert_eq!((&repeated["plan_hash"], &repeated["source"]["machines"]), (&found["plan_hash"], &2.into()));
@@ -127,10 +119,8 @@ fn kept_executables_are_measured_again() {
     let file = format!("{plan}/plan.ir");
     let edited = std::fs::read_to_string(&file).expect("it was kept").replace("[2];", "[3];");
     std::fs::write(file, edited).expect("it is ours");
-    let refused = run_cleanly(&mut bench(&["examples/kvs.ir", "--plan", &plan]));
-    for message in ["are those of `echo`, not of `kvs`", "were not built from its `plan.ir`"] {
-        assert!(refused.code == 2 && refused.stderr.contains(message), "{refused:?}");
-    }
+    let messages = ["are those of `echo`, not of `kvs`", "were not built from its `plan.ir`"];
+    run_cleanly(&mut bench(&["examples/kvs.ir", "--plan", &plan])).reports(2, &messages);
     std::fs::remove_dir_all(kept).expect("it is ours");
 }
 
@@ -160,10 +150,8 @@ pub fn check_saturated_paxos() {
     let run = run_cleanly(&mut bench(&[&plan[..], &load].concat()));
     assert!(run.code == 0 && !run.stdout.contains("NOT VERIFIED"), "{run:?}");
     assert!(run.stdout.starts_with("The plan of paxos serves "), "{run:?}");
-    assert!(run.stderr.contains("CPU quotas: none"), "{run:?}");
-    for progress in ["pair 1 of 1, source; about 0:10 left", "pair 1 of 1, plan; about ", "], predicted "] {
-        assert!(run.stderr.contains(progress), "{progress}: {run:?}");
-    }
+    let progress = ["pair 1 of 1, source; about 0:10 left", "pair 1 of 1, plan; about ", "], predicted "];
+    run.exits(0, "CPU quotas: none").reports(0, &progress);
 }
 
 /// A short run with few clients, for tests of modes.
@@ -215,17 +203,15 @@ fn a_replicated_store_is_measured_durable_with_tls_through_gateways() {
 #[test]
 #[ignore = "slow: builds its own programs"]
 fn a_program_that_declares_durability_is_measured_with_its_log() {
-    let text = std::fs::read_to_string(crate::support::root().join("examples/kvs.ir")).expect("it is there");
-    let file = scratch("declared.ir", text.replace("\nprocess ", "\n#[durable] process "));
+    let file = scratch("declared.ir", read("examples/kvs.ir").replace("\nprocess ", "\n#[durable] process "));
     let args = [file.to_str().expect("it is UTF-8"), "--budget", "1"];
-    let run = run(&mut bench(&[&args[..], &BRIEFLY[..10]].concat()));
-    assert!(run.code == 0 && run.stdout.contains(", durable: one pair"), "{run:?}");
+    run(&mut bench(&[&args[..], &BRIEFLY[..10]].concat())).prints(0, &[", durable: one pair"]);
 }
 
 #[test]
 #[ignore = "slow: builds its own programs"]
 fn a_wrong_value_is_detected_through_the_gateway() {
-    let text = std::fs::read_to_string(crate::support::root().join("examples/kvs.ir")).expect("it is there");
+    let text = read("examples/kvs.ir");
     let (program, workload) = text.split_once("workload {").expect("it has a workload");
     let stale =
         format!("{program}workload {{{}", workload.replace("register.replace(new)", "register.replace(new + 1)"));
@@ -245,8 +231,7 @@ fn a_rust_program_is_measured_as_a_service() {
     let durable = ["--data", data.to_str().expect("it is UTF-8")];
     assert_eq!(check_gateways(&bench(&[&durable[..], &BRIEFLY].concat()))["program"], "shop");
     let kept = crate::support::fresh("bench-rust-kept").display().to_string();
-    let direct = bench(&[&durable[..], &BRIEFLY[..10], &["--keep", &kept]].concat());
-    assert!(direct.code == 0 && direct.stdout.contains(", durable: one pair"), "{direct:?}");
+    bench(&[&durable[..], &BRIEFLY[..10], &["--keep", &kept]].concat()).prints(0, &[", durable: one pair"]);
     let again = bench(&[&durable[..], &BRIEFLY[..10], &["--plan", &format!("{kept}/plan-5-turn")]].concat());
     assert!(again.code == 0 && !again.stderr.contains("are those of"), "{again:?}");
     std::fs::remove_dir_all(kept).expect("it is ours");
@@ -320,8 +305,7 @@ fn tune_refuses_flags_that_give_no_single_result() {
         ["--plot", "a.svg"],
         ["--hosts", "hosts.toml"],
     ] {
-        let run = suki_opt(&["tune", "examples/voting.ir", flag, value]);
-        assert!(run.code == 2 && run.stderr.contains("cannot run `tune`") && run.stderr.contains(flag), "{run:?}");
+        suki_opt(&["tune", "examples/voting.ir", flag, value]).reports(2, &["cannot run `tune`", flag]);
     }
 }
 

@@ -1,7 +1,7 @@
 //! `suki-opt bench --hosts`, against real `sshd` servers in network namespaces. The tests need root, and assert no speeds.
 
 use crate::support::runs::{cache, wait_until};
-use crate::support::{command, fresh, root, run};
+use crate::support::{changed, command, fresh, read, root, run};
 use harness::{Child, Process, Signal};
 use serde_json::Value;
 use std::fs;
@@ -120,9 +120,7 @@ fn multipaxos_is_measured_on_hosts_and_leaves_no_process() {
 #[ignore = "slow: builds its own programs"]
 fn a_wrong_history_on_hosts_is_found_although_several_drivers_share_the_load() {
     let hosts = Testbed::start("bench-hosts-wrong", 1);
-    let text = fs::read_to_string(root().join("examples/kvs.ir")).expect("it exists");
-    let wrong = text.replacen("register.replace(new)", "Some(new)", 1);
-    assert_ne!(wrong, text);
+    let wrong = changed(&read("examples/kvs.ir"), &[("register.replace(new)", "Some(new)")]);
     let file = crate::support::scratch("forgetful_kvs.ir", wrong).display().to_string();
     run(hosts.bench(&[&file, "--seconds", "1", "--check-share", "1"]).args(LIGHT)).exits(1, "linearizable: violated");
     hosts.assert_clean();
@@ -134,11 +132,7 @@ fn durable_processes_with_tls_on_hosts_take_a_path_as_text() {
     let hosts = Testbed::start("bench-hosts-durable", 4);
     let data = "it's $(touch injected) here";
     let flags = ["examples/two_pc.ir", "--seconds", "1", "--tls", "--data", data];
-    let measured = run(hosts.bench(&flags).args(LIGHT)).succeeds();
-    assert!(
-        measured.stdout.contains("NOT VERIFIED") && measured.stdout.contains("the logs are on different hosts"),
-        "{measured:?}"
-    );
+    run(hosts.bench(&flags).args(LIGHT)).prints(0, &["NOT VERIFIED", "the logs are on different hosts"]);
     let home = hosts.dir.join("host1");
     assert_eq!(home.join(data).read_dir().expect("it was created").count(), 0);
     assert!(!home.join("injected").exists() && !root().join(data).exists());

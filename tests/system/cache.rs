@@ -24,10 +24,7 @@ fn add_100(text: &str, data: &Path) -> Command {
 }
 
 fn lock(directory: &Path) -> File {
-    std::fs::create_dir_all(directory).expect("it can be created");
-    let file = File::create(directory.join("suki.lock")).expect("it can be written");
-    rustix::fs::flock(&file, rustix::fs::FlockOperation::LockExclusive).expect("it can be locked");
-    file
+    harness::lock(&directory.join("suki.lock"))
 }
 
 /// Runs `command` while `lock` is held, and releases it if the command waits. Returns standard output and standard error.
@@ -47,8 +44,7 @@ fn run_beside(lock: File, command: &mut Command) -> (String, String) {
 #[test]
 fn a_comment_needs_no_build_and_an_expression_does() {
     let data = fresh("edited-state");
-    let first = run(&mut add_100(SUMS, &data));
-    assert!(first.code == 0 && first.stdout.contains("100"), "{first:?}");
+    run(&mut add_100(SUMS, &data)).prints(0, &["100"]);
 
     // A doc comment changes the plan hash, so the new executable migrates the state and reports its position.
     let commented = format!("// One.\n/// Two.\n{SUMS}");

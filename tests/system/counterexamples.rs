@@ -2,7 +2,6 @@
 
 use crate::support::runs::cache;
 use crate::support::{Run, command, run, scratch};
-use serde_json::Value;
 
 /// A read is answered without its write-back. The shortest violation is a write and two reads.
 const STALE_READ: &str = "tests/system/counterexamples/abd_stale_read.ir";
@@ -46,9 +45,8 @@ fn verify_finds_a_stale_read_with_three_requests() {
         printed.contains("violated after") && printed.contains("bounds: 3 requests in 8 combinations"),
         "{printed}"
     );
-    let run = suki_opt(&["verify", "--requests", "1", "--compare", "0", "--seeds", "0", STALE_READ]);
-    assert!(run.code == 0 && run.stdout.contains("of the source\n               proven: all"), "{run:?}");
-    assert!(run.stdout.contains("bounds: 1 request in 2 combinations"), "{run:?}");
+    let proven = ["of the source\n               proven: all", "bounds: 1 request in 2 combinations"];
+    suki_opt(&["verify", "--requests", "1", "--compare", "0", "--seeds", "0", STALE_READ]).prints(0, &proven);
 }
 
 /// The server numbers the requests, but its replies may overtake one another. Nine in ten requests are ignored.
@@ -68,8 +66,7 @@ fn verify_checks_an_invariant_under_every_order_of_replies() {
     let clauses = |requests| {
         let run =
             suki_opt(&["verify", "--message-format=json", "--compare=0", "--seeds=0", "--requests", requests, &file]);
-        let report: Value = serde_json::from_str(&run.stdout).unwrap_or_else(|error| panic!("{error}: {run:?}"));
-        (run.code, report["clauses"].clone())
+        (run.code, run.json()["clauses"].take())
     };
     let ((passed, one), (failed, two)) = (clauses("1"), clauses("2"));
     assert_eq!(
@@ -92,7 +89,5 @@ fn every_type_error_is_reported_at_its_expression() {
         clients.output("b", requests.map(|(client, id)| (client, id.pow("2"))));
         workload { drive("requests", |i, _| i); }"#;
     let file = scratch("mistyped.ir", program).display().to_string();
-    let run = suki_opt(&["verify", "--message-format", "short", &file]);
-    let is_reported = |place: &str| run.stderr.contains(&format!("mistyped.ir:{place}:"));
-    assert!(run.code == 1 && is_reported("4:16") && is_reported("5:73"), "{run:?}");
+    suki_opt(&["verify", "--message-format", "short", &file]).reports(1, &["mistyped.ir:4:16:", "mistyped.ir:5:73:"]);
 }

@@ -2,6 +2,7 @@
 
 use crate::support::runs::{cache, start_until_locked};
 use crate::support::{command, fresh, run};
+use harness::write;
 use std::path::{Path, PathBuf};
 
 const LIMITS: &str = "
@@ -39,8 +40,7 @@ workload {
 /// A program in a folder of its own.
 fn program(name: &str, text: &str) -> PathBuf {
     let folder = fresh(name);
-    std::fs::create_dir_all(&folder).expect("a folder");
-    std::fs::write(folder.join("rate.ir"), text).expect("a file");
+    write(folder.join("rate.ir"), text);
     folder
 }
 
@@ -51,20 +51,16 @@ fn ran(folder: &Path, more: &[&str]) -> crate::support::Run {
 
 #[test]
 fn a_crate_that_is_not_there_is_named_at_its_place() {
-    let ran = ran(&program("dependency-missing", RATE), &["--plan", "source"]);
-    assert_eq!(ran.code, 1, "{ran:?}");
-    for part in ["crate `limits` not found in `limits`", "rate.ir:1:1", "is relative to the program's directory"] {
-        assert!(ran.stderr.contains(part), "no `{part}`: {ran:?}");
-    }
+    let parts = ["crate `limits` not found in `limits`", "rate.ir:1:1", "is relative to the program's directory"];
+    ran(&program("dependency-missing", RATE), &["--plan", "source"]).reports(1, &parts);
 }
 
 /// The same with its crate.
 fn program_with_crate(name: &str) -> PathBuf {
     let folder = program(name, RATE);
-    std::fs::create_dir_all(folder.join("limits/src")).expect("a folder");
-    std::fs::write(folder.join("limits/src/lib.rs"), LIMITS).expect("a file");
+    write(folder.join("limits/src/lib.rs"), LIMITS);
     let manifest = "[package]\nname = \"limits\"\nedition = \"2024\"\n[workspace]\n[dependencies]\nserde = { version = \"1\", features = [\"derive\"] }\n";
-    std::fs::write(folder.join("limits/Cargo.toml"), manifest).expect("a file");
+    write(folder.join("limits/Cargo.toml"), manifest);
     folder
 }
 
@@ -89,8 +85,7 @@ fn types_are_asked_for_one_program_at_a_time() {
 fn a_program_and_its_plan_use_a_crate() {
     let folder = program_with_crate("dependency");
     for which in ["source", "optimised"] {
-        let ran = ran(&folder, &["--plan", which]);
-        assert!(ran.code == 0 && ran.stdout.contains("0 lost, 0 duplicated, 0 wrong"), "{which}: {ran:?}");
+        ran(&folder, &["--plan", which]).prints(0, &["0 lost, 0 duplicated, 0 wrong"]);
     }
 }
 
@@ -112,9 +107,9 @@ clients.output("charged", charged);
 #[ignore = "slow: builds its own program"]
 fn a_resent_payment_of_another_crate_is_charged_once() {
     let folder = program_with_crate("dependency-equality");
-    std::fs::write(folder.join("rate.ir"), PAYMENTS).expect("a file");
+    write(folder.join("rate.ir"), PAYMENTS);
     let line = |(id, at)| format!(r#"{{"port": "payments", "value": {{"id": {id}, "at": {at}}}}}"#);
-    std::fs::write(folder.join("script"), [(71, 1), (71, 2), (72, 3)].map(line).join("\n")).expect("a file");
+    write(folder.join("script"), [(71, 1), (71, 2), (72, 3)].map(line).join("\n"));
     let arguments = ["run", "rate.ir", "--plan", "source", "--build", "dev", "--script", "script"];
     let ran = run(command(&arguments).current_dir(&folder).env("SUKI_CACHE", cache()));
     let reply = |line| serde_json::from_str::<serde_json::Value>(line).ok()?["value"].as_u64();
@@ -154,7 +149,7 @@ clients.output("out", answers);
 #[ignore = "slow: builds its own program"]
 fn attributes_derives_and_macros_of_other_crates_compile() {
     let folder = program("dependency-macros", ORDINARY);
-    std::fs::write(folder.join("script"), r#"{"port": "n", "value": 3}"#).expect("a file");
+    write(folder.join("script"), r#"{"port": "n", "value": 3}"#);
     let arguments = ["run", "rate.ir", "--plan", "source", "--build", "dev", "--script", "script"];
     let ran = run(command(&arguments).current_dir(&folder).env("SUKI_CACHE", cache()));
     assert!(ran.code == 0 && ran.stdout.contains("[{add_to:3}] null round 3 is old"), "{ran:?}");

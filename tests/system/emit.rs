@@ -1,8 +1,8 @@
 //! `--emit rust`: a workspace on disk, which cargo builds as it is.
 
-use crate::support::runs::cache;
-use crate::support::{Run, command, copy_executable, fresh, run, scratch};
-use harness::Child;
+use crate::support::runs::{cache, cached};
+use crate::support::{Run, changed, command, copy_executable, fresh, read, run, scratch, utf8};
+use harness::{Child, write};
 use serde_json::Value;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -15,46 +15,36 @@ fn emit(args: &[&str]) -> Run {
 
 #[test]
 fn a_printed_plan_with_keys_of_several_types_generates_code() {
-    let plan = run(&mut command(&["benches/mechanisms/two_tables.ir", "--emit", "ir"])).stdout;
-    assert!(plan.contains("any_key"), "{plan}");
-    let file = Path::new(env!("CARGO_TARGET_TMPDIR")).join("two_tables.ir");
-    std::fs::write(&file, plan).expect("write the plan");
+    let plan = run(&mut command(&["benches/mechanisms/two_tables.ir", "--emit", "ir"])).prints(0, &["any_key"]).stdout;
+    let file = scratch("two_tables.ir", plan);
     let output = format!("rust={}", fresh("two-tables").display());
-    let generated =
-        run(command(&["--flush", "turn", "--routed", "--emit", &output]).arg(file).env("SUKI_CACHE", cache()));
-    assert_eq!(generated.code, 0, "{}", generated.stderr);
+    run(cached(&["--flush", "turn", "--routed", "--emit", &output]).arg(file)).succeeds();
 }
 
 /// What only rustc can see is shown where the author has written it, not in the plan.
 #[test]
 fn errors_of_types_are_shown_in_the_program() {
-    let file = Path::new(env!("CARGO_TARGET_TMPDIR")).join("ones.ir");
     let text = "struct Ones { id: u64 }\nprocess server;\nexternal clients;\n\
         let requests = clients.input::<u64>(\"requests\").send(server);\n\
         let ones = requests.arrival_order().scan(|| 0u64, |_, (client, id), out| {\n    \
             out.push((client, Ones { id: id.count_ones() }));\n});\nclients.output(\"ones\", ones);\n";
-    std::fs::write(&file, text).expect("it can be written");
-    let (folder, file) = (fresh("ones"), file.display().to_string());
-    let to = format!("rust={}", folder.display());
-    let run = run(command(&[&file, "--emit", &to]).env("SUKI_CACHE", cache()));
-    let place = run.stderr.contains("ones.ir:6:34") && !run.stderr.contains("plan.ir");
-    assert!(run.code == 1 && place && run.stderr.contains("expected `u64`, found `u32`"), "{run:?}");
+    let to = format!("rust={}", fresh("ones").display());
+    let run = run(&mut cached(&[utf8(&scratch("ones.ir", text)), "--emit", &to]));
+    assert!(!run.stderr.contains("plan.ir"), "{run:?}");
+    run.reports(1, &["ones.ir:6:34", "expected `u64`, found `u32`"]);
 }
 
 /// The same for a function that a protocol of the library is given.
 #[test]
 fn errors_of_types_in_a_protocol_are_shown_where_it_is_used() {
-    let file = Path::new(env!("CARGO_TARGET_TMPDIR")).join("wrong-machine.ir");
     let text = "use std::backup;\nstruct Ask { seq: u64 }\nfn serve(state: &mut u64, ask: Ask) -> u32 { 7 }\n\
         process primary;\ncluster backups[2];\nexternal clients;\n\
         let asks = clients.input::<Ask>(\"asks\").send(primary);\n\
         let replies = asks.backed_up::<Ask, u64, u64>(primary, backups, serve);\n\
         clients.output(\"replies\", replies);\n";
-    std::fs::write(&file, text).expect("it can be written");
-    let run = run(command(&["run", &file.display().to_string()]).env("SUKI_CACHE", cache()));
-    let place = run.stderr.contains("wrong-machine.ir:8:") && !run.stderr.contains("plan.ir");
-    let types = run.stderr.contains("Ask) -> u64`") && run.stderr.contains("Ask) -> u32 {serve}`");
-    assert!(run.code == 1 && place && types, "{run:?}");
+    let run = run(cached(&["run"]).arg(scratch("wrong-machine.ir", text)));
+    assert!(!run.stderr.contains("plan.ir"), "{run:?}");
+    run.reports(1, &["wrong-machine.ir:8:", "Ask) -> u64`", "Ask) -> u32 {serve}`"]);
 }
 
 /// Cargo builds what is in `folder` without the network and without a warning; where the programs are.
@@ -67,10 +57,8 @@ pub fn build(folder: &Path) -> PathBuf {
 #[track_caller]
 pub fn build_with(folder: &Path, flags: &[&str]) -> PathBuf {
     let target = cache().join("target");
-    std::fs::create_dir_all(&target).expect("a folder");
     // Programs of `suki-opt run` have the same names, and the same place until it has taken them from there.
-    let lock = std::fs::File::create(target.join("suki.lock")).expect("it can be written");
-    rustix::fs::flock(&lock, rustix::fs::FlockOperation::LockExclusive).expect("it can be locked");
+    let _lock = harness::lock(&target.join("suki.lock"));
     let mut cargo = Command::new(env!("CARGO"));
     cargo.current_dir(folder).args(["build", "--workspace", "--offline", "--message-format", "json", "--target-dir"]);
     // With other settings than those of `support::command`, all dependencies would be compiled again.
@@ -92,9 +80,7 @@ pub fn build_with(folder: &Path, flags: &[&str]) -> PathBuf {
 
 #[track_caller]
 fn refused(args: &[&str], words: &[&str]) {
-    let run = emit(args);
-    assert_eq!((run.code, run.stdout.as_str()), (2, ""), "{run:?}");
-    words.iter().for_each(|word| assert!(run.stderr.contains(word), "{word:?} is missing in\n{}", run.stderr));
+    emit(args).refuses(2, words);
 }
 
 #[test]
@@ -192,16 +178,13 @@ fn the_plan_becomes_a_workspace_that_builds() {
     assert_eq!((run.code, run.stdout.as_str(), run.stderr.as_str()), (0, "", ""));
     // Processes speak postcard as well as bincode, which all other tests speak.
     let runtime = folder.join("runtime/Cargo.toml");
-    let manifest = std::fs::read_to_string(&runtime).expect("it is there");
-    let chosen = manifest.replace("\ndefault = [", "\ndefault = [\"postcard\", ");
-    assert_ne!(chosen, manifest);
-    std::fs::write(&runtime, chosen).expect("it can be written");
+    write(&runtime, changed(&read(&runtime), &[("\ndefault = [", "\ndefault = [\"postcard\", ")]));
     let programs = build_with(&folder, &["--locked"]);
     for report in [drive_by_hand(&folder, &programs), drive_as_composed(&folder, &programs)] {
         let counts = ["replies", "lost", "duplicated", "wrong"].map(|count| report[count].as_u64());
         assert_eq!(counts, [Some(500), Some(0), Some(0), Some(0)], "{report}");
     }
-    let read = |path: &str| std::fs::read_to_string(folder.join(path)).expect(path);
+    let read = |path: &str| read(folder.join(path));
     let plan = read("voting.plan.ir");
     let same = ["--max-machines", "6", "--flush", "each", "--fixed-addresses", "--emit", "ir"];
     assert_eq!(plan, emit(&same).stdout);
@@ -231,9 +214,7 @@ fn locks_are_complete() {
     for (file, form) in [(&*table, "programs"), (VOTING, "programs"), (VOTING, "library")] {
         run(command(&[file, "--emit", &to, "--as", form]).env("SUKI_CACHE", cache())).succeeds();
         let mut cargo = Command::new(env!("CARGO"));
-        let ended = cargo.current_dir(&folder).args(["update", "--workspace", "--offline", "--locked"]).output();
-        let ended = ended.expect("cargo can be started");
-        assert!(ended.status.success(), "{file} {form}: {}", String::from_utf8_lossy(&ended.stderr));
+        run(cargo.current_dir(&folder).args(["update", "--workspace", "--offline", "--locked"])).succeeds();
     }
 }
 
@@ -285,14 +266,12 @@ fn a_library_is_for_a_loop_of_ones_own() {
     assert_eq!((run.code, run.stdout.as_str(), run.stderr.as_str()), (0, "", ""));
     assert!(!folder.join("client").exists() && !folder.join("leader/src/main.rs").exists());
     let own = fresh("own-loop");
-    std::fs::create_dir_all(own.join("src")).expect("a folder");
     let crates = ["leader", "participants", "messages"]
         .map(|name| format!("{name} = {{ path = {:?} }}\n", folder.join(name).display().to_string()));
     let manifest =
         "[package]\nname = \"own-loop\"\nversion = \"0.0.0\"\nedition = \"2024\"\n\n[workspace]\n\n[dependencies]\n";
-    for (path, text) in [("Cargo.toml", manifest.to_string() + &crates.concat()), ("src/main.rs", LOOP.into())] {
-        std::fs::write(own.join(path), text).expect("a file");
-    }
+    write(own.join("Cargo.toml"), manifest.to_string() + &crates.concat());
+    write(own.join("src/main.rs"), LOOP);
     std::fs::copy(folder.join("Cargo.lock"), own.join("Cargo.lock")).expect("it is there");
     let ended = Command::new(build(&own).join("own-loop")).output().expect("it is built");
     assert_eq!(String::from_utf8_lossy(&ended.stdout), "[(10, 0), (11, 1), (12, 2)]\n", "{ended:?}");
@@ -309,9 +288,7 @@ fn a_library_computes_no_overflowing_key_early() {
                 .scan(|| 0u64, #[cost_ns(20_000)] |count, (client, _), out| { *count += 1; out.push((client, *count)); });
             clients.output("counts", _counts.values());"#;
         let file = scratch("blocks.ir", text).display().to_string();
-        let run = run(command(&[&file, "--emit", &to, "--as", form]).env("SUKI_CACHE", cache()));
-        assert!(run.code == 0 && run.stdout.contains("helper"), "{run:?}");
-        run.stdout.matches("- 1").count() > 1
+        run(&mut cached(&[&file, "--emit", &to, "--as", form])).prints(0, &["helper"]).stdout.matches("- 1").count() > 1
     };
     assert_eq!(["programs", "library"].map(routes_by_block), [true, false]);
 }

@@ -154,8 +154,7 @@ fn a_search_replaces_its_result() {
 
 #[track_caller]
 fn assert_fails(back_end: BackEnd, name: &str, folder: &Path, expected: &str) {
-    let failed = back_end.finish(name, folder);
-    assert!(failed.code == 2 && failed.stdout.is_empty() && failed.stderr.contains(expected), "{failed:?}");
+    back_end.finish(name, folder).refuses(2, &[expected]);
 }
 
 fn check_bad_input(back_end: BackEnd) {
@@ -327,8 +326,7 @@ fn check_simulations(back_end: BackEnd, seeds: &str) {
     let files = [("book.txt", BOOK), ("edges.csv", EDGES), ("events.jsonl", events.as_bytes())];
     let folder = back_end.folder(&format!("simulated-{seeds}"), &files);
     for name in ["word_count", "bfs", "nexmark"] {
-        let simulated = run(back_end.command("simulate", name, &folder).args(["--seeds", seeds]));
-        assert!(simulated.code == 0 && simulated.stdout.contains("no violations"), "{name}: {simulated:?}");
+        run(back_end.command("simulate", name, &folder).args(["--seeds", seeds])).prints(0, &["no violations"]);
     }
     assert_eq!(fs::read_dir(&folder).expect("it exists").count(), files.len());
 }

@@ -1,7 +1,7 @@
 //! All examples as real processes, as they are written and as they are planned: nothing is lost, answered twice, or
 //! answered wrongly, and what a workload says of its outputs holds.
 
-use crate::support::root;
+use crate::support::names_in;
 use crate::support::runs::{check, instances};
 use serde_json::Value;
 
@@ -72,9 +72,5 @@ fn runs(name: &str) {
 fn no_example_is_left_out() {
     let mut all = [&["voting", "kvs", "two_pc", "paxos"], NAMES].concat();
     all.sort_unstable();
-    let entries = std::fs::read_dir(root().join("examples")).expect("they are there").flatten();
-    let files = entries.filter_map(|entry| entry.file_name().to_str()?.strip_suffix(".ir").map(str::to_string));
-    let mut files: Vec<String> = files.collect();
-    files.sort();
-    assert_eq!(files, all);
+    assert_eq!(names_in("examples", ".ir"), all);
 }

@@ -2,7 +2,7 @@
 //! acknowledged is lost or done twice, and the history is linearizable.
 
 use crate::support::runs::{assert_all_answered, cache, instances, ran, runner, tried, wait_until};
-use crate::support::{command, fresh, run, scratch, suki_opt};
+use crate::support::{command, fresh, names_in, run, scratch, suki_opt};
 use harness::{Child, Folder, Service, Signal};
 use serde_json::Value;
 use std::io::Write;
@@ -71,8 +71,7 @@ fn durable_processes_come_back_with_their_state() {
         assert!(report["client"]["reconnects"].as_u64() > Some(0), "{victim}: {report}");
         assert_eq!(report["client"]["atomic"]["verdict"], "holds", "{victim}: {report}");
     }
-    let files = std::fs::read_dir(Path::new(state).join("coordinator-0-0")).expect("it is there").flatten();
-    let names: Vec<String> = files.map(|file| file.file_name().to_string_lossy().into_owned()).collect();
+    let names = names_in(Path::new(state).join("coordinator-0-0"), "");
     assert!(names.iter().any(|name| name.starts_with("state.")), "{names:?}");
     assert!(!names.contains(&"turns.0".to_string()), "it is in the snapshot: {names:?}");
 }
@@ -107,10 +106,7 @@ fn one_location_can_be_durable_alone() {
     let program = [file, "--plan", "source", "--seconds", "2", "--kill", "store/0/0", "--data", state];
     let report = ran(&program);
     assert_all_answered(&report, "");
-    let mut folders: Vec<_> =
-        std::fs::read_dir(state).expect("it is there").flatten().map(|it| it.file_name()).collect();
-    folders.sort();
-    assert_eq!(folders, ["plan.ir", "plan.manifest", "programs", "store-0-0"]);
+    assert_eq!(names_in(state, ""), ["plan.ir", "plan.manifest", "programs", "store-0-0"]);
 }
 
 /// Wherever in a turn a crash happens, others notice no more than a pause.
@@ -187,6 +183,5 @@ fn whoever_nobody_can_do_without_is_missed() {
     suki_opt(&["run", "examples/voting.ir", "--kill", "leader/0/0", "--freeze", "leader/0/0"])
         .exits(2, "cannot be used with");
     let wrong = ["examples/voting.ir", "--plan", "source", "--kill", "leader/0/1"];
-    let run = tried(&wrong).exits(2, "no process is called `leader/0/1`");
-    assert!(run.stderr.contains("did you mean `leader/0/0`?"), "{run:?}");
+    tried(&wrong).reports(2, &["no process is called `leader/0/1`", "did you mean `leader/0/0`?"]);
 }

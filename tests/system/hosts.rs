@@ -7,8 +7,8 @@
 
 use crate::emit::build_with;
 use crate::support::runs::{assert_all_answered, wait_until};
-use crate::support::{copy_executable, fresh, root, run, suki_opt};
-use harness::{Child, Signal};
+use crate::support::{changed, copy_executable, fresh, read, run, suki_opt, utf8};
+use harness::{Child, Signal, write};
 use serde_json::Value;
 use std::io::Write;
 use std::os::unix::process::CommandExt;
@@ -120,10 +120,9 @@ impl Host {
 fn built(name: &str, text: &str) -> (PathBuf, PathBuf) {
     let folder = fresh(name);
     let file = folder.with_extension("d").join("primary_backup.ir");
-    std::fs::create_dir_all(file.parent().expect("it has one")).expect("a folder");
-    std::fs::write(&file, text).expect("a file");
+    write(&file, text);
     let emit = format!("rust={}", folder.display());
-    let file = file.to_str().expect("it is UTF-8");
+    let file = utf8(&file);
     suki_opt(&[file, "--max-machines", "3", "--flush", "turn", "--durable", "--tls", "--emit", &emit]).succeeds();
     let programs = build_with(&folder, &["--features", "durable,tls"]);
     (folder, programs)
@@ -140,10 +139,9 @@ fn install(program: &Path, to: &Path) {
 #[test]
 #[ignore = "slow: needs root for network namespaces"]
 fn three_hosts_lose_nothing_and_let_in_nobody_else() {
-    let source = std::fs::read_to_string(root().join("examples/primary_backup.ir")).expect("it is there");
+    let source = read("examples/primary_backup.ir");
     let (workspace, programs) = built("hosts", &source);
-    let changed = source.replace("store.get(&request.key).copied()", "store.get(&request.key).cloned()");
-    assert_ne!(source, changed);
+    let changed = changed(&source, &[("store.get(&request.key).copied()", "store.get(&request.key).cloned()")]);
     let (_, next) = built("hosts-next", &changed);
     let tls = workspace.join("tls");
     let [at, out] = [&workspace, &tls].map(|path| path.to_str().expect("it is UTF-8"));

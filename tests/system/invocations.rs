@@ -2,7 +2,7 @@
 
 use crate::support::runs::cache;
 use crate::support::{command, fresh, in_rust, root};
-use harness::{Child, Folder, Signal};
+use harness::{Child, Folder, Signal, write};
 use serde_json::{Value, json};
 use std::fs::{self, File};
 use std::process::{Command, Stdio};
@@ -37,9 +37,7 @@ const TABLE: &[(&str, i32, &str, &str)] = &[
 /// Runs the rows that have the `flag`, with `request` as the script. A service is interrupted as soon as it prints its address.
 fn check_table(test: &str, flag: &str, request: Value, start: impl Fn() -> Command) {
     let (folder, runs) = (fresh(test), Folder::new());
-    fs::create_dir_all(&folder).expect("it can be created");
-    fs::write(folder.join("script.jsonl"), json!({ "port": "requests", "client": 0, "value": request }).to_string())
-        .expect("it can be written");
+    write(folder.join("script.jsonl"), json!({ "port": "requests", "client": 0, "value": request }).to_string());
     for (flags, code, words, file) in TABLE.iter().filter(|(flags, ..)| flags.contains(flag)) {
         let (mut command, log) = (start(), File::create(folder.join("log")).expect("it can be created"));
         command.args(flags.split(' ')).current_dir(&folder).env("TMPDIR", &*runs).env("SUKI_CACHE", cache());

@@ -20,14 +20,9 @@ fn checked(name: &str, items: &str) -> Run {
 /// What is said of a lattice, and in which line its implementation begins.
 #[track_caller]
 fn refused(name: &str, items: &str, said: &[&str]) {
-    let run = checked(name, items);
-    assert_eq!((run.code, run.stdout.as_str()), (1, ""), "{}", run.stderr);
     let implementation = program(items).lines().position(|line| line.contains("impl Lattice")).expect("there is one");
     let place = format!("laws-{name}.ir:{}:1", implementation + 1);
-    assert!(run.stderr.contains(&place), "not at {place}: {}", run.stderr);
-    for words in said {
-        assert!(run.stderr.contains(words), "`{words}` is not in {}", run.stderr);
-    }
+    checked(name, items).exits(1, &place).refuses(1, said);
 }
 
 #[track_caller]
@@ -132,7 +127,5 @@ impl Lattice for Point {{
 fn values_that_cannot_be_made_are_asked_for() {
     let items = "struct Point { start: std::time::Duration }
 impl Lattice for Point { fn merge(&mut self, other: Self) -> bool { false } }";
-    let run = checked("duration", items);
-    assert_eq!(run.code, 1);
-    assert!(run.stderr.contains("fn sample(n: u64) -> Self"), "{}", run.stderr);
+    checked("duration", items).exits(1, "fn sample(n: u64) -> Self");
 }

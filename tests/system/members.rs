@@ -11,8 +11,8 @@ mod load;
 mod refusals;
 mod released;
 
-use crate::support::runs::{cache, ran, wait_until};
-use crate::support::{command, fresh, root, run, suki_opt};
+use crate::support::runs::{cached, ran, wait_until};
+use crate::support::{fresh, read, run, suki_opt};
 use cluster::{Cluster, Program};
 use harness::Signal;
 use load::Load;
@@ -244,8 +244,7 @@ fn a_fixed_cluster_that_has_lost_a_member_adopts_rejoin() {
     assert_eq!(put(&service, 2), Some(1));
     service.refused("member replace DIR acceptors/1", 1, "#[rejoin]");
     service.end(Signal::KILL);
-    let text = std::fs::read_to_string(root().join("examples/paxos.ir")).expect("it is there");
-    let text = text
+    let text = read("examples/paxos.ir")
         .replace("cluster proposers", "#[rejoin] cluster proposers")
         .replace("cluster acceptors", "#[rejoin] #[slots(5)] #[durable] cluster acceptors")
         .replace("cluster replicas", "#[rejoin] #[durable(lazy)] cluster replicas");
@@ -273,12 +272,8 @@ fn a_fixed_cluster_that_has_lost_a_member_adopts_rejoin() {
 fn a_workspace_has_no_platform_files_and_init_creates_its_founders() {
     let service = Cluster::new(Program::Ir(STORE.into()));
     let code = service.folder.join("code").display().to_string();
-    let emitted =
-        run(command(&[STORE, "--max-machines", "3", "--emit", &format!("rust={code}")]).env("SUKI_CACHE", cache()));
-    assert!(
-        emitted.code == 0 && emitted.stderr.contains("no `deploy/`") && !service.folder.join("code/deploy").exists(),
-        "{emitted:?}"
-    );
+    run(&mut cached(&[STORE, "--max-machines", "3", "--emit", &format!("rust={code}")])).exits(0, "no `deploy/`");
+    assert!(!service.folder.join("code/deploy").exists());
     service.ok(&format!("member init DIR {code}"));
     assert_eq!([2, 3].map(|slot| service.data.join(format!("nodes-{slot}-0/identity")).exists()), [true, false]);
     service.refused(&format!("member init DIR {code} nodes/3"), 2, "--join");

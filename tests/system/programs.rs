@@ -2,7 +2,7 @@
 
 use crate::applications::{serve, stop};
 use crate::support::runs::{check, tried, wait_until};
-use crate::support::{root, scratch, suki_opt};
+use crate::support::{changed, read, scratch, suki_opt, utf8};
 use harness::{Process, Signal};
 use serde_json::json;
 use std::path::Path;
@@ -52,11 +52,8 @@ fn what_is_missing_is_said_before_anything_starts() {
     ["present.csv", "present.sh"].into_iter().for_each(|name| drop(scratch(name, "")));
     let present = text().replace("orders.csv", "present.csv").replace("once.sh", "present.sh");
     let refused = |from: &str, to: &str, expected: &str| {
-        let text = present.replace(from, to);
-        let file = scratch("missing.ir", &text);
-        let run = suki_opt(&["run", file.to_str().expect("it is UTF-8"), "--plan", "source"]);
-        assert_eq!(run.code, 2, "{run:?}");
-        assert!(run.stderr.contains(expected), "{run:?}");
+        let file = scratch("missing.ir", present.replace(from, to));
+        suki_opt(&["run", utf8(&file), "--plan", "source"]).exits(2, expected);
     };
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).display();
     refused("sed -u", "no-such-program", "program `no-such-program` not found");
@@ -71,9 +68,8 @@ fn a_classifier_that_is_killed_goes_on_learning() {
     let model = Path::new(env!("CARGO_TARGET_TMPDIR")).join("digits.model").display().to_string();
     // It may be there from an earlier run.
     let _ = std::fs::remove_file(&model);
-    let text = std::fs::read_to_string(root().join("examples/programs/digits.ir")).expect("it is there");
-    let keeps = text.replace("learn_digits.py", &format!("learn_digits.py {model}"));
-    assert_ne!(keeps, text);
+    let text = read("examples/programs/digits.ir");
+    let keeps = changed(&text, &[("learn_digits.py", &format!("learn_digits.py {model}"))]);
     let served = serve(scratch("digits.ir", keeps));
     // How many pictures it has seen, and how many of the last it knew; the board answers whatever happens.
     let score = || {

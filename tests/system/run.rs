@@ -1,7 +1,7 @@
 //! `suki-opt run`: how it starts, checks its results and ends. `examples.rs` runs all examples.
 
 use crate::support::runs::{ran, runner, tried, wait_until};
-use crate::support::{Run, root, run, scratch, suki_opt};
+use crate::support::{changed, read, run, scratch, suki_opt, utf8};
 use harness::{Service, Signal, run_cleanly};
 use serde_json::Value;
 use std::net::TcpListener;
@@ -9,12 +9,8 @@ use std::process::Stdio;
 
 #[test]
 fn a_program_that_loses_replies_fails() {
-    let text = std::fs::read_to_string(root().join("examples/voting.ir")).expect("it is there");
-    let lossy = text.replace(
-        "clients.output(\"replies\", replies);",
-        "clients.output(\"replies\", replies.filter(|(_, id)| *id % 100 != 7));",
-    );
-    assert_ne!(lossy, text);
+    let edit = ("\"replies\", replies);", "\"replies\", replies.filter(|(_, id)| *id % 100 != 7));");
+    let lossy = changed(&read("examples/voting.ir"), &[edit]);
     let mut command = runner(&["--plan", "source", "--requests", "200", "--connections", "1", "--settle", "1"]);
     let run = run_cleanly(command.arg(scratch("lossy.ir", lossy))).exits(1, "lossy failed its checks: 2 lost");
     assert!(run.stdout.contains("2 lost, 0 duplicated, 0 wrong"), "{}", run.stdout);
@@ -30,8 +26,7 @@ fn a_script_is_played() {
         r#"{"port":"requests","client":1,"value":{"seq":3,"key":7,"op":"Get"}}"#,
     ];
     let script = scratch("script.jsonl", lines.join("\n"));
-    let script = script.to_str().expect("it is UTF-8");
-    let run = run_cleanly(&mut runner(&["examples/kvs.ir", "--plan", "source", "--script", script]));
+    let run = run_cleanly(&mut runner(&["examples/kvs.ir", "--plan", "source", "--script", utf8(&script)]));
     let expected = "{\"port\":\"replies\",\"client\":0,\"value\":{\"seq\":0,\"value\":null}}\n{\"port\":\"replies\",\"client\":0,\"value\":{\"seq\":1,\"value\":5}}\n{\"port\":\"replies\",\"client\":0,\"value\":{\"seq\":2,\"value\":5}}\n{\"port\":\"replies\",\"client\":1,\"value\":{\"seq\":3,\"value\":6}}\n";
     assert_eq!((run.code, run.stdout.as_str()), (0, expected), "{run:?}");
 }
@@ -47,8 +42,7 @@ fn a_script_warns_of_answers_that_never_come() {
         r#"{"port":"asks","value":7}"#,
     ];
     let (file, script) = (scratch("unanswered.ir", text), scratch("unanswered.jsonl", lines.join("\n")));
-    let [file, script] = [&file, &script].map(|path| path.to_str().expect("it is UTF-8"));
-    let run = run(&mut runner(&[file, "--plan", "source", "--script", script]));
+    let run = run(&mut runner(&[utf8(&file), "--plan", "source", "--script", utf8(&script)]));
     assert_eq!((run.code, run.stdout.lines().count()), (0, 1), "{run:?}");
     for warning in ["the script continues after its input 1,", "the script ends, although 1 "] {
         assert!(run.stderr.contains(warning), "{warning}: {run:?}");
@@ -62,8 +56,7 @@ fn a_script_fails_if_a_process_cannot_decode_its_request() {
         process server; external clients;
         clients.output("replies", clients.input::<Odd>("asks").send(server).map(|(client, odd)| (client, odd.1)));"#;
     let (file, script) = (scratch("odd.ir", text), scratch("odd.jsonl", r#"{"port":"asks","value":[1,2]}"#));
-    let [file, script] = [&file, &script].map(|path| path.to_str().expect("it is UTF-8"));
-    run(&mut runner(&[file, "--plan", "source", "--script", script])).exits(1, "requests may be lost");
+    run(&mut runner(&[utf8(&file), "--plan", "source", "--script", utf8(&script)])).exits(1, "requests may be lost");
 }
 
 /// Serde knows arrays of up to 32 elements: longer ones are sent, logged and answered as well, also by themselves.
@@ -76,8 +69,7 @@ fn long_arrays_travel() {
     let page = serde_json::to_string(&vec![7; 40]).expect("numbers");
     let script = scratch("pages.jsonl", format!(r#"{{"port":"pages","value":{page}}}"#));
     let file = scratch("pages.ir", text);
-    let [file, script] = [&file, &script].map(|path| path.to_str().expect("it is UTF-8"));
-    let run = run(&mut runner(&[file, "--plan", "source", "--script", script]));
+    let run = run(&mut runner(&[utf8(&file), "--plan", "source", "--script", utf8(&script)]));
     let expected = format!("{{\"port\":\"kept\",\"client\":0,\"value\":{page}}}\n");
     assert_eq!((run.code, run.stdout), (0, expected), "{}", run.stderr);
 }
@@ -87,7 +79,7 @@ fn a_program_that_nobody_asks_is_named() {
     let text = "process server;\nexternal clients;\n\
         clients.output(\"replies\", clients.input::<u64>(\"ask\").send(server));\n";
     let file = scratch("unasked.ir", text);
-    tried(&[file.to_str().expect("it is UTF-8"), "--plan", "source", "--seconds", "0.1"])
+    tried(&[utf8(&file), "--plan", "source", "--seconds", "0.1"])
         .exits(0, "unasked has no workload: clients send nothing");
 }
 
@@ -100,8 +92,7 @@ fn an_input_that_nothing_reads_is_taken() {
         clients.output(\"replies\", asked);\n";
     let lines = "{\"port\":\"note\",\"value\":1}\n{\"port\":\"ask\",\"value\":2}\n";
     let (file, script) = (scratch("dead.ir", text), scratch("dead.jsonl", lines));
-    let [file, script] = [&file, &script].map(|path| path.to_str().expect("it is UTF-8"));
-    let run = run(&mut runner(&[file, "--script", script]));
+    let run = run(&mut runner(&[utf8(&file), "--script", utf8(&script)]));
     let expected = "{\"port\":\"replies\",\"client\":0,\"value\":2}\n";
     assert_eq!((run.code, run.stdout.as_str()), (0, expected), "{}", run.stderr);
 }
@@ -132,24 +123,22 @@ workload {
 }
 "#;
     let file = scratch("slow_consumer.ir", text);
-    let file = file.to_str().expect("it is UTF-8");
-    let report = ran(&[file, "--plan", "source", "--seconds", "4", "--rate", "100", "--connections", "2"]);
+    let report = ran(&[utf8(&file), "--plan", "source", "--seconds", "4", "--rate", "100", "--connections", "2"]);
     assert_eq!(report["warnings"], Value::Array(Vec::new()), "{report}");
     assert!(report["replies"].as_u64() > Some(100), "{report}");
 }
 
 #[test]
 fn wrong_arguments_are_said() {
-    let said = |run: &Run, code: i32, words: &str| assert!(run.code == code && run.stderr.contains(words), "{run:?}");
-    said(&suki_opt(&["run", "examples/nothing.ir"]), 2, "could not read examples/nothing.ir");
-    said(&suki_opt(&["run", "tests/errors/cycle.ir"]), 1, "error[S0011]");
-    said(&suki_opt(&["run", "examples/kvs.ir", "--plan", "best"]), 2, "optimised");
+    suki_opt(&["run", "examples/nothing.ir"]).exits(2, "could not read examples/nothing.ir");
+    suki_opt(&["run", "tests/errors/cycle.ir"]).exits(1, "error[S0011]");
+    suki_opt(&["run", "examples/kvs.ir", "--plan", "best"]).exits(2, "optimised");
     let folder = scratch("same", "").with_extension("folder").display().to_string();
     let same = suki_opt(&["run", "examples/kvs.ir", "--serve", &folder, "--data", &folder]);
-    said(&same, 2, "for both the addresses and the state");
+    same.exits(2, "for both the addresses and the state");
     let taken = TcpListener::bind("127.0.0.1:0").expect("there is a free port");
     let port = taken.local_addr().expect("it is bound").port().to_string();
-    said(&suki_opt(&["run", "examples/kvs.ir", "--http", &port]), 2, "could not serve HTTP at 127.0.0.1:");
+    suki_opt(&["run", "examples/kvs.ir", "--http", &port]).exits(2, "could not serve HTTP at 127.0.0.1:");
 }
 
 /// Starts a run without an end, and waits for the leader, three participants and the client.

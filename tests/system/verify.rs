@@ -4,7 +4,9 @@ mod evidence;
 mod schedules;
 
 use crate::support::runs::cache;
-use crate::support::{Run, check_golden, command, copy_executable, progress, root, run, scratch, without_compiler};
+use crate::support::{
+    Run, changed, check_golden, command, copy_executable, progress, read, run, scratch, without_compiler,
+};
 use serde_json::Value;
 use std::io::{BufRead, BufReader};
 use std::process::Stdio;
@@ -19,11 +21,14 @@ fn verify(args: &[&str]) -> Run {
     run(command(&all).env("SUKI_CACHE", cache()))
 }
 
+/// Returns the text of `voting.ir`, in which two of the three votes suffice.
+fn voting_by_majority() -> String {
+    changed(&read("examples/voting.ir"), &[("votes.quorum(|vote| vote.id, N)", "votes.quorum(|vote| vote.id, 2)")])
+}
+
 #[test]
 fn a_plan_that_is_found_is_proven_within_bounds() {
-    let run = verify(&["--message-format", "json", "examples/voting.ir"]);
-    assert_eq!(run.code, 0, "{}", run.stderr);
-    let report: Value = serde_json::from_str(&run.stdout).expect("one object");
+    let report = verify(&["--message-format", "json", "examples/voting.ir"]).succeeds().json();
     assert_eq!(report["certificate"]["verdict"], "accepted");
     assert_eq!(report["refinement"]["verdict"], "proven");
     assert!(report["refinement"]["states"].as_u64().is_some_and(|states| states > 1), "{report}");
@@ -35,9 +40,7 @@ fn a_plan_that_is_found_is_proven_within_bounds() {
 
 #[test]
 fn the_report_names_the_property_and_the_program_of_each_check() {
-    let run = verify(&["--seeds", "5", "--compare", "1", "--plan", "examples/voting.ir", "examples/voting.ir"]);
-    assert_eq!(run.code, 0, "{}", run.stderr);
-    for words in [
+    let expected = [
         "refinement   of the source by the plan\n               proven: all",
         "bounds: 2 requests in ",
         "voting passed: the source matched every run of the plan.\n  coverage     the plan answered ",
@@ -46,16 +49,15 @@ fn the_report_names_the_property_and_the_program_of_each_check() {
         "voting, optimised: 5 seeds",
         "clauses      skipped: the workload has no `linearizable` or `invariant` clause",
         "`proven` holds only within the bounds above",
-    ] {
-        assert!(run.stdout.contains(words), "`{words}`: {}", run.stdout);
-    }
+    ];
+    verify(&["--seeds", "5", "--compare", "1", "--plan", "examples/voting.ir", "examples/voting.ir"])
+        .prints(0, &expected);
 }
 
 #[test]
 fn skipping_every_check_of_behavior_fails() {
     let run = verify(&["--message-format", "json", "--requests", "0", "--compare", "0", "examples/voting.ir"]);
-    assert!(run.code == 1 && run.stderr.contains("the plan was not run"), "{run:?}");
-    let report: Value = serde_json::from_str(&run.stdout).expect("one object");
+    let report = run.exits(1, "the plan was not run").json();
     assert_eq!(
         ["clauses", "refinement", "generated"].map(|check| report[check]["verdict"].as_str()),
         [Some("skipped"); 3]
@@ -80,8 +82,8 @@ fn a_plan_that_separates_the_results_of_one_element_is_found() {
     let source = scratch("flips.ir", program("", "")).display().to_string();
     let plan = scratch("flips_plan.ir", program("helper h of p[1];", ".gather(h)")).display().to_string();
     let verdicts = |plan: &str| {
-        let run = verify(&["--message-format=json", "--compare=0", "--crash=clients", "--plan", plan, &source]);
-        let report: Value = serde_json::from_str(&run.stdout).unwrap_or_else(|error| panic!("{error}: {run:?}"));
+        let report =
+            verify(&["--message-format=json", "--compare=0", "--crash=clients", "--plan", plan, &source]).json();
         ["clauses", "refinement"].map(|check| report[check]["verdict"].clone())
     };
     assert_eq!(verdicts(&source), ["proven", "proven"]);
@@ -118,7 +120,7 @@ fn a_program_without_requests_fails_before_it_is_planned() {
     for workload in ["", "workload { observe(\"out\", bag); }"] {
         let file = scratch("verify-undriven.ir", format!("{program} {workload}")).display().to_string();
         let run = run(&mut without_compiler("undriven", &["verify", "--max-machines", "1", &file]));
-        assert!(run.code == 1 && run.stderr.contains("it has no workload") && run.stdout.is_empty(), "{run:?}");
+        run.refuses(1, &["it has no workload"]);
     }
 }
 
@@ -136,8 +138,7 @@ fn wrong_flags_are_reported_before_anything_is_compiled() {
         ("verify --states 1 --budget 2", "cannot be used with"),
     ] {
         let args: Vec<&str> = args.split(' ').chain(["examples/voting.ir"]).collect();
-        let run = run(&mut without_compiler("flags", &args));
-        assert!(run.code == 2 && run.stderr.contains(words), "{args:?}: {run:?}");
+        run(&mut without_compiler("flags", &args)).exits(2, words);
     }
 }
 
@@ -164,8 +165,7 @@ fn a_long_step_prints_progress_into_a_pipe() {
 #[test]
 #[ignore = "slow: builds its own program and its simulation"]
 fn a_warning_is_printed_once_and_standard_input_is_read_once() {
-    let source = std::fs::read_to_string(root().join("examples/voting.ir")).expect("it is there");
-    let majority = scratch("majority.ir", source.replace("|vote| vote.id, N)", "|vote| vote.id, 2)"));
+    let majority = scratch("majority.ir", voting_by_majority());
     let mut command = command(&["verify", "--requests", "1", "--compare", "1", "--seeds", "2", "-"]);
     let run = run(command.env("SUKI_CACHE", cache()).stdin(std::fs::File::open(majority).expect("it is written")));
     assert_eq!((run.code, run.stderr.matches("warning[S0020]").count()), (0, 1), "{run:?}");
@@ -176,15 +176,12 @@ fn a_warning_is_printed_once_and_standard_input_is_read_once() {
 #[test]
 #[ignore = "slow: builds its own programs"]
 fn paxos_is_planned_verified_and_measured() {
-    let planned = run(&mut command(&["examples/paxos.ir", "--message-format", "json"]));
-    let plan: Value = serde_json::from_str(&planned.stdout).expect("one object");
+    let plan = run(&mut command(&["examples/paxos.ir", "--message-format", "json"])).json();
     assert!(plan["gain"].as_f64() > Some(3.0), "{plan}");
 
     let run = verify(&["--states", "300", "--schedules", "2", "--compare", "1", "examples/paxos.ir"]);
-    assert_eq!(run.code, 0, "{}", run.stderr);
     let sampled = "sampled: the first 300 states explored, and 2 of 2 random schedules matched";
-    assert!(run.stdout.contains("bounds: 2 requests, 1 event per timer, no crashes"), "{}", run.stdout);
-    assert!(run.stdout.contains(sampled), "{}", run.stdout);
+    run.prints(0, &["bounds: 2 requests, 1 event per timer, no crashes", sampled]);
 
     crate::bench::check_saturated_paxos();
 }
@@ -217,9 +214,7 @@ fn closures_that_planning_has_rewritten_are_compiled() {
         "{REWRITTEN} let _unused = requests.map(|(_, request)| request.note.count_ones()).broadcast(replicas);"
     );
     let file = scratch("rewritten.ir", &text).display().to_string();
-    let run = verify(&["--message-format", "json", "--compare", "1", &file]);
-    assert_eq!(run.code, 0, "{}", run.stderr);
-    let report: Value = serde_json::from_str(&run.stdout).expect("one object");
+    let report = verify(&["--message-format", "json", "--compare", "1", &file]).succeeds().json();
     assert_eq!(report["refinement"]["verdict"], "proven", "{report}");
 }
 
@@ -251,11 +246,9 @@ workload {
 #[ignore = "slow: builds its own program"]
 fn a_lattice_of_the_program_leaves_refinement_out() {
     let file = scratch("own_lattice.ir", OWN_LATTICE).display().to_string();
-    let run = verify(&["--seeds", "3", "--compare", "2", &file]);
-    assert_eq!(run.code, 0, "{}", run.stderr);
     let said =
         ["accepted", "skipped: merging `Tally`", "not compared with the interpreter: merging `Tally`", "3 seeds"];
-    said.iter().for_each(|words| assert!(run.stdout.contains(words), "`{words}`: {}", run.stdout));
+    verify(&["--seeds", "3", "--compare", "2", &file]).prints(0, &said);
     let uncertified = verify(&["--seeds", "3", "--plan", &file, &file]);
     assert!(uncertified.code == 1 && uncertified.stdout.starts_with("own_lattice is inconclusive"), "{uncertified:?}");
 }
@@ -263,10 +256,7 @@ fn a_lattice_of_the_program_leaves_refinement_out() {
 /// Two votes of three are taken for all.
 #[test]
 fn a_wrong_plan_is_found_out() {
-    let source = std::fs::read_to_string(root().join("examples/voting.ir")).expect("it is there");
-    let wrong = source.replace("votes.quorum(|vote| vote.id, N)", "votes.quorum(|vote| vote.id, 2)");
-    assert_ne!(wrong, source);
-    let (wrong, diagram) = (scratch("verify.wrong.ir", wrong), scratch("verify.svg", ""));
+    let (wrong, diagram) = (scratch("verify.wrong.ir", voting_by_majority()), scratch("verify.svg", ""));
     let (wrong, diagram) = (wrong.display().to_string(), diagram.display().to_string());
     let run = verify(&[
         "--crash",
@@ -282,17 +272,15 @@ fn a_wrong_plan_is_found_out() {
     assert_eq!(run.code, 1, "{}", run.stdout);
     let (_, told) = run.stdout.split_once("\n\n").expect("the violation follows the report");
     check_golden("tests/golden/voting.violation", told);
-    let drawn = std::fs::read_to_string(&diagram).expect("it is written");
-    check_golden("book/src/violation.svg", &drawn);
-    let page = std::fs::read_to_string(root().join("book/src/refinement.md")).expect("the book has the page");
+    check_golden("book/src/violation.svg", &read(&diagram));
+    let page = read("book/src/refinement.md");
     assert!(page.contains(&format!("```text\n{told}```")), "the book says otherwise:\n{told}");
 }
 
 #[test]
 fn who_may_crash_is_a_member() {
     for who in ["participants[3]", "participants[x]", "nobody"] {
-        let run = verify(&["--crash", who, "examples/voting.ir"]);
-        assert_eq!((run.code, run.stderr.contains(&format!("`{who}` is not a process"))), (2, true), "{}", run.stderr);
+        verify(&["--crash", who, "examples/voting.ir"]).exits(2, &format!("`{who}` is not a process"));
     }
 }
 
@@ -321,7 +309,7 @@ fn partial_results_refine_the_source_only_if_merged_by_version() {
     let verdict = |name: &str, plan: &str| {
         let plan = scratch(name, plan).display().to_string();
         let run = verify(&["--message-format", "json", "--beats", "2", "--compare", "0", "--plan", &plan, &source]);
-        serde_json::from_str::<Value>(&run.stdout).expect("one object")["refinement"]["verdict"].take()
+        run.json()["refinement"]["verdict"].take()
     };
     assert_eq!(verdict("audits_by_version.ir", &plan), "proven");
     let by_arrival = plan.replace("remove(&version)", "pop_first().map(|x| x.1)").replace("x.0.clone()", "x.1.clone()");

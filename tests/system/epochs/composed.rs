@@ -1,8 +1,8 @@
 //! Scopes that feed each other publish what a naive evaluation of every window computes, also if their state is migrated on the way.
 
 use super::{BackEnd, Generated, PlannedGenerated, PlannedRust, Rust, folder, published};
-use crate::support::{in_rust, run};
-use harness::{Service, Signal, wait_until};
+use crate::support::{in_rust, read, run};
+use harness::{Service, Signal, wait_until, write};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -68,8 +68,7 @@ fn expected(times: &[u64]) -> BTreeMap<String, String> {
 }
 
 fn feed(folder: &Path, times: &[u64]) {
-    fs::write(folder.join("times"), times.iter().map(|time| format!("{time}\n")).collect::<String>())
-        .expect("it can be written");
+    write(folder.join("times"), times.iter().map(|time| format!("{time}\n")).collect::<String>());
 }
 
 fn inputs(back_end: BackEnd, name: &str, times: &[u64]) -> PathBuf {
@@ -119,7 +118,7 @@ fn check_migrations(back_end: BackEnd, name: &str, commands: impl Fn(&Path) -> V
     let (times, folder) = (times(5, 60), inputs(back_end, name, &[]));
     let (mut commands, expected) = (commands(&folder), expected(&times));
     let mut last = commands.pop().expect("there are several");
-    fs::write(folder.join("more"), "").expect("it can be written");
+    write(folder.join("more"), "");
     for (mut command, part) in commands.into_iter().zip([&times[..20], &times[..40]]) {
         feed(&folder, part);
         let closed = part.iter().map(|time| time / 1_000).rfind(|second| *second < part[part.len() - 1] / 1_000);
@@ -128,7 +127,7 @@ fn check_migrations(back_end: BackEnd, name: &str, commands: impl Fn(&Path) -> V
     }
     feed(&folder, &times);
     fs::remove_file(folder.join("more")).expect("it exists");
-    fs::write(folder.join("table.csv"), "it is not read again").expect("it can be written");
+    write(folder.join("table.csv"), "it is not read again");
     let finished = run(last.args(["--data", "state"]));
     assert!(finished.code == 0 && folder.join("state/before").exists(), "{finished:?}");
     assert!(!finished.stderr.contains("files of an earlier run"), "{finished:?}");
@@ -151,20 +150,17 @@ fn a_file_changes_between_partitions_and_one_reader() {
     let events: String = events.map(|time| format!("{time:<400}\n")).collect();
     let [straight, migrated] = ["unsplit", "resplit"].map(|name| {
         let folder = inputs(Rust, name, &pace);
-        fs::write(folder.join("events.jsonl"), &events).expect("it can be written");
+        write(folder.join("events.jsonl"), &events);
         folder
     });
     assert_eq!(Rust.finish("paced", &straight).code, 0);
-    fs::write(migrated.join("more"), "").expect("it can be written");
+    write(migrated.join("more"), "");
     for (last, back_end) in (1..).zip([Rust, PlannedRust, Rust, PlannedRust]) {
         feed(&migrated, &pace[..=last]);
         let file = migrated.join(format!("digits/{}.csv", pace[last] - 1_500));
         kill_once_published(&mut back_end.example("paced", &migrated), &file);
     }
-    assert!(
-        fs::read_to_string(migrated.with_extension("paced.plan"))
-            .is_ok_and(|plan| plan.contains("#[split] json_lines"))
-    );
+    assert!(read(migrated.with_extension("paced.plan")).contains("#[split] json_lines"));
     fs::remove_file(migrated.join("more")).expect("it exists");
     run(Rust.example("paced", &migrated).args(["--data", "state"])).succeeds();
     assert_eq!(published(&migrated, &["digits"]), published(&straight, &["digits"]));
@@ -203,7 +199,7 @@ fn a_partly_computed_epoch_is_not_migrated() {
     let folder = folder("partly", &[("book.txt", &[lines.as_bytes(), b"\xff\n"].concat())]);
     let attempt = |back_end: BackEnd| run(back_end.example("word_count", &folder).args(["--data", "state"]));
     assert_eq!(attempt(Rust).code, 2);
-    fs::write(folder.join("book.txt"), lines).expect("it can be written");
+    write(folder.join("book.txt"), lines);
     attempt(PlannedRust).exits(2, "an epoch of `job` is partly computed");
     assert_eq!(attempt(Rust).stdout, "be\t300000\nto\t300000\n");
 }
@@ -211,7 +207,7 @@ fn a_partly_computed_epoch_is_not_migrated() {
 #[test]
 fn an_interrupted_run_with_open_windows_fails() {
     let folder = inputs(Rust, "interrupted", &[100, 1_100]);
-    fs::write(folder.join("more"), "").expect("it can be written");
+    write(folder.join("more"), "");
     let mut job = Service::of(&mut Rust.example("composed", &folder));
     wait_until("the first window", || folder.join("counts/0.csv").exists());
     assert_eq!(job.stop(Signal::INT).code(), Some(2));

@@ -1,7 +1,7 @@
 //! A job whose partitions parse and format its files, as generated code.
 
 use super::folder;
-use crate::support::runs::{cache, wait_until};
+use crate::support::runs::{cache, cached, wait_until};
 use crate::support::{command, suki_opt};
 use harness::{Service, Signal};
 use std::fs;
@@ -116,9 +116,8 @@ fn elements_that_are_deferred_at_the_end_are_reported_in_every_scope() {
         let length = rows.count();
         let values = largest.defer_tick().flat_map(|n| [n]).union(length.defer_tick(|| 0u64).flat_map(|n| [n]));
         let _ticks = rows.defer_tick().union(values).all_ticks().batch(job).write_to(csv("ticks.csv"));"#;
-    let mut run = command(&["run", "job.ir", "--build", "dev"]);
-    run.env("SUKI_CACHE", cache()).current_dir(folder("held", &[("job.ir", text.as_bytes())]));
-    let finished = crate::support::run(&mut run);
+    let folder = folder("held", &[("job.ir", text.as_bytes())]);
+    let finished = crate::support::run(cached(&["run", "job.ir", "--build", "dev"]).current_dir(folder));
     for held in [
         "`all` in `job` still defers 2",
         "`some` in `atom` still defers 1",

@@ -2,7 +2,8 @@
 
 use super::verify;
 use crate::program::Compiled;
-use crate::support::{root, scratch};
+use crate::support::{read, scratch};
+use harness::write;
 use serde_json::Value;
 
 fn report(args: &[&str]) -> Value {
@@ -68,7 +69,7 @@ fn a_local_stream_without_serde_is_still_simulated() {
 #[test]
 #[ignore = "slow: builds its own program"]
 fn a_classic_bug_of_paxos_is_shown_in_100_lines() {
-    let text = std::fs::read_to_string(root().join("examples/multipaxos.ir")).expect("it is there");
+    let text = read("examples/multipaxos.ir");
     let lowest =
         file("lowest_ballot.ir", &text.replace("other.ballot < proposal.ballot", "other.ballot > proposal.ballot"));
     let run = verify(&["--seeds", "500", "--states=1", "--schedules=1", "--compare=0", "--plan", &lowest, &lowest]);
@@ -93,13 +94,9 @@ fn a_program_in_rust_is_verified_with_its_stored_plan_or_a_new_one() {
     }
     program.plan("6");
     assert!(verify().succeeds().text().contains("verified.plan"));
-    let text = std::fs::read_to_string(&program.plan).expect("it has been stored");
+    let text = read(&program.plan);
     let (source, plan) = text.split_once("// ---- The plan.").expect("the plan follows its source");
     assert!(plan.contains("request.id)"), "{plan}");
-    std::fs::write(
-        &program.plan,
-        format!("{source}// ---- The plan.{}", plan.replace("request.id)", "request.id + 1)")),
-    )
-    .expect("it is writable");
+    write(&program.plan, format!("{source}// ---- The plan.{}", plan.replace("request.id)", "request.id + 1)")));
     verify().exits(1, "the checker has no proof");
 }

@@ -1,13 +1,13 @@
 //! The random schedules of `verify`: they match right plans, reach the protocol, and run the plan's own code.
 
 use super::verify;
-use crate::support::{root, scratch, suki_opt};
+use crate::support::{changed, read, scratch, suki_opt};
 use serde_json::Value;
 
 /// Returns the report of a run whose model checks are too small to find anything.
 fn report(args: &[&str]) -> Value {
     let run = verify(&[&["--message-format=json", "--states=1"], args].concat());
-    let report: Value = serde_json::from_str(&run.stdout).unwrap_or_else(|error| panic!("{error}: {run:?}"));
+    let report = run.json();
     assert_eq!(run.code, i32::from(report["verdict"] != "passed"), "{report}");
     report
 }
@@ -21,12 +21,7 @@ fn check_matches(args: &[&str]) -> Value {
 
 /// Writes `text` with one replacement to a file, and returns its path.
 fn edited(name: &str, text: &str, [old, new]: [&str; 2]) -> String {
-    assert!(text.contains(old), "`{old}` is missing:\n{text}");
-    scratch(name, text.replacen(old, new, 1)).display().to_string()
-}
-
-fn read(path: &str) -> String {
-    std::fs::read_to_string(root().join(path)).expect("it is there")
+    scratch(name, changed(text, &[(old, new)])).display().to_string()
 }
 
 /// Each example matches itself and its plan, and the generated code of both matches the interpreter.
@@ -84,7 +79,7 @@ fn schedules_of_paxos_have_replies_and_second_ballots() {
         );
         let plan = edited(
             &format!("{name}_ballots.ir"),
-            &read(&format!("tests/golden/{name}.plan.ir")),
+            &read(format!("tests/golden/{name}.plan.ir")),
             ["\nworkload {", &probe],
         );
         let report = report(&["--compare=0", "--plan", &plan, &format!("examples/{name}.ir")]);
