@@ -56,9 +56,7 @@ impl Build {
     }
 
     pub fn write(&self, file: &str, text: &str) {
-        let path = self.0.join(file);
-        std::fs::create_dir_all(path.parent().expect("it is in a directory")).expect("the directory is writable");
-        std::fs::write(path, text).expect("the directory is writable");
+        harness::write(self.0.join(file), text);
     }
 
     fn rustc(&self, name: &str) -> Command {

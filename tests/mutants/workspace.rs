@@ -1,7 +1,7 @@
 //! A copy of the crates with all seeded bugs compiled in. The first test builds it, and the others find it built.
 
 use crate::patch::{CRATES, Mutant, all, with_bugs};
-use crate::support::root;
+use crate::support::{read, root};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -57,20 +57,15 @@ fn target_and_test(mutant: &Mutant) -> (&str, &str) {
     mutant.test.split_once("::").unwrap_or_else(|| panic!("{} is no target with a test", mutant.test))
 }
 
-fn read(path: &Path) -> String {
-    std::fs::read_to_string(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
-}
-
 fn workspace() -> PathBuf {
     Path::new(env!("CARGO_TARGET_TMPDIR")).join("seeded-bugs")
 }
 
 fn write(file: &str, content: impl AsRef<[u8]>) {
     let path = workspace().join(file);
-    std::fs::create_dir_all(path.parent().expect("a folder")).expect("folders can be made");
     // Untouched files are not compiled again.
     if std::fs::read(&path).ok().as_deref() != Some(content.as_ref()) {
-        std::fs::write(path, content).expect("files can be written");
+        harness::write(path, content);
     }
 }
 
@@ -104,7 +99,7 @@ fn copy(mutants: &[Mutant]) {
 
 /// Returns the root manifest. Its own package is the differential campaign.
 fn manifest() -> String {
-    let text = read(&root().join("Cargo.toml"));
+    let text = read("Cargo.toml");
     let (head, _) = text.split_once("\n[package]\n").expect("the workspace comes first");
     let members = [&[".", TESTS], &CRATES[..]].concat();
     let line = |line: &str| match line.split_once(" = ") {

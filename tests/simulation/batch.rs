@@ -44,7 +44,7 @@ impl Batch {
 
     fn simulation(&self, plan: &str, name: &str) -> Simulation {
         let directory = self.build();
-        let programs = read(&directory.join("programs"));
+        let programs = read(directory.join("programs"));
         let found = programs.lines().enumerate().find(|(_, program)| name_of(program) == name);
         let (number, program) = found.unwrap_or_else(|| panic!("the batch `{}` has no `{name}`", self.name));
         // The executable would simulate its first program in place of a plan that it lacks.

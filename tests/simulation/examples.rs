@@ -90,7 +90,7 @@ fn initial_state_sees_the_incarnation_of_its_member() {
 /// Writes a copy of `examples/two_pc.ir` in which every transaction with a key of its own must commit.
 pub fn strict_two_pc() -> PathBuf {
     let commits = "|_, request, reply| reply.is_none_or(|reply| request.key < 8 || reply.turn.is_some())";
-    let text = read(&root().join("examples/two_pc.ir"));
+    let text = read("examples/two_pc.ir");
     let (program, clauses) = text.split_once("\nworkload {").expect("the example has a workload");
     scratch("strict_two_pc.ir", format!("{program}\nworkload {{ invariant(\"replies\", || (), {commits});{clauses}"))
 }

@@ -72,7 +72,7 @@ fn test_of(name: &str) -> String {
 fn build_with_bugs(name: &str, plain: Simulation, mutants: &[Mutant]) -> Simulation {
     let workspace = plain.binary.with_file_name("workspace");
     let target = Target::lock();
-    let manifest: toml::Table = read(&workspace.join("Cargo.toml")).parse().expect("it is a manifest");
+    let manifest: toml::Table = read(workspace.join("Cargo.toml")).parse().expect("it is a manifest");
     let simulated = Path::new(manifest["dependencies"][&plain.plan]["path"].as_str().expect("it is a path"));
     let own = mutants.iter().filter_map(|mutant| mutant.file.strip_prefix(name)?.strip_prefix('/'));
     for file in BTreeSet::from_iter(own) {

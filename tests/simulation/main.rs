@@ -21,10 +21,10 @@ mod workspace;
 
 use batch::{Batch, RELEASE};
 use serde_json::Value;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Command;
 use support::runs::cache;
-use support::{command, root};
+use support::{command, names_in, read, root};
 
 /// Small programs that are simulated as written. Their batch is separate from the examples, because `generated.rs` links it again.
 const UNCHANGED: Batch = Batch {
@@ -46,10 +46,6 @@ struct Simulation {
     plan: String,
 }
 
-fn read(path: &Path) -> String {
-    std::fs::read_to_string(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
-}
-
 /// Returns the paths of the programs `names` in a directory of the repository.
 fn files(directory: &str, names: &[&str]) -> Vec<PathBuf> {
     names.iter().map(|name| root().join(format!("{directory}/{name}.ir"))).collect()
@@ -63,15 +59,6 @@ fn programs(names: &[&str]) -> Vec<PathBuf> {
 /// Returns the name by which tests refer to a program: `kvs_plan` for `tests/golden/kvs.plan.ir`.
 fn name_of(path: &str) -> String {
     path.rsplit('/').next().unwrap_or(path).trim_end_matches(".ir").replace('.', "_")
-}
-
-/// Returns the sorted names of the files with this extension in a directory of the repository.
-fn names_in(directory: &str, extension: &str) -> Vec<String> {
-    let entries = std::fs::read_dir(root().join(directory)).expect("the directory exists").flatten();
-    let name = |entry: std::fs::DirEntry| Some(entry.file_name().to_str()?.strip_suffix(extension)?.to_string());
-    let mut names: Vec<String> = entries.filter_map(name).collect();
-    names.sort();
-    names
 }
 
 /// Keeps audited programs at the level of elements, because their ghost state follows the order in which that starts nodes.

@@ -56,8 +56,7 @@ struct Mutant {
 }
 
 fn all() -> Vec<Mutant> {
-    let table: Table =
-        toml::from_str(&read(&root().join("tests/simulation/mutants.toml"))).expect("the table is valid");
+    let table: Table = toml::from_str(&read("tests/simulation/mutants.toml")).expect("the table is valid");
     table.mutant
 }
 
@@ -90,7 +89,7 @@ fn check_without_bugs(name: &str) {
 
 fn check_common_bugs(name: &str) {
     let rows = find(name, |mutant| !mutant.rare, SEEDS_MAX);
-    let page = read(&root().join(PAGE));
+    let page = read(PAGE);
     let changed: Vec<&str> = rows.lines().filter(|row| !page.contains(row)).collect();
     assert!(changed.is_empty(), "{PAGE} lacks these rows; run {BLESS}\n{}", changed.join("\n"));
 }

@@ -46,7 +46,7 @@ fn all_programs_are_simulated() {
 
 #[test]
 fn certificates_of_wrong_plans_are_refused() {
-    let names = names_in(&format!("{DIRECTORY}/certified"), ".json");
+    let names = names_in(format!("{DIRECTORY}/certified"), ".json");
     assert!(names.len() > 20, "{names:?}");
     let accepted = names.iter().filter_map(|name| {
         let [certificate, plan] = ["json", "ir"].map(|extension| format!("{DIRECTORY}/certified/{name}.{extension}"));

@@ -1,24 +1,17 @@
 //! What a seed prints: the same every time, and small where it fails.
 
-use crate::support::{run, scratch, suki_opt};
+use crate::support::{changed, read, run, scratch, suki_opt};
 use crate::{root, simulate};
-use serde_json::Value;
 
 #[test]
 fn a_seed_has_one_trace() {
     let voting = root().join("examples/voting.ir");
     let trace = || {
-        let run = run(&mut simulate(std::slice::from_ref(&voting), &["--plan", "source", "--seed", "7", "--trace"]));
-        assert_eq!(run.code, 0, "{run:?}");
-        run.stdout
+        run(&mut simulate(std::slice::from_ref(&voting), &["--plan", "source", "--seed", "7", "--trace"])).succeeds()
     };
-    let first = trace();
-    assert_eq!(first, trace());
-    for words in
-        ["client 0             asks       requests", "leader/0/0           receives", "Vote { id: ", "no violations"]
-    {
-        assert!(first.contains(words), "{words}:\n{first}");
-    }
+    let words =
+        ["client 0             asks       requests", "leader/0/0           receives", "Vote { id: ", "no violations"];
+    assert_eq!(trace().prints(0, &words).stdout, trace().stdout);
 }
 
 /// Closures may list a `HashMap`.
@@ -33,27 +26,15 @@ fn maps_have_one_order() {
         workload { drive(\"in\", |i, rng| i); answer(\"in\", \"out\", |id, (reply, _)| id == reply); }\n";
     let file = scratch("maps.ir", text);
     let trace = || run(&mut simulate(std::slice::from_ref(&file), &["--plan", "source", "--seed", "7", "--trace"]));
-    let first = trace();
-    assert!(first.code == 0 && first.stdout.contains("out"), "{first:?}");
-    assert_eq!(first.stdout, trace().stdout);
+    assert_eq!(trace().prints(0, &["out"]).stdout, trace().stdout);
 }
 
 #[test]
 fn what_fails_is_shrunk_and_said() {
-    let text = std::fs::read_to_string(root().join("examples/voting.ir")).expect("it is there");
-    let lossy = text.replace(
-        "clients.output(\"replies\", replies);",
-        "clients.output(\"replies\", replies.filter(|(_, id)| *id % 8 != 7));",
-    );
-    assert_ne!(lossy, text);
-    let file = scratch("forgetful.ir", lossy);
-    let mut command = simulate(
-        std::slice::from_ref(&file),
-        &["--plan", "source", "--seeds", "200", "--jobs", "2", "--message-format", "json"],
-    );
-    let run = run(&mut command);
-    assert_eq!(run.code, 1, "{run:?}");
-    let report: Value = serde_json::from_str(&run.stdout).expect("it is JSON");
+    let edit = ("\"replies\", replies);", "\"replies\", replies.filter(|(_, id)| *id % 8 != 7));");
+    let file = scratch("forgetful.ir", changed(&read("examples/voting.ir"), &[edit]));
+    let flags = ["--plan", "source", "--seeds", "200", "--jobs", "2", "--message-format", "json"];
+    let report = run(&mut simulate(&[file], &flags)).exits(1, "").json();
     assert_eq!((&report["program"], &report["plan"]), (&"forgetful".into(), &"source".into()));
     assert!(report["seeds"].as_u64() > Some(0) && report["steps"].as_u64() > Some(0), "{report}");
     assert!(report["faults"]["pause"].is_u64(), "{report}");
@@ -69,12 +50,7 @@ fn what_fails_is_shrunk_and_said() {
 
 #[test]
 fn wrong_flags_are_named() {
-    let check = |args: &[&str], expect: &str| {
-        let mut all = vec!["simulate", "examples/echo.ir"];
-        all.extend(args);
-        let run = suki_opt(&all);
-        assert!(run.code == 2 && run.stderr.contains(expect), "{args:?}: {run:?}");
-    };
+    let check = |args: &[&str], expect| suki_opt(&[&["simulate", "examples/echo.ir"], args].concat()).exits(2, expect);
     check(&["--set", "N=3"], "has no constant `N`");
     check(&["--seed", "1", "--seeds", "2"], "cannot be used with");
     check(&["--plan", "both", "--jobs", "0"], "0 is not in 1..");

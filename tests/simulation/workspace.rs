@@ -51,9 +51,7 @@ impl Workspace {
                 }
                 _ => text.clone(),
             };
-            let path = self.directory.join(path);
-            std::fs::create_dir_all(path.parent().expect("it is in a directory")).expect("the directory is writable");
-            std::fs::write(path, text).expect("the directory is writable");
+            harness::write(self.directory.join(path), text);
         }
         std::fs::copy(root().join("Cargo.lock"), self.directory.join("Cargo.lock")).expect("the directory is writable");
     }
