@@ -4,6 +4,7 @@
 //! `services/transfers.ir`: its ID, and two of 10,000 accounts. One thread plays all partitions, with 1,000 transfers in flight.
 
 use std::collections::{HashMap, HashSet, VecDeque};
+use suki_benches::calibrate::cpu_ns;
 use suki_runtime::locks::{KeyLockEffect, KeyLockMessage, KeyLocks, Keys, Table};
 use suki_runtime::route::part_of;
 use suki_runtime::wire::{decode, with_encoded};
@@ -61,11 +62,6 @@ fn with_locks() -> u64 {
     }
     assert_eq!(partitions.iter().map(|(ledger, _)| ledger.1.len() as u64).sum::<u64>(), TRANSFERS);
     messages
-}
-
-fn cpu_ns() -> u64 {
-    let counters = std::fs::read_to_string("/proc/thread-self/schedstat").expect("it is Linux");
-    counters.split(' ').next().and_then(|ns| ns.parse().ok()).expect("it is a number")
 }
 
 fn main() {

@@ -14,8 +14,8 @@
 mod placement;
 
 use placement::Placement;
-use rustix::time::{ClockId, clock_gettime};
 use std::path::PathBuf;
+use suki_benches::calibrate::process_cpu_ns;
 use suki_optimizer::extract::{Task, extract};
 use suki_optimizer::relaxation::Relaxation;
 
@@ -37,15 +37,10 @@ fn main() {
             std::fs::write(&path, placement.lp()).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
         }
         let problem = placement.problem();
-        let start = cpu_s();
+        let start_ns = process_cpu_ns();
         let found = extract(&Relaxation::of(&problem), &Task::THROUGHPUT).expect("there are enough locations");
-        let took = cpu_s() - start;
+        let took = (process_cpu_ns() - start_ns) as f64 / 1e9;
         let (hottest, bound) = (1e9 / found.score.per_s, 1e9 / found.bound);
         println!("{operators:9}  {hottest:7.0}  {bound:5.1}  {:2.0} %  {took:.2}", (1.0 - bound / hottest) * 100.0);
     }
-}
-
-fn cpu_s() -> f64 {
-    let time = clock_gettime(ClockId::ProcessCPUTime);
-    time.tv_sec as f64 + time.tv_nsec as f64 / 1e9
 }
