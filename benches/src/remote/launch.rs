@@ -32,16 +32,12 @@ pub(super) struct Layout<'a> {
 
 impl<'a> Layout<'a> {
     /// Gives each machine of a `side` the next server.
-    pub fn new<C>(side: &'a Installed, hosts: &Hosts<C>) -> Result<Self, Error> {
-        let (needed, listed) = (side.machines.len(), hosts.servers.len());
-        if needed > listed {
-            return Err(Error::Side(format!("the processes need {needed} servers, but there are {listed}")));
-        }
+    pub fn new<C>(side: &'a Installed, hosts: &Hosts<C>) -> Self {
         let addresses = side.machines.iter().zip(&hosts.servers).flat_map(|(processes, host)| {
             let ports = processes.iter().zip(hosts.port..=u16::MAX);
             ports.map(|(name, port)| (name.as_str(), SocketAddr::new(host.address, port)))
         });
-        Ok(Self { side, addresses: addresses.collect() })
+        Self { side, addresses: addresses.collect() }
     }
 
     /// Returns the launch of the `processes` of one machine, and their descriptions.

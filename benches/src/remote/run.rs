@@ -30,12 +30,13 @@ pub struct HostRun {
 }
 
 impl<C: Connection> Hosts<C> {
-    /// Runs one `side` under `load`, with at most so many `drivers`. After an error, the hosts can no longer be used.
+    /// Runs one `side` under `load`, with at most so many `drivers`. There must be a server for each of its machines.
+    /// After an error, the hosts can no longer be used.
     ///
     /// # Errors
     /// Fails if a process does not start or exits early, or if a connection fails.
     pub fn measure(&self, side: &Installed, load: &Load, drivers: usize) -> Result<HostRun, Error> {
-        let layout = Layout::new(side, self)?;
+        let layout = Layout::new(side, self);
         let machines = side.machines.iter().map(|processes| layout.machine(processes, load));
         let (launches, specs): (Vec<_>, Vec<_>) = machines.collect::<Result<_, _>>()?;
         let servers = &self.servers[..launches.len()];
