@@ -1,7 +1,9 @@
 //! Compares two sides in pairs of runs: machines drift, so only runs at the same core speed are comparable.
 
 use crate::Error;
+use crate::load::Outcome;
 use crate::run::Run;
+use crate::validity::is_overloaded;
 use serde::Serialize;
 
 /// Attempts for each wanted pair, if runs are rejected.
@@ -67,9 +69,14 @@ pub fn compare(
             Pair { base: base()?, other }
         };
         for (which, run) in [("base", &pair.base), ("other", &pair.other)] {
-            let complaints = run.outcome.complaints();
+            // An overloaded program may answer after the driver has stopped waiting. Such a run is never valid.
+            let late = if is_overloaded(run) { run.outcome.lost } else { 0 };
+            let complaints = Outcome { lost: run.outcome.lost - late, ..run.outcome.clone() }.complaints();
             if !complaints.is_empty() {
                 return Err(Error::Wrong { which, complaints });
+            }
+            if late > 0 {
+                tell(&format!("an overloaded run left {late} requests unanswered"));
             }
             run.outcome.undecided().iter().for_each(|check| tell(&format!("not verified: {check}")));
         }
@@ -184,7 +191,6 @@ impl Spread {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::load::Outcome;
     use std::cell::RefCell;
 
     fn run(throughput_per_s: f64) -> Run {
@@ -233,6 +239,17 @@ mod tests {
         let mut other = || Ok(Run { outcome: Outcome { wrong: 3, ..Outcome::default() }, ..run(1.0) });
         let error = compare(2, &mut base, &mut other, &|_| vec![], &mut |_| {}).expect_err("it is wrong");
         assert_eq!(error.to_string(), "the other gave incorrect results: 3 replies wrong");
+    }
+
+    #[test]
+    fn only_an_overloaded_run_may_leave_requests_unanswered() {
+        let valid_pairs = |retried| {
+            let outcome = Outcome { lost: 2, requests: 100, measured: 98, retried, ..Outcome::default() };
+            let measure = || Ok(Run { outcome: outcome.clone(), ..Run::default() });
+            let faults = |pair: &Pair| crate::validity::faults_of_pair(pair, 2, false);
+            compare(1, &mut { measure }, &mut { measure }, &faults, &mut |_| {}).ok().map(|it| it.pairs.len())
+        };
+        assert_eq!([valid_pairs(10), valid_pairs(11)], [None, Some(0)]);
     }
 
     #[test]
