@@ -3,11 +3,10 @@
 use crate::native::data::{Element, Key};
 use crate::native::kept::{Partitioner, Saved, rows};
 use crate::native::make::{Make, Type};
-use crate::native::push::Push;
+use crate::native::push::End;
 use crate::native::site::Site;
 use crate::native::untyped;
 use crate::native::watermark::Bound;
-use std::any::Any;
 use std::cell::RefCell;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -75,9 +74,8 @@ fn connect<C: 'static, V: Element, K: Key, S: Voters + 'static>(
     let (next, frees, guard) = (site.outlet(), site.builder.plan.frees(site.id), site.key_guard(0));
     let has_window = site.builder.plan.has_window(site.id);
     bound.clone().connect(site, 1, votes.clone());
-    let is_whole =
-        matches!(site.op(), Op::Quorum { key, .. } if key.cloned_field().is_some_and(|path| path.is_empty()));
-    let count = move |member: u32, key: K, net: &mut Net| {
+    let vote = move |(member, vote): &(MemberId<C>, V), net: &mut Net| {
+        let (key, member) = (key(vote), member.index());
         let Some(position) = bound.position(&key) else { return };
         let check = |key: &K| guard.check(key, || true);
         let reached = if has_window {
@@ -89,30 +87,7 @@ fn connect<C: 'static, V: Element, K: Key, S: Voters + 'static>(
             next.push(reached, net);
         }
     };
-    site.inlet::<(MemberId<C>, V)>(0, Votes { key, is_whole, count });
-}
-
-/// Passes the member and the key of each vote to `count`.
-struct Votes<F, G> {
-    key: Arc<F>,
-    /// Whether `key` only clones the vote, which can then be moved instead.
-    is_whole: bool,
-    count: G,
-}
-
-impl<C, V: Any, K: Any, F: Fn(&V) -> K, G: Fn(u32, K, &mut Net)> Push<(MemberId<C>, V)> for Votes<F, G> {
-    #[inline]
-    fn push(&self, (member, vote): (MemberId<C>, V), net: &mut Net) {
-        let mut vote = Some(vote);
-        let moved = (&mut vote as &mut dyn Any).downcast_mut().filter(|_| self.is_whole).and_then(Option::<K>::take);
-        if let Some(key) = moved.or_else(|| vote.as_ref().map(&*self.key)) {
-            (self.count)(member.index(), key, net);
-        }
-    }
-
-    fn lend(&self, (member, vote): &(MemberId<C>, V), net: &mut Net) {
-        (self.count)(member.index(), (self.key)(vote), net);
-    }
+    site.inlet(0, End(vote));
 }
 
 /// Returns the number of members that can vote, if the program states the type of the votes.
