@@ -6,9 +6,13 @@ use crate::cluster::{Cluster, Running, Socket, eventually, stop};
 use crate::echo::{CLIENTS, ECHO_PLACE, Echo, LEADER_PLACE, Leader, PLAN, REPLIES, REQUESTS, assert_served};
 use crate::signals::{TLS, command};
 use std::path::PathBuf;
-use suki_runtime::tls::{ACCEPT_UNSCOPED, metrics_name, scope_name};
+use std::time::Duration;
+use suki_runtime::tls::{self, ACCEPT_UNSCOPED, Door, Tls, metrics_name, scope_name};
 use suki_runtime::wire::hello::{From, Hello, Refusal};
 use suki_runtime::{ClientId, ExitReason, Membership, Options, Place, ServeError, run};
+use suki_runtime_base::transport::{Address, Listener};
+use tokio::io::AsyncReadExt;
+use tokio::time::timeout;
 
 const LEADER_NAME: &str = "suki://echo/leader/0/0";
 const ECHO_NAME: &str = "suki://echo/echo/0/0";
@@ -85,6 +89,37 @@ fn processes_and_clients_meet_with_certificates() {
         replies += 1;
     }
     stop(running);
+}
+
+/// A peer acknowledges what it has read, and a sender rejects an acknowledgement of bytes that it does not count as written.
+#[test]
+fn a_full_connection_delivers_no_byte_that_is_not_reported_as_written() {
+    let guarded = Guarded::new();
+    let open = |folder, name: &str| Tls::open(&guarded.folder(folder), name.into()).expect("the files are valid");
+    let (leader, client) = (open("leader", LEADER_NAME), open("client", CLIENT_NAME));
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("it starts");
+    runtime.block_on(async {
+        let any = Address::Tcp("127.0.0.1:0".into());
+        let listener = Listener::bind(&any).await.expect("a port is free");
+        let address = listener.address(&any).expect("it is bound");
+        let accepted =
+            tokio::spawn(async move { tls::accept(Some(&leader), Door::Members, listener.accept().await?).await });
+        let (_reading, writing) =
+            tls::connect(Some(&client), &PLAN, LEADER_PLACE, &address).await.expect("it connects");
+        let (mut reading, _writing, _) = accepted.await.expect("it ends").expect("it accepts");
+        let (mut written, mut read, mut buffer) = (0, 0, vec![0; 1 << 20]);
+        // The socket fills at another place of a write in each round.
+        for round in 0..8 {
+            writing.writable().await.expect("it is open");
+            while let Ok(count) = writing.try_write(&buffer[..60_000 + 700 * round]) {
+                written += count;
+            }
+            while let Ok(count) = timeout(Duration::from_millis(50), reading.read(&mut buffer)).await {
+                read += count.expect("it is open");
+            }
+            assert!(read > 0 && read <= written, "{read} bytes have arrived, and {written} count as written");
+        }
+    });
 }
 
 /// Whoever has a certificate that is valid, but says to be somebody else, is told so in words.
