@@ -1,5 +1,7 @@
 //! An application's client with a program of which only one member answers: the other one redirects.
 
+use crate::application::block_on;
+use crate::plans::channel;
 use std::time::Duration;
 use suki_runtime::client::application::{Client, Options as ClientOptions};
 use suki_runtime::client::check::View;
@@ -8,16 +10,9 @@ use suki_runtime::client::program::{Outbox, Program};
 use suki_runtime::client::rng::Rng;
 use suki_runtime::client::workload::{Call, Meaning, Workload};
 use suki_runtime::wire::{WireError, decode};
-use suki_runtime::{
-    Address, Channel, ClientId, Instance, Membership, Net, Node, Options, Plan, Process, Reach, Recovered, Role,
-    Sender, Stop,
-};
+use suki_runtime::{Address, ClientId, Instance, Membership, Net, Node, Options, Plan, Process, Role, Sender, Stop};
 
 const LEADER: u32 = 1;
-
-const fn channel(name: &'static str, from: u16, to: u16) -> Channel {
-    Channel { name, from, to, reach: Reach::Everyone, lossy: false, piggyback: false }
-}
 
 static PLAN: Plan = Plan {
     program: "leaders",
@@ -43,12 +38,6 @@ impl Node for Member {
     fn receive(&mut self, _: u16, from: Sender, payload: &[u8]) -> Result<(), WireError> {
         let Sender::Client(client) = from else { return Err(WireError::Control) };
         self.asked.push((client, decode(payload)?));
-        Ok(())
-    }
-
-    fn fire(&mut self, _: u16) {}
-
-    fn start(&mut self, _: &Recovered) -> Result<(), WireError> {
         Ok(())
     }
 
@@ -140,8 +129,7 @@ fn a_client_asks_the_member_that_answers() {
         });
         (stop, server)
     });
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("an event loop");
-    runtime.block_on(async {
+    block_on(async {
         let options = ClientOptions { timeout: Duration::from_secs(20), ..ClientOptions::new(folder) };
         let number = |_: &(u64, u32), call: &Call| (call.i, call.target);
         let client = Client::connect(Clients, number, options).await.expect("both are there");

@@ -1,10 +1,10 @@
 //! A leader asks an echo, and answers the client.
 
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, Socket, stop};
+use crate::plans::{channel, process, role};
+use std::time::Duration;
 use suki_runtime::wire::{WireError, decode};
-use suki_runtime::{
-    Channel, ClientId, ExitReason, Flush, Instance, Net, Node, Place, Plan, Process, Reach, Recovered, Role, Sender,
-};
+use suki_runtime::{ClientId, Flush, Instance, Net, Node, Place, Plan, Recovered, Sender};
 
 pub const LEADER: u16 = 0;
 pub const ECHO: u16 = 1;
@@ -17,23 +17,11 @@ pub const REPLIES: u16 = 3;
 pub const LEADER_PLACE: Place = Place { process: 0, member: 0, part: 0 };
 pub const ECHO_PLACE: Place = Place { process: 1, member: 0, part: 0 };
 
-pub const fn role(name: &'static str, process: Option<u16>, family: u16, restartable: bool) -> Role {
-    Role { name, process, members: 1, parts: 1, family, restartable }
-}
-
-pub const fn channel(name: &'static str, from: u16, to: u16) -> Channel {
-    Channel { name, from, to, reach: Reach::Everyone, lossy: false, piggyback: false }
-}
-
 pub static PLAN: Plan = Plan {
     program: "echo",
     hash: 7,
-    processes: &[Process { name: "leader", members: 1, parts: 1 }, Process { name: "echo", members: 1, parts: 1 }],
-    roles: &[
-        role("leader", Some(0), LEADER, false),
-        role("echo", Some(1), ECHO, false),
-        role("clients", None, CLIENTS, false),
-    ],
+    processes: &[process("leader"), process("echo")],
+    roles: &[role("leader", Some(0), LEADER), role("echo", Some(1), ECHO), role("clients", None, CLIENTS)],
     channels: &[
         channel("requests", CLIENTS, LEADER),
         channel("questions", LEADER, ECHO),
@@ -59,8 +47,6 @@ impl Node for Leader {
         }
         Ok(())
     }
-
-    fn fire(&mut self, _: u16) {}
 
     fn start(&mut self, disk: &Recovered) -> Result<(), WireError> {
         assert!(disk.is_empty());
@@ -88,17 +74,32 @@ impl Node for Echo {
         Ok(())
     }
 
-    fn fire(&mut self, _: u16) {}
-
-    fn start(&mut self, _: &Recovered) -> Result<(), WireError> {
-        Ok(())
-    }
-
     fn turn(&mut self, net: &mut Net) {
         for (client, value) in self.questions.drain(..) {
             net.send(ANSWERS, Instance::new(LEADER, 0, 0), &(client, value + 1));
         }
     }
+}
+
+/// A node that freezes for some time at its first message.
+pub struct Frozen<N>(pub N, pub Duration);
+
+impl<N: Node> Node for Frozen<N> {
+    fn receive(&mut self, channel: u16, from: Sender, payload: &[u8]) -> Result<(), WireError> {
+        std::thread::sleep(std::mem::take(&mut self.1));
+        self.0.receive(channel, from, payload)
+    }
+
+    fn turn(&mut self, net: &mut Net) {
+        self.0.turn(net);
+    }
+}
+
+/// Sends `value` to the leader, and checks the reply.
+#[track_caller]
+pub fn assert_served(client: &mut Socket, value: u64) {
+    client.send(REQUESTS, &value);
+    assert_eq!(client.receive::<u64>().expect("a reply"), (REPLIES, value + 1));
 }
 
 fn check(tcp: bool, flush: Flush) {
@@ -115,8 +116,7 @@ fn check(tcp: bool, flush: Flush) {
         assert_eq!(client.receive::<u64>().expect("a reply"), (REPLIES, value + 1));
     }
     assert_eq!(other.receive::<u64>().expect("a reply"), (REPLIES, 8));
-    assert_eq!(leader.stop(), ExitReason::Stopped);
-    assert_eq!(echo.stop(), ExitReason::Stopped);
+    stop([leader, echo]);
 }
 
 #[test]

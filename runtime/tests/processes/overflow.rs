@@ -1,28 +1,25 @@
 //! One of two members stops for ever: its queue ends, and the rest goes on.
 
-use crate::cluster::{Cluster, Socket};
-use crate::echo::{ANSWERS, CLIENTS, ECHO, LEADER, LEADER_PLACE, PLAN, QUESTIONS, REPLIES, REQUESTS, channel, role};
-use std::io::{Read, Write};
-use std::os::unix::net::{UnixListener, UnixStream};
-use suki_runtime::wire::hello::{HELLO_BYTES, Welcome, encode_answer};
+use crate::cluster::{Cluster, Socket, accept_as_peer, stop};
+use crate::echo::{ANSWERS, CLIENTS, ECHO, LEADER, LEADER_PLACE, PLAN, QUESTIONS, REPLIES, REQUESTS};
+use crate::plans::{channel, process, role};
+use std::os::unix::net::UnixStream;
 use suki_runtime::wire::{WireError, decode};
-use suki_runtime::{
-    Channel, ClientId, ExitReason, Instance, Net, Node, Place, Plan, Process, Reach, Recovered, Role, Sender,
-};
+use suki_runtime::{Channel, ClientId, ExitReason, Instance, Net, Node, Place, Plan, Process, Reach, Role, Sender};
 
 /// As `echo`, with two members that echo.
 pub static FAN: Plan = Plan {
     hash: 9,
-    processes: &[Process { name: "leader", members: 1, parts: 1 }, Process { name: "echo", members: 2, parts: 1 }],
+    processes: &[process("leader"), Process { name: "echo", members: 2, parts: 1 }],
     roles: &[
-        role("leader", Some(0), LEADER, false),
+        role("leader", Some(0), LEADER),
         Role { name: "echo", process: Some(1), members: 2, parts: 1, family: ECHO, restartable: false },
-        role("clients", None, CLIENTS, false),
+        role("clients", None, CLIENTS),
     ],
     ..PLAN
 };
 
-const fn echo(member: u32) -> Place {
+pub const fn echo(member: u32) -> Place {
     Place { process: 1, member, part: 0 }
 }
 
@@ -43,12 +40,6 @@ impl Node for Fan {
             }
             _ => return Err(WireError::Channel(channel)),
         }
-        Ok(())
-    }
-
-    fn fire(&mut self, _: u16) {}
-
-    fn start(&mut self, _: &Recovered) -> Result<(), WireError> {
         Ok(())
     }
 
@@ -73,12 +64,6 @@ impl Node for Measure {
         Ok(())
     }
 
-    fn fire(&mut self, _: u16) {}
-
-    fn start(&mut self, _: &Recovered) -> Result<(), WireError> {
-        Ok(())
-    }
-
     fn turn(&mut self, net: &mut Net) {
         for answer in self.0.drain(..) {
             net.send(ANSWERS, Instance::new(LEADER, 0, 0), &answer);
@@ -88,16 +73,8 @@ impl Node for Measure {
 
 /// Stands for `echo/1/0`: is welcome, and leaves the rest to `then`.
 pub fn false_echo(cluster: &Cluster, then: impl FnOnce(UnixStream) + Send + 'static) {
-    let path = cluster.folder.path().join("false.sock");
-    let listener = UnixListener::bind(&path).expect("the folder can be written");
-    std::fs::write(cluster.folder.path().join("echo-1-0"), format!("unix:{}", path.display())).expect("as above");
-    std::thread::spawn(move || {
-        let (mut socket, _) = listener.accept().expect("the leader dials");
-        let mut hello = [0; HELLO_BYTES];
-        socket.read_exact(&mut hello).expect("it says hello");
-        socket.write_all(&encode_answer(Ok(Welcome { incarnation: 1, received: 0 }))).expect("it is connected");
-        then(socket);
-    });
+    let listener = cluster.listen_as(echo(1));
+    std::thread::spawn(move || then(accept_as_peer(&listener).0));
 }
 
 /// Sends so many requests of 256 KiB, and reads the answers of `echo/0/0`.
@@ -133,8 +110,7 @@ fn a_member_that_has_stopped_is_given_up_and_the_rest_goes_on() {
     assert_eq!(cluster.counter(LEADER_PLACE, "crashed"), 1);
     assert!(cluster.counter(LEADER_PLACE, "dropped") > 0, "what was meant for it afterwards");
     drop(done);
-    assert_eq!(leader.stop(), ExitReason::Stopped);
-    assert_eq!(first.stop(), ExitReason::Stopped);
+    stop([leader, first]);
 }
 
 #[test]
@@ -153,8 +129,7 @@ fn a_member_that_is_gone_takes_nobody_along() {
         client.send(REQUESTS, &"x".repeat(length));
         assert_eq!(client.receive::<(u32, u64)>().expect("an answer").1, (0, length as u64));
     }
-    assert_eq!(leader.stop(), ExitReason::Stopped);
-    assert_eq!(first.stop(), ExitReason::Stopped);
+    stop([leader, first]);
 }
 
 static LOSSY: Plan = Plan {
@@ -188,6 +163,5 @@ fn what_may_be_lost_is_dropped_and_nobody_is_given_up() {
     assert_eq!(cluster.counter(LEADER_PLACE, "crashed"), 0);
     assert!(cluster.counter(LEADER_PLACE, "dropped") > 250);
     drop(done);
-    assert_eq!(leader.stop(), ExitReason::Stopped);
-    assert_eq!(first.stop(), ExitReason::Stopped);
+    stop([leader, first]);
 }

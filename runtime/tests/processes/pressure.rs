@@ -1,15 +1,16 @@
 //! Only clients wait, and nobody's queue grows without end.
 
-use crate::cluster::Cluster;
-use crate::echo::{CLIENTS, LEADER, LEADER_PLACE, REQUESTS, channel, role};
+use crate::cluster::{Cluster, stop};
+use crate::echo::{CLIENTS, LEADER, LEADER_PLACE, REQUESTS};
 use crate::overflow::{FAN, Fan, Measure, false_echo, pump};
+use crate::plans::{channel, process, role};
 use std::io::Read;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use suki_runtime::limits::QUEUE_BYTES_HIGH;
 use suki_runtime::wire::{WireError, decode};
-use suki_runtime::{ClientId, ExitReason, Net, Node, Place, Plan, Process, Recovered, Sender};
+use suki_runtime::{ClientId, ExitReason, Net, Node, Place, Plan, Sender};
 
 #[test]
 fn clients_wait_for_a_peer_that_reads_slowly() {
@@ -43,15 +44,14 @@ fn clients_wait_for_a_peer_that_reads_slowly() {
     assert!(longest < 2 * QUEUE_BYTES_HIGH, "{longest} bytes were queued");
     assert!(longest > QUEUE_BYTES_HIGH, "{longest} bytes only: there was no pressure");
     assert_eq!(cluster.counter(LEADER_PLACE, "crashed"), 0);
-    assert_eq!(leader.stop(), ExitReason::Stopped);
-    assert_eq!(first.stop(), ExitReason::Stopped);
+    stop([leader, first]);
 }
 
 static GENEROUS: Plan = Plan {
     program: "generous",
     hash: 10,
-    processes: &[Process { name: "leader", members: 1, parts: 1 }],
-    roles: &[role("leader", Some(0), LEADER, false), role("clients", None, 1, false)],
+    processes: &[process("leader")],
+    roles: &[role("leader", Some(0), LEADER), role("clients", None, 1)],
     channels: &[channel("requests", 1, LEADER), channel("replies", LEADER, 1)],
     timers: &[],
     logs: &[],
@@ -65,12 +65,6 @@ impl Node for Generous {
     fn receive(&mut self, _: u16, from: Sender, payload: &[u8]) -> Result<(), WireError> {
         let Sender::Client(client) = from else { return Err(WireError::Channel(0)) };
         self.0.push((client, decode(payload)?));
-        Ok(())
-    }
-
-    fn fire(&mut self, _: u16) {}
-
-    fn start(&mut self, _: &Recovered) -> Result<(), WireError> {
         Ok(())
     }
 

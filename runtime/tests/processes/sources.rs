@@ -1,11 +1,11 @@
 //! Timers produce more than a process can read: they wait for it, nothing is lost, and queues stay short.
 
-use crate::cluster::{Cluster, PATIENCE};
-use crate::echo::{channel, role};
+use crate::cluster::{Cluster, PATIENCE, stop};
+use crate::plans::{channel, process, role};
 use std::time::{Duration, Instant};
 use suki_runtime::limits::QUEUE_BYTES_HIGH;
 use suki_runtime::wire::{WireError, decode};
-use suki_runtime::{ClientId, ExitReason, Instance, Net, Node, Place, Plan, Process, Recovered, Role, Sender, Timer};
+use suki_runtime::{ClientId, Instance, Net, Node, Place, Plan, Sender, Timer};
 
 const SENSOR: u16 = 0;
 const RELAY: u16 = 1;
@@ -26,16 +26,12 @@ const fn place(process: u16) -> Place {
 static PLAN: Plan = Plan {
     program: "sources",
     hash: 12,
-    processes: &[
-        Process { name: "sensor", members: 1, parts: 1 },
-        Process { name: "relay", members: 1, parts: 1 },
-        Process { name: "sink", members: 1, parts: 1 },
-    ],
+    processes: &[process("sensor"), process("relay"), process("sink")],
     roles: &[
-        role("sensor", Some(0), SENSOR, false),
-        role("relay", Some(1), RELAY, false),
-        role("sink", Some(2), SINK, false),
-        Role { name: "clients", process: None, members: 1, parts: 1, family: CLIENTS, restartable: false },
+        role("sensor", Some(0), SENSOR),
+        role("relay", Some(1), RELAY),
+        role("sink", Some(2), SINK),
+        role("clients", None, CLIENTS),
     ],
     channels: &[
         channel("readings", SENSOR, RELAY),
@@ -64,10 +60,6 @@ impl Node for Sensor {
         self.fired += 1;
     }
 
-    fn start(&mut self, _: &Recovered) -> Result<(), WireError> {
-        Ok(())
-    }
-
     fn turn(&mut self, net: &mut Net) {
         for _ in 0..10 * std::mem::take(&mut self.fired) {
             net.send(READINGS, Instance::new(RELAY, 0, 0), &(self.next, "x".repeat(50_000)));
@@ -83,12 +75,6 @@ struct Relay(Vec<(u64, String)>);
 impl Node for Relay {
     fn receive(&mut self, _: u16, _: Sender, payload: &[u8]) -> Result<(), WireError> {
         self.0.push(decode(payload)?);
-        Ok(())
-    }
-
-    fn fire(&mut self, _: u16) {}
-
-    fn start(&mut self, _: &Recovered) -> Result<(), WireError> {
         Ok(())
     }
 
@@ -113,12 +99,6 @@ impl Node for Sink {
             Sender::Client(client) => self.asked.push(client),
             Sender::Peer(_) => self.arrived.push(decode(payload)?),
         }
-        Ok(())
-    }
-
-    fn fire(&mut self, _: u16) {}
-
-    fn start(&mut self, _: &Recovered) -> Result<(), WireError> {
         Ok(())
     }
 
@@ -162,7 +142,5 @@ fn timers_wait_for_a_slow_process_further_down() {
     for process in 0..3 {
         assert_eq!((cluster.counter(place(process), "crashed"), cluster.counter(place(process), "dropped")), (0, 0));
     }
-    assert_eq!(sensor.stop(), ExitReason::Stopped);
-    assert_eq!(relay.stop(), ExitReason::Stopped);
-    assert_eq!(sink.stop(), ExitReason::Stopped);
+    stop([sensor, relay, sink]);
 }
