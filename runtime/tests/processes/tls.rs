@@ -12,6 +12,7 @@ use suki_runtime::wire::hello::{From, Hello, Refusal};
 use suki_runtime::{ClientId, ExitReason, Membership, Options, Place, ServeError, run};
 use suki_runtime_base::transport::{Address, Listener};
 use tokio::io::AsyncReadExt;
+use tokio::task::{LocalSet, spawn_local};
 use tokio::time::timeout;
 
 const LEADER_NAME: &str = "suki://echo/leader/0/0";
@@ -98,12 +99,12 @@ fn a_full_connection_delivers_no_byte_that_is_not_reported_as_written() {
     let open = |folder, name: &str| Tls::open(&guarded.folder(folder), name.into()).expect("the files are valid");
     let (leader, client) = (open("leader", LEADER_NAME), open("client", CLIENT_NAME));
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("it starts");
-    runtime.block_on(async {
+    LocalSet::new().block_on(&runtime, async {
         let any = Address::Tcp("127.0.0.1:0".into());
         let listener = Listener::bind(&any).await.expect("a port is free");
         let address = listener.address(&any).expect("it is bound");
         let accepted =
-            tokio::spawn(async move { tls::accept(Some(&leader), Door::Members, listener.accept().await?).await });
+            spawn_local(async move { tls::accept(Some(&leader), Door::Members, listener.accept().await?).await });
         let (_reading, writing) =
             tls::connect(Some(&client), &PLAN, LEADER_PLACE, &address).await.expect("it connects");
         let (mut reading, _writing, _) = accepted.await.expect("it ends").expect("it accepts");

@@ -22,7 +22,7 @@ const LINGER: Duration = Duration::from_secs(1);
 /// The state that both halves share.
 struct Session {
     connection: Connection,
-    /// Bytes that were encrypted, and are not all written: they are reported as written when they are.
+    /// The number of bytes that were encrypted, and are not yet reported as written.
     held: usize,
 }
 
@@ -181,14 +181,21 @@ impl Writing {
         self.half.as_ref()
     }
 
-    /// Writes what fits. After `WouldBlock`, the next call must begin with the same bytes: some may be under way.
+    /// Writes what fits. The next call must begin with the bytes that were not reported as written, because one may be encrypted already.
+    ///
+    /// The peer may acknowledge every complete record, so no such record may contain unreported bytes. If the socket does not take all
+    /// records, this therefore reports all bytes except the last, whose record is incomplete. That byte makes the caller try again.
     pub(crate) fn try_write(&self, slices: &[io::IoSlice<'_>]) -> io::Result<usize> {
         let mut session = lock(&self.shared);
         if session.held == 0 {
             session.held = session.connection.writer().write_vectored(slices)?;
         }
         while session.connection.wants_write() {
-            session.connection.write_tls(&mut Socket(&self.half))?;
+            match session.connection.write_tls(&mut Socket(&self.half)) {
+                Ok(_) => {}
+                Err(_) if session.held > 1 => return Ok(std::mem::replace(&mut session.held, 1) - 1),
+                Err(error) => return Err(error),
+            }
         }
         Ok(std::mem::take(&mut session.held))
     }
