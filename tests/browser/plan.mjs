@@ -38,9 +38,12 @@ async function use(page, scheme) {
   assert.ok(ready > 0, "the script came to its end");
   assert.equal(await evaluate("document.documentElement.dataset.theme"), scheme);
 
-  // The page opens on the first change, with its source line.
-  assert.deepEqual([await count(".pane[data-side=plan] .row.picked"), await count(".pane[data-side=program] .row.twin")], [1, 1]);
-  assert.match(await text("#detail"), /\.ir:\d+  \S.*moved from/s);
+  // The page opens on the first change, with its source line: a moved operator if the plan has helpers, or else a rewritten one.
+  const data = "JSON.parse(document.getElementById('data').textContent)";
+  const hasHelpers = await evaluate(`${data}.report.locations.some((it) => it.kind !== "source")`);
+  assert.equal(await count(`.pane[data-side=${hasHelpers ? "plan" : "program"}] .row.picked`), 1);
+  assert.match(await text("#detail .source"), /\.ir:\d+  \S/);
+  assert.equal((await text("#detail")).includes("moved from"), hasHelpers);
   await picture("change");
   await key("Escape");
 
@@ -54,7 +57,6 @@ async function use(page, scheme) {
   await click("#shown [data-show=both]");
 
   // Both graphs are there, with figures; however many operators there are, few elements are.
-  const data = "JSON.parse(document.getElementById('data').textContent)";
   const [operators, cards] = await evaluate(`["operators", "cards"].map((what) => ${data}.sides.map((side) => side[what].length))`);
   assert.match(await text(".pane[data-side=plan] h2"), /plan.*predicted.*\/s on \d+ machine/);
   const elements = await count("*");
