@@ -4,7 +4,8 @@
 use crate::check::operators_that_free;
 use crate::delivery::Delivery;
 pub use crate::delivery::writer;
-use crate::reach::{marked, post_order};
+pub use crate::reach::inputs_first;
+use crate::reach::marked;
 use crate::{AffinityKind, Kind, LocationId, LocationKind, Op, OperatorId, Program, Stream, scope};
 
 /// A use of a stream: its reader, and the position of the argument.
@@ -121,14 +122,4 @@ fn live(program: &Program) -> Vec<bool> {
 /// Whether an operator's result is later than its argument. Every cycle has such an operator.
 fn is_later(op: &Op) -> bool {
     matches!(op.kind(), Kind::Hop | Kind::Move) || matches!(op, Op::DeferTick { .. } | Op::NextRound | Op::Snapshot(_))
-}
-
-/// Operators in post-order: those for which `waits` is true come after their arguments, unless they are in a cycle.
-pub fn inputs_first(program: &Program, waits: impl Fn(&Op) -> bool) -> Vec<OperatorId> {
-    let inputs = |at: usize| {
-        let operator = &program.operators[at];
-        operator.inputs.iter().filter(|_| waits(&operator.op)).map(|input| input.index())
-    };
-    let count = program.operators.len();
-    post_order(count, 0..count, inputs).into_iter().map(OperatorId::new).collect()
 }

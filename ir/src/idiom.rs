@@ -101,7 +101,7 @@ impl Closure {
         };
         let (mut path, mut part) = (Vec::new(), &*call.receiver);
         while let Expr::Field(field) = part {
-            path.push(crate::check::member_name(&field.member));
+            path.push(member_name(&field.member));
             part = &field.base;
         }
         path.reverse();
@@ -141,6 +141,14 @@ fn mentions(code: Code<'_>, text: &str, name: &str) -> bool {
         };
     });
     is_found
+}
+
+/// Returns the name or the position of a field.
+pub(crate) fn member_name(member: &syn::Member) -> String {
+    match member {
+        syn::Member::Named(name) => name.to_string(),
+        syn::Member::Unnamed(index) => index.index.to_string(),
+    }
 }
 
 #[cfg(test)]

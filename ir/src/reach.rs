@@ -1,6 +1,6 @@
 //! Reachability in a graph that is given by a function.
 
-use crate::{OperatorId, Program};
+use crate::{Op, OperatorId, Program};
 use std::collections::{BTreeSet, VecDeque};
 
 /// Returns `from` and all items that `next` leads to.
@@ -52,6 +52,16 @@ pub(crate) fn post_order<I: Iterator<Item = usize>>(
         }
     }
     order
+}
+
+/// Operators in post-order: those for which `waits` is true come after their arguments, unless they are in a cycle.
+pub fn inputs_first(program: &Program, waits: impl Fn(&Op) -> bool) -> Vec<OperatorId> {
+    let inputs = |at: usize| {
+        let operator = &program.operators[at];
+        operator.inputs.iter().filter(|_| waits(&operator.op)).map(|input| input.index())
+    };
+    let count = program.operators.len();
+    post_order(count, 0..count, inputs).into_iter().map(OperatorId::new).collect()
 }
 
 /// Calls `update` for all operators in `order`, and again for the `readers` of each one that it reports as changed.

@@ -1,7 +1,7 @@
 //! The operator graph as the passes walk it. Tolerates dangling ids, which texts with errors may leave behind.
 
 use super::place::Clock;
-use crate::dataflow::inputs_first;
+use crate::reach::inputs_first;
 use crate::{Kind, LocationId, LocationKind, Op, Operator, OperatorId, Program, Span, TickId, TickKind, Ty};
 use std::collections::HashMap;
 

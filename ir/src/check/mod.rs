@@ -65,7 +65,6 @@ pub use bound::{is_own_growth, joins_that_free, keeps_all, operators_that_free, 
 pub use closed::{Closedness, closedness, is_determined};
 #[doc(hidden)]
 pub use closure::copies::{PUBLIC_INPUT, may_disclose_input};
-pub(crate) use closure::member_name;
 pub use closure::{result_type, stage_type};
 pub use constant::constants;
 pub use constraint::{Constraint, constraints, declared_constraints};

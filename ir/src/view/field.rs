@@ -1,6 +1,6 @@
 //! Readable names for fields of stream elements.
 
-use crate::check::member_name;
+use crate::idiom::member_name;
 use crate::{Closure, LocationKind, Op, OperatorId, Program, Stream};
 use quote::ToTokens;
 use syn::Expr;

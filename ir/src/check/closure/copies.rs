@@ -4,9 +4,9 @@
 //! every mutable variable that it names. Rust programs need this analysis when they start, and do not link `suki-subset`.
 
 use super::lineage::{DEPTH_MAX, Origin, Path, bind, field, place};
-use super::reader::member_name;
 use crate::check::Vocabulary;
 use crate::check::key::type_at;
+use crate::idiom::member_name;
 use crate::{Op, Ty};
 use proc_macro2::{TokenStream, TokenTree};
 use suki_names::{Code, Event};

@@ -24,7 +24,6 @@ use crate::{Closure, Op, Ty};
 pub(super) use operand::{bounded, item_of};
 pub(super) use pattern::same_but_references;
 pub(super) use reader::Reader;
-pub(crate) use reader::member_name;
 
 /// The type that a closure of one parameter yields for a reference to an argument of type `argument`; unknown where it
 /// cannot be read.

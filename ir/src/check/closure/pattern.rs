@@ -2,9 +2,10 @@
 
 use super::Flaw;
 use super::operand::ITERATOR;
-use super::reader::{Binding, Reader, member_name};
+use super::reader::{Binding, Reader};
 use crate::Ty;
 use crate::check::vocabulary::Fields;
+use crate::idiom::member_name;
 use syn::Pat;
 
 /// How deep patterns are read.

@@ -4,6 +4,7 @@ use super::Flaw;
 use super::operand::{TYPE_NODES_MAX, binary_type, bounded, common, literal_type, size, unary_type};
 use crate::Ty;
 use crate::check::Vocabulary;
+use crate::idiom::member_name;
 use std::rc::Rc;
 use syn::Expr;
 
@@ -254,13 +255,5 @@ impl<'a> Reader<'a> {
     /// The type of `self_id()`.
     pub(super) fn self_id(&self) -> Ty {
         self.self_id.clone()
-    }
-}
-
-/// How a field is called: by its name or its position.
-pub(crate) fn member_name(member: &syn::Member) -> String {
-    match member {
-        syn::Member::Named(name) => name.to_string(),
-        syn::Member::Unnamed(index) => index.index.to_string(),
     }
 }
