@@ -40,7 +40,7 @@ const BUGS: Batch = Batch {
 const SHARDED: Batch = Batch {
     name: "sharded-bugs",
     flags: "--plan source",
-    files: || vec![scratch("sharded_raft.ir", sharded_raft(&read(&write_with_bugs("unsharded", &bugs_of("raft")))))],
+    files: || vec![scratch("sharded_raft.ir", sharded_raft(&read(write_with_bugs("unsharded", &bugs_of("raft")))))],
 };
 
 #[derive(Deserialize)]
