@@ -11,7 +11,8 @@ fn begin(test: &str, args: &[&str]) -> Run {
 #[test]
 fn the_plan_of_a_rust_program_shows_its_name() {
     let planned = begin("named", &["plan", "--max-machines", "4"]).succeeds();
-    assert!(planned.stdout.starts_with("begin") && !planned.stdout.contains("stdin"), "{}", planned.stdout);
+    let heading = planned.stdout.lines().nth(1).unwrap_or_default();
+    assert!(heading.starts_with("begin on ") && !planned.stdout.contains("stdin"), "{}", planned.stdout);
 }
 
 #[test]
