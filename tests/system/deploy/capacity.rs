@@ -74,9 +74,9 @@ fn a_small_cluster_gets_smaller_requests_and_a_prediction() {
     let args = [&["examples/echo.ir", "--max-machines", "8", "--without-tls"][..], &GCP].concat();
     let nodes: Vec<Value> = (0..10).map(|number| node(&format!("n{number}"), "3920m")).collect();
     let (objects, warnings) = dry_run("ten-nodes", &args, &[("get nodes", list(&nodes))]);
-    // The root process is idle, and the eight partitions are the bottleneck.
+    // The root process is idle. The partitions are the bottleneck, and three of them fit on each of the eight machines.
     let full = requests(&objects);
-    assert!(full[1] > 400 && full[1..] == [full[1]; 8] && warnings.is_empty(), "{full:?} {warnings}");
+    assert!(full[1] > 400 && full[1..] == [full[1]; 24] && warnings.is_empty(), "{full:?} {warnings}");
 
     // Only two cores of one node are free. The deployment's own pods are about to be replaced.
     let mut nodes = [node("n0", "4"), node("cordoned", "4"), node("tainted", "4"), node("other-architecture", "4")];
@@ -91,7 +91,7 @@ fn a_small_cluster_gets_smaller_requests_and_a_prediction() {
     let mut answers = vec![("get nodes", list(&nodes)), ("get pods", list(&[pod("other"), pod("echo")]))];
     let (objects, warnings) = dry_run("one-node", &args, &answers);
     assert!((1_000..=2_000).contains(&requests(&objects).iter().sum::<u32>()), "{:?}", requests(&objects));
-    let remaining = format!("requests/s ({:.0} %)", 100.0 * 2_000.0 / f64::from(8 * full[1]));
+    let remaining = format!("requests/s ({:.0} %)", 100.0 * 2_000.0 / f64::from(24 * full[1]));
     for words in ["assumes 8 machines, and the cluster provides 1 node", &remaining, "requests are divided by"] {
         assert!(warnings.contains(words), "{words:?} is missing in {warnings}");
     }
