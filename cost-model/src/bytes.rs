@@ -63,7 +63,7 @@ fn by_cases(vocabulary: &Vocabulary, traffic: &Traffic<'_>, id: OperatorId, stre
     Some(Size { bytes: (all.bytes * RESTATED_STEPS).round() / RESTATED_STEPS, ..all })
 }
 
-/// The sizes of types with unknown variants, by type and depth. Without it, nested enums cost the product of their numbers of variants.
+/// The sizes of declared types with unknown variants, by type and depth. Without it, nested enums cost the product of their numbers of variants.
 type Memo<'a> = RefCell<HashMap<(&'a Ty, usize), Size>>;
 
 /// Returns the size of the values of type `ty` that have the variants of `case`.
@@ -71,7 +71,9 @@ fn nested<'a>(vocabulary: &'a Vocabulary, ty: &'a Ty, case: &Case, depth: usize,
     if depth > TYPE_DEPTH_MAX {
         return UNKNOWN;
     }
-    if !matches!(case, Case::Unknown | Case::Request) {
+    // Other types are cheaper to measure than to hash.
+    let is_declared = |name| vocabulary.enums.contains_key(name) || vocabulary.structs.contains_key(name);
+    if !matches!(case, Case::Unknown | Case::Request) || !matches!(ty, Ty::Path(name, _) if is_declared(name)) {
         return expanded(vocabulary, ty, case, depth, memo);
     }
     let known = memo.borrow().get(&(ty, depth)).copied();
