@@ -186,6 +186,12 @@ fn paxos_is_planned_verified_and_measured() {
     crate::bench::check_saturated_paxos();
 }
 
+/// The stream between the processes has no order as a whole, and its receiver asserts the order of each key.
+#[test]
+fn the_comparison_with_generated_code_keeps_the_order_of_each_key() {
+    verify(&["tests/system/shards/ordered.ir"]).succeeds();
+}
+
 const REWRITTEN: &str = r#"
 struct Request { session: u64, number: u64, note: u64 }
 

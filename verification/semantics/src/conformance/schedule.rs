@@ -4,7 +4,7 @@ use super::ProcessId;
 use crate::layout::{ChannelIx, InstanceIx};
 use crate::machine::{Arrived, Machine, Sent, State, Step};
 use crate::{Bounds, Choices, EvalContext, InterpretError, Store};
-use suki_ir::{AffinityKind, LocationKind, Op, OperatorId, Order};
+use suki_ir::{AffinityKind, LocationKind, Op, OperatorId};
 
 /// One of so many choices is a crash, as long as members may crash.
 const CRASH_ONE_IN: usize = 100;
@@ -167,11 +167,10 @@ impl<'m, 'p> Schedule<'m, 'p> {
 
     /// Chooses one of the elements that may arrive next.
     fn position(&self, channel: ChannelIx, state: &State, choices: &mut dyn Choices, context: &EvalContext) -> usize {
-        let channel = &self.machine.layout.channels[channel];
-        match self.machine.layout.streams[channel.id.index()].order {
-            Order::None => choices.choose(context.store.items(state.0[channel.slot]).len()),
-            // Between two instances both are a total order.
-            Order::PerKey | Order::Total => 0,
+        let (layout, channel) = (&self.machine.layout, &self.machine.layout.channels[channel]);
+        match layout.delivery.is_fifo(&layout.streams, channel.id) {
+            true => 0,
+            false => choices.choose(context.store.items(state.0[channel.slot]).len()),
         }
     }
 
