@@ -36,7 +36,7 @@ fn compact(layer: Vec<usize>) -> Vec<usize> {
     layer.into_iter().map(|layer| used.binary_search(&layer).unwrap_or(0)).collect()
 }
 
-/// Depth first along the edges, those without anything before them first; whoever is finished last comes first.
+/// Returns the cards in reverse post-order. The depth-first search starts at the cards that have no predecessor.
 fn finished_last_first(behind: &[Vec<usize>], before: &[Vec<usize>]) -> Vec<usize> {
     let roots = (0..behind.len()).filter(|card| before[*card].is_empty()).chain(0..behind.len());
     post_order(behind.len(), roots, |card| behind[card].iter().copied()).into_iter().rev().collect()
