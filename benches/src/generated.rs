@@ -12,8 +12,9 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use suki_physical::manifest::{HTTP_LOAD, Instance, Manifest};
+use suki_runtime_base::cpu_time::SLOW_CORE_VARIABLE;
 use suki_runtime_base::rejoin::Identity;
-use suki_runtime_base::{Address, CpuAccount, ProcessArgs};
+use suki_runtime_base::{Address, ProcessArgs};
 
 /// The name of the membership in the folder of a run.
 pub(crate) const MEMBERSHIP: &str = "at";
@@ -167,7 +168,7 @@ impl Generated {
 
     /// Returns the program and the arguments that start the executable `name`, or the gateway if there is none.
     fn command(&self, name: Option<&str>, args: Vec<String>) -> (PathBuf, Vec<String>) {
-        let mut before = Vec::from_iter(self.mode.slow_cores.then(|| format!("{}=1", CpuAccount::SLOW_CORE_VARIABLE)));
+        let mut before = Vec::from_iter(self.mode.slow_cores.then(|| format!("{SLOW_CORE_VARIABLE}=1")));
         let program = self.mode.rust.clone().unwrap_or_else(|| self.programs.join(name.unwrap_or(&self.mode.gateway)));
         if let Some(rust) = &self.mode.rust {
             before.push(format!("SUKI_PLAN={}", rust.with_extension("plan").display()));

@@ -9,10 +9,11 @@ use crate::program_items::items;
 use proc_macro2::{TokenStream, TokenTree};
 use quote::ToTokens;
 use std::collections::BTreeSet;
+use suki_ir::syntax::{bound_names, identifiers, member_name};
 use suki_ir::{LocationId, Op};
 use syn::punctuated::Punctuated;
 use syn::visit::{self, Visit};
-use syn::{BinOp, Expr, FnArg, Member, Pat, ReturnType, Token, Type};
+use syn::{BinOp, Expr, FnArg, Pat, ReturnType, Token, Type};
 
 const HASHED: &[&str] = &["HashMap", "HashSet"];
 /// Methods whose result has the order of the map.
@@ -125,14 +126,14 @@ impl Names {
     }
 
     fn define(&mut self, pattern: &Pat, ty: &Type) {
-        bound(pattern).into_iter().for_each(|name| self.define_name(&name, ty));
+        bound_names(pattern).into_iter().for_each(|name| self.define_name(&name, ty));
     }
 
     /// The names in `pattern` stand for `value` or parts of it.
     fn bind(&mut self, pattern: &Pat, value: &Expr) {
         let (is_map, is_holder) = (self.map(value).is_some(), self.holder(value).is_some());
         if is_map || is_holder {
-            bound(pattern).into_iter().for_each(|name| self.add(name, is_map));
+            bound_names(pattern).into_iter().for_each(|name| self.add(name, is_map));
         }
     }
 
@@ -141,7 +142,7 @@ impl Names {
         let known = |name: String| Some(name).filter(|name| self.maps.contains(name));
         match value {
             Expr::Path(path) => known(path.path.segments.last()?.ident.to_string()),
-            Expr::Field(field) => known(member(&field.member)),
+            Expr::Field(field) => known(member_name(&field.member)),
             Expr::Reference(inner) => self.map(&inner.expr),
             Expr::Paren(inner) => self.map(&inner.expr),
             Expr::Unary(inner) => self.map(&inner.expr),
@@ -165,7 +166,7 @@ impl Names {
         match value {
             Expr::Path(path) => known(path.path.segments.last()?.ident.to_string()),
             // A field is what it was declared to be.
-            Expr::Field(field) => known(member(&field.member)),
+            Expr::Field(field) => known(member_name(&field.member)),
             Expr::Reference(inner) => self.holder(&inner.expr),
             Expr::Paren(inner) => self.holder(&inner.expr),
             Expr::Unary(inner) => self.holder(&inner.expr),
@@ -235,16 +236,16 @@ impl<'a> Visit<'a> for Names {
     fn visit_pat_tuple_struct(&mut self, pattern: &'a syn::PatTupleStruct) {
         let name = pattern.path.segments.last().map(|last| last.ident.to_string());
         if name.is_some_and(|name| self.holders.contains(&name)) {
-            pattern.elems.iter().flat_map(bound).for_each(|name| self.add(name, false));
+            pattern.elems.iter().flat_map(bound_names).for_each(|name| self.add(name, false));
         }
         visit::visit_pat_tuple_struct(self, pattern);
     }
 
     fn visit_field_pat(&mut self, field: &'a syn::FieldPat) {
-        let name = member(&field.member);
+        let name = member_name(&field.member);
         let is_map = self.maps.contains(&name);
         if is_map || self.holders.contains(&name) {
-            bound(&field.pat).into_iter().for_each(|name| self.add(name, is_map));
+            bound_names(&field.pat).into_iter().for_each(|name| self.add(name, is_map));
         }
         visit::visit_field_pat(self, field);
     }
@@ -318,14 +319,7 @@ impl<'a> Visit<'a> for Names {
 
 /// Whether one of `names` is in `tokens`.
 fn mentions(names: &BTreeSet<String>, tokens: &impl ToTokens) -> bool {
-    fn any(names: &BTreeSet<String>, tokens: TokenStream) -> bool {
-        tokens.into_iter().any(|token| match token {
-            TokenTree::Ident(name) => names.contains(&name.to_string()),
-            TokenTree::Group(group) => any(names, group.stream()),
-            TokenTree::Punct(_) | TokenTree::Literal(_) => false,
-        })
-    }
-    any(names, tokens.to_token_stream())
+    identifiers(tokens.to_token_stream()).iter().any(|name| names.contains(name))
 }
 
 /// Whether a condition is the same in whatever order it is asked for elements.
@@ -348,27 +342,6 @@ fn is_pure(condition: &Expr) -> bool {
         }
         _ => false,
     }
-}
-
-fn member(member: &Member) -> String {
-    match member {
-        Member::Named(name) => name.to_string(),
-        Member::Unnamed(index) => index.index.to_string(),
-    }
-}
-
-/// The names that a pattern binds.
-fn bound(pattern: &Pat) -> Vec<String> {
-    struct Bound(Vec<String>);
-    impl Visit<'_> for Bound {
-        fn visit_pat_ident(&mut self, name: &syn::PatIdent) {
-            self.0.push(name.ident.to_string());
-            visit::visit_pat_ident(self, name);
-        }
-    }
-    let mut names = Bound(Vec::new());
-    names.visit_pat(pattern);
-    names.0
 }
 
 #[cfg(test)]

@@ -7,9 +7,10 @@ use crate::messages;
 use crate::print;
 use crate::program_items::items;
 use crate::type_probe::{STREAM_TYPES, lattices};
-use proc_macro2::{TokenStream, TokenTree};
+use proc_macro2::TokenStream;
 use quote::{ToTokens, quote};
 use std::collections::{BTreeMap, BTreeSet};
+use suki_ir::syntax::identifiers;
 use suki_ir::{Program, Span};
 
 /// The code that creates values and tests the laws.
@@ -136,14 +137,14 @@ fn samples(
             syn::Item::Struct(item) => (&item.generics, made(&quote!(#ident), &item.fields)),
             syn::Item::Enum(item) => (&item.generics, one_of(&ident, item)),
             other => {
-                names(other.to_token_stream(), &mut open);
+                open.extend(identifiers(other.to_token_stream()));
                 continue;
             }
         };
         let body = match sampled.contains(&name) {
             true => quote!(#ident::sample(__random.next())),
             false => {
-                names(item.to_token_stream(), &mut open);
+                open.extend(identifiers(item.to_token_stream()));
                 body
             }
         };
@@ -191,15 +192,4 @@ fn one_of(ident: &syn::Ident, item: &syn::ItemEnum) -> TokenStream {
         quote!(#at => #made,)
     });
     quote!(match __random.variant(#variants, #least) { #(#arms)* _ => unreachable!() })
-}
-
-/// All names in some tokens.
-fn names(tokens: TokenStream, found: &mut Vec<String>) {
-    for token in tokens {
-        match token {
-            TokenTree::Ident(name) => found.push(name.to_string()),
-            TokenTree::Group(group) => names(group.stream(), found),
-            TokenTree::Punct(_) | TokenTree::Literal(_) => {}
-        }
-    }
 }

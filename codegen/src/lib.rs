@@ -114,8 +114,7 @@ pub const CLOSURES_ON_REQUEST: &str = CLOSURE_SERVER;
 /// elements of its workload if it has one.
 pub fn closures(program: &Program, types: &Types, source: Source<'_>) -> Files {
     let plan = plan::Plan::new(program, types, source);
-    let clauses = program.workload.iter().flat_map(|workload| &workload.clauses);
-    let drives = clauses.into_iter().any(|clause| matches!(clause, suki_ir::Clause::Drive { .. }));
+    let drives = program.clauses().any(|clause| matches!(clause, suki_ir::Clause::Drive { .. }));
     workspace::files(&plan, workspace::Form::Closures { workload: drives && client::exists(&plan) })
 }
 

@@ -30,7 +30,7 @@ impl Namespace {
 
     /// Returns `wanted`, with a number if that name is taken.
     pub fn unused(&self, wanted: &str) -> String {
-        suki_ir::unused_name(wanted, "_", |name| self.has(name))
+        suki_ir::syntax::unused_name(wanted, "_", |name| self.has(name))
     }
 
     /// Returns an [unused](Self::unused) name, which is taken from then on.

@@ -252,7 +252,7 @@ impl<'a> Plan<'a> {
     /// Returns the field of a location's `Outputs` for its log lines.
     pub fn log_field(&self, at: LocationId) -> proc_macro2::Ident {
         let is_taken = |wanted: &str| self.outgoing.iter().any(|(id, name)| name == wanted && self.from(*id) == at);
-        crate::print::ident(&suki_ir::unused_name("log", "_", is_taken))
+        crate::print::ident(&suki_ir::syntax::unused_name("log", "_", is_taken))
     }
 
     /// Returns all identifiers in the text of the program.

@@ -4,6 +4,7 @@ use crate::program_items::Declared;
 use crate::stored_names::stored;
 use quote::ToTokens;
 use std::collections::{BTreeMap, BTreeSet};
+pub(crate) use suki_ir::syntax::type_arguments as arguments;
 use suki_ir::{Op, OperatorId, Program, Ty};
 use syn::visit::Visit;
 use syn::visit_mut::VisitMut;
@@ -150,18 +151,6 @@ pub(crate) const SCALARS: &[&str] = &[
     "bool", "char", "u8", "u16", "u32", "u64", "u128", "usize", "i8", "i16", "i32", "i64", "i128", "isize", "f32",
     "f64",
 ];
-
-/// The arguments of `Option<T>`.
-pub(crate) fn arguments(segment: &syn::PathSegment) -> impl Iterator<Item = &syn::Type> {
-    let list = match &segment.arguments {
-        syn::PathArguments::AngleBracketed(list) => Some(&list.args),
-        _ => None,
-    };
-    list.into_iter().flatten().filter_map(|argument| match argument {
-        syn::GenericArgument::Type(ty) => Some(ty),
-        _ => None,
-    })
-}
 
 /// The components of a tuple type; none when it is no tuple of `n`.
 pub(crate) fn components(ty: &syn::Type, n: usize) -> Option<Vec<syn::Type>> {

@@ -114,8 +114,7 @@ fn downstream(program: &Program, from: Vec<OperatorId>) -> BTreeSet<OperatorId> 
 
 /// Returns the sum of the weights of the `drive` clauses of an input.
 fn weight(program: &Program, id: OperatorId) -> f64 {
-    let clauses = program.workload.iter().flat_map(|workload| &workload.clauses);
-    let weights = clauses.map(|clause| match (clause, &program.operator(id).op) {
+    let weights = program.clauses().map(|clause| match (clause, &program.operator(id).op) {
         (Clause::Drive { port, make }, Op::Input { port: input, .. }) if port == input => make.weight() as f64,
         _ => 0.0,
     });

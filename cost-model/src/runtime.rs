@@ -86,10 +86,10 @@ impl Runtime {
     }
 }
 
+#[doc(hidden)]
 impl Target {
     /// Returns this target as releases up to 0.1.5 priced it: without positions, without a limit on syncs, and with the full prices
     /// of logs. A stored plan without a certificate is checked by finding it again, which takes the prices that chose it.
-    #[doc(hidden)]
     #[must_use]
     pub fn legacy(mut self) -> Self {
         self.runtime = Runtime { eager_log_share: 1.0, is_legacy: true, ..self.runtime };
@@ -97,7 +97,6 @@ impl Target {
     }
 
     /// Returns a target whose search also finds the valid plans that only earlier releases have made, to prove a stored one.
-    #[doc(hidden)]
     #[must_use]
     pub fn for_stored_plans(mut self) -> Self {
         self.runtime.is_for_stored_plans = true;
@@ -105,13 +104,11 @@ impl Target {
     }
 
     /// Returns whether this target is a result of [`Self::for_stored_plans`] or [`Self::legacy`].
-    #[doc(hidden)]
     pub fn is_for_stored_plans(&self) -> bool {
         self.runtime.is_for_stored_plans
     }
 
     /// Returns a target whose plans store exactly the states of their source, as durable ones do. Its prices are unchanged.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_exact_states(mut self) -> Self {
         self.runtime.has_exact_states = true;
@@ -119,13 +116,11 @@ impl Target {
     }
 
     /// Returns whether this target is a result of [`Self::with_exact_states`] or [`Self::durable`].
-    #[doc(hidden)]
     pub fn has_exact_states(&self) -> bool {
         self.runtime.has_exact_states || self.runtime.is_durable
     }
 
     /// Returns whether this target is a result of [`Self::legacy`].
-    #[doc(hidden)]
     pub fn is_legacy(&self) -> bool {
         self.runtime.is_legacy
     }

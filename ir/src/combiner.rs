@@ -5,7 +5,6 @@
 
 mod merge;
 
-pub(crate) use merge::member;
 pub use merge::{CONTENT, Combine, FieldPath, ITEMS, VALUES, field_access, merged_parts, merging_step};
 
 use crate::{Kind, Op, OperatorId, Program, Stream};

@@ -5,6 +5,7 @@
 //! as syntax trees, so that the name of a variable decides nothing.
 
 use crate::combiner::{KEYED_SUM, LIFT, REKEY, SUM, ZERO};
+use crate::syntax::member_name;
 use crate::{Closure, Item, Op, packing};
 use suki_names::{Code, Event, Name};
 use syn::{Expr, Pat};
@@ -141,14 +142,6 @@ fn mentions(code: Code<'_>, text: &str, name: &str) -> bool {
         };
     });
     is_found
-}
-
-/// Returns the name or the position of a field.
-pub(crate) fn member_name(member: &syn::Member) -> String {
-    match member {
-        syn::Member::Named(name) => name.to_string(),
-        syn::Member::Unnamed(index) => index.index.to_string(),
-    }
 }
 
 #[cfg(test)]

@@ -82,6 +82,8 @@ mod span;
 pub mod state;
 mod stream;
 mod suggest;
+#[doc(hidden)]
+pub mod syntax;
 pub mod text;
 #[doc(hidden)]
 pub mod unique_ids;
@@ -106,6 +108,6 @@ pub use reading::{Reading, read, read_with_earlier_flows};
 pub use source::{SourceFile, Sources};
 pub use span::Span;
 pub use stream::{Order, Retries, Shape, Stream, Ty};
-pub use suggest::{closest, unused_name};
+pub use suggest::closest;
 pub use text::{canonicalize, parse};
 pub use workload::{Clause, View, Workload};

@@ -150,21 +150,25 @@ impl Operator {
 }
 
 impl Program {
+    /// Returns the clauses of the workload, if there is one.
+    #[doc(hidden)]
+    pub fn clauses(&self) -> impl Iterator<Item = &Clause> {
+        self.workload.iter().flat_map(|workload| &workload.clauses)
+    }
+
     /// Whether clients may tell the order of an output. They may unless the workload says that it is a bag, a set or a lattice.
     pub fn shows_order(&self, output: &Op) -> bool {
         let Op::Output { port, .. } = output else { return true };
-        let clauses = self.workload.iter().flat_map(|workload| &workload.clauses);
         let hides = |clause: &Clause| matches!(clause, Clause::Observe { port: of, view: View::Bag | View::Set | View::Lattice } if of == port);
-        !clauses.into_iter().any(hides)
+        !self.clauses().any(hides)
     }
 
     /// Returns whether `id` is an input whose requests the workload sends again if they get no answer.
     #[doc(hidden)]
     pub fn is_retried(&self, id: OperatorId) -> bool {
         let Op::Input { port, .. } = &self.operator(id).op else { return false };
-        let clauses = || self.workload.iter().flat_map(|workload| &workload.clauses);
-        clauses().any(|clause| matches!(clause, Clause::RetryAfter { .. }))
-            && clauses().any(|clause| matches!(clause, Clause::Answer { input, .. } if input == port))
+        self.clauses().any(|clause| matches!(clause, Clause::RetryAfter { .. }))
+            && self.clauses().any(|clause| matches!(clause, Clause::Answer { input, .. } if input == port))
     }
 
     /// The operator `id`.

@@ -4,7 +4,8 @@
 //! the optimizer and the native back end must agree on which closures are one.
 
 use crate::check::{Transparency, Vocabulary};
-use crate::combiner::{CONTENT, member};
+use crate::combiner::CONTENT;
+use crate::syntax::plain_member_name as member;
 use crate::{Closure, Program, Ty};
 use syn::ext::IdentExt;
 use syn::{Expr, Pat, Stmt};

@@ -1,7 +1,7 @@
 //! Reads the arguments of `#[serde(..)]` attributes, also inside `cfg_attr`.
 
-use syn::punctuated::Punctuated;
-use syn::{Meta, Token};
+use crate::syntax::attribute_arguments as list;
+use syn::Meta;
 
 /// Returns the arguments that an attribute gives to serde. A `cfg_attr` counts if its condition `holds`.
 pub(crate) fn arguments(attribute: &Meta, holds: &dyn Fn(&Meta) -> bool) -> Vec<Meta> {
@@ -24,10 +24,4 @@ pub(crate) fn holds_in_generated_code(condition: &Meta) -> bool {
         }
         _ => false,
     }
-}
-
-/// Returns the comma-separated contents of an attribute's parentheses.
-fn list(meta: &Meta) -> Vec<Meta> {
-    let parsed = meta.require_list().and_then(|it| it.parse_args_with(Punctuated::<Meta, Token![,]>::parse_terminated));
-    parsed.into_iter().flatten().collect()
 }

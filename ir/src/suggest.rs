@@ -1,14 +1,7 @@
-//! Proposes names: the known one that is closest to a misspelled name, and a new one that is not in use.
+//! Proposes the known name that is closest to a misspelled one.
 
 /// Names longer than this get no suggestion: nobody mistypes them.
 const SUGGESTED_CHARS_MAX: usize = 40;
-
-/// Returns `wanted` if it is not taken, and otherwise appends `separator` and the smallest number from 2 that gives a new name.
-#[doc(hidden)]
-pub fn unused_name(wanted: &str, separator: &str, is_taken: impl Fn(&str) -> bool) -> String {
-    let numbered = (2..).map(|number| format!("{wanted}{separator}{number}"));
-    std::iter::once(wanted.to_string()).chain(numbered).find(|name| !is_taken(name)).expect("the numbers do not end")
-}
 
 /// The candidate closest to `name`, when one is close; the first in order among equals.
 ///

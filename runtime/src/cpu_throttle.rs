@@ -11,7 +11,7 @@
 //! Latencies under such a quota are mostly waits for the next burst. To measure latencies, the throttle imitates a slow core instead: a
 //! process sleeps before it writes, until that core would have finished its work.
 
-use crate::cpu_time::{CpuAccount, monotonic_ns, process_cpu_ns};
+use crate::cpu_time::{CpuAccount, SLOW_CORE_VARIABLE, monotonic_ns, process_cpu_ns};
 use std::io;
 use std::time::Duration;
 
@@ -59,7 +59,7 @@ impl CpuThrottle {
             };
             CpuAccount::open(path.as_ref()).inspect_err(warn).ok()
         });
-        let is_slow_core = std::env::var_os(CpuAccount::SLOW_CORE_VARIABLE).is_some();
+        let is_slow_core = std::env::var_os(SLOW_CORE_VARIABLE).is_some();
         let slice_ns = match is_slow_core {
             true => (SLOW_CORE_SLEEP_NS_MIN * share) as u64,
             false => SLICE_NS_MIN.max((PERIOD_NS_MIN as f64 * share) as u64) + EXCESS_NS,

@@ -127,8 +127,7 @@ pub const WORKLOAD_HELP: &str = "specify requests and replies in `workload { dri
 
 /// Returns whether the program has a workload that sends requests.
 pub fn is_driven(program: &Program) -> bool {
-    let mut clauses = program.workload.iter().flat_map(|workload| &workload.clauses);
-    clauses.any(|clause| matches!(clause, Clause::Drive { .. }))
+    program.clauses().any(|clause| matches!(clause, Clause::Drive { .. }))
 }
 
 /// Says so where no client asks anything: whatever is run or simulated then shows little.

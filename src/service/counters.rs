@@ -223,8 +223,8 @@ fn each_ns(program: &Program, counters: &[(&str, Value)]) -> (Option<f64>, BTree
 
 /// How many inputs clients drive.
 fn inputs(program: &Program) -> usize {
-    let clauses = program.workload.iter().flat_map(|workload| &workload.clauses);
-    let driven = clauses.filter_map(|clause| if let Clause::Drive { port, .. } = clause { Some(port) } else { None });
+    let driven =
+        program.clauses().filter_map(|clause| if let Clause::Drive { port, .. } = clause { Some(port) } else { None });
     driven.collect::<BTreeSet<&String>>().len()
 }
 

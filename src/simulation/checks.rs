@@ -40,11 +40,7 @@ pub struct Evidence {
 
 /// Returns whether the workload has an `answer` clause. Otherwise any output counts as an answer.
 pub fn expects_answers(program: &Program) -> bool {
-    clauses(program).any(|clause| matches!(clause, Clause::Answer { .. }))
-}
-
-fn clauses(program: &Program) -> impl Iterator<Item = &Clause> {
-    program.workload.iter().flat_map(|workload| &workload.clauses)
+    program.clauses().any(|clause| matches!(clause, Clause::Answer { .. }))
 }
 
 impl Checks {
@@ -57,7 +53,7 @@ impl Checks {
                     && evidence.outputs.contains_key(&channel.number)
             })
         };
-        let of_clauses = clauses(program).filter_map(|clause| match clause {
+        let of_clauses = program.clauses().filter_map(|clause| match clause {
             Clause::Answer { output, .. } => Some(("answers", evidence.answers > 0 && has_output(output))),
             Clause::Deliver { output, .. } => Some(("deliveries", has_output(output))),
             Clause::Linearizable { .. } => Some(("linearizable", evidence.answers > 0)),
@@ -80,9 +76,9 @@ impl Checks {
             true => format!("some {kind}"),
             false => kind.into(),
         }));
-        let judged = clauses(program).any(|clause| matches!(clause, Clause::Linearizable { .. }));
+        let judged = program.clauses().any(|clause| matches!(clause, Clause::Linearizable { .. }));
         not_checked.extend(program.operators.iter().filter_map(|operator| match &operator.op {
-            Op::Output { port, .. } => unchecked(port, judged, clauses(program)),
+            Op::Output { port, .. } => unchecked(port, judged, program.clauses()),
             _ => None,
         }));
         Self { checked, not_checked }

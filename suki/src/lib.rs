@@ -53,7 +53,6 @@ pub use suki_runtime::{Change, ClientId, Incarnation, MemberId, UniqueIds, latti
 
 #[doc(hidden)]
 pub use inventory;
-#[doc(hidden)]
 pub use scope::ScopeDeclaration;
 #[doc(hidden)]
 pub use serde;

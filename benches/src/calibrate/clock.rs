@@ -1,8 +1,8 @@
 //! Measures the CPU time of steps.
 
 use crate::pairs::Spread;
-use rustix::time::{ClockId, clock_gettime};
 use std::time::Instant;
+use suki_runtime_base::cpu_time;
 
 /// Rounds for each median.
 const ROUNDS: usize = 9;
@@ -21,17 +21,12 @@ pub fn per_step_ns(count: usize, mut steps: impl FnMut(usize)) -> f64 {
 
 /// CPU time of this thread so far, in nanoseconds.
 pub fn cpu_ns() -> u64 {
-    read_ns(ClockId::ThreadCPUTime)
+    cpu_time::thread_cpu_ns()
 }
 
 /// CPU time of all threads of this process so far, in nanoseconds.
 pub fn process_cpu_ns() -> u64 {
-    read_ns(ClockId::ProcessCPUTime)
-}
-
-fn read_ns(clock: ClockId) -> u64 {
-    let time = clock_gettime(clock);
-    time.tv_sec as u64 * 1_000_000_000 + time.tv_nsec as u64
+    cpu_time::process_cpu_ns()
 }
 
 /// The time of reading the clock twice, in nanoseconds.

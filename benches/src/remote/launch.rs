@@ -11,7 +11,7 @@ use std::fs;
 use std::hash::{BuildHasher, RandomState};
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
-use suki_runtime_base::load::DRIVERS_VARIABLE;
+use suki_runtime_base::environment::DRIVERS_VARIABLE;
 
 impl Launch {
     /// Returns a launch that only creates the folders of a new run, with its state below `data` if that is given.

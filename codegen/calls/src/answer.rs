@@ -1,8 +1,8 @@
 //! Finds a key that requests share with their answers: `|request, reply| request.id == reply.id` compares keys.
 
 use suki_ir::Closure;
-use syn::visit::Visit;
-use syn::{BinOp, Expr, Pat};
+use suki_ir::syntax::bound_names;
+use syn::{BinOp, Expr};
 
 /// The two sides of the first equation in an `answer`.
 #[derive(Debug)]
@@ -18,7 +18,7 @@ pub struct Keys {
 pub fn keys(matches: &Closure) -> Option<Keys> {
     let closure = matches.closure();
     let [request, reply] = closure.inputs.iter().collect::<Vec<_>>()[..] else { return None };
-    let (request, reply) = (bound(request), bound(reply));
+    let (request, reply) = (bound_names(request), bound_names(reply));
     equation(&closure.body, &request, &reply)
 }
 
@@ -53,20 +53,6 @@ fn is_part(expr: &Expr, names: &[String]) -> bool {
         Expr::Path(path) => path.path.get_ident().is_some_and(|ident| names.contains(&ident.to_string())),
         _ => false,
     }
-}
-
-/// The names that a pattern binds.
-fn bound(pattern: &Pat) -> Vec<String> {
-    struct Names(Vec<String>);
-    impl Visit<'_> for Names {
-        fn visit_pat_ident(&mut self, pattern: &syn::PatIdent) {
-            self.0.push(pattern.ident.to_string());
-            syn::visit::visit_pat_ident(self, pattern);
-        }
-    }
-    let mut names = Names(Vec::new());
-    names.visit_pat(pattern);
-    names.0
 }
 
 #[cfg(test)]

@@ -1,9 +1,9 @@
 //! The attributes that decide the JSON form of a type: those of serde, `#[default]` and `#[was]`.
 
 use quote::ToTokens;
+use suki_ir::syntax::attribute_arguments as arguments;
 use syn::ext::IdentExt;
-use syn::punctuated::Punctuated;
-use syn::{Attribute, Expr, ExprLit, Field, Ident, Lit, Meta, Token, Type};
+use syn::{Attribute, Expr, ExprLit, Field, Ident, Lit, Meta, Type};
 
 /// The attributes of a type, a variant or a field.
 #[derive(Default)]
@@ -202,12 +202,6 @@ fn renamed(name: &str, words: Vec<String>, rule: &str, is_variant: bool) -> Stri
         "SCREAMING-KEBAB-CASE" => words.join("_").to_ascii_uppercase().replace('_', "-"),
         _ => name.into(),
     }
-}
-
-fn arguments(meta: &Meta) -> Vec<Meta> {
-    let parsed =
-        meta.require_list().and_then(|list| list.parse_args_with(Punctuated::<_, Token![,]>::parse_terminated));
-    parsed.into_iter().flatten().collect()
 }
 
 fn text(meta: &Meta) -> Option<String> {

@@ -6,6 +6,7 @@
 use crate::{Part, items};
 use quote::ToTokens;
 use std::collections::BTreeSet;
+use suki_ir::reach::reached;
 use suki_ir::{Op, OperatorId, Program};
 
 /// Returns whether the requests on the input `port` go to `std::replicated`, with numbers that the client library fills in.
@@ -52,15 +53,11 @@ fn is_logged(program: &Program, request: &str) -> bool {
 /// Returns whether `input` leads to a `scan` whose state has the runtime's table of keys.
 fn reaches_stored_keys(program: &Program, input: OperatorId) -> bool {
     let holders = holders(program, "IdempotencyTable");
-    let (readers, mut open, mut seen) = (program.consumers(), vec![input], BTreeSet::new());
-    while let Some(id) = open.pop() {
-        match &program.operator(id).op {
-            Op::Scan { init, step } if holders.iter().any(|it| init.mentions(it) || step.mentions(it)) => return true,
-            _ if seen.insert(id) => open.extend(&readers[id.index()]),
-            _ => {}
-        }
-    }
-    false
+    let readers = program.consumers();
+    reached([input], |id| readers[id.index()].iter().copied()).into_iter().any(|id| match &program.operator(id).op {
+        Op::Scan { init, step } => holders.iter().any(|it| init.mentions(it) || step.mentions(it)),
+        _ => false,
+    })
 }
 
 /// Returns the name `ty`, those of the types that contain it, and those of the functions that return one of them.
@@ -73,14 +70,11 @@ fn holders(program: &Program, ty: &str) -> BTreeSet<String> {
         _ => None,
     };
     let definitions = Vec::from_iter(items(program).iter().filter_map(definition));
-    let (mut found, mut open) = (BTreeSet::new(), vec![ty]);
-    while let Some(inner) = open.pop() {
+    let containers = |inner: &str| {
         let has = |types: &str| types.split(|it: char| !it.is_alphanumeric() && it != '_').any(|name| name == inner);
-        if found.insert(inner.to_string()) {
-            open.extend(definitions.iter().filter(|(_, types)| has(types)).map(|(name, _)| name.as_str()));
-        }
-    }
-    found
+        Vec::from_iter(definitions.iter().filter(|(_, types)| has(types)).map(|(name, _)| name.as_str()))
+    };
+    reached([ty], containers).into_iter().map(String::from).collect()
 }
 
 #[cfg(test)]

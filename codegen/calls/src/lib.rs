@@ -26,7 +26,6 @@ pub use routes::routes;
 pub use schema::Schemas;
 pub use shape::Shapes;
 
-use suki_ir::{Clause, Program};
 use syn::Pat;
 
 pub use suki_ir::state::items;
@@ -42,9 +41,4 @@ pub fn untyped(pattern: &Pat) -> &Pat {
 /// Converts the name of a port or log, which may be any text, to an identifier.
 pub fn identifier(text: &str) -> String {
     suki_ir::state::identifier(text)
-}
-
-/// The clauses of a program's workload.
-fn clauses(program: &Program) -> impl Iterator<Item = &Clause> {
-    program.workload.iter().flat_map(|workload| &workload.clauses)
 }

@@ -1,7 +1,7 @@
 //! What a caller says of a request: all of the element but its number, the attempt and the member asked, which the client
 //! knows. `drive` shows where these are: in `|i, rng| Put { id: i, key: .. }` the number is `id`.
 
-use crate::{answer, clauses, items, untyped};
+use crate::{answer, items, untyped};
 use quote::ToTokens;
 use std::collections::BTreeMap;
 use suki_ir::{Clause, Closure, Program};
@@ -134,11 +134,11 @@ struct Reading {
 impl Reading {
     /// None without a `drive` or without such a part.
     fn of(program: &Program, port: &str) -> Option<Self> {
-        let made: &Closure = clauses(program).find_map(|clause| match clause {
+        let made: &Closure = program.clauses().find_map(|clause| match clause {
             Clause::Drive { port: of, make } if of == port => Some(make),
             _ => None,
         })?;
-        let key = clauses(program).find_map(|clause| match clause {
+        let key = program.clauses().find_map(|clause| match clause {
             Clause::Answer { input, matches, .. } if input == port => Some(matches),
             _ => None,
         })?;

@@ -1,6 +1,6 @@
 //! The routes of a gateway, for the load driver that calls it (`suki_gateway::load`).
 
-use crate::{Input, Output, Part, clauses, encoded, paths};
+use crate::{Input, Output, Part, encoded, paths};
 use serde_json::{Map, Value, json};
 use suki_ir::{Clause, Program};
 
@@ -8,7 +8,7 @@ use suki_ir::{Clause, Program};
 pub fn routes(program: &Program, inputs: &[Input], outputs: &[Output]) -> Value {
     let url = |name: &str| format!("/{}", encoded(name));
     let route = |Input { name, part, .. }: &Input| {
-        let answers = clauses(program).filter_map(|clause| match clause {
+        let answers = program.clauses().filter_map(|clause| match clause {
             Clause::Answer { input, output, matches } if input == name => {
                 let id = paths(matches).filter(|_| part.is_numbered());
                 let id = id.map(|both| both.map(|path| path.iter().map(|step| plain(step)).collect::<Vec<_>>()));

@@ -14,8 +14,9 @@ use quote::ToTokens;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use suki_ir::Program;
+use suki_ir::syntax::type_arguments;
 use syn::visit_mut::{self, VisitMut};
-use syn::{GenericArgument, Generics, Ident, Item, PathArguments, Type, UseTree};
+use syn::{Generics, Ident, Item, Type, UseTree};
 
 /// The start of a reference to a component.
 const COMPONENTS: &str = "#/components/schemas/";
@@ -142,7 +143,7 @@ impl Schemas {
 
     fn of_path(&mut self, path: &syn::Path) -> Value {
         let mut segments: Vec<String> = path.segments.iter().map(|segment| segment.ident.to_string()).collect();
-        let arguments: Vec<&Type> = path.segments.last().into_iter().flat_map(arguments).collect();
+        let arguments: Vec<&Type> = path.segments.last().into_iter().flat_map(type_arguments).collect();
         let is_defined = matches!(&segments[..], [name] if self.items.contains_key(name));
         if let Some(imported) = segments.first().and_then(|first| self.imports.get(first)).filter(|_| !is_defined) {
             segments.splice(..1, imported.iter().cloned());
@@ -239,7 +240,8 @@ fn label(ty: &Type) -> String {
         Type::Tuple(tuple) => tuple.elems.iter().map(label).collect(),
         Type::Path(path) => {
             let last = path.path.segments.last().into_iter();
-            last.flat_map(|last| [pascal_case(&last.ident)].into_iter().chain(arguments(last).map(label))).collect()
+            last.flat_map(|last| [pascal_case(&last.ident)].into_iter().chain(type_arguments(last).map(label)))
+                .collect()
         }
         other => pascal_case(other),
     }
@@ -262,18 +264,6 @@ fn header(item: &Item) -> Option<(&Ident, &Generics)> {
         Item::Type(item) => Some((&item.ident, &item.generics)),
         _ => None,
     }
-}
-
-/// Returns the type arguments of a path segment.
-fn arguments(segment: &syn::PathSegment) -> impl Iterator<Item = &Type> {
-    let list = match &segment.arguments {
-        PathArguments::AngleBracketed(list) => Some(&list.args),
-        _ => None,
-    };
-    list.into_iter().flatten().filter_map(|argument| match argument {
-        GenericArgument::Type(ty) => Some(ty),
-        _ => None,
-    })
 }
 
 fn add_imports(tree: &UseTree, prefix: &[String], imports: &mut BTreeMap<String, Vec<String>>) {

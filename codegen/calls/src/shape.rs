@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use suki_ir::Program;
 use suki_ir::check::Vocabulary;
 use suki_ir::check::transparency::is_inert;
+use suki_ir::syntax::type_arguments;
 
 /// The limits beyond which the rest of a type is left out of its shape.
 const BYTES_MAX: usize = 64 << 10;
@@ -87,14 +88,7 @@ impl Writer<'_> {
             self.bytes_left = self.bytes_left.saturating_sub(shape.len());
             return shape.clone();
         }
-        let mut arguments = Vec::new();
-        if let syn::PathArguments::AngleBracketed(list) = &segment.arguments {
-            for argument in &list.args {
-                if let syn::GenericArgument::Type(ty) = argument {
-                    arguments.push(self.ty(ty, bound));
-                }
-            }
-        }
+        let mut arguments = Vec::from_iter(type_arguments(segment).map(|ty| self.ty(ty, bound)));
         let bind = |generics: &syn::Generics| -> Bound {
             generics.type_params().map(|parameter| parameter.ident.to_string()).zip(arguments.clone()).collect()
         };

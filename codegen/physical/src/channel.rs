@@ -101,7 +101,7 @@ impl PhysicalPlan {
     /// Checks whether `id` is an output of events: one that no `answer` or `redirect` clause names. All gateways receive those.
     pub fn is_event(&self, id: OperatorId) -> bool {
         let Op::Output { port, .. } = self.op(id) else { return false };
-        !self.program.workload.iter().flat_map(|workload| &workload.clauses).any(|clause| {
+        !self.program.clauses().any(|clause| {
             matches!(clause, Clause::Answer { output, .. } | Clause::Redirect { port: output, .. } if output == port)
         })
     }

@@ -169,8 +169,7 @@ fn watch(port: &Port) -> TokenStream {
 }
 
 fn is_redirect(plan: &Plan, output: &Port) -> bool {
-    let mut clauses = plan.program.workload.iter().flat_map(|workload| &workload.clauses);
-    clauses.any(|clause| matches!(clause, Clause::Redirect { port, .. } if port == output.name))
+    plan.program.clauses().any(|clause| matches!(clause, Clause::Redirect { port, .. } if port == output.name))
 }
 
 /// Returns the name of an input's method, given the names that other `methods` have or want.

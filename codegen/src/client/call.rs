@@ -28,8 +28,7 @@ pub(super) struct Call {
 
 /// The outputs that answer an input.
 pub(super) fn answers<'a>(plan: &Plan, ports: &'a Ports<'a>, input: &Port) -> Vec<&'a Port<'a>> {
-    let clauses = plan.program.workload.iter().flat_map(|workload| &workload.clauses);
-    let outputs = clauses.filter_map(|clause| match clause {
+    let outputs = plan.program.clauses().filter_map(|clause| match clause {
         Clause::Answer { input: of, output, .. } if of == input.name => ports.output(output),
         _ => None,
     });

@@ -107,5 +107,5 @@ fn variant(port: &str, taken: &[Port]) -> Ident {
     let words = identifier(port);
     let words = words.trim_start_matches("r#").split('_').filter(|word| !word.is_empty());
     let name: String = words.map(|word| word[..1].to_uppercase() + &word[1..]).collect();
-    print::ident(&suki_ir::unused_name(&name, "", |name| taken.iter().any(|port| port.variant == name)))
+    print::ident(&suki_ir::syntax::unused_name(&name, "", |name| taken.iter().any(|port| port.variant == name)))
 }

@@ -32,11 +32,10 @@ pub(super) fn tokens(plan: &Plan, ports: &Ports) -> TokenStream {
     });
     let names: Vec<String> = ports.inputs.iter().map(|port| format!("`{}`", port.name)).collect();
     let known = names.join(", ");
-    let groups =
-        plan.program.workload.iter().flat_map(|workload| &workload.clauses).filter_map(|clause| match clause {
-            Clause::Atomic { logs } => Some(quote!(&[#(#logs),*])),
-            _ => None,
-        });
+    let groups = plan.program.clauses().filter_map(|clause| match clause {
+        Clause::Atomic { logs } => Some(quote!(&[#(#logs),*])),
+        _ => None,
+    });
     let atomic: Vec<TokenStream> = groups.collect();
     let atomic = (!atomic.is_empty())
         .then(|| quote!(fn atomic(&self) -> &'static [&'static [&'static str]] { &[#(#atomic),*] }));

@@ -11,7 +11,7 @@ use suki_ir::{Clause, Closure};
 /// `fn invariants` and `fn deliveries` of the workload, as far as there are such clauses.
 pub(super) fn tokens(plan: &Plan, ports: &Ports, functions: &mut Functions) -> TokenStream {
     let (mut invariants, mut deliveries) = (Vec::new(), Vec::new());
-    for clause in plan.program.workload.iter().flat_map(|workload| &workload.clauses) {
+    for clause in plan.program.clauses() {
         match clause {
             Clause::Invariant { port, init, holds } => {
                 invariants.extend(ports.output(port).map(|port| invariant(plan, ports, port, (init, holds))));
@@ -75,8 +75,7 @@ fn invariant(plan: &Plan, ports: &Ports, port: &Port, (init, holds): (&Closure, 
 
 /// The input that an output answers.
 fn asks<'a>(plan: &Plan, ports: &'a Ports<'a>, port: &Port) -> Option<&'a Port<'a>> {
-    let clauses = plan.program.workload.iter().flat_map(|workload| &workload.clauses);
-    let mut inputs = clauses.filter_map(|clause| match clause {
+    let mut inputs = plan.program.clauses().filter_map(|clause| match clause {
         Clause::Answer { input, output, .. } if output == port.name => ports.input(input),
         _ => None,
     });

@@ -13,6 +13,7 @@ use suki_ir::shards::shard_function;
 use suki_ir::{Clause, Closure, Op, View};
 
 /// The clauses, with the ports that they refer to.
+#[derive(Default)]
 struct Clauses<'a> {
     drives: Vec<(&'a Port<'a>, &'a Closure)>,
     answers: Vec<Answer<'a>>,
@@ -33,14 +34,8 @@ struct Answer<'a> {
 
 impl<'a> Clauses<'a> {
     fn of(plan: &'a Plan, ports: &'a Ports<'a>) -> Self {
-        let mut all = Clauses {
-            drives: Vec::new(),
-            answers: Vec::new(),
-            redirects: Vec::new(),
-            retry_after_ms: None,
-            unanswered: Vec::new(),
-        };
-        for clause in plan.program.workload.iter().flat_map(|workload| &workload.clauses) {
+        let mut all = Clauses::default();
+        for clause in plan.program.clauses() {
             match clause {
                 Clause::Drive { port, make } => all.drives.extend(ports.input(port).map(|port| (port, make))),
                 Clause::Answer { input, output, matches } => {
@@ -289,7 +284,7 @@ fn shard(plan: &Plan, ports: &Ports) -> Option<TokenStream> {
 /// Its closures are written where they are used, since rustc can infer the type of the state only there.
 pub(super) fn spec(plan: &Plan, ports: &Ports) -> TokenStream {
     let clauses = Clauses::of(plan, ports);
-    let parts = plan.program.workload.iter().flat_map(|workload| &workload.clauses).find_map(|clause| match clause {
+    let parts = plan.program.clauses().find_map(|clause| match clause {
         Clause::Linearizable { key, init, apply, value, place } => Some((key, init, apply, value, place)),
         _ => None,
     });
@@ -346,8 +341,7 @@ fn targets(plan: &Plan, ports: &Ports) -> u32 {
 
 /// What is observed of an output: a variant of the runtime's `View`.
 pub(super) fn view(plan: &Plan, port: &Port) -> Ident {
-    let clauses = plan.program.workload.iter().flat_map(|workload| &workload.clauses);
-    let mut observed = clauses.filter_map(|clause| match clause {
+    let mut observed = plan.program.clauses().filter_map(|clause| match clause {
         Clause::Observe { port: of, view } if of == port.name => Some(*view),
         _ => None,
     });

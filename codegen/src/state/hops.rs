@@ -107,7 +107,7 @@ fn stages(plan: &Plan, id: OperatorId) -> Vec<OperatorId> {
 /// Whether the operator is an output that has an order, and shows it.
 fn shows_order(plan: &Plan, id: OperatorId) -> bool {
     let Op::Output { port, .. } = plan.op(id) else { return false };
-    let mut clauses = plan.program.workload.iter().flat_map(|workload| &workload.clauses);
+    let mut clauses = plan.program.clauses();
     let is_per_key =
         clauses.any(|clause| matches!(clause, Clause::Observe { port: of, view: View::PerKey } if of == port));
     is_per_key || suki_ir::delivery::is_ordered_output(plan.program, &plan.streams, id)

@@ -142,17 +142,13 @@ impl SteadyState {
     }
 }
 
-fn clauses(program: &Program) -> impl Iterator<Item = &Clause> {
-    program.workload.iter().flat_map(|workload| &workload.clauses)
-}
-
 /// Returns the inputs and the outputs of the `answer` clauses. Both are empty if some requests may stay unanswered.
 fn answered_ports(program: &Program) -> (Vec<OperatorId>, Vec<OperatorId>) {
-    if clauses(program).any(|clause| matches!(clause, Clause::Unanswered { .. })) {
+    if program.clauses().any(|clause| matches!(clause, Clause::Unanswered { .. })) {
         return Default::default();
     }
     let is_named = |id: &OperatorId| {
-        clauses(program).any(|clause| match (clause, &program.operator(*id).op) {
+        program.clauses().any(|clause| match (clause, &program.operator(*id).op) {
             (Clause::Answer { input: name, .. }, Op::Input { port, .. })
             | (Clause::Answer { output: name, .. }, Op::Output { port, .. }) => name == port,
             _ => false,
@@ -336,7 +332,7 @@ impl Chooser<'_> {
         let answers = |case: CaseId| self.replies.iter().any(|reply| causes[&case][*reply]);
         prefer(&mut candidates, &|pushes| pushes.iter().any(|(case, _)| answers(*case)));
         // A handler that replies at once instead of running its protocol has recognized a repeated request.
-        if clauses(program).any(|clause| matches!(clause, Clause::RetryAfter { .. })) {
+        if program.clauses().any(|clause| matches!(clause, Clause::RetryAfter { .. })) {
             prefer(&mut candidates, &|pushes| pushes.iter().any(|(case, _)| answers(*case) && !self.is_reply[*case]));
         }
         // A handler that tests for a quorum after every event does not find one in the step that asks for the votes.

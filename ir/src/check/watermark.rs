@@ -153,7 +153,7 @@ fn unused_name(program: &Program, name: &str) -> String {
     let locations = program.location_ids().map(|id| &program.location(id).name);
     let used = streams.chain(locations).chain(program.ticks.iter().map(|tick| &tick.name));
     let used: HashSet<&str> = used.map(String::as_str).collect();
-    crate::unused_name(name, "_", |name| used.contains(name))
+    crate::syntax::unused_name(name, "_", |name| used.contains(name))
 }
 
 fn is_slot(key: &Ty) -> bool {

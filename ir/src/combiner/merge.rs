@@ -1,8 +1,8 @@
 //! The step of a `fold` that merges partial results part by part. Stored plans and certificates contain its text.
 
+use crate::syntax::plain_member_name;
 use crate::{Closure, Span};
 use std::collections::BTreeMap;
-use syn::ext::IdentExt;
 use syn::{BinOp, Expr, Stmt};
 
 /// The way from an accumulator or element to a part of it: fields, indices such as `[0]`, [`ITEMS`], [`VALUES`] and [`CONTENT`].
@@ -164,19 +164,11 @@ fn guess_items(pairs: &Expr) -> String {
 /// Returns the path of the place with which an expression starts.
 fn guess_path(expr: &Expr) -> FieldPath {
     match expr {
-        Expr::Field(field) => [guess_path(&field.base), vec![member(&field.member)]].concat(),
+        Expr::Field(field) => [guess_path(&field.base), vec![plain_member_name(&field.member)]].concat(),
         Expr::Assign(syn::ExprAssign { left, .. }) | Expr::Binary(syn::ExprBinary { left, .. }) => guess_path(left),
         Expr::MethodCall(call) => guess_path(&call.receiver),
         Expr::Let(test) => guess_path(&test.expr),
         _ => Vec::new(),
-    }
-}
-
-/// Returns a field as the segment of a path.
-pub(crate) fn member(member: &syn::Member) -> String {
-    match member {
-        syn::Member::Named(name) => name.unraw().to_string(),
-        syn::Member::Unnamed(index) => index.index.to_string(),
     }
 }
 

@@ -74,8 +74,7 @@ pub fn compare(a: (&Program, &[Stream]), b: (&Program, &[Stream])) -> Vec<Differ
     present(&items(a.0), &items(b.0), &mut found);
     operators(a, b, &twins(a.0, b.0), &mut found);
     let clauses = |program: &Program| -> Vec<String> {
-        let clauses = program.workload.iter().flat_map(|workload| &workload.clauses);
-        clauses.map(|clause| format!("workload `{}`", crate::text::clause_text(clause))).collect()
+        program.clauses().map(|clause| format!("workload `{}`", crate::text::clause_text(clause))).collect()
     };
     present(&clauses(a.0), &clauses(b.0), &mut found);
     found

@@ -3,11 +3,11 @@
 use crate::handler_part::{HandlerPart, PartRole};
 use crate::op::State;
 use crate::reach::reached;
-use crate::{Kind, Op, OperatorId, Program, Stream, barrier, unused_name};
+use crate::syntax::unused_name;
+use crate::{Kind, Op, OperatorId, Program, Stream, barrier};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The prefix of the name that a plan gives a join whose inputs it filters or projects.
-#[doc(hidden)]
 pub const NARROWED_JOIN: &str = "_narrowed_";
 
 /// By operator: a name that no other has, and that is not `reserved`. Operators without one are named after the stream that they

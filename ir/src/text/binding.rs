@@ -39,7 +39,7 @@ impl Reader {
         cursor.advance(1);
         let names = self.pattern(&mut cursor)?;
         let annotation = match cursor.punct(":") {
-            true => Some(self.annotation(&mut cursor)?),
+            true => Some(self.type_until(&mut cursor, "=")?),
             false => None,
         };
         if !cursor.punct("=") {
@@ -91,8 +91,8 @@ impl Reader {
         Some(names)
     }
 
-    /// A type up to the `=` of a `let`.
-    fn annotation(&mut self, cursor: &mut Cursor) -> Option<ElementType> {
+    /// Reads a type up to the first `end` outside angle brackets.
+    pub(super) fn type_until(&mut self, cursor: &mut Cursor, end: &str) -> Option<ElementType> {
         let mut angles = 0usize;
         let mut arrow = false;
         let mut rest = *cursor;
@@ -100,7 +100,7 @@ impl Reader {
             match text {
                 "<" => angles += 1,
                 ">" if !arrow => angles = angles.saturating_sub(1),
-                "=" if angles == 0 => break,
+                _ if text == end && angles == 0 => break,
                 _ => {}
             }
             arrow = text == "-";

@@ -1,6 +1,6 @@
 //! Readable names for fields of stream elements.
 
-use crate::idiom::member_name;
+use crate::syntax::member_name;
 use crate::{Closure, LocationKind, Op, OperatorId, Program, Stream};
 use quote::ToTokens;
 use syn::Expr;

@@ -429,18 +429,11 @@ impl Items {
 
     /// Returns whether a type certainly has no interior mutability.
     pub fn is_frozen(&self, ty: &Type) -> bool {
-        let (mut open, mut seen) = (vec![ty], FxHashSet::default());
-        while let Some(ty) = open.pop() {
-            match ty {
-                Type::Other | Type::Infer | Type::Std(Container::Iterator, _) => return false,
-                Type::Own(name) if seen.insert(name) => {
-                    let Some(data) = self.data.get(name) else { return false };
-                    open.extend(data.constructors.iter().flat_map(|(_, fields)| fields).map(|(_, ty)| ty));
-                }
-                other => open.extend(other.children()),
-            }
-        }
-        true
+        let is_opaque = |ty: &Type| match ty {
+            Type::Own(name) => !self.data.contains_key(name),
+            _ => matches!(ty, Type::Other | Type::Infer | Type::Std(Container::Iterator, _)),
+        };
+        !self.has_part(ty, |_| true, is_opaque)
     }
 
     /// Returns whether a type is known to contain a `UniqueIds`.

@@ -44,7 +44,7 @@ mod order;
 mod outputs;
 mod sharing;
 mod split;
-#[doc(hidden)]
+#[allow(missing_docs, reason = "only the hidden module `code` exports it")]
 mod syntax;
 mod texts;
 mod types;
@@ -63,8 +63,6 @@ pub use merge::{Combine, FieldPath, field_access};
 pub use monoid::Monoid;
 pub use sharing::{Accumulator, Emits, Sharing};
 pub use split::Accesses;
-#[doc(hidden)]
-pub use texts::text_size;
 pub use types::{Container, Type};
 pub use unknown::Unknown;
 pub use value::Value;

@@ -42,8 +42,3 @@ pub(crate) fn has_nested_impl(tokens: TokenStream, in_braces: bool) -> bool {
         }
     })
 }
-
-/// Returns the size of a piece of Rust for the limits of analyses. Names do not count, so that their length decides nothing.
-pub fn text_size(text: &str) -> usize {
-    text.chars().filter(|letter| !letter.is_alphanumeric() && *letter != '_').count()
-}

@@ -6,6 +6,9 @@ use std::io;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 
+/// The environment variable that makes a `CpuThrottle` imitate a slow core instead of a control group.
+pub const SLOW_CORE_VARIABLE: &str = "SUKI_SLOW_CORE";
+
 /// The CPU debt of an emulated machine, in a file that its processes share.
 ///
 /// The file holds a version marker and the time on the monotonic clock at which the debt is paid. While it is empty, there is no quota.
@@ -15,10 +18,6 @@ pub struct CpuAccount(File);
 impl CpuAccount {
     /// The environment variable with the path of the account that a `CpuThrottle` uses.
     pub const VARIABLE: &str = "SUKI_CPU_ACCOUNT";
-
-    /// The environment variable that makes a `CpuThrottle` imitate a slow core instead of a control group.
-    #[doc(hidden)]
-    pub const SLOW_CORE_VARIABLE: &str = "SUKI_SLOW_CORE";
 
     const MARKER: [u8; 8] = *b"sukicpu1";
 

@@ -6,6 +6,9 @@ pub mod simulated;
 use std::cell::Cell;
 use std::ffi::OsString;
 
+/// The environment variable with the number of drivers that share the load of a measurement on several hosts.
+pub const DRIVERS_VARIABLE: &str = "SUKI_DRIVERS";
+
 /// Declares thread-local cells that belong to a process, and not to its thread.
 ///
 /// Simulated processes share a thread. For them, the module gets a function `locals`, which creates another set of values and returns

@@ -10,10 +10,6 @@ pub const THINK_MAX: Duration = Duration::from_secs(10);
 /// The largest identity: numbers of clients have 63 bits.
 pub const IDENTITY_MAX: u64 = (1 << 39) - 1;
 
-/// The environment variable with the number of drivers that share the load of a measurement on several hosts.
-#[doc(hidden)]
-pub const DRIVERS_VARIABLE: &str = "SUKI_DRIVERS";
-
 /// The help text, printed after an error.
 pub const USAGE: &str = "\
 --membership PATH   a TOML file with the addresses of all processes, or the directory to which they write them

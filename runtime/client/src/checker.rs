@@ -1,8 +1,7 @@
 //! Checks histories on a separate thread, so that measurements are not delayed.
 
 use super::check::{Linearizability, Operation, Spec, Tally};
-use rustc_hash::FxHasher;
-use std::hash::{Hash, Hasher};
+use super::workload::key_of;
 use std::mem;
 use std::sync::Arc;
 use std::sync::mpsc::{SyncSender, sync_channel};
@@ -54,7 +53,7 @@ impl<S: Spec> Checker<S> {
     #[inline]
     pub fn over(&mut self, operation: Operation<S::Request, S::Reply>) -> bool {
         let Some(key) = self.spec.key(&operation.request) else { return false };
-        if self.share < u64::MAX && hash(&key) >= self.share {
+        if self.share < u64::MAX && key_of(&key) >= self.share {
             return false;
         }
         self.collected.push(operation);
@@ -79,10 +78,4 @@ impl<S: Spec> Checker<S> {
         drop(self.batches);
         self.thread.join().ok()
     }
-}
-
-fn hash(key: &impl Hash) -> u64 {
-    let mut hasher = FxHasher::default();
-    key.hash(&mut hasher);
-    hasher.finish()
 }

@@ -6,7 +6,7 @@
 use super::figures::Figures;
 use super::program::Program;
 use serde::Serialize;
-use suki_runtime_base::load::DRIVERS_VARIABLE;
+use suki_runtime_base::environment::DRIVERS_VARIABLE;
 
 /// Returns the number of drivers, or `None` unless this is a measurement on several hosts.
 pub fn size() -> Option<u32> {

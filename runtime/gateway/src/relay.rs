@@ -16,6 +16,7 @@ const LINGER_MAX: Duration = Duration::from_secs(20);
 const FLUSH: Duration = Duration::from_millis(100);
 
 /// Which requests may go on.
+#[derive(Default)]
 pub struct Relay {
     /// Until new connections no longer come to a gateway that ends: whoever is sent on before would come back.
     pub moment: Duration,
@@ -75,19 +76,7 @@ impl Relay {
     }
 
     fn new(moment: Duration, linger: Duration) -> Relay {
-        Relay {
-            moment,
-            linger,
-            successor: None,
-            hold_max: Duration::MAX,
-            is_closed: AtomicBool::default(),
-            is_held: AtomicBool::default(),
-            is_leaving: AtomicBool::default(),
-            under_way: AtomicUsize::default(),
-            latecomers: AtomicUsize::default(),
-            changed: Notify::default(),
-            leaves: Notify::default(),
-        }
+        Relay { moment, linger, hold_max: Duration::MAX, ..Relay::default() }
     }
 
     /// Waits until a request is no longer held, or times out.

@@ -14,7 +14,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 /// The snapshots that a process loads.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Loading {
     files: Vec<Saved>,
     /// The part of its member that the process is; none if it loads its own snapshot, all of it.
@@ -47,34 +47,17 @@ type Add<'a> = &'a mut dyn FnMut(&mut msgpack::Input<'_>, Option<u8>) -> Result<
 impl Loading {
     /// Loads the snapshot of the same process.
     pub fn own(file: Saved) -> Loading {
-        Loading { is_same_plan: true, ..Loading::of(vec![file]) }
-    }
-
-    fn of(files: Vec<Saved>) -> Loading {
-        Loading {
-            files,
-            part: None,
-            is_take_over: false,
-            is_same_plan: false,
-            restarted: None,
-            taken: Vec::new(),
-            dropped: Vec::new(),
-            renamed: Vec::new(),
-            clients_form: None,
-            incomplete: None,
-            same_inputs: Vec::new(),
-            same_keys: Vec::new(),
-        }
+        Loading { files: vec![file], is_same_plan: true, ..Loading::default() }
     }
 
     /// Loads the snapshot of the same process, which may have been another version of the program.
     pub fn earlier(file: Saved, new: &[&'static Stream]) -> Loading {
-        Loading::of(vec![file]).continued_by(new)
+        Loading { files: vec![file], ..Loading::default() }.continued_by(new)
     }
 
     /// Takes over what is in several snapshots, as part `part` of a member.
     pub fn take_over(files: Vec<Saved>, part: u32, new: &[&'static Stream]) -> Loading {
-        Loading { part: Some(part), ..Loading::of(files) }.continued_by(new)
+        Loading { files, part: Some(part), ..Loading::default() }.continued_by(new)
     }
 
     /// Pairs the `new` streams with the saved ones by their headers. Both back ends then [add details](crate::keep::Parts::states).
@@ -378,9 +361,10 @@ impl Loading {
         };
         taken.entries = entries;
         for (owner, field) in discarded {
-            taken.warn(&format!(
+            let warning = format!(
                 "the values of `{owner}::{field}` are discarded; `#[was({field})]` keeps those of a renamed field"
-            ));
+            );
+            warn(taken, &warning);
         }
         let is_confirmed = self.same_keys.contains(&title.name);
         let has_parts = [&old, &taken.stream].iter().any(|title| PartKey::of(&title.key).is_some());
@@ -436,6 +420,14 @@ pub fn old_titles(files: &[Saved]) -> Vec<SectionHeader> {
 pub fn is_same(one: &SectionHeader, other: &SectionHeader) -> bool {
     (&one.name, &one.part, &one.location) == (&other.name, &other.part, &other.location)
         && one.is_stream() == other.is_stream()
+}
+
+/// Adds a warning about a state that is new or kept. A kept one then counts as changed.
+fn warn(state: &mut StateMigration, warning: &str) {
+    if state.outcome <= Outcome::Changed {
+        state.outcome = if state.outcome == Outcome::New { Outcome::New } else { Outcome::Changed };
+        state.why = Vec::from_iter(state.why.lines().chain([warning])).join("\n");
+    }
 }
 
 /// Returns the closure in the `key` of a header, without the mark for an exchange behind it.

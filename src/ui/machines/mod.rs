@@ -4,6 +4,7 @@
 mod arrows;
 mod layout;
 
+use super::chart::escaped;
 use super::number::{count, cpu, per_s, percent};
 use crate::report::MachineGroup;
 use arrows::Arrow;
@@ -141,8 +142,4 @@ fn connections(text: &mut String, arrows: &[Arrow], messages: &[Messages]) {
         let count = count.trim_end_matches('0').trim_end_matches('.');
         let _ = writeln!(text, "<text class=\"count\" x=\"{x:.0}\" y=\"{:.0}\">{count}</text>", y + 4.0);
     }
-}
-
-fn escaped(text: &str) -> String {
-    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
 }

@@ -100,9 +100,8 @@ impl Clients {
 /// Returns the fields that match replies to requests. If a port has several, or serde may not show one, there are none, and each reply
 /// is compared with all open requests.
 fn keys(flow: &Flow) -> HashMap<usize, Picks> {
-    let clauses = flow.program.workload.iter().flat_map(|workload| &workload.clauses);
     let mut keys = HashMap::new();
-    for clause in clauses {
+    for clause in flow.program.clauses() {
         let Clause::Answer { input, output, matches } = clause else { continue };
         let ports = [flow.workload.port(input, true), flow.workload.port(output, false)];
         let Some(paths) = suki_calls::paths(matches).filter(|_| ports.iter().all(|port| !keys.contains_key(port)))

@@ -113,8 +113,7 @@ fn ports(flow: &Flow) -> (Vec<Input>, Vec<Output>) {
     };
     let outputs: Vec<Output> = program.operators.iter().filter_map(output).collect();
     let answers = |name: &str| {
-        let clauses = program.workload.iter().flat_map(|workload| &workload.clauses);
-        let of = clauses.filter_map(|clause| match clause {
+        let of = program.clauses().filter_map(|clause| match clause {
             Clause::Answer { input, output, .. } if input == name => Some(output),
             _ => None,
         });

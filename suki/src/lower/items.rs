@@ -15,6 +15,7 @@ use quote::ToTokens;
 use std::collections::BTreeSet;
 use std::fmt::Write;
 use suki_ir::membership::{CHANGE, INCARNATION, SELF_INCARNATION};
+use suki_ir::syntax::identifiers;
 use suki_ir::{Closure, OperatorId, Program};
 
 /// Adds constants, types and facts.
@@ -51,7 +52,7 @@ pub(super) fn add(
     declared.extend(naming.types.instances.names().cloned());
     let mut named = types_in(&types);
     for part in parts {
-        words_in(naming.types.text(part.element).unwrap_or_default().parse().unwrap_or_default(), &mut named);
+        named.extend(identifiers(naming.types.text(part.element).unwrap_or_default().parse().unwrap_or_default()));
     }
     named.retain(|word| word.starts_with(char::is_uppercase));
     naming.imported.extend(named);
@@ -187,7 +188,7 @@ fn types_in(items: &str) -> Vec<String> {
             syn::Item::Enum(item) => item.variants.into_iter().flat_map(|variant| variant.fields).collect(),
             _ => Vec::new(),
         };
-        fields.into_iter().for_each(|field| words_in(field.ty.into_token_stream(), &mut words));
+        words.extend(fields.into_iter().flat_map(|field| identifiers(field.ty.into_token_stream())));
     }
     words
 }
@@ -226,9 +227,7 @@ fn definitions(program: &Program, parts: &[Part], types: &Types) -> Vec<&'static
     used.extend(types.instances.paths().cloned());
     // A closure names types as its module does; types from elsewhere are found by their last name.
     for (text, module) in closures {
-        let mut words = Vec::new();
-        words_in(text.parse().unwrap_or_default(), &mut words);
-        for word in words {
+        for word in identifiers(text.parse().unwrap_or_default()) {
             let named: Vec<&str> =
                 all.iter().map(|one| (one.path)()).filter(|path| path.rsplit("::").next() == Some(&word)).collect();
             let own = format!("{module}::{word}");
@@ -252,16 +251,6 @@ fn definitions(program: &Program, parts: &[Part], types: &Types) -> Vec<&'static
         }
     }
     found
-}
-
-fn words_in(tokens: TokenStream, words: &mut Vec<String>) {
-    for tree in tokens {
-        match tree {
-            TokenTree::Ident(word) => words.push(word.to_string()),
-            TokenTree::Group(group) => words_in(group.stream(), words),
-            TokenTree::Punct(_) | TokenTree::Literal(_) => {}
-        }
-    }
 }
 
 /// The tokens with other names for some types.

@@ -24,7 +24,7 @@ pub const USAGE: &str = "\
 --mutant K          enable this seeded bug, in programs that have some (0: none)";
 
 /// The parsed flags.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Flags {
     /// The most seeds.
     pub seeds: u64,
@@ -58,20 +58,8 @@ impl Flags {
     /// # Errors
     /// Describes the first wrong flag.
     pub fn read(arguments: impl Iterator<Item = String>, plan: &Plan) -> Result<Flags, String> {
-        let mut flags = Flags {
-            seeds: BUDGET_SEEDS_MAX,
-            budget: Some(BUDGET_STEPS),
-            first_seed: 0,
-            level: None,
-            jobs: 1,
-            kinds: FaultKinds::default(),
-            survives: BTreeMap::new(),
-            bounded: Vec::new(),
-            durable: false,
-            trace: false,
-            shrinks: true,
-            mutant: 0,
-        };
+        let mut flags =
+            Flags { seeds: BUDGET_SEEDS_MAX, budget: Some(BUDGET_STEPS), jobs: 1, shrinks: true, ..Flags::default() };
         for (flag, value) in suki_runtime::flag_values(arguments)? {
             let wrong = |_| format!("invalid value `{value}` for {flag}");
             match flag.as_str() {

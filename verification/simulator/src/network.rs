@@ -31,7 +31,7 @@ struct Link {
 }
 
 /// All messages under way.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Network {
     endpoints: usize,
     /// By channel, sender and receiver: the position of the link plus one; 0 if there is none.
@@ -45,14 +45,7 @@ pub struct Network {
 impl Network {
     /// An empty network.
     pub fn new(channels: usize, endpoints: usize) -> Self {
-        Network {
-            endpoints,
-            index: vec![0; channels * endpoints * endpoints],
-            links: Vec::new(),
-            unordered: Vec::new(),
-            free: Vec::new(),
-            spare: Vec::new(),
-        }
+        Network { endpoints, index: vec![0; channels * endpoints * endpoints], ..Network::default() }
     }
 
     /// Copies a payload into a recycled buffer.

@@ -48,7 +48,7 @@ pub struct LastingPartition {
 }
 
 /// The parameters of one simulation.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Scenario {
     /// The largest additional delay of most messages, above [`LATENCY_MIN_US`].
     pub jitter_us: u32,
@@ -151,28 +151,15 @@ impl Scenario {
         let (places, clients) = (topology.places.len(), 10);
         Scenario {
             jitter_us: BASE_JITTER_US,
-            tail_permille: 0,
-            tail_us: 0,
-            turn_us: 0,
             sync_us: 100,
-            loss_permille: 0,
             clock_permille: vec![1_000; places],
             clients,
             all_clients: clients,
             outstanding: COUNTED_OUTSTANDING,
             requests: 1,
-            think_us: 0,
-            clocks_drift: false,
             lag_us: vec![0; places],
-            channel_lag_us: Vec::new(),
             number_bound: u64::MAX,
-            has_extremes: false,
-            workload_seed: 0,
-            faults_end_us: 0,
-            faults: Vec::new(),
-            lasting_partition: None,
-            storm: None,
-            has_visitors: false,
+            ..Scenario::default()
         }
     }
 

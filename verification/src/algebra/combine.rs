@@ -9,8 +9,8 @@ impl Sides<'_> {
     /// `Combine(p(Hop(x))) = Combine(p(Hop(Combine(x))))`, for what keeps each element once, and for the join of all, when p
     /// only drops the sender's id.
     pub(super) fn combine_early(&self, left: TermId, right: TermId) -> Verdict {
-        let (combine, mut late) = self.only_child(left)?;
-        let (again, mut early) = self.only_child(right)?;
+        let (combine, mut late) = self.terms.unary(left)?;
+        let (again, mut early) = self.terms.unary(right)?;
         if combine != again {
             return Err("the two sides use different combiners");
         }
@@ -31,9 +31,9 @@ impl Sides<'_> {
             }
             _ => return Err("the result depends on how often and in which groups elements are combined"),
         }
-        let ((hop, x), (same, sent)) = (self.only_child(late)?, self.only_child(early)?);
+        let ((hop, x), (same, sent)) = (self.terms.unary(late)?, self.terms.unary(early)?);
         self.remembers(hop)?;
-        let (before, y) = self.only_child(sent)?;
+        let (before, y) = self.terms.unary(sent)?;
         if hop == same && before == combine && x == y {
             return Ok(());
         }
@@ -43,21 +43,13 @@ impl Sides<'_> {
     /// The hop by which points of a lattice come: from members it is behind what drops their ids.
     fn points(&self, stream: TermId) -> Result<TermId, &'static str> {
         let Ok((stages, arrived)) = self.stateless(stream) else {
-            let (hop, _) = self.only_child(stream)?;
+            let (hop, _) = self.terms.unary(stream)?;
             let from_members = matches!(self.remembers(hop)?, LocationKind::Cluster { .. });
             return if from_members { Err("the values carry their senders' IDs") } else { Ok(stream) };
         };
-        let (hop, _) = self.only_child(arrived)?;
+        let (hop, _) = self.terms.unary(arrived)?;
         let from_members = matches!(self.remembers(hop)?, LocationKind::Cluster { .. });
         let drops_id = Function::of(Made::element(), stages)?.only_makes(&Made::part(&["1"]));
         if from_members && drops_id { Ok(arrived) } else { Err("the merge does not commute with the map") }
-    }
-
-    /// The head of a term with its only child.
-    pub(super) fn only_child(&self, term: TermId) -> Result<(&Logical, TermId), &'static str> {
-        match self.terms.children(term) {
-            [child] => Ok((self.terms.head(term), *child)),
-            _ => Err("a side does not have exactly one child"),
-        }
     }
 }

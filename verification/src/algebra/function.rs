@@ -4,8 +4,8 @@
 use crate::limits::{SPELLING_MAX, UNFOLDED_MAX};
 use proc_macro2::{TokenStream, TokenTree};
 use quote::ToTokens;
+use suki_ir::syntax::text_size;
 use suki_ir::{Closure, Op};
-use suki_subset::text_size;
 use syn::visit_mut::{VisitMut, visit_expr_mut, visit_field_value_mut, visit_pat_ident_mut};
 use syn::{Expr, Member, Pat};
 

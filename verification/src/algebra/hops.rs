@@ -62,8 +62,8 @@ impl Sides<'_> {
     /// `Forget(Hop(x)) = Hop(Forget(x))` for a send from a process, when x has its order from an `arrival_order`.
     /// `conditions::gaps` checks the operators that the plan has between the two.
     pub(super) fn forget_before_hop(&self, left: TermId, right: TermId) -> Verdict {
-        let ((late, received), (same, sent)) = (self.only_child(left)?, self.hop(right)?);
-        let ((hop, x), (early, y)) = (self.hop(received)?, self.only_child(sent)?);
+        let ((late, received), (same, sent)) = (self.terms.unary(left)?, self.hop(right)?);
+        let ((hop, x), (early, y)) = (self.hop(received)?, self.terms.unary(sent)?);
         if (late, early) != (&Logical::Forget, &Logical::Forget) || hop != same || x != y {
             return Err("the two sides do not discard the order of the same stream");
         }
@@ -72,7 +72,7 @@ impl Sides<'_> {
         }
         let mut ordered = x;
         loop {
-            ordered = match self.only_child(ordered) {
+            ordered = match self.terms.unary(ordered) {
                 Ok((Logical::ArrivalOrder { keyed: false, .. }, _)) => return Ok(()),
                 Ok((Logical::Stateless(_) | Logical::Effect { .. } | Logical::Scan { .. }, input)) => input,
                 Ok((Logical::Hop { kind: HopKind::Send, .. }, input)) => input,

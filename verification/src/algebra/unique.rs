@@ -49,10 +49,10 @@ impl Sides<'_> {
 
     /// `Unique(Hop(x)) = Hop(Unique(x))`: what one sender sends arrives under one name.
     pub(super) fn unique_early(&self, left: TermId, right: TermId) -> Verdict {
-        let (outer, sent) = self.only_child(left)?;
-        let (hop, x) = self.only_child(sent)?;
-        let (pushed, below) = self.only_child(right)?;
-        let (inner, y) = self.only_child(below)?;
+        let (outer, sent) = self.terms.unary(left)?;
+        let (hop, x) = self.terms.unary(sent)?;
+        let (pushed, below) = self.terms.unary(right)?;
+        let (inner, y) = self.terms.unary(below)?;
         self.remembers(hop)?;
         if matches!(hop, Logical::Hop { from, to, .. } if self.outlasts(*to, *from)) {
             return Err(ONE_END_IS_DURABLE);

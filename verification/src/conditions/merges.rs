@@ -49,8 +49,9 @@ impl Placing<'_> {
     }
 
     fn is_observed_as_lattice(&self, output: &str) -> bool {
-        let mut clauses = self.source.workload.iter().flat_map(|workload| &workload.clauses);
-        clauses.any(|clause| matches!(clause, Clause::Observe { port, view: View::Lattice } if port == output))
+        self.source
+            .clauses()
+            .any(|clause| matches!(clause, Clause::Observe { port, view: View::Lattice } if port == output))
     }
 }
 

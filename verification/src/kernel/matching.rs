@@ -64,23 +64,15 @@ impl Rules<'_> {
         holds(left, right).or_else(|reason| holds(right, left).map_err(|_| reason))
     }
 
-    /// The only child of a term, with the term's head.
-    fn unary(&self, term: TermId) -> Result<(&Logical, TermId), &'static str> {
-        match self.0.terms.children(term) {
-            [child] => Ok((self.0.terms.head(term), *child)),
-            _ => Err("a side does not have exactly one child"),
-        }
-    }
-
     fn same(&self, left: TermId, right: TermId) -> Result<(), &'static str> {
         if left == right { Ok(()) } else { Err("the two sides have different inputs") }
     }
 
     /// `Stateless(b)(Stateless(a)(x)) = Stateless(a ++ b)(x)`: composition of functions of one element.
     fn fuse_stateless(&self, left: TermId, right: TermId) -> Result<(), &'static str> {
-        let (outer, middle) = self.unary(left)?;
-        let (inner, x) = self.unary(middle)?;
-        let (fused, y) = self.unary(right)?;
+        let (outer, middle) = self.0.terms.unary(left)?;
+        let (inner, x) = self.0.terms.unary(middle)?;
+        let (fused, y) = self.0.terms.unary(right)?;
         let (Logical::Stateless(b), Logical::Stateless(a), Logical::Stateless(all)) = (outer, inner, fused) else {
             return Err("a side does not consist of stateless operators");
         };
@@ -93,10 +85,10 @@ impl Rules<'_> {
     /// `Stateless(p)(Hop(x)) = Hop(Stateless(p)(x))`, when p may be executed at either end and each element arrives as it
     /// was sent.
     fn push_down(&self, left: TermId, right: TermId) -> Result<(), &'static str> {
-        let (outer, middle) = self.unary(left)?;
-        let (inner, x) = self.unary(middle)?;
-        let (hop, below) = self.unary(right)?;
-        let (pushed, y) = self.unary(below)?;
+        let (outer, middle) = self.0.terms.unary(left)?;
+        let (inner, x) = self.0.terms.unary(middle)?;
+        let (hop, below) = self.0.terms.unary(right)?;
+        let (pushed, y) = self.0.terms.unary(below)?;
         let (Logical::Stateless(p), Logical::Hop { kind, from, .. }) = (outer, inner) else {
             return Err("the left side is not a stateless operator after a network operator");
         };
@@ -116,10 +108,10 @@ impl Rules<'_> {
 
     /// `Forget(Stateless(p)(x)) = Stateless(p)(Forget(x))`: the bag of results needs only the bag of elements.
     fn forget_early(&self, left: TermId, right: TermId) -> Result<(), &'static str> {
-        let (outer, middle) = self.unary(left)?;
-        let (inner, x) = self.unary(middle)?;
-        let (moved, below) = self.unary(right)?;
-        let (forget, y) = self.unary(below)?;
+        let (outer, middle) = self.0.terms.unary(left)?;
+        let (inner, x) = self.0.terms.unary(middle)?;
+        let (moved, below) = self.0.terms.unary(right)?;
+        let (forget, y) = self.0.terms.unary(below)?;
         if *outer != Logical::Forget || *forget != Logical::Forget {
             return Err("no order is discarded");
         }

@@ -94,4 +94,12 @@ impl Terms {
     pub fn children(&self, term: TermId) -> &[TermId] {
         &self.nodes[term.index()].children
     }
+
+    /// The head of a term with its only child.
+    pub fn unary(&self, term: TermId) -> Result<(&Logical, TermId), &'static str> {
+        match self.children(term) {
+            [child] => Ok((self.head(term), *child)),
+            _ => Err("a side does not have exactly one child"),
+        }
+    }
 }

@@ -37,14 +37,6 @@ impl Boundary<'_> {
         if left == right { Ok(()) } else { Err("the two sides have different inputs") }
     }
 
-    /// The only child of a term, with the term's head.
-    fn unary(&self, term: TermId) -> Result<(&Logical, TermId), &'static str> {
-        match self.terms.children(term) {
-            [child] => Ok((self.terms.head(term), *child)),
-            _ => Err("a side does not have exactly one child"),
-        }
-    }
-
     fn op(&self, id: OperatorId) -> Option<&Op> {
         self.source.operators.get(id.index()).map(|operator| &operator.op)
     }
@@ -53,8 +45,8 @@ impl Boundary<'_> {
     /// the tick that the element is in. A map has one, so there is a tick for the one when there is for the other;
     /// otherwise that must make no difference.
     fn across_batch(&self, left: TermId, right: TermId, crosses: fn(&Op, bool) -> bool) -> Result<(), &'static str> {
-        let (entry, below) = self.unary(right)?;
-        let (stage, y) = self.unary(below)?;
+        let (entry, below) = self.terms.unary(right)?;
+        let (stage, y) = self.terms.unary(below)?;
         let (Logical::Argument { batch } | Logical::Trigger { batch }, Logical::Stateless(stages)) = (entry, stage)
         else {
             return Err("no stateless operator precedes a tick");
@@ -65,11 +57,11 @@ impl Boundary<'_> {
         if !crosses(p, self.idle_ticks.get(tick.index()) == Some(&true)) {
             return Err("moving the operator out may change which ticks occur");
         }
-        let (outer, middle) = self.unary(left)?;
+        let (outer, middle) = self.terms.unary(left)?;
         if outer == entry && matches!(entry, Logical::Trigger { .. }) {
             return self.same(middle, y);
         }
-        let (inner, x) = self.unary(middle)?;
+        let (inner, x) = self.terms.unary(middle)?;
         if inner != entry || !matches!(outer, Logical::InTick(op) if op == p) {
             return Err("the sides are not the same operator on the same batch");
         }
@@ -79,11 +71,11 @@ impl Boundary<'_> {
     /// `Project(InTick(p)(x), region) = Stateless(p)(Project(x, region))`: what leaves is one tick after the other, and
     /// `p` does not see where one ends.
     fn across_all_ticks(&self, left: TermId, right: TermId) -> Result<(), &'static str> {
-        let (stage, leaving) = self.unary(right)?;
+        let (stage, leaving) = self.terms.unary(right)?;
         let ([body, region], [y, same_region]) = (self.terms.children(left), self.terms.children(leaving)) else {
             return Err("a side does not leave a tick");
         };
-        let (inner, x) = self.unary(*body)?;
+        let (inner, x) = self.terms.unary(*body)?;
         let (Logical::Project { output }, Logical::InTick(p)) = (self.terms.head(left), inner) else {
             return Err("the left side is not an operator that leaves its tick");
         };

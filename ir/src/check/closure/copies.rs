@@ -6,7 +6,7 @@
 use super::lineage::{DEPTH_MAX, Origin, Path, bind, field, place};
 use crate::check::Vocabulary;
 use crate::check::key::type_at;
-use crate::idiom::member_name;
+use crate::syntax::member_name;
 use crate::{Op, Ty};
 use proc_macro2::{TokenStream, TokenTree};
 use suki_names::{Code, Event};

@@ -3,7 +3,7 @@
 //! The analysis is syntactic, and does not enter functions. A use of the state that it does not recognize is [`Change::Unknown`].
 
 use super::lineage::{Path, parameter_names};
-use crate::idiom::member_name;
+use crate::syntax::member_name;
 use syn::punctuated::Punctuated;
 use syn::visit::{self, Visit};
 use syn::{BinOp, Expr, Token, UnOp};

@@ -1,6 +1,6 @@
 //! The parts of a closure's argument that its variables stand for.
 
-use crate::idiom::member_name;
+use crate::syntax::member_name;
 use syn::visit::{self, Visit};
 use syn::{Expr, Pat};
 

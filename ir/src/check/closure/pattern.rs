@@ -5,7 +5,7 @@ use super::operand::ITERATOR;
 use super::reader::{Binding, Reader};
 use crate::Ty;
 use crate::check::vocabulary::Fields;
-use crate::idiom::member_name;
+use crate::syntax::member_name;
 use syn::Pat;
 
 /// How deep patterns are read.

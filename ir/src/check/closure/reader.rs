@@ -4,7 +4,7 @@ use super::Flaw;
 use super::operand::{TYPE_NODES_MAX, binary_type, bounded, common, literal_type, size, unary_type};
 use crate::Ty;
 use crate::check::Vocabulary;
-use crate::idiom::member_name;
+use crate::syntax::member_name;
 use std::rc::Rc;
 use syn::Expr;
 

@@ -61,20 +61,7 @@ impl Reader {
     pub(in crate::text) fn type_list(&mut self, mut list: Cursor) -> Option<Vec<ElementType>> {
         let mut types = Vec::new();
         while !list.is_empty() {
-            let (mut rest, mut depth, mut arrow) = (list, 0usize, false);
-            while let Some((_, text)) = rest.next() {
-                match text {
-                    "<" => depth += 1,
-                    ">" if !arrow => depth = depth.saturating_sub(1),
-                    "," if depth == 0 => break,
-                    _ => {}
-                }
-                arrow = text == "-";
-                rest.advance(1);
-            }
-            let one = list.take_to(rest.range().start);
-            let one = self.fragments.element_type(&one);
-            types.push(self.checked(one)?);
+            types.push(self.type_until(&mut list, ",")?);
             list.punct(",");
         }
         Some(types)

@@ -10,6 +10,7 @@ use crate::{Container, Subset, Type, Value};
 use std::collections::BTreeSet;
 use suki_ir::check::Vocabulary;
 use suki_ir::locks::closure;
+use suki_ir::syntax::spelled;
 use suki_ir::{Op, Ty};
 use syn::spanned::Spanned;
 
@@ -34,11 +35,6 @@ pub(super) struct Step {
     event: String,
     out: String,
     body: String,
-}
-
-/// Returns a field or variant as Rust code.
-fn escaped(name: &str) -> String {
-    if syn::parse_str::<syn::Member>(name).is_ok() { name.into() } else { format!("r#{name}") }
 }
 
 impl Subset {
@@ -86,7 +82,7 @@ impl Handler<'_> {
         let variant = case.variants.iter().find(|(subject, _)| subject == value).map(|(_, variant)| variant);
         let (name, fields) = match (variant, &self.reader.type_of(value)) {
             (Some(name), _) | (None, Type::Own(name)) => {
-                (Vec::from_iter(name.split("::").map(escaped)).join("::"), self.reader.subset.fields_of(name))
+                (Vec::from_iter(name.split("::").map(spelled)).join("::"), self.reader.subset.fields_of(name))
             }
             (None, Type::Tuple(items)) if items.len() > 1 => {
                 (String::new(), (0..items.len()).map(|at| at.to_string()).collect())
@@ -97,7 +93,7 @@ impl Handler<'_> {
         let parts = fields.iter().map(|field| {
             let part = variant.map_or_else(|| value.field(field), |variant| value.payload(variant, field));
             self.pattern(case, &part, variables)
-                .map(|it| if is_tuple { it } else { format!("{}: {it}", escaped(field)) })
+                .map(|it| if is_tuple { it } else { format!("{}: {it}", spelled(field)) })
         });
         let parts = parts.collect::<Option<Vec<_>>>()?.join(", ");
         Some(if is_tuple { format!("{name}({parts})") } else { format!("{name} {{ {parts} }}") })
@@ -137,7 +133,7 @@ impl Handler<'_> {
         let Type::Own(outer) = self.state.ty(outer)? else { return None };
         let position = self.reader.subset.fields_of(outer).iter().position(|own| own == name)?;
         let (_, ty) = vocabulary.structs.get(outer)?.get(position)?;
-        Some((format!("split_state.{}", Vec::from_iter(path.iter().map(|name| escaped(name))).join(".")), ty.clone()))
+        Some((format!("split_state.{}", Vec::from_iter(path.iter().map(|name| spelled(name))).join(".")), ty.clone()))
     }
 
     /// Returns an expression for the event, in which the analyses see that it belongs to the `moved` cases.

@@ -67,10 +67,7 @@ pub(crate) fn is_harmless(attribute: &syn::Attribute) -> bool {
 }
 
 pub(crate) fn member(member: &syn::Member) -> String {
-    match member {
-        syn::Member::Named(ident) => name(ident),
-        syn::Member::Unnamed(syn::Index { index, span: _ }) => index.to_string(),
-    }
+    normalized(suki_ir::syntax::plain_member_name(member))
 }
 
 /// The context in which one closure, function or type is lowered.

@@ -37,7 +37,7 @@ impl<'a> Reliance<'a> {
             flow.reader.classes.merge(flow.elements[id.index()], element);
         }
         flow.reader.operator = None;
-        program.workload.iter().flat_map(|workload| &workload.clauses).for_each(|clause| _ = flow.clause(clause));
+        program.clauses().for_each(|clause| _ = flow.clause(clause));
         let Flow { reader, elements, steps, .. } = flow;
         let (is_complete, Reader { mut classes, increments, .. }) = (reader.is_complete(), reader);
         classes.finish(&code);

@@ -97,7 +97,7 @@ impl Reliance<'_> {
             Op::PersistTo { log } if is_recovered(program, log) => Some("writes a log that is replayed"),
             Op::First | Op::Last | Op::Enumerate if !is_request => Some("reads the positions of elements"),
             Op::Output { port, .. } => {
-                let is_declared = program.workload.iter().flat_map(|it| &it.clauses).any(
+                let is_declared = program.clauses().any(
                     |it| matches!(it, Clause::Observe { port: of, view: View::Sequence | View::PerKey } if of == port),
                 );
                 let is_tested = program.shows_order(op(id)) && steps(id).any(|step| step.tracks_sequence(key));

@@ -10,7 +10,8 @@ use crate::analyses::reached;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use suki_ir::combiner::{KEYED_SUM, LIFT, PARTIAL_SUFFIX, REKEY, SUM, TICK_PREFIX, ZERO};
-use suki_ir::{Closure, Diagnostic, Fact, Op, Operator, OperatorId, Program, Span, Stream, Tick, TickId, Ty};
+use suki_ir::locks::closure;
+use suki_ir::{Closure, Diagnostic, Fact, Op, Operator, OperatorId, Program, Stream, Tick, TickId, Ty};
 use suki_subset::Subset;
 
 /// The predicted rates of a combiner, in elements per unit of workload.
@@ -289,9 +290,4 @@ pub(crate) fn merging_operator(aggregate: &Op, merge: &Merge, is_keyed: bool) ->
         }
         (_, same) => same.clone(),
     }
-}
-
-/// Returns a closure in canonical form.
-pub(crate) fn closure(text: &str) -> Closure {
-    Closure::from_canonical(text.parse().map_or_else(|_| text.to_string(), suki_ir::text::tokens), Span::NONE)
 }

@@ -17,9 +17,10 @@ mod obstacle;
 mod operand;
 
 pub use alternatives::{Alternative, Combiners, Rewriting};
+pub(crate) use build::merging_operator;
 pub use build::{PartialRates, Rewritten, insert};
-pub(crate) use build::{closure, merging_operator};
 pub use obstacle::{obstacles, was_not_chosen};
+pub(crate) use suki_ir::locks::closure;
 
 use crate::analyses::lineage;
 use crate::language::condition::{Condition, Conditions};

@@ -3,13 +3,13 @@
 use super::{Step, keys};
 use crate::Key;
 use crate::analyses::combiner::Merge;
-use crate::analyses::{combiner, lineage};
+use crate::analyses::{combiner, lineage, ticks};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use suki_ir::check::{Closedness, Memo, Transparency, Vocabulary, closedness};
 use suki_ir::dataflow::{Dataflow, inputs_first};
 use suki_ir::scope::{histories, split};
-use suki_ir::{Kind, LocationKind, Op, OperatorId, Program, Shape, Stream, TickKind, Ty, connectors};
+use suki_ir::{Kind, LocationKind, Op, OperatorId, Program, Shape, Stream, TickKind, connectors};
 use suki_subset::Passed;
 
 /// The plans of one program with epochs.
@@ -266,17 +266,10 @@ impl<'a> Space<'a> {
 
     /// Returns for each operator whether its elements may borrow from `cross_singleton`.
     fn borrowed_streams(&self) -> Vec<bool> {
-        fn may_borrow(ty: &Ty) -> bool {
-            match ty {
-                Ty::Unknown | Ty::Ref(_) => true,
-                Ty::Tuple(items) | Ty::Path(_, items) => items.iter().any(may_borrow),
-                Ty::Array(item, _) => may_borrow(item),
-            }
-        }
         let mut borrows = vec![false; self.streams.len()];
         for id in self.order.iter().copied().filter(|id| self.streams[id.index()].scope.is_some()) {
             let (op, is_lent) = (self.op(id), self.inputs(id).iter().any(|input| borrows[input.index()]));
-            let is_owned = !may_borrow(&self.streams[id.index()].element) || op.kind() == Kind::Hop;
+            let is_owned = ticks::is_owned(&self.streams[id.index()].element) || op.kind() == Kind::Hop;
             borrows[id.index()] = *op == Op::CrossSingleton || is_lent && !is_owned;
         }
         borrows

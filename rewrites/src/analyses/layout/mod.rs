@@ -7,7 +7,7 @@
 mod traced;
 mod tracer;
 
-pub use traced::spelled;
+pub use suki_ir::syntax::spelled;
 pub use tracer::{Route, Tracer};
 
 use super::barrier::planned_division;

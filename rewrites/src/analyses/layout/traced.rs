@@ -6,6 +6,7 @@ use crate::analyses::lineage::{Memo, without_computations};
 use crate::limits::KEY_CASES_MAX;
 use std::slice;
 use suki_ir::blocks::{BLOCK, block_key};
+use suki_ir::syntax::spelled;
 use suki_ir::{Op, OperatorId, Ty};
 use suki_subset::limits::VALUE_MAX;
 use suki_subset::{Passed, Type, Value};
@@ -53,11 +54,6 @@ fn blocked(route: &Value) -> Option<&Value> {
     let Value::Operation(sign, Type::Int(Some("u64")), operands) = route else { return None };
     let [position, Value::Operation(size, ..)] = operands.as_slice() else { return None };
     (sign == "/" && size.parse() == Ok(BLOCK)).then_some(position)
-}
-
-/// Returns the name of a field as source text has it.
-pub fn spelled(field: &str) -> String {
-    if syn::parse_str::<syn::Member>(field).is_ok() { field.into() } else { format!("r#{field}") }
 }
 
 impl Tracer<'_> {

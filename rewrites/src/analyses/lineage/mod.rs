@@ -32,15 +32,7 @@ pub use value::Value;
 
 use crate::Key;
 use suki_ir::blocks::{block_field, block_key};
-use syn::Member;
-
-/// Returns the name of a field, such as `id` or `0`.
-fn member_name(member: &Member) -> String {
-    match member {
-        Member::Named(ident) => ident.to_string(),
-        Member::Unnamed(index) => index.index.to_string(),
-    }
-}
+use suki_ir::syntax::member_name;
 
 /// Prepends `prefix` to each path of a key. Returns `None` if the key contains a closure.
 pub fn prefixed(key: &Key, prefix: &str) -> Option<Key> {

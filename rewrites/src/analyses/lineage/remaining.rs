@@ -6,6 +6,7 @@ use super::parts;
 use super::parts::Taking;
 use super::value::Value;
 use crate::limits::REWRITTEN_CLOSURE_MAX;
+use suki_ir::syntax::text_size;
 use suki_ir::{Closure, Op, Span};
 use syn::Expr;
 
@@ -17,7 +18,7 @@ pub(crate) fn keep(kept: &Value) -> Option<Closure> {
 
 /// Returns the projection that a closure computes, or `None` if its text does anything but select fields and build tuples.
 pub(crate) fn picks(f: &Closure) -> Option<Value> {
-    if suki_subset::text_size(f.text()) > REWRITTEN_CLOSURE_MAX { None } else { parts::picked(&*f.parsed()?) }
+    if text_size(f.text()) > REWRITTEN_CLOSURE_MAX { None } else { parts::picked(&*f.parsed()?) }
 }
 
 /// Rewrites `stages` to compute the same results from the projection `kept` of their input. Returns `None` if they read other
@@ -82,7 +83,7 @@ pub(crate) fn tagged(f: &Closure) -> Option<Closure> {
 
 /// Rewrites `f`, a function of the projection `seen`, as a function of the projection `kept`.
 fn over_kept(f: &Closure, taking: Taking, seen: &Value, kept: &Value) -> Option<Closure> {
-    let text = Some(f.text()).filter(|text| suki_subset::text_size(text) <= REWRITTEN_CLOSURE_MAX)?;
+    let text = Some(f.text()).filter(|text| text_size(text) <= REWRITTEN_CLOSURE_MAX)?;
     let f = f.parsed()?;
     // The old parameter's names may be reused, so that rewriting twice gives the same text as rewriting once.
     let x = unused_name("x", text, &parts::names(&f)?);

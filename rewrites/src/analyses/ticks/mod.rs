@@ -101,7 +101,7 @@ impl Edges {
 }
 
 /// Returns whether a value of this type may outlive its tick. A value of unknown type may borrow from a singleton.
-fn is_owned(ty: &Ty) -> bool {
+pub(super) fn is_owned(ty: &Ty) -> bool {
     match ty {
         Ty::Unknown | Ty::Ref(_) => false,
         Ty::Tuple(items) | Ty::Path(_, items) => items.iter().all(is_owned),

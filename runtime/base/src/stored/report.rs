@@ -130,17 +130,6 @@ pub struct StateMigration {
     pub has_conflicts: bool,
 }
 
-impl StateMigration {
-    /// Adds a warning about a state that is new or kept. A kept one then counts as changed.
-    #[doc(hidden)]
-    pub fn warn(&mut self, warning: &str) {
-        if self.outcome <= Outcome::Changed {
-            self.outcome = if self.outcome == Outcome::New { Outcome::New } else { Outcome::Changed };
-            self.why = Vec::from_iter(self.why.lines().chain([warning])).join("\n");
-        }
-    }
-}
-
 /// The effect of a migration on a state, ordered from the most harmless to the most severe.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]

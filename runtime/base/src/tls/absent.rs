@@ -9,23 +9,20 @@ use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 #[derive(Debug)]
 pub enum Tls {}
 
+#[doc(hidden)]
 impl Tls {
-    #[doc(hidden)]
     pub fn open(_: &Path, _: String) -> Result<Tls, TlsError> {
         Err(TlsError::Absent)
     }
 
-    #[doc(hidden)]
     pub fn refresh(&self) -> Result<bool, TlsError> {
         match *self {}
     }
 
-    #[doc(hidden)]
     pub fn expiry_s(&self) -> u64 {
         match *self {}
     }
 
-    #[doc(hidden)]
     pub fn warning(&self) -> Option<String> {
         match *self {}
     }

@@ -36,12 +36,12 @@ impl std::fmt::Debug for Tls {
     }
 }
 
+#[doc(hidden)]
 impl Tls {
     /// Reads the certificates in `folder`, of which the own one is called `name`.
     ///
     /// # Errors
     /// A file is missing, or they do not belong together.
-    #[doc(hidden)]
     pub fn open(folder: &Path, name: String) -> Result<Tls, TlsError> {
         let stamp = Stamp::of(folder);
         let credentials = Arc::new(Credentials::read(folder, &name)?);
@@ -53,7 +53,6 @@ impl Tls {
     ///
     /// # Errors
     /// They have changed and cannot be used: the old ones stay in use.
-    #[doc(hidden)]
     pub fn refresh(&self) -> Result<bool, TlsError> {
         let stamp = Stamp::of(&self.folder);
         let mut loaded = self.loaded.lock().unwrap_or_else(PoisonError::into_inner);
@@ -69,13 +68,11 @@ impl Tls {
     }
 
     /// What is wrong with the own certificate because of the time, or soon will be.
-    #[doc(hidden)]
     pub fn warning(&self) -> Option<String> {
         self.credentials().warning(UnixTime::now())
     }
 
     /// Returns the time at which the own certificate expires, in seconds since 1970.
-    #[doc(hidden)]
     pub fn expiry_s(&self) -> u64 {
         self.credentials().expiry_s()
     }

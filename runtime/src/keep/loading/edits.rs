@@ -1,6 +1,6 @@
 //! Applies an edit of the program to the states that a process loads.
 
-use super::{Loading, is_of, old_titles};
+use super::{Loading, is_of, old_titles, warn};
 use crate::keep::handlers::PartKey;
 use crate::keep::identity::{self, State};
 use crate::keep::inexact::{Stored, with_omitted};
@@ -59,13 +59,13 @@ impl Loading {
                 // Another flag may be needed to move the state, so only one with the new name twice confirms its key.
                 let is_confirmed = self.renamed.contains(&(state.name.clone(), state.name.clone()));
                 self.same_keys.extend((is_confirmed || is_equal && old.hashes.is_some()).then(name));
-                changed_key_functions(old, state).iter().for_each(|warning| taken.warn(warning));
+                changed_key_functions(old, state).iter().for_each(|warning| warn(taken, warning));
             }
             stored
                 .warning(&new, &found, at)
                 .iter()
                 .filter(|_| title.part.is_empty())
-                .for_each(|warning| taken.warn(warning));
+                .for_each(|warning| warn(taken, warning));
             if self.dropped.contains(&title.name) {
                 (taken.outcome, taken.why) = (Outcome::Dropped, String::new());
             } else if let Some(why) = held.iter().find_map(|at| refusals[*at].clone()) {

@@ -4,11 +4,12 @@ use super::functions::{Function, Procedure};
 use super::library;
 use super::name::Name;
 use super::shape::Shape;
-use super::syntax::{assigns, cases, is_lent, names_bound, rest_is_last};
+use super::syntax::{assigns, cases, is_lent, rest_is_last};
 use crate::analyses::lineage::{Functions, member_name};
 use crate::limits::{CALLS_DEPTH_MAX, ENTRY_NODES_MAX, STEP_EXPRESSIONS_MAX};
 use proc_macro2::{TokenStream, TokenTree};
 use quote::ToTokens;
+use suki_ir::syntax::bound_names;
 use syn::{BinOp, Expr, Pat, Stmt};
 
 /// The methods of maps and sets that access only the entry of their first argument.
@@ -417,7 +418,7 @@ impl Reader<'_> {
             }),
             (_, Meaning::State(_)) => None,
             (other, _) => {
-                scope.extend(names_bound(other).into_iter().map(|name| (name, Meaning::Unknown)));
+                scope.extend(bound_names(other).into_iter().map(|name| (name, Meaning::Unknown)));
                 Some(())
             }
         }

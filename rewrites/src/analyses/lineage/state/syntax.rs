@@ -1,6 +1,5 @@
 //! Syntactic properties of expressions and patterns.
 
-use syn::visit::Visit;
 use syn::{BinOp, Expr, Pat};
 
 /// Returns whether an operator is a compound assignment.
@@ -44,20 +43,4 @@ pub(super) fn cases(pattern: &Pat) -> Vec<&Pat> {
 /// Returns whether `..` occurs at most as the last item. The positions after it would be unknown.
 pub(super) fn rest_is_last(items: &syn::punctuated::Punctuated<Pat, syn::Token![,]>) -> bool {
     items.iter().rev().skip(1).all(|item| !matches!(item, Pat::Rest(_)))
-}
-
-/// Lists the variables that a pattern binds.
-pub(super) fn names_bound(pattern: &Pat) -> Vec<String> {
-    let mut names = Names(Vec::new());
-    names.visit_pat(pattern);
-    names.0
-}
-
-struct Names(Vec<String>);
-
-impl Visit<'_> for Names {
-    fn visit_pat_ident(&mut self, ident: &syn::PatIdent) {
-        self.0.push(ident.ident.to_string());
-        syn::visit::visit_pat_ident(self, ident);
-    }
 }
