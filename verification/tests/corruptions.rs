@@ -2,9 +2,9 @@
 #![allow(missing_docs)]
 
 mod corruption;
+mod support;
 
-use corruption::{Proof, Random, corrupted};
-use suki_verification::check;
+use corruption::{Random, corrupted, proof_of};
 
 /// Corruptions of each example's plan; together ten thousand.
 const CORRUPTIONS: [(&str, u64); 5] =
@@ -16,8 +16,8 @@ fn every_corruption_is_refused() {
     let mut accepted = Vec::new();
     let mut made = 0;
     for (name, count) in CORRUPTIONS {
-        let proof = Proof::of(name);
-        assert!(check(&proof.source, &proof.plan, &proof.certificate).is_ok(), "{name}");
+        let proof = proof_of(name);
+        assert!(proof.check().is_ok(), "{name}");
         let mut seed = 0;
         let mut left = count;
         while left > 0 {
@@ -27,7 +27,7 @@ fn every_corruption_is_refused() {
             let Some((what, proof)) = corrupted(&proof, &mut Random::of(seed)) else { continue };
             left -= 1;
             made += 1;
-            if check(&proof.source, &proof.plan, &proof.certificate).is_ok() {
+            if proof.check().is_ok() {
                 accepted.push(format!("{name}, seed {seed}: {what}"));
             }
         }

@@ -7,7 +7,7 @@ use suki_ir::{Op, infer};
 use suki_optimizer::Goal;
 use suki_rewrites::Distribution;
 use suki_verification::check;
-use support::{Case, example, program};
+use support::{Case, program};
 
 /// Whether some quorum of the plan is at several parts that its own key does not tell.
 fn uses_a_dependency(outcome: &Case) -> bool {
@@ -19,13 +19,6 @@ fn uses_a_dependency(outcome: &Case) -> bool {
     })
 }
 
-#[test]
-fn plans_are_accepted_after_print_and_parse() {
-    for name in ["voting", "two_pc", "kvs", "paxos", "cart", "gossip_membership", "reliable_broadcast"] {
-        planned(&example(name));
-    }
-}
-
 /// The plan of a source, accepted as it is and as its text says it.
 fn planned(text: &str) -> Case {
     let case = Case::optimized(text, &Goal::default());
@@ -33,23 +26,6 @@ fn planned(text: &str) -> Case {
     assert_eq!(parsed.plan, case.plan);
     parsed.accepted();
     parsed
-}
-
-/// What the program says in two ways is one stream in the e-graph, and may be one in the plan.
-#[test]
-fn streams_that_turn_out_to_be_the_same() {
-    let Case { plan, .. } = planned(
-        "process p;
-        process q;
-        external clients;
-        let x = clients.input::<u64>(\"x\").send(p);
-        let before = x.map(|(client, n)| (client, n + 1)).send(q);
-        let after = x.send(q).map(|(client, n)| (client, n + 1));
-        clients.output(\"before\", before);
-        clients.output(\"after\", after);",
-    );
-    let hops = plan.operators.iter().filter(|operator| matches!(operator.op, Op::Send { .. }));
-    assert_eq!(hops.count(), 2, "to p, and once to q:\n{plan}");
 }
 
 /// A plan may say what closures were measured to cost, which its source does not.

@@ -2,7 +2,7 @@
 
 use crate::support::generate::program;
 use crate::support::random::Random;
-use crate::support::{EXAMPLES, example, read};
+use crate::support::{EXAMPLES, example, microbenchmark, read};
 use egg::Id;
 use std::collections::BTreeMap;
 use suki_optimizer::saturate::saturate;
@@ -83,8 +83,7 @@ fn examples_are_closed() {
 #[test]
 fn wide_programs_are_closed() {
     for name in ["payload", "papers", "ballots", "prices"] {
-        let path = format!("{}/../../optimizer/tests/programs/{name}.ir", env!("CARGO_MANIFEST_DIR"));
-        check(name, &std::fs::read_to_string(path).expect("the programs are there"));
+        check(name, &microbenchmark(name));
     }
 }
 

@@ -7,6 +7,7 @@ mod programs;
 use crate::driver::image;
 use crate::runner::choices;
 use crate::support::read;
+use crate::support::search::Search;
 use crate::wrong_ticks::{
     COUNTS, PAIRS, SAYS, at_every_partition, by_client, filter_before, flat_map_before, unique_after,
 };
@@ -20,15 +21,13 @@ use programs::{
 };
 use smallvec::smallvec;
 use std::collections::BTreeMap;
-use suki_cost_model::{Profile, Target, rates};
+use suki_cost_model::Target;
 use suki_ir::{Affinity, AffinityKind, LocationId, LocationKind, Op, Program, Span};
 use suki_optimizer::Constraints;
-use suki_optimizer::charge::{Charges, NetworkWeights, Prices};
-use suki_optimizer::problem::{IdVec, Plan, Problem, SiteId, Source, WayId};
+use suki_optimizer::problem::{IdVec, Plan, SiteId, WayId};
 use suki_optimizer::relaxation::{Mask, NsPrices, Relaxation};
-use suki_optimizer::saturate::{Saturated, saturate, saturate_by};
+use suki_optimizer::saturate::{Saturated, saturate_by};
 use suki_optimizer::score::Tally;
-use suki_optimizer::volume::Volumes;
 use suki_rewrites::analyses::Encoded;
 use suki_rewrites::decode::{Layout, certify, decode};
 use suki_rewrites::language::{
@@ -365,72 +364,51 @@ fn sends_from_parts(plan: &Program) -> bool {
 
 /// What the checker says of plans with a choice that only the mutant offers: how many were made, and those accepted.
 fn plans(mutant: &Mutant) -> (usize, Vec<String>) {
-    let (program, streams) = read(mutant.text);
-    let right = saturate(encode(&program, &streams));
-    let mut wrong = saturate_by(&with(mutant), encode(&program, &streams), NODES_MAX);
+    let mut search = Search::of(mutant.text, "emulated-cluster", 100, &[]);
+    let mut wrong = saturate_by(&with(mutant), encode(&search.program, &read(mutant.text).1), NODES_MAX);
+    let right = &search.saturated;
     let image = image(&right.encoded, &mut wrong.encoded, mutant.rule);
     let known = choices(&right.encoded, &right.space, |class| image[&class]);
-    let Saturated { encoded, space, derivations, .. } = &wrong;
-    let target = Target::shipped("emulated-cluster").expect("it is shipped");
-    let rates = rates(&program, &streams, &Profile::default());
-    let volumes = Volumes::of(encoded, &rates);
-    let flush = suki_cost_model::Flush::Each;
-    let (piggyback, network) = (&[], NetworkWeights::default());
-    let prices = Prices {
-        encoded,
-        volumes: &volumes,
-        rates: &rates,
-        target: &target,
-        flush,
-        most_per_s: 1e8,
-        piggyback,
-        network,
-    };
-    let charges = Charges::of(space, &program, &[]);
-    let (sends_once, needs_latency) = (false, false);
-    let problem = Problem::of(&Source {
-        prices: &prices,
-        space,
-        charges: &charges,
-        machines_max: 100,
-        sends_once,
-        needs_latency,
-    });
-    let relaxation = Relaxation::of(&problem);
-    let plain = NsPrices { host: IdVec::filled(1.0, charges.roles.len()), pool: 0.1, machine: 0.0, cores: 1e-6 };
-    let table = relaxation.solve(&relaxation.of_one_part(&plain), &Mask::all(&problem), &relaxation.sharing.equal());
-    let (mut made, mut accepted) = (0, Vec::new());
-    for (site, here) in space.sites.iter().enumerate() {
-        for index in 0..here.choices.len() {
-            if known.contains(&crate::runner::choice(encoded, space, (site, index), &|class| class)) {
-                continue;
-            }
-            let Some(way) = problem.choice(site, index) else { continue };
-            let Some(found) = plan_with(&relaxation, &table.way, way) else { continue };
-            let score = Tally::of(&problem, &found).score(&problem, &Constraints::THROUGHPUT);
-            let found = found.selection(&problem);
-            // With one part there is nothing to go wrong: each helper has two at least.
-            let parts: BTreeMap<Role, u32> =
-                charges.roles.iter().copied().zip(score.parts.iter().map(|parts| (*parts).max(2))).collect();
-            let decoded =
-                decode(encoded, space, &found, &Layout { parts: &parts, fused: &[], rates: &|_| 1.0, piggyback: &[] });
-            // A plan does not show where an order is discarded. That only makes a difference where partitions send.
-            if mutant.rule == "forget-before-hop" && !sends_from_parts(&decoded.program) {
-                continue;
-            }
-            let certificate = certify(encoded, derivations, space, &found, &decoded);
-            made += 1;
-            if check(&program, &decoded.program, &certificate).is_ok() {
-                accepted.push(decoded.program.to_string());
+    search.saturated = wrong;
+    search.target = Target::shipped("emulated-cluster").expect("it is shipped");
+    search.with(|relaxation, roles| {
+        let (program, problem) = (&search.program, relaxation.problem);
+        let Saturated { encoded, space, derivations, .. } = &search.saturated;
+        let plain = NsPrices { host: IdVec::filled(1.0, roles.len()), pool: 0.1, machine: 0.0, cores: 1e-6 };
+        let table = relaxation.solve(&relaxation.of_one_part(&plain), &Mask::all(problem), &relaxation.sharing.equal());
+        let (mut made, mut accepted) = (0, Vec::new());
+        for (site, here) in space.sites.iter().enumerate() {
+            for index in 0..here.choices.len() {
+                if known.contains(&crate::runner::choice(encoded, space, (site, index), &|class| class)) {
+                    continue;
+                }
+                let Some(way) = problem.choice(site, index) else { continue };
+                let Some(found) = plan_with(relaxation, &table.way, way) else { continue };
+                let score = Tally::of(problem, &found).score(problem, &Constraints::THROUGHPUT);
+                let found = found.selection(problem);
+                // With one part there is nothing to go wrong: each helper has two at least.
+                let parts: BTreeMap<Role, u32> =
+                    roles.iter().copied().zip(score.parts.iter().map(|parts| (*parts).max(2))).collect();
+                let layout = Layout { parts: &parts, fused: &[], rates: &|_| 1.0, piggyback: &[] };
+                let decoded = decode(encoded, space, &found, &layout);
+                // A plan does not show where an order is discarded. That only makes a difference where partitions send.
+                if mutant.rule == "forget-before-hop" && !sends_from_parts(&decoded.program) {
+                    continue;
+                }
+                let certificate = certify(encoded, derivations, space, &found, &decoded);
+                made += 1;
+                if check(program, &decoded.program, &certificate).is_ok() {
+                    accepted.push(decoded.program.to_string());
+                }
             }
         }
-    }
-    (made, accepted)
+        (made, accepted)
+    })
 }
 
-/// The rules whose wrong plans are made in Rust: in `verification/tests/refused/{channels,siblings}.rs`, and in
-/// `optimizer/tests/plans/{epochs,handlers}.rs`.
-const FORGED_IN_RUST: [&str; 7] = [
+/// The rules whose wrong plans are made elsewhere: in `verification/tests/refused/{channels,siblings}.rs`, in
+/// `optimizer/tests/plans/epochs.rs`, and by the `[[split]]` cases in `handlers.toml`.
+const FORGED_ELSEWHERE: [&str; 7] = [
     GATHER_TOGETHER,
     PARTITION_TOGETHER,
     "split-epoch",
@@ -449,7 +427,7 @@ fn the_checker_refuses_a_wrong_plan_of_every_rule() {
         let is_covered = cases.contains(" refusal = ")
             || cases.contains("\nrefusal = ")
             || has_mutant
-            || FORGED_IN_RUST.contains(name);
+            || FORGED_ELSEWHERE.contains(name);
         assert!(is_covered, "{name}.toml needs a case with a `refusal`");
     }
 }

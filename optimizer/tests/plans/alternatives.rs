@@ -1,7 +1,7 @@
 //! What-if analysis: the changes that would allow a better plan.
 
 use crate::support::plan::Ask;
-use crate::support::read;
+use crate::support::{microbenchmark, read};
 use suki_cost_model::{Flush, Profile};
 use suki_ir::{OperatorId, Program};
 use suki_optimizer::Goal;
@@ -44,7 +44,7 @@ fn advice_finds_a_fixed_address_and_the_condition_behind_it() {
 #[test]
 fn advice_has_the_throughput_of_the_plan_with_the_change() {
     let word_count = include_str!("../../../examples/epochs/word_count.ir");
-    for text in [&crate::sequences::program("peak"), word_count] {
+    for text in [&microbenchmark("peak"), word_count] {
         let [few, many] = [3, 6].map(Ask::per_turn);
         let asked = (Change::Machines { machines_max: 6 }, few.of(text).after.throughput_per_s);
         let advice = alternative(&read(text).0, &Profile::default(), &few.target(), &few.goal(), asked).unwrap();
@@ -55,7 +55,7 @@ fn advice_has_the_throughput_of_the_plan_with_the_change() {
 
 #[test]
 fn the_exported_egraph_is_that_of_the_plan() {
-    let (ask, text) = (Ask::per_turn(8), crate::sequences::program("peak"));
+    let (ask, text) = (Ask::per_turn(8), microbenchmark("peak"));
     let report = ask.of(&text).egraph;
     let graph = suki_optimizer::export::egraph(&read(&text).0, &Profile::default(), &ask.target(), &ask.goal());
     let graph = serde_json::to_value(graph.unwrap()).unwrap();

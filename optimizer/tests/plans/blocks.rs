@@ -1,6 +1,6 @@
 //! Routing by blocks of positions, and the plans of the textbook Multi-Paxos at the shipped prices.
 
-use crate::support::plan::{Ask, assert_accepted, helpers, named, runs_at};
+use crate::support::plan::{assert_accepted, helpers, named, runs_at};
 use crate::support::{example, read};
 use suki_cost_model::{Flush, Profile, Target, estimate};
 use suki_ir::blocks::block_field;
@@ -43,37 +43,4 @@ fn many_connections_get_batchers_and_unbatchers() {
     for (op, at) in [named(&plan, "requests"), replies].map(|id| (&plan.operator(id).op, streams[id.index()].at)) {
         assert!(plan.parts(at) > 1 && op.closures()[0].text() == "|x| x.0.clone()", "{plan}");
     }
-}
-
-/// Checks whether the partitions that compute `done` get blocks, with and without new closures.
-#[track_caller]
-fn check(done: &str, expect: bool) {
-    let text = format!(
-        r#"struct Vote {{ slot: u64, user: u64 }}
-        process p; process q; cluster c[3]; external clients;
-        #[rate(0.0)] let marks = clients.input::<u64>("marks").send(p).map(|x| x.1);
-        let votes = clients.input::<Vote>("in").broadcast(c).map(|x| x.1).send(p);
-        {done};
-        clients.output("out", done.map(|x| (ClientId::new(0), x)));"#
-    );
-    for keeps_closures in [false, true] {
-        let outcome = Ask { keeps_closures, flush: Flush::Turn, ..Ask::machines(8) }.of(&text);
-        assert_accepted(&text, &outcome);
-        let found = are_blocks(&outcome.plan);
-        assert!(!found.is_empty() && found.contains(&true) == expect, "{}", outcome.plan);
-    }
-}
-
-#[test]
-fn until_and_in_order_name_positions() {
-    check("let done = votes.quorum(|vote| vote.slot, 2).until(marks, |slot| *slot)", true);
-    check("let done = votes.quorum(|vote| (vote.user, vote.slot), 2).send(q).in_order(|x| x.1)", true);
-    check("let all = votes.map(|x| (x.1.slot, x.0)); let done = all.join(all).until(marks, |slot| *slot)", true);
-}
-
-#[test]
-fn blocks_are_avoided_where_they_could_leave_partitions_idle() {
-    check("let done = votes.quorum(|vote| (vote.user, vote.slot), 2).until(marks, |key| key.1)", false);
-    check("#[keys(100)] let done = votes.quorum(|vote| vote.slot, 2).until(marks, |slot| *slot)", false);
-    check("let done = votes.quorum(#[cost_ns(50000)] |vote| vote.slot, 2).until(marks, |slot| *slot)", false);
 }

@@ -1,8 +1,7 @@
 //! Partial aggregation: plans with combiners, compared with other plans.
 
-use crate::sequences::{planned, program};
-use crate::support::plan::{gain, uses};
-use crate::support::read;
+use crate::support::plan::{gain, planned, uses};
+use crate::support::{microbenchmark, read};
 use suki_ir::Op;
 use suki_ir::delivery::Delivery;
 use suki_optimizer::Outcome;
@@ -42,7 +41,7 @@ fn the_deprecated_function_moves_a_combiner_to_its_sender() {
 
 #[test]
 fn peak_matches_its_version_by_hand() {
-    let by_hand = program("peak").replace(
+    let by_hand = microbenchmark("peak").replace(
         r#"clients.input::<u64>("readings").send(monitor).map(|(_, value)| value);"#,
         r#"partial.send(monitor).map(|(_, value)| value);
         cluster parts[19]; tick turn at parts;
@@ -51,7 +50,7 @@ fn peak_matches_its_version_by_hand() {
     );
     let by_hand = planned(&by_hand, false).after.throughput_per_s;
     for keeps_closures in [false, true] {
-        let outcome = planned(&program("peak"), keeps_closures);
+        let outcome = planned(&microbenchmark("peak"), keeps_closures);
         assert!(outcome.after.throughput_per_s >= 0.8 * by_hand, "{}x\n{}", gain(&outcome), outcome.plan);
         // The simulator must not reorder the partial results of one partition, because the runtime does not.
         let Outcome { plan, streams, .. } = &outcome;

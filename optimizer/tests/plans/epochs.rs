@@ -1,7 +1,6 @@
 //! Plans of programs with epochs: what they gain, what stays at root processes, and the forged plans that the checker rejects.
 
-use crate::sequences::{checked, planned};
-use crate::support::plan::{Ask, assert_refused, gain, named};
+use crate::support::plan::{assert_refused, checked, gain, named, planned};
 use crate::support::read;
 use suki_ir::check::Vocabulary;
 use suki_ir::{Op, Program};
@@ -19,7 +18,7 @@ fn word_count_scales_until_its_reader_is_the_bottleneck() {
         let outcome = planned(WORD_COUNT, keeps_closures);
         assert!(gain(&outcome) >= 4.0, "{}x\n{}", gain(&outcome), outcome.plan);
     }
-    let within = |machines| checked(&Ask::per_turn(machines), WORD_COUNT);
+    let within = |machines| checked(WORD_COUNT, machines);
     let gains: Vec<f64> = (2..12).map(|machines| gain(&within(machines))).collect();
     assert_eq!(within(8).after.machines, 8, "the root process that deals the file is one of them");
     assert!(gains.is_sorted(), "{gains:?}");
@@ -29,7 +28,7 @@ fn word_count_scales_until_its_reader_is_the_bottleneck() {
 fn word_count_on_two_processes_sends_counts() {
     let bare = WORD_COUNT.replace("#[selectivity(10.0)]", "").replace("#[cost_ns(400)] ", "");
     for text in [WORD_COUNT, &bare] {
-        let plan = checked(&Ask::per_turn(2), text).plan;
+        let plan = checked(text, 2).plan;
         let sends = plan.operators.iter().filter(|it| matches!(it.op, Op::Send { .. }));
         let sent: Vec<&Op> = sends.map(|send| &plan.operator(send.inputs[0]).op).collect();
         assert_eq!(sent, [&Op::Entries], "{plan}");

@@ -3,7 +3,7 @@
 //! A generated program is a tree of sources, `union`, `send` and stateless stages before one stateful operator. Each step applies an
 //! equality to the tree, in either direction: it moves a stage across a `send` or a `union`, or swaps a filter with a map.
 
-use crate::support::plan::{checked, gain};
+use crate::support::plan::checked;
 use crate::support::random::Random;
 
 const HEAD: &str = "use std::collections::BTreeMap;
@@ -164,74 +164,4 @@ fn equalities_change_the_throughput_by_at_most_a_tenth() {
 #[ignore = "slow: plans many or large programs"]
 fn equalities_change_the_throughput_of_many_programs_by_at_most_a_tenth() {
     check(12..150);
-}
-
-/// Requires that a program with the first text for `$` reaches 90 % of the throughput with the second, which gains at least `least`.
-#[track_caller]
-fn check_forms(text: &str, [written, by_hand]: [&str; 2], least: f64) {
-    let [written, by_hand] = [written, by_hand].map(|form| checked(&text.replace('$', form), 20));
-    assert!(gain(&written) >= least, "{} of {least}\n{}", gain(&written), written.plan);
-    assert!(
-        written.after.throughput_per_s >= 0.9 * by_hand.after.throughput_per_s,
-        "{}\n{}",
-        written.plan,
-        by_hand.plan
-    );
-}
-
-#[test]
-fn members_send_the_input_of_a_map_that_widens_it() {
-    let text = r#"cluster front[2]; process back; external clients;
-        #[balanced] let ids = clients.input::<(MemberId<front>, u64)>("ids").demux(front);
-        let out = $.arrival_order().scan(|| 0u64, |last, (_, (c, page)), out| { *last = last.wrapping_mul(31) ^ page[0][0]; out.push((c, *last)); });
-        clients.output("out", out);"#;
-    let text = format!("fn page(n: u64) -> [[u64; 25]; 20] {{ [[n; 25]; 20] }} {text}");
-    let forms = [
-        "ids.map(#[public_input] |(c, n)| (c, page(n))).send(back)",
-        "ids.send(back).map(|(from, (c, n))| (from, (c, page(n))))",
-    ];
-    check_forms(&text, forms, 3.0);
-}
-
-#[test]
-fn colocated_tables_with_one_key_scale_like_one_process() {
-    let table = "scan(|| BTreeMap::<u64, u64>::new(), |all, (c, (key, n)), out| { out.push((c, (key, all.insert(key, n).unwrap_or(0)))); })";
-    let text = format!(
-        r#"{HEAD} colocate(front, back);
-        let first: (ClientId, (u64, u64)) = clients.input::<(u64, u64)>("in").send(front).arrival_order().{table};
-        let second: (ClientId, (u64, u64)) = $.{table};
-        clients.output("out", second.unordered());"#
-    );
-    check_forms(&text, ["first.send(back)", "first"], 12.0);
-}
-
-#[test]
-fn each_sender_of_a_union_aggregates_its_own_elements() {
-    let aggregates = [
-        "max()",
-        "count()",
-        "fold(|| 0u64, #[commutative] |sum, n| *sum += n)",
-        "filter(|n| *n > 3).reduce(#[commutative] |all, n| *all |= n)",
-    ];
-    for aggregate in aggregates {
-        let outcome = checked(
-            &format!(
-                r#"cluster east[6]; cluster west[6]; process north; process monitor; external clients; tick t at monitor;
-                #[balanced] let e = clients.input::<(MemberId<east>, u64)>("east").demux(east).map(|(_, n)| n).unordered();
-                #[balanced] let w = clients.input::<(MemberId<west>, u64)>("west").demux(west).map(|(_, n)| n).unordered();
-                #[rate(0.1)] let n = clients.input::<u64>("north").send(north).map(|(_, n)| n).unordered();
-                let total = e.send(monitor).map(|(_, n)| n).union(w.send(monitor).map(|(_, n)| n)).union(n.send(monitor)).{aggregate};
-                let report = monitor.interval(1s).batch(t).cross_singleton(total.snapshot(t));
-                clients.output("total", report.map(|(_, total)| (ClientId::new(0), *total)).all_ticks());"#
-            ),
-            14,
-        );
-        let at = |name: &&str| outcome.plan.ticks.iter().any(|tick| outcome.plan.location(tick.at).name == *name);
-        assert!(
-            ["east", "west", "north"].iter().all(at) && gain(&outcome) > 5.0,
-            "{}\n{}",
-            gain(&outcome),
-            outcome.plan
-        );
-    }
 }

@@ -132,15 +132,6 @@ fn the_fastest_plan_is_within_five_percent_of_its_bound() {
     assert_eq!(loose, []);
 }
 
-/// The plan must state the rates behind an aggregate as the search assumed them.
-#[test]
-fn a_plan_with_rates_behind_an_aggregate_stays_below_its_bound() {
-    for text in [include_str!("../bounds/peak_by_hand.ir"), include_str!("../bounds/tickets_by_hand.ir")] {
-        let Outcome { after, extraction, plan, .. } = optimized(text, &cluster(), &within(20));
-        assert!(after.throughput_per_s <= extraction.bound, "{} and {extraction:?}\n{plan}", after.throughput_per_s);
-    }
-}
-
 /// The domains are solved once, so the steps for all budgets cost little more than those for one.
 #[test]
 fn all_budgets_of_paxos_take_bounded_work() {
@@ -152,14 +143,6 @@ fn all_budgets_of_paxos_take_bounded_work() {
 fn the_optimizer_has_at_most_twenty_limits() {
     let count = include_str!("../../src/limits.rs").matches("pub const ").count();
     assert!(count <= 20, "{count} limits");
-}
-
-/// A local search from the cheapest placement ends below 2x here.
-#[test]
-fn a_distant_optimum_is_found() {
-    let text = include_str!("../../../tests/simulation/programs/settings.ir");
-    let Outcome { before, after, .. } = optimized(text, &cluster(), &Goal { flush: Flush::Turn, ..Goal::default() });
-    assert!(after.throughput_per_s > 3.0 * before.throughput_per_s, "{}", after.throughput_per_s);
 }
 
 #[test]

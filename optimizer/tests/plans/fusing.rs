@@ -1,6 +1,6 @@
 //! Fusion of locations, which requires the author's permission.
 
-use crate::support::plan::{Ask, gain, helpers};
+use crate::support::plan::{Ask, checked, gain, helpers};
 use crate::support::{example, read};
 use suki_ir::{AffinityKind, Fact, LocationId, Operator};
 use suki_optimizer::{Failure, Goal, Outcome, fusions};
@@ -48,20 +48,6 @@ fn fused_locations_need_fewer_machines() {
 }
 
 #[test]
-fn voting_on_one_box_fuses_when_it_may() {
-    let outcome = Ask::loopback().of(&declared("voting", "colocate(leader, participants);"));
-    assert_eq!(fused(&outcome), [["leader", "participants"]], "{}", outcome.plan);
-    assert!(gain(&outcome) > 1.1, "{}", gain(&outcome));
-}
-
-#[test]
-fn nothing_is_fused_without_colocate() {
-    for name in ["voting", "two_pc", "kvs", "paxos"] {
-        assert_eq!(fused(&Ask::loopback().example(name)), [] as [Vec<String>; 0], "{name}");
-    }
-}
-
-#[test]
 #[ignore = "slow: plans Paxos three times"]
 fn nothing_is_fused_that_is_separate() {
     let text = declared("paxos", "separate(acceptors, replicas);");
@@ -99,21 +85,14 @@ fn only_the_separated_locations_of_a_group_stay_apart() {
     assert_eq!(ways("colocate(a, c); separate(a, b); separate(b, c);"), ["", "ac"]);
     let declarations = "process a; process b; process c; colocate(b, c); separate(a, c); colocate(a, b);";
     let text = crate::sizing::pipeline(declarations, &[("a", 0), ("b", 0), ("c", 0)]);
-    let outcome = crate::sequences::checked(&Ask::per_turn(20), &text);
+    let outcome = checked(&text, 20);
     assert_eq!(fused(&outcome).len(), 2, "{}", outcome.plan);
-}
-
-#[test]
-fn fusing_that_costs_throughput_is_not_done() {
-    let text = declared("voting", "colocate(leader, participants);");
-    let outcome = Ask::machines(20).of(&text);
-    assert_eq!(fused(&outcome), [] as [Vec<String>; 0], "{}", outcome.plan);
 }
 
 #[test]
 fn helpers_of_fused_locations_may_share_processes_too() {
     let text = include_str!("../../../tests/simulation/programs/colocated.ir");
-    let outcome = crate::sequences::checked(&Ask::per_turn(6), text);
+    let outcome = checked(text, 6);
     let (plan, groups) = (&outcome.plan, outcome.plan.groups(AffinityKind::Fuse));
     assert!(groups.len() == 2 && groups[1].iter().all(|at| plan.parts(*at) == 3), "{plan}");
     assert_eq!(outcome.after.machines, 6);

@@ -1,8 +1,6 @@
 //! Barriers that gather partial results.
 
-use crate::composition::assert_gains;
-use crate::sequences::planned;
-use crate::support::plan::{assert_refused, named};
+use crate::support::plan::{assert_gains, assert_refused, named, planned};
 use crate::support::read;
 use suki_ir::Program;
 use suki_ir::barrier::Gathered;

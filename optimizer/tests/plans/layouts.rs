@@ -1,6 +1,6 @@
 //! The layout that a certificate states for partitioned state, and the states that have no safe one.
 
-use crate::sequences::planned;
+use crate::support::plan::planned;
 use crate::support::read;
 use suki_ir::locks::{LockedScan, Wiring, are_used, closure};
 use suki_optimizer::Outcome;

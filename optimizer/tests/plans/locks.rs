@@ -1,7 +1,6 @@
 //! Steps that access several keys, and the plans that lock them.
 
-use crate::sequences::planned;
-use crate::support::plan::{gain, uses};
+use crate::support::plan::{gain, planned, uses};
 
 const BANK: &str = r#"
 use std::collections::BTreeMap;

@@ -7,9 +7,9 @@
 mod support;
 
 mod alternatives;
-mod around_epochs;
 mod barriers;
 mod blocks;
+mod budgets;
 mod combiners;
 mod composition;
 mod decisions;
@@ -19,12 +19,9 @@ mod equal_programs;
 mod every_program;
 mod frontier;
 mod fusing;
-mod gains;
 mod gathering;
 mod grounded;
-mod guarantees;
 mod handlers;
-mod key_orders;
 mod keys;
 mod large;
 mod layouts;
@@ -41,9 +38,7 @@ mod relays;
 mod renaming;
 mod roots;
 mod search_space;
-mod sequences;
 mod services;
-mod siblings;
 mod sizing;
 mod spellings;
 // The library has no test target, so the unit tests of this private module run here.
@@ -51,7 +46,6 @@ mod spellings;
 #[path = "../../src/optimize/numbering/stages.rs"]
 mod stages;
 mod tables;
-mod ticks;
 mod turns;
 mod twice;
 mod untuned;

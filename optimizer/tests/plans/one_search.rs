@@ -1,13 +1,10 @@
 //! All mechanisms are alternatives in one e-graph, and compose in one plan.
 
-use crate::composition::assert_gains;
-use crate::sequences::planned;
-use crate::support::plan::{Ask, assert_refused, named};
+use crate::support::plan::{Ask, assert_gains};
 use crate::support::read;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use suki_cost_model::Profile;
-use suki_ir::Op;
-use suki_optimizer::{Outcome, optimize_by};
+use suki_optimizer::optimize_by;
 use suki_rewrites::rules::Apply;
 use suki_rewrites::{Rule, Sort, rules};
 
@@ -31,30 +28,4 @@ fn one_saturation_yields_a_plan_with_all_mechanisms() {
         optimize_by(&counting, (&read(ALL).0, &Profile::default(), &ask.target()), &ask.goal(), &mut |_| Ok(()));
     assert_eq!(found.expect("it has a plan").0.plan, outcome.plan);
     assert_eq!(DEMANDS.load(Ordering::Relaxed), ALL.matches(".output(").count());
-}
-
-#[test]
-fn both_sides_of_a_scope_are_checked() {
-    let Outcome { plan, certificate, streams, .. } = planned(ALL, false);
-    let refuses = |change: &dyn Fn(&mut suki_ir::Program), reason: &str| {
-        let mut plan = plan.clone();
-        change(&mut plan);
-        assert_refused(&read(ALL).0, &plan, &certificate, reason);
-    };
-    let [inner, outer] = ["ids", "events"].map(|name| streams[named(&plan, name).index()].at);
-    let share_helper = |plan: &mut suki_ir::Program| {
-        for operator in &mut plan.operators {
-            if let Op::Exchange { to, .. } = &mut operator.op
-                && *to == inner
-            {
-                *to = outer;
-            }
-        }
-    };
-    refuses(&share_helper, "both inside and outside");
-    let (left, ids) = (named(&plan, "left"), named(&plan, "ids"));
-    refuses(&|plan| plan.operators[left.index()].inputs = vec![ids], "leaves a scope elsewhere");
-    let before = plan.operator(named(&plan, "rows")).inputs[0];
-    let swap = suki_ir::Closure::from_canonical("|(_, row)| (row.1, row.0)", suki_ir::Span::NONE);
-    refuses(&|plan| plan.operators[before.index()].op = Op::Map(swap.clone()), "not proved equal");
 }

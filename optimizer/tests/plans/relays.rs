@@ -1,5 +1,6 @@
 //! Elements with unread fields that are relayed from cluster to cluster.
 
+use crate::support::plan::Ask;
 use crate::support::read;
 use suki_optimizer::Stop;
 use suki_optimizer::saturate::saturate_within;
@@ -45,6 +46,6 @@ fn each_channel_adds_as_many_nodes_as_the_one_before() {
 #[test]
 fn relays_are_planned() {
     for ending in [".map(|x| x.0)", ".map(|x| (x.0, x.1))"] {
-        crate::sequences::plan(&relays(2, ending), 10);
+        Ask::machines(10).checked(&relays(2, ending));
     }
 }

@@ -1,6 +1,6 @@
 //! Root processes that share a machine with a partition.
 
-use crate::support::plan::{checked, gain, optimized, predict, within};
+use crate::support::plan::{checked, gain, predict};
 use crate::support::{cluster, target};
 use suki_ir::Op;
 use suki_optimizer::Outcome;
@@ -53,21 +53,4 @@ fn sharing_is_monotone_and_within_the_bound() {
         assert!(after.machines <= budget.into() && extraction.gap < 0.05, "{budget}: {after:?} {extraction:?}");
         last = after.throughput_per_s;
     }
-}
-
-#[test]
-fn a_root_process_that_wakes_often_gets_its_own_machine() {
-    let target = suki_cost_model::Target::shipped("emulated-cluster").unwrap();
-    let shares_with = |period: &str| {
-        let text = format!(
-            r#"process server; external clients;
-            let _beats = server.interval({period}).map(|_| 0u64).persist_to("beats");
-            clients.output("out", clients.input::<u64>("in").send(server).map(#[cost_ns(200)] |x| x));
-            workload {{ observe("out", bag); }}"#
-        );
-        let outcome = optimized(&text, &target, &within(6));
-        assert!(outcome.after.throughput_per_s <= outcome.extraction.bound, "{}", outcome.plan);
-        shares(&outcome)
-    };
-    assert_eq!(["1s", "5ms"].map(shares_with), [true, false]);
 }

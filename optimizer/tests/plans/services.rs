@@ -2,9 +2,7 @@
 //! and methods, and logs for important data; and microbenchmarks that each model an aspect of a real protocol. No service has
 //! hints for the optimizer.
 
-use crate::sequences::checked;
-use crate::support::plan::{Ask, gain};
-use suki_cost_model::Flush;
+use crate::support::plan::{Ask, checked, gain};
 
 /// The least geometric mean of what their plans gain with one write per turn on twenty machines.
 const MEAN_MIN: f64 = 8.0;
@@ -29,7 +27,7 @@ fn programs_gain_without_advice() {
     for folder in ["services", "programs"] {
         println!("\n{folder}");
         let gains = programs(folder).into_iter().map(|(name, text)| {
-            let found = gain(&checked(&Ask::per_turn(20), &text));
+            let found = gain(&checked(&text, 20));
             println!("{found:>7.2}x  {name}");
             assert!(found > 0.999, "{name}: {found}");
             found
@@ -41,22 +39,10 @@ fn programs_gain_without_advice() {
     }
 }
 
-/// Compiled operators choose parts by fields only: the key is computed first, and the keyed stream is spread.
-#[test]
-fn programs_in_rust_are_not_spread_by_closures() {
-    let text = r#"process server; external clients;
-        let counts = clients.input::<u64>("in").send(server).key_by(|(_, n)| n % 1_000).arrival_order()
-            .scan(|| 0u64, #[cost_ns(5_000)] |count, (client, _), out| { *count += 1; out.push((client, *count)); });
-        clients.output("out", counts.values());"#;
-    let outcome = checked(&Ask { flush: Flush::Turn, keeps_closures: true, ..Ask::machines(8) }, text);
-    assert!(outcome.plan.to_string().matches("% 1_000").count() == 1 && gain(&outcome) > 5.0, "{}", outcome.plan);
-}
-
 /// A revoked token would otherwise be valid again after a restart.
 #[test]
 fn two_logs_are_replayed_in_the_order_of_the_source() {
-    let outcome = checked(
-        &Ask::machines(8),
+    let outcome = Ask::machines(8).checked(
         r#"process auth; external clients;
         let granted = clients.input::<u64>("grants").send(auth).map(|x| (x.1, (x.0, true))).persist_to("grants");
         let revoked = clients.input::<u64>("revokes").send(auth).map(|x| (x.1, (x.0, false))).persist_to("revokes");
@@ -86,7 +72,7 @@ fn the_branches_of_a_fork_behind_a_log_keep_their_order() {
                     .values();
                 clients.output("balances", balances);"#
             );
-            let outcome = checked(&Ask::machines(8), &text);
+            let outcome = Ask::machines(8).checked(&text);
             let is_fee = |it: &suki_ir::Operator| Some(it.op.closures().first()?.text().contains("1i64"));
             let is_branches = |readers: &&Vec<_>| readers.len() == 2;
             for readers in outcome.plan.consumers().iter().filter(is_branches) {
@@ -96,21 +82,4 @@ fn the_branches_of_a_fork_behind_a_log_keep_their_order() {
             assert!(gain(&outcome) > 4.0, "{}", outcome.plan);
         }
     }
-}
-
-#[test]
-fn a_sink_keeps_its_one_program_and_the_order_of_each_key() {
-    let plan = |rows: &str, sink: &str| {
-        let text = format!(
-            r#"process s; external clients;
-            let _done = clients.input::<(u64, u64)>("in").send(s){rows}.map(#[cost_ns(50_000)] |x| x).write_to({sink});"#
-        );
-        let plan = checked(&Ask::machines(8), &text).plan;
-        let sink = plan.operator_ids().find(|id| suki_ir::connectors::is_write(&plan.operator(*id).op));
-        (plan.parts(suki_ir::infer(&plan).0[sink.expect("it has a sink").index()].at), plan.to_string())
-    };
-    assert!(plan("", r#"csv("rows.csv")"#).0 > 1);
-    assert_eq!(plan("", r#"program("gzip")"#).0, 1);
-    let (_, by_key) = plan(".arrival_order().enumerate().ordered_by(|x| x.1.1.0)", r#"csv("rows.csv")"#);
-    assert!(by_key.replace(' ', "").contains(".exchange(s_helper,|x|x.1.1.0.clone())"), "{by_key}");
 }

@@ -4,8 +4,7 @@
 //! the items that it needs and a `§`. The number of a spelling seeds new names and a new order of statements.
 //! Results are annotated, because the predicted size of an element depends on whether its type is inferred.
 
-use crate::sequences::planned;
-use crate::support::plan::gain;
+use crate::support::plan::{gain, planned};
 use crate::support::rename::rename;
 
 /// The largest relative change of throughput.
@@ -67,14 +66,6 @@ fn keyed_streams_do_not_prevent_a_barrier() {
     let map = "map(|(c, user)| Event::Use(c, user))";
     assert!(has_barrier(map, counted));
     assert!(!has_barrier(map, &counted.replace("*n += 1;", "out.push(Event::Limit(user));")));
-    let tick = r#"process p; external clients; tick t at p;
-        #[rate(0.0001)] let votes = clients.input::<u64>("votes").send(p).batch(t);
-        let most = votes.persist().key_by(|(_, choice)| *choice).count().values().max();
-        let asked = clients.input::<u64>("reads").send(p).batch(t).cross_singleton(most);
-        clients.output("most", asked.map(#[cost_ns(5000)] |((c, _), most)| (c, *most)).all_ticks());"#;
-    let has_barrier =
-        |text: &str| planned(text, false).rules.iter().any(|rule| rule.name == suki_rewrites::analyses::barrier::NAME);
-    assert!(has_barrier(tick) && !has_barrier(&tick.replace(".persist()", "")));
 }
 
 #[test]

@@ -51,6 +51,12 @@ pub fn example(name: &str) -> String {
     std::fs::read_to_string(path).expect("the examples are there")
 }
 
+/// The text of a program of `optimizer/tests/programs`.
+pub fn microbenchmark(name: &str) -> String {
+    let path = format!("{}/../../optimizer/tests/programs/{name}.ir", env!("CARGO_MANIFEST_DIR"));
+    std::fs::read_to_string(path).expect("the programs are there")
+}
+
 /// An example whose clients know one address for each input.
 pub fn with_fixed_addresses(name: &str) -> String {
     let text = example(name);

@@ -81,6 +81,14 @@ impl Ask {
         self.try_of(text).unwrap_or_else(|failure| panic!("no plan: {failure}"))
     }
 
+    /// Returns the plan, which the checker must accept.
+    #[track_caller]
+    pub fn checked(&self, text: &str) -> Outcome {
+        let outcome = self.of(text);
+        assert_accepted(text, &outcome);
+        outcome
+    }
+
     #[track_caller]
     pub fn example(&self, name: &str) -> Outcome {
         self.of(&example(name))
@@ -149,8 +157,20 @@ pub fn operators_at(outcome: &Outcome, at: LocationId, fits: impl Fn(&Op) -> boo
 /// Plans a program for so many machines with one write for each turn, and requires that the checker accepts the plan.
 #[track_caller]
 pub fn checked(text: &str, machines: u32) -> Outcome {
-    let outcome = Ask::per_turn(machines).of(text);
-    assert_accepted(text, &outcome);
+    Ask::per_turn(machines).checked(text)
+}
+
+/// Returns the checked plan for 20 machines, after asserting that it survives printing and stays below its bound.
+pub fn planned(text: &str, keeps_closures: bool) -> Outcome {
+    let outcome = Ask { keeps_closures, ..Ask::per_turn(20) }.checked(text);
+    assert_eq!(read(&outcome.plan.to_string()).0, outcome.plan);
+    outcome
+}
+
+#[track_caller]
+pub fn assert_gains(text: &str, least: f64) -> Outcome {
+    let outcome = planned(text, false);
+    assert!(gain(&outcome) >= least, "{}x\n{}", gain(&outcome), outcome.plan);
     outcome
 }
 

@@ -33,10 +33,6 @@ impl Node for SharedNode {
         self.0.borrow_mut().fire(timer);
     }
 
-    fn start(&mut self, _: &Recovered) -> Result<(), WireError> {
-        Ok(())
-    }
-
     fn turn(&mut self, net: &mut Net) {
         self.0.borrow_mut().turn(net);
     }

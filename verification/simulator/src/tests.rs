@@ -13,7 +13,7 @@ use suki_runtime::client::rng::Rng;
 use suki_runtime::client::workload::{Call, Meaning, Workload};
 use suki_runtime::keep::{KeepError, Parts};
 use suki_runtime::wire::{WireError, decode};
-use suki_runtime::{Channel, ClientId, Instance, Net, Node, Plan, Process, Reach, Recovered, Role, Sender};
+use suki_runtime::{Channel, ClientId, Instance, Net, Node, Plan, Process, Reach, Role, Sender};
 
 static PLAN: Plan = Plan {
     program: "register",
@@ -87,12 +87,6 @@ impl Node for Store {
         if self.bug != Bug::Overflowing || self.asked.len() < 64 {
             self.asked.push((client, decode(payload)?));
         }
-        Ok(())
-    }
-
-    fn fire(&mut self, _: u16) {}
-
-    fn start(&mut self, _: &Recovered) -> Result<(), WireError> {
         Ok(())
     }
 

@@ -3,36 +3,22 @@
 #[path = "../support/random.rs"]
 mod random;
 
+use crate::support::{Case, example};
 pub use random::Random;
-use suki_cost_model::{Profile, Target};
-use suki_ir::{LocationKind, Op, OperatorId, Program, parse};
-use suki_optimizer::{Goal, optimize};
+use suki_ir::{LocationKind, Op, OperatorId};
+use suki_optimizer::Goal;
 use suki_rewrites::analyses::lineage::{key_of, pull_back};
 use suki_rewrites::{Certificate, Distribution, Key};
-use suki_verification::{Permissions, slice};
+use suki_verification::slice;
 
-/// A source with its plan and why the one may replace the other.
-#[derive(Clone)]
-pub struct Proof {
-    pub source: Program,
-    pub plan: Program,
-    pub certificate: Certificate,
-}
-
-impl Proof {
-    /// What the optimizer finds for an example.
-    pub fn of(name: &str) -> Proof {
-        let path = format!("{}/../../examples/{name}.ir", env!("CARGO_MANIFEST_DIR"));
-        let (source, _) = parse(&std::fs::read_to_string(path).expect("the examples are there"));
-        let target = Target::shipped("emulated-cluster").expect("it is shipped");
-        let found = optimize(&source, &Profile::default(), &target, &Goal::default()).expect("a plan");
-        let certificate = slice(&source, &found.plan, found.certificate, &Permissions::default());
-        Proof { source, plan: found.plan, certificate }
-    }
+/// Returns the optimizer's plan for an example, with a certificate that has only the instances that its proof needs.
+pub fn proof_of(name: &str) -> Case {
+    let case = Case::optimized(&example(name), &Goal::default());
+    Case { certificate: slice(&case.source, &case.plan, case.certificate, &case.permissions), ..case }
 }
 
 /// A corrupted proof with what has been done to it; none when it came out as it was.
-pub fn corrupted(proof: &Proof, random: &mut Random) -> Option<(String, Proof)> {
+pub fn corrupted(proof: &Case, random: &mut Random) -> Option<(String, Case)> {
     let mut changed = proof.clone();
     let what = if random.below(3) == 0 { plan(&mut changed, random)? } else { certificate(&mut changed, random)? };
     let differs = changed.certificate != proof.certificate || changed.plan != proof.plan;
@@ -51,7 +37,7 @@ const RULES: [&str; 9] = [
     "no-such-rule",
 ];
 
-fn certificate(proof: &mut Proof, random: &mut Random) -> Option<String> {
+fn certificate(proof: &mut Case, random: &mut Random) -> Option<String> {
     let Certificate { terms, instances, variables, origins, placements, version } = &mut proof.certificate;
     let operators = placements.len();
     Some(match random.below(13) {
@@ -161,7 +147,7 @@ fn certificate(proof: &mut Proof, random: &mut Random) -> Option<String> {
     })
 }
 
-fn plan(proof: &mut Proof, random: &mut Random) -> Option<String> {
+fn plan(proof: &mut Case, random: &mut Random) -> Option<String> {
     let plan = &mut proof.plan;
     let count = plan.operators.len();
     let index = random.below(count);

@@ -49,26 +49,6 @@ fn results_must_wait_for_all_partitions() {
 }
 
 #[test]
-fn conditions_on_the_closures_are_checked() {
-    let (plan, certificate) = planned(QUOTA);
-    let changes = [
-        ("*used += 1;", "*used += 1; meter.limit += 1;", "its state cannot be shared"),
-        ("meter.limit = limit", "meter.limit = meter.used.len() as u64", "its state cannot be shared"),
-        ("meter.limit = limit", "{ meter.limit = limit; out.push((ClientId::new(0), (0, true))); }", "every partition"),
-        ("entry(it.user)", "entry(it.id)", "the key does not determine"),
-    ];
-    for (from, to, reason) in changes {
-        // Only the step changes. The routing key of the plan stays the same.
-        let source = QUOTA.replace(from, to);
-        let is_scan = |op: &Op| matches!(op, Op::Scan { .. });
-        let scan = program(&source).operators.into_iter().find(|it| is_scan(&it.op)).expect("it has a scan").op;
-        let mut plan = plan.clone();
-        plan.operators.iter_mut().filter(|it| is_scan(&it.op)).for_each(|it| it.op = scan.clone());
-        assert_refused(&program(&source), &plan, &certificate, reason);
-    }
-}
-
-#[test]
 fn requests_that_raise_a_maximum_must_have_no_order() {
     const OFFERS: &str = r#"
         process p; external clients; tick t at p;
@@ -94,23 +74,8 @@ fn requests_that_raise_a_maximum_must_have_no_order() {
 }
 
 #[test]
-fn a_sequencer_must_restore_each_stream() {
+fn a_sequencer_must_not_swap_its_streams() {
     let (plan, certificate) = planned(SETTINGS);
-    let changes = [
-        ("packed.1.push(partial)", "packed.1.insert(0, partial)"),
-        ("packed.1.extend(partial.1);", ""),
-        ("Vec::<u64>::new()", "vec![1u64]"),
-        ("|packed| packed.1", "|packed| packed.0"),
-        ("process server;", "struct W; impl Clone for W { fn clone(&self) -> W { W } } process server;"),
-    ];
-    for (from, to) in changes {
-        assert_refused(
-            &program(SETTINGS),
-            &program(&plan.to_string().replace(from, to)),
-            &certificate,
-            "sequencer is not wired",
-        );
-    }
     let [floors, fees] = ["floors", "fees"].map(|name| {
         let reads = |input: &OperatorId| plan.operator(*input).name.as_deref() == Some(name);
         plan.operators.iter().position(|it| it.inputs.iter().any(reads)).expect("it is packed")

@@ -2,9 +2,7 @@
 
 use crate::all_refused;
 use crate::support::{Case, by, changed};
-use suki_cost_model::Flush;
 use suki_ir::{Closure, Op, Span};
-use suki_optimizer::Goal;
 use suki_rewrites::Distribution;
 
 const TORN: &str = "only some results of one element";
@@ -49,23 +47,4 @@ fn only_a_released_certificate_may_separate_the_siblings_of_a_library_step() {
     };
     case(1).accepted();
     all_refused(vec![("the current format", case(suki_rewrites::FORMAT_VERSION), TORN)]);
-}
-
-#[test]
-fn the_lists_of_each_key_are_wired_as_expected() {
-    let source = program("", "let got: (u64, u64) = pairs.flat_map(|it| [it, (it.1, it.0)]);");
-    let packed = Case::optimized(&source, &Goal { flush: Flush::Turn, ..Goal::default() });
-    let with = |name: &str, text: &str| {
-        changed(packed.clone(), |case| {
-            let claims = case.plan.operators.iter_mut().zip(&case.certificate.placements);
-            let mut packing = claims.filter(|(_, claim)| claim.rule == "partition-together").map(|(it, _)| &mut it.op);
-            let op: &mut Op = packing.find(|op| op.name() == name).expect("the plan packs");
-            **op.closures_mut().last_mut().unwrap() = Closure::from_canonical(text, Span::NONE);
-        })
-    };
-    all_refused(vec![
-        ("another group", with("key_by", "|x| x.1.clone()"), "differs from the result"),
-        ("another route", with("exchange", "|(_, packed)| packed.len()"), "no valid part"),
-        ("another fold", with("fold", "|packed, partial| packed.insert(0, partial)"), "no valid part"),
-    ]);
 }

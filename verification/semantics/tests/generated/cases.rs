@@ -2,8 +2,10 @@
 
 pub mod expand;
 pub mod forged;
+mod helper;
 pub mod planned;
 pub mod space;
+pub mod split;
 
 use crate::observable::Observable;
 use crate::property::input_type;
@@ -31,7 +33,7 @@ pub struct Cases {
     pub conditions: Vec<Counterexample>,
     #[serde(default, rename = "mutant")]
     pub mutants: Vec<Mutant>,
-    /// The texts for the placeholders of the next three kinds of cases, which [`expand::variants`] reads.
+    /// The texts for the placeholders of the next four kinds of cases, which [`expand::variants`] reads.
     #[serde(default)]
     pub text: expand::Texts,
     #[serde(default)]
@@ -40,6 +42,8 @@ pub struct Cases {
     pub plan: Vec<toml::Table>,
     #[serde(default)]
     pub forged: Vec<toml::Table>,
+    #[serde(default)]
+    pub split: Vec<toml::Table>,
 }
 
 /// A program for which the rule yields a wrong plan if a named condition is disabled.

@@ -22,7 +22,7 @@ use suki_rewrites::analyses::lineage::{Memo, position_of};
 use suki_rewrites::{Distribution, Key};
 use suki_runtime::keep::{Image, KeepError, Parts, Share, Stream};
 use suki_runtime::wire::WireError;
-use suki_runtime::{Net, Node, Recovered, Sender};
+use suki_runtime::{Net, Node, Sender};
 
 const HEAD: &str = r#"process a; process b; cluster m[2]; cluster n[3]; external clients;
     let x = clients.input::<(u64, u64)>("x").send(a).map(|x| x.1);
@@ -61,10 +61,6 @@ struct Process {
 impl Node for Process {
     fn receive(&mut self, channel: u16, _: Sender, _: &[u8]) -> Result<(), WireError> {
         Err(WireError::Channel(channel))
-    }
-    fn fire(&mut self, _: u16) {}
-    fn start(&mut self, _: &Recovered) -> Result<(), WireError> {
-        Ok(())
     }
     fn turn(&mut self, _: &mut Net) {}
     fn keep(&mut self, parts: &mut Parts<'_>) -> Result<(), KeepError> {

@@ -28,6 +28,7 @@ use cases::expand::{Texts, folder, load, variants};
 use cases::forged::Forged;
 use cases::planned::Planned;
 use cases::space::Space;
+use cases::split::Split;
 use cases::{Cases, all_conditions, condition};
 use conditions::{check_counterexample, check_mutant};
 use libtest_mimic::{Arguments, Trial};
@@ -116,10 +117,11 @@ fn tests_of(file: &str) -> Vec<Trial> {
     for case in std::mem::take(&mut cases.mutants) {
         tests.push(test(&name("mutant", &case.mistake), move || check_mutant(&case)));
     }
-    let kinds: [(&str, &[Table], CheckCase); 3] = [
+    let kinds: [(&str, &[Table], CheckCase); 4] = [
         ("space", &cases.space, |case, texts| check_variants(case, texts, Space::check)),
         ("plan", &cases.plan, |case, texts| check_variants(case, texts, Planned::check)),
         ("forged", &cases.forged, |case, texts| check_variants(case, texts, Forged::check)),
+        ("split", &cases.split, |case, texts| check_variants(case, texts, Split::check)),
     ];
     for (kind, all, check) in kinds {
         for case in all {

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use suki_runtime::keep::{KeepError, Parts};
 use suki_runtime::staged::{Action, Format, Handle, Operators, Rows, Staged, Target, Windows};
 use suki_runtime::wire::{WireError, decode};
-use suki_runtime::{Channel, Instance, Net, Node, Plan, Reach, Recovered, Role, Sender, Timer};
+use suki_runtime::{Channel, Instance, Net, Node, Plan, Reach, Role, Sender, Timer};
 
 const ROWS: u64 = 24;
 const WINDOW_MS: u64 = 4;
@@ -104,12 +104,6 @@ impl Node for Countdown {
                 _ => self.totals = (self.totals.0 + 1, self.totals.1 + number),
             }
         }
-        Ok(())
-    }
-
-    fn fire(&mut self, _: u16) {}
-
-    fn start(&mut self, _: &Recovered) -> Result<(), WireError> {
         Ok(())
     }
 

@@ -12,9 +12,7 @@ use suki_runtime::client::workload::{Call, Meaning, Workload};
 use suki_runtime::keep::{KeepError, Parts};
 use suki_runtime::rejoin::{Cluster, Layout, Storage};
 use suki_runtime::wire::{WireError, decode};
-use suki_runtime::{
-    Change, Channel, ClientId, Instance, Net, Node, Place, Plan, Process, Reach, Recovered, Role, Sender,
-};
+use suki_runtime::{Change, Channel, ClientId, Instance, Net, Node, Place, Plan, Process, Reach, Role, Sender};
 
 const fn channel(name: &'static str, from: u16, to: u16) -> Channel {
     Channel { name, from, to, reach: Reach::Everyone, lossy: false, piggyback: false }
@@ -97,12 +95,6 @@ impl Node for Member {
                 self.finished.extend((channel == 2 || self.open.remove(&job).is_some()).then_some(job));
             }
         }
-        Ok(())
-    }
-
-    fn fire(&mut self, _: u16) {}
-
-    fn start(&mut self, _: &Recovered) -> Result<(), WireError> {
         Ok(())
     }
 

@@ -1,14 +1,16 @@
 //! `[[plan]]` cases: the plan that the optimizer finds for a program, and the checker's refusal after someone tampers with it.
 
 use super::expand::{Edit, edited, replaced};
+use super::helper::Helper;
 use crate::optimizer::plan::{assert_accepted, gain, helpers, named, runs_at, uses};
 use crate::optimizer::{read, target};
 use crate::support::said;
 use serde::Deserialize;
 use std::cell::OnceCell;
-use suki_cost_model::{Flush, Profile};
+use suki_cost_model::{Flush, Profile, Target};
 use suki_ir::barrier::{Gathered, has_barrier};
-use suki_ir::{Kind, Op};
+use suki_ir::blocks::block_field;
+use suki_ir::{Code, Kind, Op, Operator};
 use suki_optimizer::{Goal, Outcome, Stop, optimize};
 use suki_rewrites::analyses::combiner::{self, Scope};
 
@@ -21,6 +23,10 @@ pub struct Planned {
     machines: Option<u32>,
     /// A built-in target, `emulated-cluster` by default.
     target: Option<String>,
+    /// Whether the target has its calibrated prices. By default, `emulated-cluster` gets fixed ones.
+    shipped_prices: bool,
+    /// The cores of each machine, in place of those of the target.
+    cores: Option<u32>,
     durable: bool,
     /// Whether each message needs a write of its own. By default, each turn needs one.
     flush_each: bool,
@@ -32,6 +38,11 @@ pub struct Planned {
     /// Texts that the printed plan has, and texts that it does not have.
     contains: Vec<String>,
     lacks: Vec<String>,
+    /// Helpers that the plan must have.
+    helper: Vec<Helper>,
+    /// The program to which relative quantities refer, and its edits. By default, it is the edited `program`.
+    baseline: Option<String>,
+    baseline_edits: Vec<Edit>,
     /// An edit after planning, which the checker must refuse.
     tamper: Option<Edit>,
     /// Which of `source plan certificate` get that edit. By default, all do.
@@ -69,6 +80,7 @@ impl Planned {
                     assert_eq!(plan.contains(part), is_expected, "whether the plan has `{part}`:\n{plan}");
                 }
             }
+            self.helper.iter().for_each(|helper| helper.check(run.outcome()));
             match &self.tamper {
                 Some(edit) => run.check_tampered(edit),
                 None => assert!(self.refusal.is_none() && self.replanned.is_none(), "the case lacks `tamper`"),
@@ -90,7 +102,10 @@ impl Run<'_> {
     fn outcome(&self) -> &Outcome {
         self.outcome.get_or_init(|| {
             let case = self.case;
-            let target = target(case.target.as_deref().unwrap_or("emulated-cluster"));
+            let name = case.target.as_deref().unwrap_or("emulated-cluster");
+            let mut target =
+                if case.shipped_prices { Target::shipped(name).expect("it is built in") } else { target(name) };
+            target.machine.cores = case.cores.map_or(target.machine.cores, f64::from);
             let target = if case.durable { target.durable() } else { target };
             let goal = Goal {
                 machines_max: case.machines.or(Some(20)),
@@ -108,6 +123,14 @@ impl Run<'_> {
             assert!(per_s <= bound, "{per_s}/s exceeds the bound {bound}/s:\n{}", outcome.plan);
             outcome
         })
+    }
+
+    /// Returns a figure of the plan, divided by that of the baseline's plan.
+    fn relative(&self, figure: fn(&Outcome) -> f64) -> f64 {
+        let text = edited(self.case.baseline.as_deref().unwrap_or(self.text), &self.case.baseline_edits);
+        assert_ne!(text, self.text, "the case lacks a baseline");
+        let baseline = Run { text: &text, outcome: OnceCell::new(), ..*self };
+        figure(self.outcome()) / figure(baseline.outcome())
     }
 
     fn check_claims(&self, claims: &[String]) {
@@ -140,6 +163,12 @@ impl Run<'_> {
         match call.unwrap_or((quantity, "")) {
             ("gain", "") => gain(self.outcome()),
             ("gap", "") => self.outcome().extraction.gap,
+            ("relative_gain", "") => self.relative(gain),
+            ("relative_throughput", "") => self.relative(|outcome| outcome.after.throughput_per_s),
+            ("own_watermark", "") => {
+                let mut found = suki_ir::check(&read(self.text).0).into_iter();
+                f64::from(found.any(|it| it.code == Code::Unbounded && it.message.contains("its own unordered output")))
+            }
             ("possible_barrier", rare) => {
                 let (program, streams) = read(self.text);
                 let rare = named(&program, rare);
@@ -190,12 +219,13 @@ impl Run<'_> {
 /// Counts the uses of a rule in a plan, or one of its parts.
 fn count(outcome: &Outcome, name: &str, argument: &str) -> usize {
     let Outcome { plan, streams, .. } = outcome;
-    let operators = || {
-        assert!(suki_ir::text::operator_names().any(|name| name == argument), "`{argument}` is not an operator");
-        plan.operator_ids().filter(|id| plan.operator(*id).op.name() == argument)
+    let operators = |name: &str| {
+        assert!(suki_ir::text::operator_names().any(|known| known == name), "`{name}` is not an operator");
+        Vec::from_iter(plan.operator_ids().filter(|id| plan.operator(*id).op.name() == name)).into_iter()
     };
     let partitions = |id| plan.parts(runs_at(plan, streams, id)) as usize;
     let ops = || plan.operators.iter().map(|operator| &operator.op);
+    let keys = || ops().filter(|op| op.target().is_some()).flat_map(Op::closures);
     match (name, argument) {
         ("machines", "") => outcome.after.machines as usize,
         ("optimal", "") => (outcome.extraction.stop == Stop::Optimal).into(),
@@ -205,14 +235,30 @@ fn count(outcome: &Outcome, name: &str, argument: &str) -> usize {
         ("gathering", "") => Gathered::all(plan).count(),
         ("locks", "") => suki_ir::locks::are_used(plan).into(),
         ("hops", "") => ops().filter(|op| op.kind() == Kind::Hop).count(),
-        ("routed_sends", "") => ops().filter(|op| matches!(op, Op::Send { key: Some(_), .. })).count(),
+        ("routed_sends", part) => {
+            ops().filter(|op| matches!(op, Op::Send { key: Some(key), .. } if key.text().contains(part))).count()
+        }
+        ("routed_by", part) => keys().filter(|key| key.text().contains(part)).count(),
+        ("blocks", "") => keys().filter_map(block_field).count(),
+        ("sent", part) => {
+            let is_channel = |it: &&Operator| matches!(it.op.kind(), Kind::Hop | Kind::Move);
+            let sent = plan.operators.iter().filter(is_channel).map(|it| it.inputs[0]);
+            let internal = sent.filter(|id| !matches!(plan.operator(*id).op, Op::Input { .. }));
+            internal.filter(|id| streams[id.index()].element.to_string().contains(part)).count()
+        }
+        ("occurrences", part) => plan.to_string().matches(part).count(),
+        ("warnings", "") => suki_ir::check(&read(&plan.to_string()).0).len(),
         ("ticks", "") => plan.ticks.len(),
         ("ticks", location) => {
             let location = plan.location_named(location).expect("it is a location");
             plan.ticks.iter().filter(|tick| plan.family(tick.at) == location).count()
         }
-        ("operators", _) => operators().count(),
-        ("partitioned", _) => operators().filter(|id| partitions(*id) > 1).count(),
+        ("operators", _) => match argument.split_once(',') {
+            Some((op, at)) => operators(op).filter(|id| plan.location(runs_at(plan, streams, *id)).name == at).count(),
+            None => operators(argument).count(),
+        },
+        ("partitioned", op) => operators(op).filter(|id| partitions(*id) > 1).count(),
+        ("partitions", stream) => partitions(named(plan, stream)),
         (rule, "") if suki_rewrites::rules().iter().any(|it| it.name == rule) => uses(outcome, rule),
         _ => panic!("`{name}` is neither a rule nor a quantity"),
     }

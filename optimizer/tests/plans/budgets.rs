@@ -1,17 +1,8 @@
-//! The cases without a gain or without a plan.
+//! Budgets for which there is no plan.
 
-use crate::support::plan::{Ask, gain, helpers};
-use crate::support::{example, with_fixed_addresses};
+use crate::support::example;
+use crate::support::plan::Ask;
 use suki_optimizer::Failure;
-
-#[test]
-fn one_box_has_no_helpers() {
-    for (name, text) in [("voting", with_fixed_addresses("voting")), ("paxos", example("paxos"))] {
-        let outcome = Ask::loopback().of(&text);
-        assert_eq!(helpers(&outcome.plan), [], "{name}:\n{}", outcome.plan);
-        assert!((gain(&outcome) - 1.0).abs() < 1e-3, "{name}: {}", gain(&outcome));
-    }
-}
 
 #[test]
 fn a_budget_below_the_program_is_an_error() {
