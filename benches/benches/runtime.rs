@@ -15,8 +15,8 @@ use suki_runtime::wire::frame::{self, HEADER_BYTES};
 use suki_runtime::wire::hello::{From, Hello, WELCOME_BYTES, decode_answer};
 use suki_runtime::wire::{WireError, decode};
 use suki_runtime::{
-    Address, Channel, ClientId, Flush, Membership, Net, Node, Options, Place, Plan, Process, Reach, Recovered, Role,
-    Sender, Stop, run,
+    Address, Channel, ClientId, Flush, Membership, Net, Node, Options, Place, Plan, Process, Reach, Role, Sender, Stop,
+    run,
 };
 
 const PLACE: Place = Place { process: 0, member: 0, part: 0 };
@@ -63,12 +63,6 @@ impl Node for Echo {
     fn receive(&mut self, channel: u16, from: Sender, payload: &[u8]) -> Result<(), WireError> {
         let Sender::Client(client) = from else { return Err(WireError::Channel(channel)) };
         self.requests.push((client, decode(payload)?));
-        Ok(())
-    }
-
-    fn fire(&mut self, _: u16) {}
-
-    fn start(&mut self, _: &Recovered) -> Result<(), WireError> {
         Ok(())
     }
 

@@ -230,6 +230,32 @@ fn split_states(plan: &Program) -> BTreeSet<String> {
     split.map(|id| names[id.index()].clone()).collect()
 }
 
+/// A program whose plan splits the handler of the leader.
+#[cfg(test)]
+pub const HANDLER: &str = r#"use std::collections::BTreeMap;
+    process leader; cluster voters[2]; external clients;
+    enum Event { Request(ClientId), Vote(u64) }
+    enum Effect { Accept(u64), Chosen(ClientId, u64) }
+    #[derive(Default)] struct Leader { next: u64, open: BTreeMap<u64, ClientId> }
+    let requests = clients.input::<u64>("requests").send(leader).map(|(client, _)| Event::Request(client));
+    let effects: Effect = requests.union(votes.map(|n| Event::Vote(n))).arrival_order()
+        .scan(|| Leader::default(), #[cost_ns(50000)] |state, event, out| match event {
+            Event::Request(client) => {
+                state.next += 1;
+                let n = state.next;
+                state.open.insert(n, client);
+                out.push(Effect::Accept(n));
+            }
+            Event::Vote(n) => {
+                let Some(client) = state.open.remove(&n) else { return };
+                out.push(Effect::Chosen(client, n));
+            }
+        })
+        .unordered();
+    let accepts = effects.filter_map(|it| match it { Effect::Accept(n) => Some(n), _ => None });
+    #[rate(2.0)] let votes: u64 = accepts.broadcast(voters).send(leader).map(|(_, n)| n);
+    clients.output("replies", effects.filter_map(|it| match it { Effect::Chosen(client, n) => Some((client, n)), _ => None }));"#;
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -297,32 +323,7 @@ mod tests {
 
     #[test]
     fn a_plan_that_adds_types_is_kept() {
-        let source = valid(
-            r#"use std::collections::BTreeMap;
-            process leader; cluster voters[2]; external clients;
-            enum Event { Request(ClientId), Vote(u64) }
-            enum Effect { Accept(u64), Chosen(ClientId, u64) }
-            #[derive(Default)] struct Leader { next: u64, open: BTreeMap<u64, ClientId> }
-            let requests = clients.input::<u64>("requests").send(leader).map(|(client, _)| Event::Request(client));
-            let effects: Effect = requests.union(votes.map(|n| Event::Vote(n))).arrival_order()
-                .scan(|| Leader::default(), #[cost_ns(50000)] |state, event, out| match event {
-                    Event::Request(client) => {
-                        state.next += 1;
-                        let n = state.next;
-                        state.open.insert(n, client);
-                        out.push(Effect::Accept(n));
-                    }
-                    Event::Vote(n) => {
-                        let Some(client) = state.open.remove(&n) else { return };
-                        out.push(Effect::Chosen(client, n));
-                    }
-                })
-                .unordered();
-            let accepts = effects.filter_map(|it| match it { Effect::Accept(n) => Some(n), _ => None });
-            #[rate(2.0)] let votes: u64 = accepts.broadcast(voters).send(leader).map(|(_, n)| n);
-            clients.output("replies", effects.filter_map(|it| match it { Effect::Chosen(client, n) => Some((client, n)), _ => None }));"#,
-        )
-        .unwrap();
+        let source = valid(HANDLER).unwrap();
         let plan = suki_driver::plan(&source, &Options::default().within(8)).unwrap();
         let stored = valid(&plan.program().to_string()).unwrap();
         assert!(stored.items.len() > source.items.len(), "{stored}");

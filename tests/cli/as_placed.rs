@@ -4,9 +4,7 @@ use crate::support::{scratch, suki_opt};
 use serde_json::Value;
 
 fn report(args: &[&str]) -> Value {
-    let run = suki_opt(&[args, &["--message-format", "json"]].concat());
-    assert_eq!(run.code, 0, "{}", run.stderr);
-    serde_json::from_str(run.stdout.lines().last().expect("there is a report")).expect("it is JSON")
+    suki_opt(&[args, &["--message-format", "json"]].concat()).succeeds().report()
 }
 
 fn plan_of(example: &str, flags: &[&str]) -> String {
@@ -42,7 +40,5 @@ fn an_edited_plan_is_priced_with_its_own_partitions() {
 
 #[test]
 fn outputs_that_need_a_certificate_are_refused() {
-    let run = suki_opt(&["examples/kvs.ir", "--as-placed", "--emit", "certificate"]);
-    assert_eq!((run.code, run.stdout.as_str()), (2, ""));
-    assert!(run.stderr.contains("remove --as-placed"), "{}", run.stderr);
+    suki_opt(&["examples/kvs.ir", "--as-placed", "--emit", "certificate"]).refuses(2, &["remove --as-placed"]);
 }

@@ -2,7 +2,7 @@
 //! Their commands run, and print what the pages say.
 
 use crate::support::runs::cache;
-use crate::support::{check_golden, command, files, root, run, scratch, suki_opt, with_stdin};
+use crate::support::{check_golden, command, files, names_in, read, root, run, suki_opt, with_stdin};
 use std::path::{Path, PathBuf};
 use suki_ir::Code;
 
@@ -200,16 +200,13 @@ fn follow(build: bool) -> usize {
 
 /// The folder of somebody who reads a page, and has saved what it says should be saved; with the examples.
 fn reader(name: &str, page: &str) -> PathBuf {
-    let folder = scratch(&format!("{name}.here"), "").with_file_name(name);
-    std::fs::create_dir_all(folder.join("examples")).expect("it can be made");
-    let copy = |path: PathBuf| {
-        // Files only: nothing that pages name is deeper.
-        if path.is_file() {
-            let name = path.file_name().expect("files have names");
-            std::fs::copy(&path, folder.join("examples").join(name)).expect("it can be written");
+    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
+    // Files only: nothing that pages name is deeper.
+    for example in names_in("examples", "").iter().map(|name| format!("examples/{name}")) {
+        if root().join(&example).is_file() {
+            harness::write(folder.join(&example), read(&example));
         }
-    };
-    std::fs::read_dir(root().join("examples")).expect("it is there").flatten().for_each(|entry| copy(entry.path()));
+    }
     for (name, text) in files(page) {
         std::fs::write(folder.join(name), text).expect("it can be written");
     }

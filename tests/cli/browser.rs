@@ -1,6 +1,6 @@
 //! The page of `--emit html` in a real browser. The tests need Node.js and Chromium, which `.ci/run` installs.
 
-use crate::support::{root, scratch, suki_opt};
+use crate::support::{root, run, scratch, suki_opt};
 use std::path::Path;
 use std::process::Command;
 
@@ -19,17 +19,14 @@ fn installed(names: &[&str]) -> Option<String> {
 fn browse(page: &Path) {
     let node = installed(&["node", "nodejs"]).expect("this test needs Node.js");
     let chromium = installed(&CHROMIUMS).expect("this test needs Chromium");
-    let mut command = Command::new(node);
-    let command = command.current_dir(root()).arg("tests/browser/plan.mjs").arg(chromium).arg(page);
-    let output = command.output().expect("node is installed");
-    let said = [output.stdout, output.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned()).concat();
-    assert!(output.status.success() && said.contains("1 passed"), "{said}");
+    let browsed = run(Command::new(node).current_dir(root()).arg("tests/browser/plan.mjs").arg(chromium).arg(page));
+    let said = browsed.succeeds().text();
+    assert!(said.contains("1 passed"), "{said}");
     println!("{said}");
 }
 
 fn page(file: &str, name: &str) -> std::path::PathBuf {
-    let run = suki_opt(&[file, "--emit", "html"]);
-    assert_eq!(run.code, 0, "{}", run.stderr);
+    let run = suki_opt(&[file, "--emit", "html"]).succeeds();
     assert!(run.stdout.len() < PAGE_BYTES_MAX, "{} bytes", run.stdout.len());
     scratch(name, run.stdout)
 }

@@ -25,8 +25,7 @@ fn a_target_comes_out() {
     assert!(link.codec_ns_per_byte < 1_000.0 && operators.disk_delay_ns_p50 > 0.0, "{target:?}");
     let turn = link.turn;
     assert!((1.0..1e6).contains(&turn.turns_per_s) && turn.clients >= 1.0 && turn.call_ns > Some(0.0), "{turn:?}");
-    let planned = suki_opt(&["examples/voting.ir", "--target", word, "--message-format", "short"]);
-    assert_eq!(planned.code, 0, "{planned:?}");
+    suki_opt(&["examples/voting.ir", "--target", word, "--message-format", "short"]).succeeds();
 }
 
 #[test]
@@ -34,7 +33,6 @@ fn a_target_comes_out() {
 fn a_tmpfs_is_not_priced_as_a_disk() {
     let by_default = run(command(&["calibrate"]).env("SUKI_CACHE", "/dev/shm"));
     for run in [suki_opt(&["calibrate", "--data", "/dev/shm"]), by_default] {
-        assert_eq!((run.code, run.stdout.as_str()), (2, ""), "{run:?}");
-        assert!(run.stderr.contains("is on a file system in memory") && run.stderr.contains("--data"), "{run:?}");
+        run.refuses(2, &["is on a file system in memory", "--data"]);
     }
 }

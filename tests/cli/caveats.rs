@@ -1,15 +1,13 @@
 //! Warnings about defaults that give a worse plan, and about flags that only affect planning.
 
-use crate::support::runs::cache;
-use crate::support::{command, fresh, run, suki_opt};
+use crate::support::runs::cached;
+use crate::support::{fresh, run, suki_opt};
 
 /// Generates code for an example, and returns the warnings.
 #[track_caller]
 fn emit(test: &str, example: &str, flags: &[&str]) -> String {
     let to = format!("rust={}", fresh(&format!("caveats-{test}")).display());
-    let run = run(command(&[&format!("examples/{example}.ir"), "--emit", &to]).args(flags).env("SUKI_CACHE", cache()));
-    assert_eq!(run.code, 0, "{run:?}");
-    run.stderr
+    run(cached(&[&format!("examples/{example}.ir"), "--emit", &to]).args(flags)).succeeds().stderr
 }
 
 #[test]

@@ -1,16 +1,10 @@
 //! `suki-opt certificates`: files that only their owner reads, for everybody who needs one.
 
-use crate::support::{command, run, suki_opt};
+use crate::support::{command, empty_folder, root, run, suki_opt};
+use harness::write;
 use std::collections::BTreeMap;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
-
-fn folder(name: &str) -> PathBuf {
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
-    let _ = std::fs::remove_dir_all(&folder);
-    std::fs::create_dir_all(&folder).expect("it can be made");
-    folder
-}
 
 /// All files below a folder, with their text and mode.
 fn files(folder: &Path) -> BTreeMap<PathBuf, (String, u32)> {
@@ -29,16 +23,12 @@ fn files(folder: &Path) -> BTreeMap<PathBuf, (String, u32)> {
 
 #[test]
 fn everybody_has_a_certificate_and_keys_are_kept_secret() {
-    let out = folder("certificates");
+    let out = empty_folder("certificates");
     let args = ["certificates", "examples/voting.ir", "--out", out.to_str().expect("it is UTF-8")];
-    let made = suki_opt(&args);
-    assert_eq!((made.code, made.stderr.as_str()), (0, ""));
+    let names =
+        ["suki://voting/leader/0/0", "suki://voting/participants/2/0", "suki://voting/client", "suki://voting/metrics"];
+    let made = suki_opt(&args).succeeds_quietly().prints(0, &names);
     let first = files(&out);
-    for name in
-        ["suki://voting/leader/0/0", "suki://voting/participants/2/0", "suki://voting/client", "suki://voting/metrics"]
-    {
-        assert!(made.stdout.contains(name), "{}", made.stdout);
-    }
     assert!(first.contains_key(&out.join("participants-2-0/tls.key")), "{:?}", first.keys());
     let renewed = suki_opt(&args);
     assert!(renewed.code == 0 && renewed.stdout.starts_with("Renewed"), "{renewed:?}");
@@ -56,42 +46,37 @@ fn everybody_has_a_certificate_and_keys_are_kept_secret() {
 
 #[test]
 fn what_cannot_be_used_is_said() {
-    let out = folder("certificates-wrong");
+    let out = empty_folder("certificates-wrong");
     let check = |args: &[&str], expect: &str| {
-        let run = run(command(&[&["certificates"], args].concat()).current_dir(&out));
-        assert!(run.code == 2 && run.stderr.contains(expect), "{args:?}: {run:?}");
+        run(command(&[&["certificates"], args].concat()).current_dir(&out)).exits(2, expect);
     };
-    let program = Path::new(env!("CARGO_MANIFEST_DIR")).join("examples/voting.ir");
-    let program = program.to_str().expect("it is UTF-8");
+    let program = &root().join("examples/voting.ir").display().to_string();
     check(&["nowhere.ir"], "could not read nowhere.ir: no such file");
     check(&["."], "could not read ./manifest.json: no such file");
     check(&[program, "--days", "0"], "--days");
-    std::fs::write(out.join("file"), "").expect("it can be written");
+    write(out.join("file"), "");
     check(&[program, "--out", "file"], "could not");
-    std::fs::create_dir_all(out.join("tls/ca")).expect("it can be made");
-    std::fs::write(out.join("tls/ca/ca.key"), "secret").expect("it can be written");
+    write(out.join("tls/ca/ca.key"), "secret");
     check(&[program], "authority in tls/ca: ca.crt: no such file");
-    std::fs::write(out.join("tls/ca/ca.crt"), "certificate").expect("it can be written");
+    write(out.join("tls/ca/ca.crt"), "certificate");
     check(&[program], "remove tls/ca to create a new authority");
 }
 
 #[test]
 fn the_validity_is_limited_by_the_authority() {
-    let out = folder("certificates-capped");
-    std::fs::create_dir(out.join("ca")).expect("it can be created");
+    let out = empty_folder("certificates-capped");
     let key = rcgen::KeyPair::generate().expect("a key");
-    std::fs::write(out.join("ca/ca.key"), key.serialize_pem()).expect("it can be written");
+    write(out.join("ca/ca.key"), key.serialize_pem());
     let issue = |expires_in_days: u64| {
         let mut params = rcgen::CertificateParams::default();
         let now = std::time::UNIX_EPOCH.elapsed().expect("the clock is set");
         params.not_after =
             rcgen::date_time_ymd(1970, 1, 1) + now + std::time::Duration::from_secs(expires_in_days * 86_400);
         let certificate = params.self_signed(&key).expect("it is valid").pem();
-        std::fs::write(out.join("ca/ca.crt"), certificate).expect("it can be written");
+        write(out.join("ca/ca.crt"), certificate);
         suki_opt(&["certificates", "examples/voting.ir", "--out", out.to_str().expect("it is UTF-8")])
     };
     let capped = issue(30);
     assert!(capped.stderr.contains("valid for only 30 days") && capped.stdout.contains("for 30 days"), "{capped:?}");
-    let expired = issue(0);
-    assert!(expired.code == 2 && expired.stderr.contains("it has expired"), "{expired:?}");
+    issue(0).exits(2, "it has expired");
 }

@@ -1,9 +1,8 @@
 //! Plans for machines with several cores.
 
-use crate::support::{fresh, root, scratch, suki_opt};
+use crate::support::{fresh, read, read_json, scratch, suki_opt};
 use serde_json::Value;
 use std::collections::BTreeSet;
-use std::fs;
 
 const FOUR_CORES: [&str; 2] = ["--target", "gcp-n2-standard-4"];
 
@@ -27,7 +26,7 @@ fn multipaxos_gains_on_the_machines_of_its_source() {
 
 #[test]
 fn large_commands_are_limited_by_the_network_of_each_machine() {
-    let text = fs::read_to_string(root().join("examples/multipaxos.ir")).expect("it exists");
+    let text = read("examples/multipaxos.ir");
     let large = text.replace("    op: Op,", "    op: Op,\n    payload: [[[u64; 8]; 8]; 8],");
     let large = large.replace("attempt > 0, op }", "attempt > 0, op, payload: [[[i; 8]; 8]; 8] }");
     let file = scratch("multipaxos_4k.ir", large).display().to_string();
@@ -56,9 +55,8 @@ fn the_manifest_and_the_membership_follow_the_assignment() {
         &[&["generate", "examples/voting.ir", &out.to_string_lossy(), "--max-machines", "5"][..], &FOUR_CORES].concat(),
     )
     .succeeds();
-    let read = |name: &str| fs::read_to_string(out.join(name)).expect("it was generated");
-    let manifest: Value = serde_json::from_str(&read("manifest.json")).expect("it is JSON");
-    let membership: toml::Value = toml::from_str(&read("deploy/membership.toml")).expect("it is TOML");
+    let manifest = read_json(out.join("manifest.json"));
+    let membership: toml::Value = toml::from_str(&read(out.join("deploy/membership.toml"))).expect("it is TOML");
     let (addresses, mut hosts, mut processes) = (&membership["addresses"], BTreeSet::new(), 0);
     for machine in manifest["machines"].as_array().expect("it is a list") {
         let names =

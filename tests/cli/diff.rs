@@ -1,6 +1,6 @@
 //! `suki-opt diff`, `completions` and `man`.
 
-use crate::support::{scratch, suki_opt};
+use crate::support::{empty_folder, scratch, suki_opt};
 use serde_json::Value;
 
 const VOTING: &str = "examples/voting.ir";
@@ -9,8 +9,7 @@ const VOTING: &str = "examples/voting.ir";
 fn a_program_differs_from_its_plan_by_what_moved() {
     let plan = scratch("voting.diff.ir", suki_opt(&[VOTING, "--flush", "each", "--emit", "ir"]).stdout);
     let plan = plan.display().to_string();
-    let run = suki_opt(&["diff", VOTING, &plan]);
-    assert_eq!((run.code, run.stderr.as_str()), (0, ""));
+    let run = suki_opt(&["diff", VOTING, &plan]).succeeds_quietly();
     for line in [
         "+ location `leader_part`: 11 helpers of `leader`",
         "> operator `quorum(|vote| vote.id, N)` in `ready`: at `leader` -> at `leader_part`",
@@ -28,9 +27,7 @@ fn a_program_differs_from_its_plan_by_what_moved() {
 #[test]
 fn exit_codes_say_whether_anything_differs() {
     assert_eq!(suki_opt(&["diff", VOTING, VOTING, "--exit-code"]).code, 0);
-    let run = suki_opt(&["diff", VOTING, "examples/echo.ir", "--exit-code"]);
-    assert_eq!(run.code, 1);
-    assert!(run.stderr.contains("differ in"), "{}", run.stderr);
+    suki_opt(&["diff", VOTING, "examples/echo.ir", "--exit-code"]).exits(1, "differ in");
     assert_eq!(suki_opt(&["diff", VOTING, "examples/echo.ir"]).code, 0);
     assert_eq!(suki_opt(&["diff", VOTING, "tests/errors/cycle.ir"]).code, 1, "no program to compare with");
     assert_eq!(suki_opt(&["diff", VOTING, "nowhere.ir"]).code, 2);
@@ -52,11 +49,8 @@ fn shells_know_every_verb() {
 
 #[test]
 fn the_manual_is_the_help() {
-    let page = suki_opt(&["man"]);
-    assert_eq!((page.code, page.stderr.as_str()), (0, ""));
-    assert!(page.stdout.contains(".TH suki-opt") && page.stdout.contains("max\\-machines"), "{}", page.stdout);
-    let dir = scratch("man-is-here", "").with_file_name("man");
-    std::fs::create_dir_all(&dir).expect("it can be made");
+    suki_opt(&["man"]).succeeds_quietly().prints(0, &[".TH suki-opt", "max\\-machines"]);
+    let dir = empty_folder("man");
     assert_eq!(suki_opt(&["man", "--dir", &dir.display().to_string()]).code, 0);
     for name in ["suki-opt.1", "suki-opt-check.1", "suki-opt-diff.1"] {
         assert!(dir.join(name).is_file(), "{name}");

@@ -1,11 +1,10 @@
 //! Mistakes that commands report before they compile or measure. These commands have no compiler.
 
-use crate::support::{run, scratch, without_compiler};
+use crate::support::{empty_folder, read, run, scratch, without_compiler};
 
 #[track_caller]
 fn check(args: &[&str], message: &str) {
-    let run = run(&mut without_compiler("early-refusals", args));
-    assert!(run.code != 0 && run.stderr.contains(message), "{args:?}: {run:?}");
+    run(&mut without_compiler("early-refusals", args)).fails(message);
 }
 
 #[test]
@@ -31,8 +30,7 @@ fn flags_and_paths_are_checked_first() {
 
 #[test]
 fn too_few_hosts_and_other_systems_are_refused() {
-    let bin = crate::support::fresh("early-refusals-ssh");
-    std::fs::create_dir(&bin).expect("it is new");
+    let bin = empty_folder("early-refusals-ssh");
     // This `ssh` runs its command here, where `uname` reports another architecture.
     for (name, script) in
         [("ssh", r#"echo welcome; for line; do :; done; eval "$line""#), ("uname", "echo Linux s390x")]
@@ -40,7 +38,7 @@ fn too_few_hosts_and_other_systems_are_refused() {
         crate::support::copy_executable(&scratch(name, format!("#!/bin/sh\n{script}")), &bin.join(name));
     }
     let hosts = scratch("two-servers.toml", "servers = ['a', 'b']\nclients = ['c']").display().to_string();
-    let echo = std::fs::read_to_string(crate::support::root().join("examples/echo.ir")).expect("it exists");
+    let echo = read("examples/echo.ir");
     let idle = scratch("idle-echo.ir", echo + "cluster spare[2];").display().to_string();
     for (args, message) in [
         ("examples/voting.ir", "examples/voting.ir needs 4 machines, but "),
@@ -56,8 +54,7 @@ fn too_few_hosts_and_other_systems_are_refused() {
 #[test]
 fn kept_executables_replace_no_other_files() {
     let keep = tempfile::tempdir().expect("a directory can be created");
-    std::fs::create_dir(keep.path().join("source")).expect("it is new");
-    std::fs::write(keep.path().join("source/plan.ir"), "process mine;").expect("it can be written");
+    harness::write(keep.path().join("source/plan.ir"), "process mine;");
     let flags = ["bench", "examples/voting.ir", "--keep", &keep.path().display().to_string()];
     check(&flags, "source has files that `bench` has not written");
 }

@@ -1,8 +1,7 @@
 //! Colours in editors: the grammar in `editors/vscode` knows what the parser knows.
 
-use crate::support::root;
+use crate::support::{names_in, read, read_json};
 use crate::textmate::{Grammar, Token};
-use serde_json::Value;
 use std::collections::BTreeSet;
 use suki_ir::{Op, parse};
 
@@ -10,12 +9,8 @@ const FOLDER: &str = "editors/vscode";
 /// Scopes of operators.
 const OPERATORS: [&str; 2] = ["support.function.operator", "keyword.control.network"];
 
-fn read(path: &str) -> String {
-    std::fs::read_to_string(root().join(path)).unwrap_or_else(|error| panic!("{path}: {error}"))
-}
-
 fn grammar() -> Grammar {
-    Grammar::new(&read(&format!("{FOLDER}/ir.tmLanguage.json")))
+    Grammar::new(&read(format!("{FOLDER}/ir.tmLanguage.json")))
 }
 
 fn is_operator(token: &&Token) -> bool {
@@ -38,24 +33,21 @@ fn operators(tokens: &[Token]) -> usize {
 fn examples_have_the_colours_that_the_parser_would_give() {
     let grammar = grammar();
     for folder in ["examples", "tests/golden"] {
-        for entry in std::fs::read_dir(root().join(folder)).expect("it is there").flatten() {
-            let path = entry.path();
-            if path.extension().is_none_or(|extension| extension != "ir") {
-                continue;
-            }
-            let text = std::fs::read_to_string(&path).expect("it is UTF-8");
+        for name in names_in(folder, ".ir") {
+            let path = format!("{folder}/{name}.ir");
+            let text = read(&path);
             let (tokens, open) = grammar.tokens(&text);
-            assert_eq!(open, 0, "{}: something does not end", path.display());
+            assert_eq!(open, 0, "{path}: something does not end");
             let (program, _) = parse(&text);
             // The operators of a flow have their spans in its expansions, after the text.
             let here = program.operators.iter().filter(|operator| operator.span.end as usize <= text.len());
             let written = here.filter(|operator| !matches!(operator.op, Op::Deal { .. })).count();
             let flows = text.split("\nflow ").skip(1).filter_map(|rest| rest.split_once("\n}\n"));
             let in_flows = flows.map(|(flow, _)| operators(&grammar.tokens(&format!("flow {flow}\n}}\n")).0));
-            assert_eq!(operators(&tokens), written + in_flows.sum::<usize>(), "{}", path.display());
+            assert_eq!(operators(&tokens), written + in_flows.sum::<usize>(), "{path}");
             let places: BTreeSet<&str> = program.locations.iter().map(|location| location.name.as_str()).collect();
             let named = tokens.iter().filter(|token| token.scope == "entity.name.type.location");
-            assert_eq!(named.map(|token| token.text.as_str()).collect::<BTreeSet<_>>(), places, "{}", path.display());
+            assert_eq!(named.map(|token| token.text.as_str()).collect::<BTreeSet<_>>(), places, "{path}");
         }
     }
 }
@@ -109,12 +101,12 @@ fn words_have_their_meaning_from_where_they_stand() {
 
 #[test]
 fn the_extension_names_files_that_are_there() {
-    let manifest: Value = serde_json::from_str(&read(&format!("{FOLDER}/package.json"))).expect("it is JSON");
+    let manifest = read_json(format!("{FOLDER}/package.json"));
     let adds = &manifest["contributes"];
     let files = [&manifest["main"], &adds["languages"][0]["configuration"], &adds["grammars"][0]["path"]];
     for file in files {
-        read(&format!("{FOLDER}/{}", file.as_str().expect("it is a path")));
+        read(format!("{FOLDER}/{}", file.as_str().expect("it is a path")));
     }
-    let grammar: Value = serde_json::from_str(&read(&format!("{FOLDER}/ir.tmLanguage.json"))).expect("it is JSON");
+    let grammar = read_json(format!("{FOLDER}/ir.tmLanguage.json"));
     assert_eq!(grammar["scopeName"], adds["grammars"][0]["scopeName"]);
 }

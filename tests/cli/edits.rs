@@ -1,7 +1,7 @@
 //! Suggested edits: `patch` applies them as they are printed, they bring their gain, and they give up nothing that the program uses.
 
 use crate::advice::{TABLE, report, summary};
-use crate::support::scratch;
+use crate::support::{run, scratch};
 use std::process::Command;
 
 /// A catalog that numbers its entries. Tests fill in the statements that issue a number.
@@ -28,8 +28,7 @@ fn patched(name: &str, text: &str) -> String {
     let (suggestion, page) = (report(name, text)["refused"].take(), summary(name, text, &[]));
     assert!(suggestion["diff"].as_str().is_some_and(|diff| page.ends_with(diff)), "{page}");
     let (file, diff) = (scratch(&format!("patched_{name}.ir"), text), scratch(&format!("{name}.diff"), &page));
-    let run = Command::new("patch").arg("--fuzz=0").args([&file, &diff]).output().expect("`patch` is installed");
-    assert!(run.status.success(), "{run:?}\n{page}");
+    run(Command::new("patch").arg("--fuzz=0").args([&file, &diff])).succeeds();
     let edited = std::fs::read_to_string(file).expect("it is there");
     for line in suggestion["lines"].as_array().expect("it has a diff") {
         let number = line["line"].as_u64().expect("it is a number") as usize;

@@ -178,10 +178,8 @@ fn draw(classes: &[Class], extracted: &[NodeId<'_>]) -> String {
 fn the_picture_of_the_e_graph_is_up_to_date() {
     let page = std::fs::read_to_string(root().join("book/src/egraph.md")).unwrap();
     let (_, program) = files(&page).into_iter().next().unwrap();
-    let [graph, certificate] = ["egraph", "certificate"].map(|product| {
-        let run = with_stdin(&["plan", "-", "--max-machines", "4", "--emit", product], program.as_bytes());
-        serde_json::from_str::<Value>(&run.stdout).unwrap()
-    });
+    let [graph, certificate] = ["egraph", "certificate"]
+        .map(|product| with_stdin(&["plan", "-", "--max-machines", "4", "--emit", product], program.as_bytes()).json());
     let data = graph["class_data"].as_object().unwrap();
     let classes = Vec::from_iter(data.iter().map(|(name, it)| class(&graph, name, it["type"].as_str().unwrap())));
     let nodes: usize = classes.iter().map(|it| it.nodes.len()).sum();

@@ -1,17 +1,12 @@
 //! Every wrong program in `tests/errors` gets the text in the `.stderr` beside it, nothing on standard output, exit 1.
 
 use crate::support::runs::cache;
-use crate::support::{check_golden, command, root, run, scratch, suki_opt, with_stdin};
+use crate::support::{check_golden, command, names_in, root, run, scratch, suki_opt, with_stdin};
 use serde_json::Value;
 use suki_ir::{Code, explain};
 
 fn programs() -> Vec<String> {
-    let folder = root().join("tests/errors");
-    let entries = std::fs::read_dir(folder).expect("the folder is there").flatten();
-    let names = entries.map(|entry| entry.file_name().to_string_lossy().into_owned());
-    let mut programs: Vec<String> = names.filter_map(|name| name.strip_suffix(".ir").map(str::to_string)).collect();
-    programs.sort();
-    programs
+    names_in("tests/errors", ".ir")
 }
 
 #[test]
@@ -41,22 +36,18 @@ fn every_code_has_an_example_that_yields_it() {
 
 #[test]
 fn explain_prints_the_page() {
-    let run = suki_opt(&["explain", "s0010"]);
-    assert_eq!((run.code, run.stderr.as_str()), (0, ""));
+    let run = suki_opt(&["explain", "s0010"]).succeeds_quietly();
     check_golden("tests/golden/S0010.explained", &run.stdout);
     let run = suki_opt(&["explain", "S0010", "--message-format", "short"]);
     assert_eq!(run.stdout, "error[S0010]: Order-dependent operator on an unordered stream\n");
-    let run = suki_opt(&["explain", "S0019", "--message-format", "json"]);
-    let page: Value = serde_json::from_str(&run.stdout).expect("it is JSON");
+    let page = suki_opt(&["explain", "S0019", "--message-format", "json"]).json();
     assert_eq!((page["reason"].as_str(), page["level"].as_str()), (Some("explanation"), Some("warning")));
     assert!(["title", "cause", "example", "mend"].iter().all(|field| page[*field].is_string()), "{page}");
 }
 
 #[test]
 fn unknown_codes_get_the_nearest() {
-    let run = suki_opt(&["explain", "S010"]);
-    assert_eq!((run.code, run.stdout.as_str()), (2, ""));
-    assert!(run.stderr.contains("unknown error code `S010`") && run.stderr.contains("did you mean `S0010`?"));
+    suki_opt(&["explain", "S010"]).refuses(2, &["unknown error code `S010`", "did you mean `S0010`?"]);
 }
 
 #[test]
@@ -70,20 +61,13 @@ fn explain_takes_the_name_of_a_rule_or_an_operator() {
         let run = explain(operator);
         assert!(run.code == 0 && run.stdout.contains(rule) && !run.stdout.contains(other), "{run:?}");
     }
-    let run = explain("partiton");
-    assert!(
-        run.code == 2 && run.stderr.contains("did you mean `partition`?") && run.stderr.contains("the manual"),
-        "{run:?}"
-    );
+    explain("partiton").reports(2, &["did you mean `partition`?", "the manual"]);
 }
 
 #[test]
 fn every_golden_has_its_program() {
-    for entry in std::fs::read_dir(root().join("tests/errors")).expect("the folder is there").flatten() {
-        let name = entry.file_name().to_string_lossy().into_owned();
-        if let Some(program) = name.strip_suffix(".stderr") {
-            assert!(programs().iter().any(|known| known == program), "{name} belongs to no program");
-        }
+    for name in names_in("tests/errors", ".stderr") {
+        assert!(programs().contains(&name), "{name}.stderr belongs to no program");
     }
 }
 
@@ -114,8 +98,7 @@ fn json_is_one_object_each() {
 fn warnings_do_not_stop() {
     let text = std::fs::read_to_string(root().join("examples/voting.ir")).expect("it is there");
     let text = text.replace("let ready =", "let idle = votes.map(|(_, vote)| vote.id);\nlet ready =");
-    let run = with_stdin(&["-", "--emit", "ir"], text.as_bytes());
-    assert_eq!(run.code, 0, "{}", run.stderr);
+    let run = with_stdin(&["-", "--emit", "ir"], text.as_bytes()).succeeds();
     assert!(run.stderr.starts_with("warning[S0019]: unused stream `idle`\n  --> <stdin>:"), "{}", run.stderr);
     assert!(run.stdout.contains("process leader;"));
 }
@@ -123,8 +106,7 @@ fn warnings_do_not_stop() {
 #[test]
 fn the_number_of_diagnostics_is_limited() {
     let wrong: String = (0..300).map(|i| format!("let a{i} = nowhere{i};\n")).collect();
-    let run = with_stdin(&["-", "--message-format", "short"], wrong.as_bytes());
-    assert_eq!(run.code, 1);
+    let run = with_stdin(&["-", "--message-format", "short"], wrong.as_bytes()).exits(1, "");
     assert!(run.stderr.lines().count() <= 103, "{} lines", run.stderr.lines().count());
 }
 
@@ -146,8 +128,7 @@ fn strange_texts_are_no_defects() {
     ];
     for text in texts {
         for format in ["human", "short", "json"] {
-            let run = with_stdin(&["-", "--message-format", format], text);
-            assert_eq!(run.code, 1, "{run:?}");
+            let run = with_stdin(&["-", "--message-format", format], text).exits(1, "");
             assert!(!run.stderr.is_empty() && run.stderr.len() < 20_000, "{} bytes", run.stderr.len());
         }
     }

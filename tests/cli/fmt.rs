@@ -1,6 +1,6 @@
 //! `suki-opt fmt` from outside.
 
-use crate::support::{check_golden, root, scratch, suki_opt, with_stdin};
+use crate::support::{check_golden, names_in, scratch, suki_opt, with_stdin};
 
 const ROUGH: &str = "process leader;external clients;\nlet requests=clients.input::<u64>(\"requests\") // all\n  .send(leader);\nclients.output(\"replies\",requests);\n";
 const SMOOTH: &str = "process leader;\nexternal clients;\nlet requests = clients.input::<u64>(\"requests\") // all\n    .send(leader);\nclients.output(\"replies\", requests);\n";
@@ -27,18 +27,14 @@ fn check_prints_the_difference_and_writes_nothing() {
     assert_eq!(std::fs::read_to_string(&rough).expect("it is there"), ROUGH);
     let run = suki_opt(&["fmt", path, "examples/voting.ir", "--check", "--message-format", "short"]);
     assert_eq!((run.stdout.trim_end(), run.stderr.as_str()), (path, "error: 1 of 2 files would be formatted\n"));
-    let run = with_stdin(&["fmt", "-", "--check", "--message-format", "json"], ROUGH.as_bytes());
-    let object: serde_json::Value = serde_json::from_str(&run.stdout).expect("it is JSON");
+    let object = with_stdin(&["fmt", "-", "--check", "--message-format", "json"], ROUGH.as_bytes()).json();
     assert_eq!((object["reason"].as_str(), object["formatted"].as_str()), (Some("unformatted"), Some(SMOOTH)));
 }
 
 #[test]
 fn the_examples_are_formatted() {
-    let names = ["examples", "examples/epochs"].into_iter().flat_map(|folder| {
-        let entries = std::fs::read_dir(root().join(folder)).expect("the folder is there").flatten();
-        entries.map(move |entry| format!("{folder}/{}", entry.file_name().to_string_lossy()))
-    });
-    let programs: Vec<String> = names.filter(|name| name.ends_with(".ir")).collect();
+    let files = |folder| names_in(folder, ".ir").into_iter().map(move |name| format!("{folder}/{name}.ir"));
+    let programs: Vec<String> = ["examples", "examples/epochs"].into_iter().flat_map(files).collect();
     let args: Vec<&str> = ["fmt", "--check"].into_iter().chain(programs.iter().map(String::as_str)).collect();
     let run = suki_opt(&args);
     assert!(programs.len() >= 4 && run.code == 0, "{}", run.stdout);
@@ -56,9 +52,8 @@ fn standard_input_goes_to_standard_output() {
 fn broken_files_are_left_alone() {
     let text = "process leader\nlet = 1;\n";
     let broken = scratch("broken.ir", text);
-    let run = suki_opt(&["fmt", broken.to_str().expect("it is UTF-8"), "examples/voting.ir"]);
-    assert_eq!((run.code, run.stdout.as_str()), (1, ""));
-    assert!(run.stderr.contains("error[S0001]") && run.stderr.contains("1 of 2 files could not be formatted"));
+    suki_opt(&["fmt", broken.to_str().expect("it is UTF-8"), "examples/voting.ir"])
+        .refuses(1, &["error[S0001]", "1 of 2 files could not be formatted"]);
     assert_eq!(std::fs::read_to_string(&broken).expect("it is there"), text);
     assert_eq!(suki_opt(&["fmt", "nowhere.ir"]).code, 2);
 }

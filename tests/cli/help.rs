@@ -5,9 +5,7 @@ use crate::support::{command, root, run, suki_opt};
 /// Returns the help as it is printed on a wide terminal.
 #[track_caller]
 fn help(args: &[&str]) -> String {
-    let help = run(command(args).env("COLUMNS", "200"));
-    assert_eq!((help.code, help.stderr.as_str()), (0, ""), "{args:?}");
-    help.stdout
+    run(command(args).env("COLUMNS", "200")).succeeds_quietly().stdout
 }
 
 /// Returns the commands of the overview, in its order.

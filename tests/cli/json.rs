@@ -29,9 +29,7 @@ fn plans_are_programs_in_json_too() {
 #[test]
 fn bad_json_has_a_place_or_a_path() {
     let check = |text: &str, expect: &[&str]| {
-        let run = with_stdin(&["check", "-"], text.as_bytes());
-        assert_eq!((run.code, run.stdout.as_str()), (1, ""), "{run:?}");
-        assert!(expect.iter().all(|part| run.stderr.contains(part)), "{}", run.stderr);
+        with_stdin(&["check", "-"], text.as_bytes()).refuses(1, expect);
     };
     check("{\n  \"format_version\": 1,\n  oops\n}", &["<stdin> is not a valid program", "--> <stdin>:3", "oops"]);
     check("{\"format_version\": 7}", &["`format_version`: unsupported format version 7", "ir/schema/program-v1.json"]);
@@ -40,6 +38,5 @@ fn bad_json_has_a_place_or_a_path() {
     // What it means is said of the text that it stands for.
     check("{\"format_version\": 1, \"locations\": [], \"operators\": []}", &["error[S0021]", "<stdin> (as text)"]);
     // The layout of JSON is not ours.
-    let run = with_stdin(&["fmt", "-"], b"{}");
-    assert!(run.code == 1 && run.stderr.contains("error[S0066]"), "{run:?}");
+    with_stdin(&["fmt", "-"], b"{}").exits(1, "error[S0066]");
 }

@@ -117,6 +117,10 @@ fn at(uri: &str, line: u32, character: u32) -> Value {
     json!({ "textDocument": { "uri": uri }, "position": { "line": line, "character": character } })
 }
 
+fn rename(uri: &str, line: u32, character: u32, name: &str) -> Value {
+    json!({ "textDocument": { "uri": uri }, "position": { "line": line, "character": character }, "newName": name })
+}
+
 const URI: &str = "file:///program.ir";
 const PROGRAM: &str = r#"struct Request { id: u64 }
 process leader; external clients;
@@ -137,12 +141,7 @@ fn errors_come_and_go_with_every_change() {
         assert!(!editor.wrong(URI).is_empty(), "{broken:?}");
         editor.answer("textDocument/hover", at(URI, 0, 1));
         editor.answer("textDocument/definition", at(URI, 0, 99));
-        editor.answer(
-            "textDocument/rename",
-            json!({
-                "textDocument": { "uri": URI }, "position": { "line": 9, "character": 9 }, "newName": "x",
-            }),
-        );
+        editor.answer("textDocument/rename", rename(URI, 9, 9, "x"));
     }
     editor.change(URI, PROGRAM);
     assert_eq!(editor.wrong(URI), Vec::<String>::new());
@@ -202,8 +201,7 @@ fn names_lead_home_and_are_renamed_everywhere() {
     editor.open(URI, PROGRAM);
     let home = editor.ask("textDocument/definition", at(URI, 2, 75));
     assert_eq!((&home["uri"], &home["range"]["start"]), (&json!(URI), &json!({ "line": 2, "character": 4 })));
-    let rename = |name: &str, line: u32, character: u32| json!({ "textDocument": { "uri": URI }, "position": { "line": line, "character": character }, "newName": name });
-    let edits = editor.ask("textDocument/rename", rename("asked", 2, 6))["changes"][URI].clone();
+    let edits = editor.ask("textDocument/rename", rename(URI, 2, 6, "asked"))["changes"][URI].clone();
     let places: Vec<String> = edits
         .as_array()
         .expect("there are some")
@@ -213,7 +211,7 @@ fn names_lead_home_and_are_renamed_everywhere() {
     // Not what a closure calls so.
     assert_eq!(places, ["2:4", "2:73"]);
     for (name, line, character) in [("ids", 2, 6), ("two words", 2, 6), ("x", 0, 10), ("x", 2, 50)] {
-        let refused = editor.answer("textDocument/rename", rename(name, line, character));
+        let refused = editor.answer("textDocument/rename", rename(URI, line, character, name));
         assert!(refused["error"]["message"].is_string(), "{name} at {line}:{character}: {refused}");
     }
     editor.stop();
@@ -242,31 +240,25 @@ fn unsaved_files_count_when_they_are_used() {
 #[test]
 fn a_shared_flow_is_renamed_in_all_its_users() {
     let folder = fresh("lsp-rename");
-    std::fs::create_dir_all(folder.join("more")).expect("a folder");
     let uri = |name: &str| format!("file://{}/{name}", folder.display());
     let flow = "flow twice(x) { x.map(|(c, n)| (c, 2 * n)) }\n";
     let body = "\nprocess p; external c; c.output(\"out\",\ntwice(c.input::<u64>(\"in\").send(p)));\n";
     let user = format!("use \"shared.ir\";{body}");
     let closed = format!("use \"../shared.ir\"; flow taken(x) {{ x.map(|x| x) }}{body}");
     for (name, text) in [("shared.ir", flow), ("more/closed.ir", &closed), ("own.ir", &format!("{flow}{body}"))] {
-        std::fs::write(folder.join(name), text).expect("a file");
+        harness::write(folder.join(name), text);
     }
     let mut editor = Editor::start_in(Some(&uri("")));
     for (name, text) in [("shared.ir", flow), ("one.ir", &user), ("two.ir", &user)] {
         editor.open(&uri(name), text);
     }
-    let rename = |file: &str, line: u32, character: u32, name: &str| {
-        let mut request = at(&uri(file), line, character);
-        request["newName"] = name.into();
-        request
-    };
-    for request in [rename("shared.ir", 0, 6, "doubled"), rename("one.ir", 2, 1, "doubled")] {
+    for request in [rename(&uri("shared.ir"), 0, 6, "doubled"), rename(&uri("one.ir"), 2, 1, "doubled")] {
         let changes = editor.ask("textDocument/rename", request)["changes"].clone();
         let mut edited: Vec<String> = changes.as_object().expect("there are some").keys().cloned().collect();
         edited.sort();
         assert_eq!(edited, ["more/closed.ir", "one.ir", "shared.ir", "two.ir"].map(uri));
     }
-    let refused = editor.answer("textDocument/rename", rename("one.ir", 2, 1, "taken"));
+    let refused = editor.answer("textDocument/rename", rename(&uri("one.ir"), 2, 1, "taken"));
     assert!(refused["error"]["message"].as_str().is_some_and(|why| why.contains("closed.ir")), "{refused}");
     editor.stop();
 }

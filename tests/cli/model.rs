@@ -5,9 +5,7 @@ use serde_json::Value;
 
 fn plan(name: &str, text: &str, flags: &[&str]) -> Value {
     let file = scratch(&format!("model_{name}.ir"), text);
-    let run = suki_opt(&[&[file.to_str().expect("it is UTF-8"), "--message-format", "json"], flags].concat());
-    assert_eq!(run.code, 0, "{run:?}");
-    serde_json::from_str(&run.stdout).expect("it is JSON")
+    suki_opt(&[&[file.to_str().expect("it is UTF-8"), "--message-format", "json"], flags].concat()).succeeds().json()
 }
 
 fn latency_ms(figures: &Value) -> f64 {
@@ -100,8 +98,7 @@ fn a_price_limit_counts_each_machine_at_the_price_of_its_region() {
         assert_eq!(report["after"]["machines"], machines, "{limit}");
     }
     let file = scratch("model_too_expensive.ir", TWO_PRICES).display().to_string();
-    let run = suki_opt(&[&file, "--target", "aws-three-regions", "--max-price", "0.43"]);
-    assert!(run.code == 1 && run.stderr.contains("at 0.44 USD"), "{run:?}");
+    suki_opt(&[&file, "--target", "aws-three-regions", "--max-price", "0.43"]).exits(1, "at 0.44 USD");
 }
 
 #[test]

@@ -1,20 +1,11 @@
 //! `suki-opt new`: the program that everybody begins with.
 
-use crate::support::{command, root, run, suki_opt, with_stdin};
-use std::path::{Path, PathBuf};
-
-fn empty_folder(name: &str) -> PathBuf {
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
-    let _ = std::fs::remove_dir_all(&folder);
-    std::fs::create_dir_all(&folder).expect("it can be made");
-    folder
-}
+use crate::support::{command, empty_folder, root, run, suki_opt, with_stdin};
 
 #[test]
 fn a_new_program_checks_plans_and_is_formatted() {
     let folder = empty_folder("new");
-    let made = run(command(&["new", "my_protocol-2"]).current_dir(&folder));
-    assert_eq!((made.code, made.stderr.as_str()), (0, ""));
+    let made = run(command(&["new", "my_protocol-2"]).current_dir(&folder)).succeeds_quietly();
     assert!(made.stdout.starts_with("my_protocol-2/my_protocol-2.ir\n"), "{}", made.stdout);
     let file = folder.join("my_protocol-2/my_protocol-2.ir");
     let path = file.to_str().expect("it is UTF-8");
@@ -23,8 +14,7 @@ fn a_new_program_checks_plans_and_is_formatted() {
         assert_eq!((used.code, used.stderr.as_str()), (0, ""), "{args:?}");
     }
     std::fs::write(&file, "mine").expect("it can be written");
-    let again = run(command(&["new", "my_protocol-2"]).current_dir(&folder));
-    assert!(again.code == 2 && again.stderr.contains("nothing is written over"), "{again:?}");
+    run(command(&["new", "my_protocol-2"]).current_dir(&folder)).exits(2, "nothing is written over");
     assert_eq!(std::fs::read_to_string(&file).expect("it is there"), "mine");
 }
 
@@ -46,8 +36,7 @@ fn the_executable_writes_every_example() {
 fn a_search_for_an_example_leads_to_its_command() {
     let folder = empty_folder("new-hints");
     let check = |args: &[&str], code, expected: &str| {
-        let run = run(command(args).current_dir(&folder));
-        assert!(run.code == code && run.stderr.contains(expected), "{run:?}");
+        run(command(args).current_dir(&folder)).exits(code, expected);
     };
     check(&["paxos.ir", "--emit", "plan"], 2, "`suki-opt new paxos --example paxos`");
     check(&["verify", "examples/paxos.ir"], 2, "`suki-opt new paxos --example paxos`");
@@ -61,8 +50,7 @@ fn a_search_for_an_example_leads_to_its_command() {
 #[test]
 fn a_new_crate_has_the_name_everywhere() {
     let folder = empty_folder("new-rust");
-    let made = run(command(&["new", "--rust", "Two-Phase"]).current_dir(&folder));
-    assert!(made.code == 0 && made.stderr.contains("builds only on this machine"), "{made:?}");
+    run(command(&["new", "--rust", "Two-Phase"]).current_dir(&folder)).exits(0, "builds only on this machine");
     let read = |file: &str| std::fs::read_to_string(folder.join("Two-Phase").join(file)).expect(file);
     let (program, manifest) = (read("src/lib.rs"), read("Cargo.toml"));
     assert!(program.contains("fn two_phase(leader"), "{program}");
@@ -103,9 +91,7 @@ fn a_new_service_has_the_name_everywhere() {
 #[test]
 fn names_are_names_of_files() {
     for name in ["../x", "", "a b", "7up", "a/b", "é"] {
-        let run = suki_opt(&["new", name]);
-        assert!(run.code == 2 && run.stderr.contains("a program cannot be called"), "{name}: {run:?}");
+        suki_opt(&["new", name]).exits(2, "a program cannot be called");
     }
-    let run = with_stdin(&["new"], b"");
-    assert_eq!(run.code, 2);
+    with_stdin(&["new"], b"").exits(2, "");
 }

@@ -17,17 +17,11 @@ fn generate(flags: &str, directory: &Path) -> Run {
 }
 
 fn put(path: &Path) {
-    fs::create_dir_all(path.parent().expect("it has a parent")).expect("it can be created");
-    fs::write(path, MINE).expect("it can be written");
+    harness::write(path, MINE);
 }
 
 fn is_mine(path: &Path) -> bool {
     fs::read_to_string(path).is_ok_and(|text| text == MINE)
-}
-
-#[track_caller]
-fn assert_prints(run: &Run, code: i32, words: &str) {
-    assert!(run.code == code && run.stderr.contains(words), "{run:?}");
 }
 
 #[test]
@@ -38,7 +32,7 @@ fn the_event_loop_of_a_library_stays() {
     files.iter().for_each(|file| put(file));
     let again = generate("--as library --max-machines 8", &out);
     assert!(again.code == 0 && !again.stderr.contains("warning"), "{again:?}");
-    assert_prints(&generate("--max-machines 8", &out), 2, "leader/src/main.rs is not among the generated files");
+    generate("--max-machines 8", &out).exits(2, "leader/src/main.rs is not among the generated files");
     assert!(files.iter().all(|file| is_mine(file)));
 }
 
@@ -48,9 +42,9 @@ fn edited_addresses_stay_and_prevent_another_plan() {
     assert_eq!(generate("--max-machines 4", &out).code, 0);
     let (addresses, manifest) = (out.join("deploy/membership.toml"), || fs::read(out.join("manifest.json")).ok());
     put(&addresses);
-    assert_prints(&generate("--max-machines 4", &out), 0, "left as they are: deploy/membership.toml");
+    generate("--max-machines 4", &out).exits(0, "left as they are: deploy/membership.toml");
     let before = manifest();
-    assert_prints(&generate("--max-machines 8", &out), 2, "deploy/membership.toml has been edited");
+    generate("--max-machines 8", &out).exits(2, "deploy/membership.toml has been edited");
     assert!(is_mine(&addresses) && manifest() == before);
     fs::rename(&addresses, out.join("mine.toml")).expect("it exists");
     assert!(generate("--max-machines 8", &out).code == 0 && manifest() != before);
@@ -62,7 +56,7 @@ fn a_workspace_without_a_record_is_generated_again() {
     assert_eq!(generate("--max-machines 4", &out).code, 0);
     fs::remove_file(out.join(".suki-workspace")).expect("it is recorded");
     put(&out.join("deploy/membership.toml"));
-    assert_prints(&generate("--max-machines 8", &out), 0, "deploy/membership.toml.orig");
+    generate("--max-machines 8", &out).exits(0, "deploy/membership.toml.orig");
     assert!(is_mine(&out.join("deploy/membership.toml.orig")) && !is_mine(&out.join("deploy/membership.toml")));
 }
 
@@ -80,7 +74,7 @@ fn the_input_is_not_removed_as_obsolete() {
 fn check_backup(command: &str, file: &str) {
     let out = fresh(&format!("outputs-{}", command.split(' ').next().unwrap_or_default()));
     put(&out.join(file));
-    assert_prints(&write_to(command, &out), 0, &format!("{file}.orig"));
+    write_to(command, &out).exits(0, &format!("{file}.orig"));
     assert!(is_mine(&out.join(format!("{file}.orig"))) && !is_mine(&out.join(file)));
     let again = write_to(command, &out);
     assert!(again.code == 0 && !again.stderr.contains(".orig"), "{again:?}");
@@ -103,7 +97,7 @@ fn an_edited_plan_of_the_front_stays() {
     let mut files = fs::read_dir(&out).expect("it was written").flatten().map(|entry| entry.path());
     let plan = files.find(|path| path.extension().is_some_and(|it| it == "ir")).expect("there is a plan");
     put(&plan);
-    assert_prints(&write_to(command, &out), 0, "edited files were left as they are");
+    write_to(command, &out).exits(0, "edited files were left as they are");
     assert!(is_mine(&plan));
 }
 
@@ -112,8 +106,7 @@ fn an_edited_plan_of_the_front_stays() {
 fn the_build_directory_of_the_user_is_overridden() {
     let directory = fresh("outputs-build-dir");
     let (cargo, cache) = (directory.join("cargo"), directory.join("cache"));
-    put(&cargo);
-    fs::write(&cargo, "#!/bin/sh\necho \"$CARGO_BUILD_BUILD_DIR\" >\"$0.setting\"; exit 1\n").expect("it exists");
+    harness::write(&cargo, "#!/bin/sh\necho \"$CARGO_BUILD_BUILD_DIR\" >\"$0.setting\"; exit 1\n");
     fs::set_permissions(&cargo, fs::Permissions::from_mode(0o755)).expect("it exists");
     let mut command = without_compiler("outputs", &["run", "examples/voting.ir", "--plan", "source"]);
     let ended = run(command.env("CARGO", &cargo).env("SUKI_CACHE", &cache).env("CARGO_BUILD_BUILD_DIR", &directory));

@@ -1,14 +1,13 @@
 //! `suki-opt pareto`: the front of voting.
 
-use crate::support::{scratch, suki_opt};
+use crate::support::{names_in, scratch, suki_opt};
 use serde_json::Value;
 
 const ARGS: [&str; 5] = ["pareto", "examples/voting.ir", "--target", "gcp-n2-standard-4", "--max-machines"];
 
 fn front(machines_max: &str, more: &[&str]) -> Vec<Value> {
-    let run = suki_opt(&[&ARGS, &[machines_max, "--message-format", "json"][..], more].concat());
-    assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
-    let front: Value = serde_json::from_str(&run.stdout).expect("it is JSON");
+    let front =
+        suki_opt(&[&ARGS, &[machines_max, "--message-format", "json"][..], more].concat()).succeeds_quietly().json();
     front["points"].as_array().expect("there are points").clone()
 }
 
@@ -34,16 +33,11 @@ fn no_plan_of_the_front_beats_another() {
     assert!((number(last, "price_per_hour") - each * number(last, "machines")).abs() < 1e-9);
     assert_eq!((&first["machines"], machines(&points, "chosen")), (&4.into(), vec![8]));
     // Each has its proof beside it, but for the program itself where no plan is as good.
-    let proofs: Vec<_> = std::fs::read_dir(&folder)
-        .expect("it is written")
-        .map(|entry| entry.expect("it is there").path())
-        .filter(|path| path.extension().is_some_and(|extension| extension == "certificate"))
-        .collect();
+    let proofs = names_in(&folder, ".certificate");
     assert!(proofs.len() + 1 >= points.len(), "{proofs:?}");
     for proof in proofs {
-        let [proof, plan] = [&proof, &proof.with_extension("ir")].map(|path| path.display().to_string());
-        let run = suki_opt(&["verify", &proof, "--source", "examples/voting.ir", "--plan", &plan]);
-        assert_eq!(run.code, 0, "{run:?}");
+        let [proof, plan] = ["certificate", "ir"].map(|kind| format!("{folder_word}/{proof}.{kind}"));
+        suki_opt(&["verify", &proof, "--source", "examples/voting.ir", "--plan", &plan]).succeeds();
     }
     assert!(std::fs::read_to_string(svg).is_ok_and(|text| text.contains("<circle")));
     assert_eq!(suki_opt(&["check", ir.to_str().expect("it is UTF-8")]).code, 0);

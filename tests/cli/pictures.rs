@@ -6,11 +6,7 @@ use serde_json::Value;
 const VOTING: &str = "examples/voting.ir";
 
 fn emit(product: &str, more: &[&str]) -> String {
-    let mut args = vec![VOTING, "--emit", product];
-    args.extend(more);
-    let run = suki_opt(&args);
-    assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{product}");
-    run.stdout
+    suki_opt(&[&[VOTING, "--emit", product], more].concat()).succeeds_quietly().stdout
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! The plans of the examples: goldens, the JSON that tools rely on, plans that are fed back.
 
 use crate::book::documents;
-use crate::support::{Run, check_golden, root, scratch, suki_opt};
+use crate::support::{Run, check_golden, names_in, read, scratch, suki_opt};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
@@ -43,9 +43,7 @@ const WARNED: [&str; 2] = ["reliable_broadcast", "transitive_closure"];
 
 #[track_caller]
 fn plan(file: &str, machines: &str, more: &[&str]) -> Run {
-    let mut args = vec![file, "--target", "emulated-cluster", "--max-machines", machines];
-    args.extend(more);
-    let run = suki_opt(&args);
+    let run = suki_opt(&[&[file, "--target", "emulated-cluster", "--max-machines", machines], more].concat());
     let warned = WARNED.iter().any(|name| file.contains(name));
     assert_eq!((run.code, run.stderr.is_empty()), (0, !warned), "{file}: {}", run.stderr);
     run
@@ -96,7 +94,7 @@ fn plans_change_only_when_someone_means_it() {
 /// Checking this program again after it has been read finds a warning that `check` does not print.
 #[test]
 fn the_summary_counts_only_the_warnings_that_are_printed() {
-    let page = std::fs::read_to_string(root().join("book/src/language/state.md")).expect("it is there");
+    let page = read("book/src/language/state.md");
     let snippet =
         page.split("```ir\n").filter_map(|rest| rest.split("```").next()).find(|it| it.contains("votes.quorum("));
     let file = scratch("counted-warnings.ir", snippet.expect("the page has the example"));
@@ -167,20 +165,15 @@ fn the_page_and_the_report_count_gateways() {
     let row = page.lines().find(|line| line.trim_start().starts_with("gateway")).unwrap_or_default();
     assert_eq!(row.split_whitespace().collect::<Vec<_>>(), ["gateway", "1", "100", "%", "7", "100", "%"], "{page}");
     assert!(!page.contains("no plan is better"), "{page}");
-    let report = plan("examples/kvs.ir", "8", &["--gateway", "--emit", "plan", "--message-format", "json"]).stdout;
-    let report: Value = serde_json::from_str(&report).expect("it is JSON");
+    let report = plan("examples/kvs.ir", "8", &["--gateway", "--emit", "plan", "--message-format", "json"]).json();
     let after = &report["after"];
     assert_eq!([&report["before"]["machines"], &after["machines"], &after["gateway"]["instances"]], [2, 8, 7]);
 }
 
 #[test]
 fn every_example_is_tested() {
-    let files = std::fs::read_dir(root().join("examples")).expect("it is there");
-    let programs = files.flatten().map(|file| file.path()).filter(|path| path.extension().is_some_and(|it| it == "ir"));
-    let names = programs.filter_map(|path| Some(path.file_stem()?.to_str()?.to_string()));
-    let (found, listed): (BTreeSet<String>, BTreeSet<String>) =
-        (names.collect(), EXAMPLES.iter().map(|(name, ..)| (*name).to_string()).collect());
-    assert_eq!(found, listed);
+    let listed = BTreeSet::from_iter(EXAMPLES.map(|(name, ..)| name.to_string()));
+    assert_eq!(BTreeSet::from_iter(names_in("examples", ".ir")), listed);
 }
 
 #[test]
@@ -230,8 +223,7 @@ fn predicted_gain(quoted: &str) -> f64 {
     }
     let words: Vec<&str> = quoted.split(' ').collect();
     let file = format!("examples/{}.ir", words[0]);
-    let run = suki_opt(&[&[file.as_str(), "--message-format", "json"], &words[1..]].concat());
-    gain(&serde_json::from_str(&run.stdout).unwrap_or_else(|_| panic!("{run:?}")))
+    gain(&suki_opt(&[&[file.as_str(), "--message-format", "json"], &words[1..]].concat()).json())
 }
 
 #[test]
@@ -240,15 +232,14 @@ fn the_caption_of_the_paxos_figure_counts_its_machines() {
         let report = &REPORTS[EXAMPLES.iter().position(|(name, ..)| *name == example).expect("it is an example")][1];
         let [before, after] = ["before", "after"].map(|side| &report[side]["machines"]);
         let caption = format!("as written on {before} machines, and as planned on {after}]");
-        assert!(std::fs::read_to_string(root().join(page)).expect("it exists").contains(&caption), "{page}: {caption}");
+        assert!(read(page).contains(&caption), "{page}: {caption}");
     }
 }
 
 /// Compares what stands in a page between the marks called `name`.
 #[track_caller]
 fn check_block(page: &str, name: &str, content: &str) {
-    let text = std::fs::read_to_string(root().join(page)).expect("it is there");
-    check_golden(page, &put(&text, name, content));
+    check_golden(page, &put(&read(page), name, content));
 }
 
 /// Formats the row of one example in the table of predicted gains.
@@ -282,8 +273,7 @@ fn put(text: &str, name: &str, content: &str) -> String {
 #[test]
 fn a_page_fits_a_screen() {
     for (name, ..) in EXAMPLES {
-        let path = root().join(format!("tests/golden/{name}.plan"));
-        let page = std::fs::read_to_string(path).expect("it is what is printed");
+        let page = read(format!("tests/golden/{name}.plan"));
         // The diff of a suggestion follows the summary.
         let page = page.split("\n--- ").next().unwrap_or_default();
         assert!(page.lines().count() <= 25, "{page}");
@@ -307,8 +297,7 @@ fn loopback_moves_nothing_in_protocols() {
     for name in ["voting", "paxos"] {
         let file = format!("examples/{name}.ir");
         let args = ["--fixed-addresses", "--target", "loopback", "--flush", "each", "--message-format", "json"];
-        let run = suki_opt(&[&[file.as_str()], &args[..]].concat());
-        let report: Value = serde_json::from_str(&run.stdout).expect("it is JSON");
+        let report = suki_opt(&[&[file.as_str()], &args[..]].concat()).json();
         let kinds: Vec<&str> = list(&report, "locations").iter().filter_map(|it| it["kind"].as_str()).collect();
         assert!(kinds.iter().all(|kind| *kind == "source"), "{name}: {kinds:?}");
     }

@@ -10,9 +10,7 @@ const WORKLOAD: &str = r#"workload { drive("in", |i, _| i); }"#;
 
 fn planned(name: &str, text: &str, flags: &[&str]) -> Run {
     let file = scratch(&format!("rates-{name}.ir"), text);
-    let planned = run(without_compiler("rates", flags).arg(file));
-    assert_eq!(planned.code, 0, "{planned:?}");
-    planned
+    run(without_compiler("rates", flags).arg(file)).succeeds()
 }
 
 fn declared() -> String {

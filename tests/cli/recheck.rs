@@ -4,8 +4,7 @@ use crate::support::with_stdin;
 
 /// Returns the plan that a Rust program runs in place of the stored one, and whether a warning says that it is another.
 fn recheck(file: &str) -> (String, bool) {
-    let run = with_stdin(&["recheck", "stored.plan"], file.as_bytes());
-    assert_eq!(run.code, 0, "{run:?}");
+    let run = with_stdin(&["recheck", "stored.plan"], file.as_bytes()).succeeds();
     (run.stdout, run.stderr.contains("is replaced by a new plan"))
 }
 

@@ -20,9 +20,7 @@ fn a_fault_that_cannot_occur_is_refused_before_the_build() {
         ("examples/voting.ir --faults crash --level processes", "voting", "crash"),
         ("examples/ask/inventory.ir examples/ask/cart.ir --faults crash", "cart", "crash"),
     ] {
-        let run = simulate(args);
-        let message = format!("cannot simulate {program}: the fault `{fault}` cannot occur");
-        assert!(run.code == 2 && run.stderr.contains(&message), "{args}: {run:?}");
+        simulate(args).exits(2, &format!("cannot simulate {program}: the fault `{fault}` cannot occur"));
     }
 }
 

@@ -1,6 +1,7 @@
 //! A metamorphic test: other spellings of the examples have the same predicted throughputs and suggested gains.
 
 use crate::advice::report;
+use crate::support::read;
 use suki_ir::check::Vocabulary;
 
 /// The largest relative change of a figure.
@@ -92,7 +93,6 @@ fn the_handler_of_the_manual_is_predicted_alike_in_any_spelling() {
 #[ignore = "slow: plans many or large programs"]
 fn the_examples_are_predicted_alike_in_any_spelling() {
     let names = ["documents", "kvs", "multipaxos", "paxos", "primary_backup", "raft", "two_pc"];
-    let read = |name| std::fs::read_to_string(format!("{}/examples/{name}.ir", env!("CARGO_MANIFEST_DIR"))).unwrap();
-    let found = (0..).zip(names).flat_map(|(seed, name)| differences(name, &read(name), seed));
+    let found = (0..).zip(names).flat_map(|(seed, name)| differences(name, &read(format!("examples/{name}.ir")), seed));
     assert_eq!(Vec::from_iter(found), [""; 0]);
 }

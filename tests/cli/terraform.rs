@@ -4,15 +4,15 @@
 //!     micromamba create -y -p DIR -c conda-forge terraform terraform-provider-aws terraform-provider-google
 //!     TERRAFORM=DIR cargo test --workspace --test cli terraform -- --ignored
 
-use crate::support::{Run, command, root, run, scratch, suki_opt};
+use crate::support::runs::cached;
+use crate::support::{Run, empty_folder, read, run, scratch, suki_opt};
 use serde_json::Value;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// Voting with attributes at its leader.
 fn voting(name: &str, attributes: &str) -> PathBuf {
-    let text = std::fs::read_to_string(root().join("examples/voting.ir")).expect("it is there");
-    let text = text.replacen("process leader", &format!("{attributes} process leader"), 1);
+    let text = read("examples/voting.ir").replacen("process leader", &format!("{attributes} process leader"), 1);
     scratch(&format!("{name}.ir"), text)
 }
 
@@ -22,9 +22,7 @@ fn emit(file: &Path, target: &str) -> Run {
 
 #[track_caller]
 fn pools(file: &Path, target: &str, kind: &str) -> Vec<Value> {
-    let made = emit(file, target);
-    assert_eq!(made.code, 0, "{made:?}");
-    let file: Value = serde_json::from_str(&made.stdout).expect("it is JSON");
+    let file = emit(file, target).succeeds().json();
     file["resource"][kind].as_object().expect("it has pools").values().cloned().collect()
 }
 
@@ -102,10 +100,8 @@ fn members_and_their_helpers_take_the_listed_regions_in_turn() {
         clients.output("out", asked.unordered().map(#[cost_ns(100_000)] |(client, n)| (client, n / 2)));"#;
     let file = scratch("spread.ir", text);
     let file = file.to_str().expect("it is UTF-8");
-    let json = |args: &[&str]| {
-        let made = suki_opt(&[args, &["--target", "aws-three-regions", "--max-machines", "6"]].concat());
-        serde_json::from_str::<Value>(&made.stdout).unwrap_or_else(|_| panic!("{made:?}"))
-    };
+    let json =
+        |args: &[&str]| suki_opt(&[args, &["--target", "aws-three-regions", "--max-machines", "6"]].concat()).json();
     let nodes = json(&[file, "--emit", "terraform"]);
     let pools = nodes["resource"]["aws_eks_node_group"].as_object().expect("it has pools").values();
     let sizes: Vec<_> = pools.map(|it| (it["region"].as_str(), it["scaling_config"]["min_size"].as_u64())).collect();
@@ -126,9 +122,7 @@ fn pods_ask_for_the_nodes_that_are_described() {
     let file = voting("selected", "#[region(\"eu-central-1\")]");
     let file = file.to_str().expect("it is UTF-8");
     let args = ["deploy", file, "--dry-run", "--target", "aws-three-regions", "--max-machines", "4"];
-    let made = run(command(&args).env("SUKI_CACHE", crate::support::runs::cache()));
-    assert_eq!(made.code, 0, "{made:?}");
-    let list: Value = serde_json::from_str(&made.stdout).expect("it is JSON");
+    let list = run(&mut cached(&args)).succeeds().json();
     let sets: Vec<&Value> =
         list["items"].as_array().expect("it has items").iter().filter(|it| it["kind"] == "StatefulSet").collect();
     assert_eq!(sets.len(), 7, "three participants, and four processes on the machine of the leader");
@@ -141,25 +135,17 @@ fn pods_ask_for_the_nodes_that_are_described() {
 
 #[test]
 fn what_no_cloud_has_is_refused() {
-    let check = |run: &Run, code: i32, words: &[&str]| {
-        assert_eq!((run.code, run.stdout.as_str()), (code, ""), "{run:?}");
-        words.iter().for_each(|word| assert!(run.stderr.contains(word), "{word:?} is missing in\n{}", run.stderr));
-    };
     let open = voting("nowhere", "");
-    check(&emit(&open, "emulated-cluster"), 2, &["names no cloud provider", "gcp-n2-standard-4", "[cloud]"]);
+    emit(&open, "emulated-cluster").refuses(2, &["names no cloud provider", "gcp-n2-standard-4", "[cloud]"]);
     let other = voting("other-cloud", "#[machine(\"m6i.xlarge\")]");
-    check(
-        &emit(&other, "gcp-n2-standard-4"),
-        1,
-        &["Google Cloud has no machine type `m6i.xlarge`, which `leader` requests"],
-    );
+    emit(&other, "gcp-n2-standard-4")
+        .refuses(1, &["Google Cloud has no machine type `m6i.xlarge`, which `leader` requests"]);
     let template = voting("template", "#[machine(\"n2-${size}\")]");
-    check(&emit(&template, "gcp-n2-standard-4"), 1, &["Terraform would evaluate `n2-${size}`"]);
+    emit(&template, "gcp-n2-standard-4").refuses(1, &["Terraform would evaluate `n2-${size}`"]);
     let far = voting("far", "#[region(\"eu-central-1\")]");
     let text = std::fs::read_to_string(&far).expect("it is there");
     let text = text.replacen("cluster participants", "#[region(\"us-east-1\")] cluster participants", 1);
-    let far = emit(&scratch("far.ir", text), "aws-three-regions");
-    assert!(far.code == 0 && far.stderr.contains("a cluster on AWS is limited to one region"), "{far:?}");
+    emit(&scratch("far.ir", text), "aws-three-regions").exits(0, "a cluster on AWS is limited to one region");
 }
 
 #[test]
@@ -176,17 +162,13 @@ fn terraform_accepts_the_files() {
     let (google, aws) = ("gcp-n2-standard-4", "aws-three-regions");
     let cases = [(&open, google), (&open, aws), (&far, google), (&far, aws), (&zone, google), (&zone, zones)];
     for (file, target) in cases {
-        let folder = scratch("terraform", "").with_extension("d");
-        let _ = std::fs::remove_dir_all(&folder);
-        std::fs::create_dir_all(&folder).expect("a folder");
+        let folder = empty_folder("terraform.d");
         std::fs::write(folder.join("nodes.tf.json"), emit(file, target).stdout).expect("a file");
         let plugins = format!("-plugin-dir={}", home.join("plugins").display());
         for words in [&["init", "-backend=false", &plugins][..], &["validate"]] {
             let mut terraform = Command::new(home.join("bin/terraform"));
             // Otherwise it asks for newer versions of itself.
-            terraform.args(words).current_dir(&folder).env("CHECKPOINT_DISABLE", "1");
-            let ended = terraform.output().expect("it starts");
-            assert!(ended.status.success(), "{target}: {}", String::from_utf8_lossy(&ended.stderr));
+            run(terraform.args(words).current_dir(&folder).env("CHECKPOINT_DISABLE", "1")).succeeds();
         }
     }
 }

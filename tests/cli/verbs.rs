@@ -1,29 +1,21 @@
 //! What all verbs have in common, and `check`.
 
-use crate::support::{Run, suki_opt, with_stdin};
-
-#[track_caller]
-fn check(run: &Run, code: i32, stdout: &str, in_stderr: &[&str]) {
-    assert_eq!((run.code, run.stdout.as_str()), (code, stdout), "{run:?}");
-    for expected in in_stderr {
-        assert!(run.stderr.contains(expected), "{expected:?} is missing in\n{}", run.stderr);
-    }
-}
+use crate::support::{suki_opt, with_stdin};
 
 #[test]
 fn flags_of_planning_are_not_flags_of_verbs() {
     let run = suki_opt(&["--max-machines", "3", "check", "examples/voting.ir"]);
-    check(&run, 2, "", &["only --message-format and --color may come before `check`"]);
-    check(&suki_opt(&["examples/voting.ir", "check", "examples/voting.ir"]), 2, "", &["may come before `check`"]);
-    check(&suki_opt(&["check", "examples/voting.ir", "--emit", "ir"]), 2, "", &["--emit"]);
+    run.refuses(2, &["only --message-format and --color may come before `check`"]);
+    suki_opt(&["examples/voting.ir", "check", "examples/voting.ir"]).refuses(2, &["may come before `check`"]);
+    suki_opt(&["check", "examples/voting.ir", "--emit", "ir"]).refuses(2, &["--emit"]);
     let run = suki_opt(&["--message-format", "short", "check", "tests/errors/cycle.ir"]);
-    check(&run, 1, "", &["tests/errors/cycle.ir:7:20: error[S0011]"]);
+    run.refuses(1, &["tests/errors/cycle.ir:7:20: error[S0011]"]);
 }
 
 #[test]
 fn a_misspelled_command_names_the_right_one() {
-    check(&suki_opt(&["chekc"]), 2, "", &["did you mean `suki-opt check`?"]);
-    check(&suki_opt(&["verfy", "examples/voting.ir", "--requests", "3"]), 2, "", &["did you mean `suki-opt verify`?"]);
+    suki_opt(&["chekc"]).refuses(2, &["did you mean `suki-opt check`?"]);
+    suki_opt(&["verfy", "examples/voting.ir", "--requests", "3"]).refuses(2, &["did you mean `suki-opt verify`?"]);
 }
 
 #[test]
@@ -33,16 +25,15 @@ fn check_says_what_is_wrong_with_every_file() {
     let run = suki_opt(&["check", "tests/errors/cycle.ir", "examples/voting.ir", "tests/errors/several.ir"]);
     let expected =
         ["error[S0011]", "--> tests/errors/cycle.ir:7:20", "error[S0003]", "error: 4 errors in 2 of 3 files"];
-    check(&run, 1, "", &expected);
-    check(&suki_opt(&["check", "tests/errors/cycle.ir"]), 1, "", &["error: tests/errors/cycle.ir has 1 error\n"]);
-    check(&suki_opt(&["check", "nowhere.ir", "tests/errors/cycle.ir"]), 2, "", &["could not read nowhere.ir"]);
-    check(&with_stdin(&["check", "-"], b"process"), 1, "", &["--> <stdin>:1:"]);
-    check(&suki_opt(&["check"]), 2, "", &["FILE"]);
+    run.refuses(1, &expected);
+    suki_opt(&["check", "tests/errors/cycle.ir"]).refuses(1, &["error: tests/errors/cycle.ir has 1 error\n"]);
+    suki_opt(&["check", "nowhere.ir", "tests/errors/cycle.ir"]).refuses(2, &["could not read nowhere.ir"]);
+    with_stdin(&["check", "-"], b"process").refuses(1, &["--> <stdin>:1:"]);
+    suki_opt(&["check"]).refuses(2, &["FILE"]);
 }
 
 #[test]
 fn rules_are_shown_with_their_theorems() {
-    let people = suki_opt(&["rules"]);
     let expected = [
         "push-down: stateless(p, hop(x)) = hop(stateless(p, x))\n",
         "\n  if          the sender is a process",
@@ -52,10 +43,7 @@ fn rules_are_shown_with_their_theorems() {
         "  conditions  one-output-per-input, own-id-stays, transparent-types, total-closures\n",
         "  theorem     push_down\n",
     ];
-    assert_eq!((people.code, people.stderr.as_str()), (0, ""));
-    for words in expected {
-        assert!(people.stdout.contains(words), "{words:?} is missing in\n{}", people.stdout);
-    }
+    suki_opt(&["rules"]).succeeds_quietly().prints(0, &expected);
     let short = suki_opt(&["rules", "--message-format", "short"]).stdout;
     assert!(
         short.contains("gather: equal: at(root, one, x) => the channels from at(helper, d, x) [gather]\n"),

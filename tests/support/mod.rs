@@ -25,6 +25,12 @@ pub fn read(path: impl AsRef<Path>) -> String {
     std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
 }
 
+/// Parses a file that [`read`] finds.
+#[track_caller]
+pub fn read_json(path: impl AsRef<Path>) -> serde_json::Value {
+    serde_json::from_str(&read(path)).expect("it is JSON")
+}
+
 /// Returns a path as text, for a command line.
 pub fn utf8(path: &Path) -> &str {
     path.to_str().expect("it is UTF-8")
@@ -95,6 +101,13 @@ pub fn fresh(name: &str) -> PathBuf {
     if path.exists() {
         std::fs::remove_dir_all(&path).expect("it is ours");
     }
+    path
+}
+
+/// Creates a [`fresh`] directory.
+pub fn empty_folder(name: &str) -> PathBuf {
+    let path = fresh(name);
+    std::fs::create_dir_all(&path).expect("the directory can be created");
     path
 }
 

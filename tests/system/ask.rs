@@ -216,8 +216,7 @@ fn a_plan_has_each_ask_once_in_the_root_process() {
 #[test]
 fn commands_that_cannot_reach_a_callee_refuse() {
     for args in [&["simulate", CART][..], &["verify", CART]] {
-        let refused = suki_opt(args);
-        assert!(refused.code != 0 && refused.stderr.contains("asks another, `inventory`"), "{refused:?}");
+        suki_opt(args).fails("asks another, `inventory`");
     }
 }
 

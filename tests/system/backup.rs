@@ -174,7 +174,7 @@ fn incomplete_and_inconsistent_state_gives_no_backup() {
     let (data, out, front, earlier) = (dirs.at("data"), dirs.at("out"), dirs.at("data/front-0-0"), dirs.at("earlier"));
     let mut service = shop.serve(&data);
     order(&service, 0);
-    assert!(Command::new("cp").args(["-r", &front, &earlier]).status().expect("there is cp").success());
+    run(Command::new("cp").args(["-r", &front, &earlier])).succeeds();
     order(&service, 0);
     service.stop(Signal::KILL);
     let log = dirs.at("data/store-0-0/turns.0");

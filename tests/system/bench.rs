@@ -2,7 +2,7 @@
 
 use crate::program::Compiled;
 use crate::support::runs::{cache, cached, wait_until};
-use crate::support::{changed, command, read, run, scratch, suki_opt, utf8};
+use crate::support::{changed, command, fresh, read, read_json, run, scratch, suki_opt, utf8};
 use harness::{Child, Folder, Process, Signal, run_cleanly};
 use serde_json::Value;
 use std::path::Path;
@@ -22,12 +22,10 @@ fn is_about(found: &Value, expect: f64) {
 #[test]
 #[ignore = "slow: builds its own programs"]
 fn voting_is_measured_beside_its_plan() {
-    let out = scratch("bench-out", "").with_extension("d");
-    let out_word = out.to_str().expect("it is UTF-8");
+    let out = fresh("bench-out.d");
     let args = ["examples/voting.ir", "--budget", "6", "--flush", "turn", "--slow-cpu"];
-    let more = ["--seconds", "1", "--share", "0.1", "--keep-unsound", "--out", out_word, "--message-format", "json"];
-    let run = run_cleanly(&mut bench(&[&args[..], &more].concat())).succeeds();
-    let report = run.json();
+    let more = ["--seconds", "1", "--share", "0.1", "--keep-unsound", "--out", utf8(&out), "--message-format", "json"];
+    let report = run_cleanly(&mut bench(&[&args[..], &more].concat())).succeeds().json();
     assert_eq!((&report["program"], &report["target"]), (&"voting".into(), &"emulated-cluster".into()));
     let cells = report["cells"].as_array().expect("there are cells");
     assert_eq!(cells.len(), 1);
@@ -81,13 +79,10 @@ fn a_program_that_is_wrong_is_not_measured() {
 #[test]
 #[ignore = "slow: builds its own programs"]
 fn kept_executables_are_measured_again() {
-    let kept = crate::support::fresh("bench-kept").display().to_string();
+    let kept = fresh("bench-kept").display().to_string();
     let (plan, plot) = (format!("{kept}/plan-2-turn"), format!("{kept}/latency.svg"));
     let common = ["examples/echo.ir", "--seconds", "0.3", "--slow-cpu", "--keep-unsound", "--out", &kept];
-    let cell = || {
-        let text = std::fs::read_to_string(format!("{kept}/echo.bench.json")).expect("it was written");
-        serde_json::from_str::<Value>(&text).expect("it is JSON")["cells"][0].take()
-    };
+    let cell = || read_json(format!("{kept}/echo.bench.json"))["cells"][0].take();
     let flags = ["--budget", "2", "--clients", "30", "--keep", &kept, "--plot", &plot];
     let first = run(bench(&common).args(flags)).succeeds();
     assert_eq!(first.stderr.matches("saturates the plan").count(), 1, "{first:?}");
@@ -230,7 +225,7 @@ fn a_rust_program_is_measured_as_a_service() {
     };
     let durable = ["--data", data.to_str().expect("it is UTF-8")];
     assert_eq!(check_gateways(&bench(&[&durable[..], &BRIEFLY].concat()))["program"], "shop");
-    let kept = crate::support::fresh("bench-rust-kept").display().to_string();
+    let kept = fresh("bench-rust-kept").display().to_string();
     bench(&[&durable[..], &BRIEFLY[..10], &["--keep", &kept]].concat()).prints(0, &[", durable: one pair"]);
     let again = bench(&[&durable[..], &BRIEFLY[..10], &["--plan", &format!("{kept}/plan-5-turn")]].concat());
     assert!(again.code == 0 && !again.stderr.contains("are those of"), "{again:?}");
@@ -278,12 +273,11 @@ fn wrong_arguments_are_said() {
 #[test]
 #[ignore = "slow: builds its own programs"]
 fn a_tuned_profile_predicts_what_tune_has_fitted() {
-    let out = crate::support::fresh("tune");
+    let out = fresh("tune");
     let flags =
         "--budget 1 --build dev --pairs 1 --seconds 1 --clients 4x50 --slow-cpu --keep-unsound --message-format json";
     let mut tune = command(&["tune", "examples/echo.ir", "--out", out.to_str().expect("it is UTF-8")]);
-    let run = run_cleanly(tune.args(flags.split(' ')).env("SUKI_CACHE", cache())).succeeds();
-    let report = run.json();
+    let report = run_cleanly(tune.args(flags.split(' ')).env("SUKI_CACHE", cache())).succeeds().json();
     let [plan, profile] = ["plan", "profile"].map(|name| report[name].as_str().expect("it is a path"));
     let [predicted, fitted] =
         ["predicted_per_s", "fitted_per_s"].map(|name| report["trials"][0][name].as_f64().expect("a rate"));
@@ -312,8 +306,8 @@ fn tune_refuses_flags_that_give_no_single_result() {
 #[test]
 fn a_program_without_a_workload_is_refused_before_the_build() {
     let text = r#"process p; external clients; clients.output("out", clients.input::<u64>("in").send(p));"#;
-    let file = crate::support::scratch("bench_no_workload.ir", text).display().to_string();
+    let file = scratch("bench_no_workload.ir", text).display().to_string();
     for verb in ["bench", "tune"] {
-        crate::support::suki_opt(&[verb, &file, "--max-machines", "3"]).exits(2, "it has no workload");
+        suki_opt(&[verb, &file, "--max-machines", "3"]).exits(2, "it has no workload");
     }
 }

@@ -21,8 +21,7 @@ fn delegated_commands_print_help_without_a_directory() {
         ["upgrade", "migrate", "member", "quarantine", "backup", "restore", "state", "deploy", "status", "undeploy"]
     {
         for flag in ["--help", "-h"] {
-            let help = begin("delegated", &[command, flag]);
-            assert!(help.code == 0 && help.stdout.contains(&format!("Usage: suki-opt {command}")), "{help:?}");
+            begin("delegated", &[command, flag]).prints(0, &[&format!("Usage: suki-opt {command}")]);
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Programs that use other crates.
 
-use crate::support::runs::{cache, start_until_locked};
-use crate::support::{command, fresh, run};
+use crate::support::runs::{cache, cached, start_until_locked};
+use crate::support::{fresh, run};
 use harness::write;
 use std::path::{Path, PathBuf};
 
@@ -46,7 +46,7 @@ fn program(name: &str, text: &str) -> PathBuf {
 
 fn ran(folder: &Path, more: &[&str]) -> crate::support::Run {
     let file = folder.join("rate.ir").display().to_string();
-    run(command(&[&["run", &file, "--build", "dev", "--requests", "100"], more].concat()).env("SUKI_CACHE", cache()))
+    run(&mut cached(&[&["run", &file, "--build", "dev", "--requests", "100"], more].concat()))
 }
 
 #[test]
@@ -73,8 +73,7 @@ fn types_are_asked_for_one_program_at_a_time() {
     let _ = std::fs::remove_file(&text);
     let emit = format!("rust={}", folder.join("code").display());
     let file = folder.join("rate.ir").display().to_string();
-    let mut generating =
-        start_until_locked(command(&[&file, "--emit", &emit]).env("SUKI_CACHE", cache()), &probe, "probe.log");
+    let mut generating = start_until_locked(&mut cached(&[&file, "--emit", &emit]), &probe, "probe.log");
     assert!(!text.exists(), "another program has the place");
     drop(lock);
     assert!(generating.wait().success());
@@ -111,7 +110,7 @@ fn a_resent_payment_of_another_crate_is_charged_once() {
     let line = |(id, at)| format!(r#"{{"port": "payments", "value": {{"id": {id}, "at": {at}}}}}"#);
     write(folder.join("script"), [(71, 1), (71, 2), (72, 3)].map(line).join("\n"));
     let arguments = ["run", "rate.ir", "--plan", "source", "--build", "dev", "--script", "script"];
-    let ran = run(command(&arguments).current_dir(&folder).env("SUKI_CACHE", cache()));
+    let ran = run(cached(&arguments).current_dir(&folder));
     let reply = |line| serde_json::from_str::<serde_json::Value>(line).ok()?["value"].as_u64();
     assert_eq!(ran.stdout.lines().filter_map(reply).collect::<Vec<_>>(), [71, 72], "{ran:?}");
 }
@@ -151,6 +150,6 @@ fn attributes_derives_and_macros_of_other_crates_compile() {
     let folder = program("dependency-macros", ORDINARY);
     write(folder.join("script"), r#"{"port": "n", "value": 3}"#);
     let arguments = ["run", "rate.ir", "--plan", "source", "--build", "dev", "--script", "script"];
-    let ran = run(command(&arguments).current_dir(&folder).env("SUKI_CACHE", cache()));
+    let ran = run(cached(&arguments).current_dir(&folder));
     assert!(ran.code == 0 && ran.stdout.contains("[{add_to:3}] null round 3 is old"), "{ran:?}");
 }

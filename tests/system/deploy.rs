@@ -26,7 +26,7 @@ mod rollout;
 mod stand_in;
 
 use crate::support::runs::{assert_all_answered, cache, cached, wait_until};
-use crate::support::{Run, command, copy_executable, fresh, in_rust, read, root, run, scratch, suki_opt, utf8};
+use crate::support::{Run, command, copy_executable, empty_folder, in_rust, read, root, run, scratch, suki_opt, utf8};
 use harness::{Failure, Gateway, Response, write};
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
@@ -38,8 +38,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(1_500);
 
 /// A folder with nothing but a program called kubectl, which does what `script` says; without one it is empty.
 fn path_with(name: &str, script: Option<&str>) -> PathBuf {
-    let folder = fresh(&format!("path-{name}"));
-    std::fs::create_dir_all(&folder).expect("a folder");
+    let folder = empty_folder(&format!("path-{name}"));
     if let Some(script) = script {
         let text = scratch(&format!("path-{name}.sh"), format!("#!/bin/sh\n{script}\n"));
         copy_executable(&text, &folder.join("kubectl"));
@@ -68,27 +67,14 @@ fn assert_fails(run: &Run, code: i32, words: &[&str]) {
 #[test]
 fn what_is_missing_is_said_before_anything_is_built() {
     refused("none", None, &[], &["could not run kubectl: no such file", "https://kubernetes.io", "--dry-run"]);
+    let no_cluster = "kubectl has no cluster configured";
     let no_context = "echo 'error: current-context is not set' >&2; exit 1";
-    refused(
-        "context",
-        Some(no_context),
-        &[],
-        &["kubectl has no cluster configured", "kind create cluster", "minikube start"],
-    );
+    refused("context", Some(no_context), &[], &[no_cluster, "kind create cluster", "minikube start"]);
     let unreadable = Some("echo 'error: yaml: line 2: did not find it' >&2; exit 1");
-    refused("unreadable", unreadable, &[], &["kubectl has no cluster configured", "yaml: line 2"]);
-    refused(
-        "unreadable",
-        unreadable,
-        &["--context", "kind-test"],
-        &["`kubectl config get-contexts` failed", "yaml: line 2"],
-    );
-    refused(
-        "contexts",
-        Some("exit 0"),
-        &["--context", "kind-test"],
-        &["kubectl has no cluster configured", "no contexts"],
-    );
+    let named = ["--context", "kind-test"];
+    refused("unreadable", unreadable, &[], &[no_cluster, "yaml: line 2"]);
+    refused("unreadable", unreadable, &named, &["`kubectl config get-contexts` failed", "yaml: line 2"]);
+    refused("contexts", Some("exit 0"), &named, &[no_cluster, "no contexts"]);
     let cluster = "case \"$*\" in *current-context*) echo kind-test;; *get-contexts*) echo kind-test;; *can-i*)";
     let forbidden = format!("{cluster} echo no; exit 1;; esac");
     let words = ["cannot create statefulsets.apps in namespace `here` of cluster `kind-test`", "administrator"];
@@ -165,8 +151,7 @@ fn pods_get_variables_secrets_and_memory() {
             command(&["deploy", &compiled().display().to_string(), "--dry-run", "--without-tls", "--http"]);
         run(deploy.args(flags.split(' ')).env("PATH", path_with("variables", None)))
     };
-    let shown = deploy("--env A=1 --env A=b=$(C) --env-from-secret keys --memory 1.5Gi");
-    let list = shown.json();
+    let list = deploy("--env A=1 --env A=b=$(C) --env-from-secret keys --memory 1.5Gi").json();
     for (kind, memory) in [("StatefulSet", "1536Mi"), ("Deployment", "64Mi")] {
         let item = list["items"].as_array().into_iter().flatten().find(|item| item["kind"] == kind);
         let container = &item.expect("there is one")["spec"]["template"]["spec"]["containers"][0];
@@ -320,8 +305,7 @@ impl Cluster {
 
     /// Creates objects, and returns the file that lists them.
     fn create(&self, what: &str, items: &Value) -> PathBuf {
-        let list = json!({ "apiVersion": "v1", "kind": "List", "items": items });
-        let file = scratch(&format!("{}.{what}.json", self.name), list.to_string());
+        let file = scratch(&format!("{}.{what}.json", self.name), capacity::list(items.as_array().expect("a list")));
         self.kubectl(&["create", "-f", utf8(&file)]);
         file
     }

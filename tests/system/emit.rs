@@ -1,7 +1,7 @@
 //! `--emit rust`: a workspace on disk, which cargo builds as it is.
 
 use crate::support::runs::{cache, cached};
-use crate::support::{Run, changed, command, copy_executable, fresh, read, run, scratch, utf8};
+use crate::support::{Run, changed, command, copy_executable, fresh, read, read_json, run, scratch, utf8};
 use harness::{Child, write};
 use serde_json::Value;
 use std::path::{Path, PathBuf};
@@ -63,12 +63,11 @@ pub fn build_with(folder: &Path, flags: &[&str]) -> PathBuf {
     cargo.current_dir(folder).args(["build", "--workspace", "--offline", "--message-format", "json", "--target-dir"]);
     // With other settings than those of `support::command`, all dependencies would be compiled again.
     crate::support::with_quick_builds(&mut cargo);
-    let ended = cargo.arg(&target).args(flags).env_remove("RUSTFLAGS").output().expect("cargo can be started");
-    let said = String::from_utf8_lossy(&ended.stderr);
-    assert!(ended.status.success() && !said.contains("warning:"), "{said}");
+    let ended = run(cargo.arg(&target).args(flags).env_remove("RUSTFLAGS")).succeeds();
+    assert!(!ended.stderr.contains("warning:"), "{}", ended.stderr);
     let own = folder.join("programs");
     std::fs::create_dir_all(&own).expect("a folder");
-    for line in String::from_utf8_lossy(&ended.stdout).lines() {
+    for line in ended.stdout.lines() {
         let message: Value = serde_json::from_str(line).expect("it is JSON");
         assert_ne!(message["reason"], "compiler-message", "{message}");
         if let Some(program) = message["executable"].as_str().map(Path::new) {
@@ -78,24 +77,19 @@ pub fn build_with(folder: &Path, flags: &[&str]) -> PathBuf {
     own
 }
 
-#[track_caller]
-fn refused(args: &[&str], words: &[&str]) {
-    emit(args).refuses(2, words);
-}
-
 #[test]
 fn a_workspace_needs_a_folder_of_its_own() {
-    refused(&["--emit", "rust"], &["needs a directory", "--emit rust=DIR"]);
-    refused(&["--emit", "rust=-"], &["needs a directory"]);
-    refused(&["--emit", "rust=src"], &["cannot go to src: it has other things in it", "is empty, or not there yet"]);
-    refused(&["--emit", "rust=README.md"], &["cannot go to README.md: not a directory"]);
-    refused(
-        &["--emit", "plan", "--as", "library"],
-        &["--as", "only applies to a generated workspace", "--emit rust=DIR"],
-    );
-    refused(&["--emit", "ir=x", "-o", "y"], &["-o is unused, because every output already has a path"]);
-    refused(&["--emit", "rust,ir", "-o", "x"], &["only one output can be written to the path of -o", "rust,ir=PATH"]);
-    refused(&["--emit", "rust=x", "--as", "app"], &["programs, library"]);
+    emit(&["--emit", "rust"]).refuses(2, &["needs a directory", "--emit rust=DIR"]);
+    emit(&["--emit", "rust=-"]).refuses(2, &["needs a directory"]);
+    emit(&["--emit", "rust=src"])
+        .refuses(2, &["cannot go to src: it has other things in it", "is empty, or not there yet"]);
+    emit(&["--emit", "rust=README.md"]).refuses(2, &["cannot go to README.md: not a directory"]);
+    emit(&["--emit", "plan", "--as", "library"])
+        .refuses(2, &["--as", "only applies to a generated workspace", "--emit rust=DIR"]);
+    emit(&["--emit", "ir=x", "-o", "y"]).refuses(2, &["-o is unused, because every output already has a path"]);
+    emit(&["--emit", "rust,ir", "-o", "x"])
+        .refuses(2, &["only one output can be written to the path of -o", "rust,ir=PATH"]);
+    emit(&["--emit", "rust=x", "--as", "app"]).refuses(2, &["programs, library"]);
     run(&mut command(&["run", VOTING, "--plan", "source", "--out", "src"])).exits(2, "cannot go to src");
 }
 
@@ -110,7 +104,7 @@ fn o_is_the_place_of_a_text_too() {
 /// Starts all processes as the README of the workspace says, and drives them; the client's report.
 #[track_caller]
 fn drive_by_hand(folder: &Path, programs: &Path) -> Value {
-    let manifest = json(&folder.join("manifest.json"));
+    let manifest = read_json(folder.join("manifest.json"));
     let count = |kind: &Value, field: &str| kind[field].as_u64().expect("it is a number");
     std::fs::create_dir_all(folder.join("at")).expect("a folder");
     let mut commands = Vec::new();
@@ -128,7 +122,7 @@ fn drive_by_hand(folder: &Path, programs: &Path) -> Value {
 /// Starts them as `deploy/compose.json` says, on ports of this machine instead of hosts of their own.
 #[track_caller]
 fn drive_as_composed(folder: &Path, programs: &Path) -> Value {
-    let composed = json(&folder.join("deploy/compose.json"));
+    let composed = read_json(folder.join("deploy/compose.json"));
     let mut members = std::fs::read_to_string(folder.join("deploy/membership.toml")).expect("it is there");
     let services = composed["services"].as_object().expect("it has services");
     // The system could give an ephemeral port to another socket before its process has started.
@@ -152,10 +146,6 @@ fn drive_as_composed(folder: &Path, programs: &Path) -> Value {
     assert!(!members.contains(":7000"), "every instance has a service:\n{members}");
     std::fs::write(folder.join("here.toml"), members).expect("it can be written");
     drive(folder, programs, &commands, "here.toml")
-}
-
-fn json(path: &Path) -> Value {
-    serde_json::from_str(&std::fs::read_to_string(path).expect("it is there")).expect("it is JSON")
 }
 
 #[track_caller]

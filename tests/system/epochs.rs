@@ -8,7 +8,7 @@ mod late;
 mod memory;
 
 use crate::support::runs::{cache, runner, wait_until};
-use crate::support::{Run, command, fresh, in_rust, root, run, suki_opt};
+use crate::support::{Run, command, empty_folder, in_rust, read, root, run, suki_opt};
 use BackEnd::{Generated, PlannedGenerated, PlannedRust, Rust};
 use harness::{Service, Signal, run_cleanly};
 use std::collections::BTreeMap;
@@ -19,8 +19,7 @@ use std::process::{Command, Stdio};
 
 /// Returns an empty working directory with these files.
 fn folder(name: &str, files: &[(&str, &[u8])]) -> PathBuf {
-    let folder = fresh(&format!("epochs-{name}"));
-    fs::create_dir_all(&folder).expect("the folder can be created");
+    let folder = empty_folder(&format!("epochs-{name}"));
     files.iter().for_each(|(name, bytes)| fs::write(folder.join(name), bytes).expect("the folder can be written"));
     folder
 }
@@ -152,22 +151,17 @@ fn a_search_replaces_its_result() {
     check_search(Rust);
 }
 
-#[track_caller]
-fn assert_fails(back_end: BackEnd, name: &str, folder: &Path, expected: &str) {
-    back_end.finish(name, folder).refuses(2, &[expected]);
-}
-
 fn check_bad_input(back_end: BackEnd) {
-    assert_fails(back_end, "word_count", &back_end.folder("missing", &[]), "book.txt");
+    back_end.finish("word_count", &back_end.folder("missing", &[])).refuses(2, &["book.txt"]);
     let binary = back_end.folder("binary", &[("book.txt", b"fine\nbad \xff\n")]);
-    assert_fails(back_end, "word_count", &binary, "book.txt, line 2");
+    back_end.finish("word_count", &binary).refuses(2, &["book.txt, line 2"]);
     let old_mac = back_end.folder("cr", &[("book.txt", b"to be\ror not\r")]);
-    assert_fails(back_end, "word_count", &old_mac, "lines end with CR alone");
+    back_end.finish("word_count", &old_mac).refuses(2, &["lines end with CR alone"]);
     let malformed = back_end.folder("malformed", &[("edges.csv", b"0,1\n1,x\n"), ("distances.csv", b"old\n")]);
-    assert_fails(back_end, "bfs", &malformed, "edges.csv, line 2");
+    back_end.finish("bfs", &malformed).refuses(2, &["edges.csv, line 2"]);
     assert_eq!(fs::read_to_string(malformed.join("distances.csv")).expect("it exists"), "old\n");
     let blocked = back_end.folder("blocked", &[("events.jsonl", b""), ("q5", b"")]);
-    assert_fails(back_end, "nexmark", &blocked, "cannot write q5: it is not a directory");
+    back_end.finish("nexmark", &blocked).refuses(2, &["cannot write q5: it is not a directory"]);
 }
 
 #[test]
@@ -211,7 +205,7 @@ fn a_run_waits_for_the_programs_that_it_writes_to() {
     let count = fs::read_to_string(slow.join("count")).unwrap_or_default();
     assert_eq!((finished.code, count.trim()), (0, "3"), "{finished:?}");
     let broken = folder("broken-sink", &[("book.txt", BOOK), ("sink.sh", b"cat > /dev/null; exit 7")]);
-    assert_fails(Rust, "into_program", &broken, "it exited with code 7");
+    Rust.finish("into_program", &broken).refuses(2, &["it exited with code 7"]);
 }
 
 #[test]
@@ -220,7 +214,7 @@ fn a_sink_program_that_exits_early_fails_the_run() {
     let book: String = (0..30_000).map(|number| format!("word{number}\n")).collect();
     let sink = b"if mkdir started; then exit 0; else cat > /dev/null; fi";
     let folder = folder("early-sink", &[("book.txt", book.as_bytes()), ("sink.sh", sink)]);
-    assert_fails(Rust, "into_program", &folder, "exited before the end of its input");
+    Rust.finish("into_program", &folder).refuses(2, &["exited before the end of its input"]);
 }
 
 fn bid(time: u64, auction: u64, price: u64) -> String {
@@ -376,22 +370,17 @@ fn long_campaign_of_the_generated_examples() {
 
 #[test]
 fn commands_that_cannot_handle_epochs_refuse() {
-    let check = |args: &[&str], expected: &str| {
-        let refused = suki_opt(args);
-        assert!(refused.code != 0 && refused.stderr.contains(expected), "{refused:?}");
-    };
-    check(&["run", "examples/epochs/bfs.ir"], "cannot read edges.csv: no such file");
+    suki_opt(&["run", "examples/epochs/bfs.ir"]).fails("cannot read edges.csv: no such file");
     let text = b"process p; epoch e at p: whole; let _n = p.source_iter(|| vec![1u64]).batch(e).write_to(stdout());";
     let file = folder("flags", &[("one.ir", text)]).join("one.ir");
-    check(&["run", &file.to_string_lossy(), "--http", "0"], "the program has no clients");
+    suki_opt(&["run", &file.to_string_lossy(), "--http", "0"]).fails("the program has no clients");
 }
 
 #[test]
 #[ignore = "slow: builds a program"]
 fn generated_code_publishes_what_the_program_means() {
     let (source, folder) = (root().join("suki/tests/epochs"), folder("conformance", &[]));
-    fs::create_dir_all(folder.join("tests/epochs")).expect("the folder can be created");
-    fs::copy(source.join("rows.jsonl"), folder.join("tests/epochs/rows.jsonl")).expect("it can be copied");
+    harness::write(folder.join("tests/epochs/rows.jsonl"), read(source.join("rows.jsonl")));
     run_cleanly(runner(&[]).arg(source.join("conformance.ir")).current_dir(&folder)).succeeds();
     let names = ["counts", "shifted", "found", "sizes", "recent", "total", "sums", "fresh", "known", "mixed", "down"];
     let listing: String = published(&folder, &names).iter().map(|(path, rows)| format!("{path}: {rows}\n")).collect();

@@ -3,7 +3,7 @@
 
 mod requests;
 
-use crate::support::root;
+use crate::support::{root, run};
 use std::process::Command;
 
 /// Examples with the instructions that planning them may take: half as many again as it took last.
@@ -13,8 +13,7 @@ const PLANNED: [(&str, u64); 2] = [("kvs", 90_000_000), ("voting", 365_000_000)]
 fn instructions(args: &[&str]) -> u64 {
     let mut command = Command::new("valgrind");
     command.args(["--tool=callgrind", "--callgrind-out-file=/dev/null", env!("CARGO_BIN_EXE_suki-opt")]);
-    let run = command.args(args).current_dir(root()).output().expect("this test needs Valgrind");
-    let said = String::from_utf8_lossy(&run.stderr);
+    let said = run(command.args(args).current_dir(root())).stderr;
     let count = said.split("Collected : ").nth(1).and_then(|rest| rest.lines().next()?.trim().parse().ok());
     count.unwrap_or_else(|| panic!("{said}"))
 }

@@ -22,6 +22,5 @@ fn voting_has_three_votes_for_a_request() {
     assert_eq!((of("ready").0, of("replies").0), (Some(1.0), Some(1.0)));
     // A vote is one `u64`.
     assert_eq!(of("votes").1, Some(8.0));
-    let planned = suki_opt(&["examples/voting.ir", "--profile", out, "--message-format", "json"]);
-    assert_eq!((planned.code, planned.stderr.as_str()), (0, ""));
+    suki_opt(&["examples/voting.ir", "--profile", out, "--message-format", "json"]).succeeds_quietly();
 }

@@ -23,8 +23,7 @@ fn succeeded(name: &str, text: &str, args: &str) -> Run {
 #[test]
 fn counts_give_the_plan_of_the_true_rates_and_verify_checks_it() {
     let report = |text: &str, args: &str| -> Value {
-        let args = format!("{args} --max-machines 5 --message-format json");
-        serde_json::from_str(&succeeded("audited", text, &args).stdout).expect("one object")
+        succeeded("audited", text, &format!("{args} --max-machines 5 --message-format json")).json()
     };
     let declared = report(&AUDITED.replace("let samples", "#[rate(0.1)] #[bytes(108)] let samples"), "plan");
     let (derived, counted) = (report(AUDITED, "plan"), report(AUDITED, "plan --rates counted"));

@@ -3,7 +3,7 @@
 //! A generated program has several pipelines, each a random chain of stages. Every stage turns a sequence into a sequence that depends only
 //! on its input, so the source has one right result. Stages ignore the key, so any state that shards share changes that result.
 
-use crate::support::runs::{assert_all_answered, cache, ran};
+use crate::support::runs::{assert_all_answered, cache, cached, ran};
 use crate::support::{command, run, scratch, sharded_raft, with_stdin};
 
 const SHARDS: u64 = 3;
@@ -164,9 +164,7 @@ fn the_guarantees_of_the_source_hold_in_each_shard() {
 }
 
 fn check_simulation(file: &str) {
-    let mut command = command(&["simulate", file, "--plan", "source", "--seeds", "40", "--faults", "none"]);
-    let done = run(command.env("SUKI_CACHE", cache()));
-    assert_eq!(done.code, 0, "{done:?}");
+    run(&mut cached(&["simulate", file, "--plan", "source", "--seeds", "40", "--faults", "none"])).succeeds();
 }
 
 /// The standby needs one election timeout of at most a second, and the clients retry after half a second.

@@ -2,6 +2,7 @@
 
 use crate::support::runs::cache;
 use crate::support::{command, fresh, run};
+use harness::write;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -15,9 +16,8 @@ clients.output("out", numbers.map(|(client, n)| (client, (cfg!(panic = "unwind")
 /// Returns a directory with the program and its script.
 fn project(name: &str) -> PathBuf {
     let folder = fresh(name);
-    std::fs::create_dir_all(folder.join(".cargo")).expect("a folder");
-    std::fs::write(folder.join("settings.ir"), PROGRAM).expect("a file");
-    std::fs::write(folder.join("script"), r#"{"port": "n", "value": 3}"#).expect("a file");
+    write(folder.join("settings.ir"), PROGRAM);
+    write(folder.join("script"), r#"{"port": "n", "value": 3}"#);
     folder
 }
 
@@ -44,7 +44,7 @@ fn a_panic_aborts_the_load_driver() {
         fn fail() -> u8 { let _witness = Witness; panic!("no request") }
         workload { drive("n", |_, _| fail()); }"#;
     let program = format!("{PROGRAM}{workload}");
-    std::fs::write(folder.join("settings.ir"), program).expect("a file");
+    write(folder.join("settings.ir"), program);
     let mut runner = command(&["run", "settings.ir", "--plan", "source", "--build", "dev", "--requests", "1"]);
     for backtrace in ["0", "1"] {
         let ran = run(runner.current_dir(&folder).env("SUKI_CACHE", cache()).env("RUST_BACKTRACE", backtrace));
@@ -74,7 +74,7 @@ fn vendored_sources_of_the_project_are_used() {
     let mut vendor = Command::new(env!("CARGO"));
     vendor.args(["vendor", "--respect-source-config", "--manifest-path", "code/Cargo.toml"]);
     let vendored = run(vendor.current_dir(&folder)).succeeds();
-    std::fs::write(folder.join(".cargo/config.toml"), vendored.stdout).expect("a file");
+    write(folder.join(".cargo/config.toml"), vendored.stdout);
     let ran = offline();
     assert!(ran.stderr.contains("linker `no-such-linker` not found"), "{ran:?}");
     std::fs::remove_dir_all(folder).expect("it is ours");

@@ -5,11 +5,12 @@
 
 use crate::plans::{self, channel, role};
 use crate::register::{Clients, Reply, Request, spec};
+use harness::{Child, Signal, copy_folder, wait_within};
 use std::collections::HashMap;
 use std::io::{Read, Write};
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::time::Duration;
 use suki_runtime::client::drive;
 use suki_runtime::client::load::Load;
@@ -232,20 +233,16 @@ impl Pair {
     }
 
     pub fn kill(&mut self, process: usize) {
-        self.children[process].kill().expect("it runs");
-        let status = self.children[process].wait().expect("it is ours");
-        assert_eq!(status.code(), None, "it has run until now");
+        assert_eq!(self.children[process].stop(Signal::KILL).code(), None, "it has run until now");
     }
 
     pub fn ended(&mut self, process: usize) -> Option<std::process::ExitStatus> {
-        self.children[process].try_wait().expect("it is ours")
+        self.children[process].status()
     }
 
     /// Asks a process to stop, and waits for its end.
     fn stop(&mut self, process: usize) {
-        let number = self.children[process].id().to_string();
-        assert!(Command::new("kill").args(["-TERM", &number]).status().expect("there is `kill`").success());
-        assert_eq!(self.children[process].wait().expect("it is ours").code(), Some(0));
+        assert_eq!(self.children[process].stop(Signal::TERM).code(), Some(0));
     }
 
     pub fn restart(&mut self, process: usize) {
@@ -270,25 +267,13 @@ impl Pair {
 
     /// Waits until requests have filled the store's first log file. A process that is still starting does not handle signals yet.
     fn await_requests(&self) {
-        let began = std::time::Instant::now();
-        while !self.folder.join("data/store-0-0").is_dir() || self.turns("store-0-0").1 == 0 {
-            assert!(began.elapsed() < Duration::from_secs(60), "the store gets no requests");
-            std::thread::sleep(Duration::from_millis(10));
-        }
+        let is_filled = || self.folder.join("data/store-0-0").is_dir() && self.turns("store-0-0").1 > 0;
+        wait_within(Duration::from_secs(60), "requests at the store", is_filled);
     }
 
     /// The length of the store's own log.
     fn log_bytes(&self) -> u64 {
         std::fs::metadata(self.folder.join("data/store-0-0-values.log")).expect("it is there").len()
-    }
-}
-
-impl Drop for Pair {
-    fn drop(&mut self) {
-        for child in &mut self.children {
-            let _ = child.kill();
-            let _ = child.wait();
-        }
     }
 }
 
@@ -300,7 +285,7 @@ fn spawn(test: &str, process: usize, folder: &Path, is_later: bool) -> Child {
     if is_later {
         command.env(IS_LATER, "yes");
     }
-    command.stdin(Stdio::null()).stdout(Stdio::null()).spawn().expect("it starts")
+    Child::start(command.stdin(Stdio::null()).stdout(Stdio::null()))
 }
 
 fn load(folder: &Path, requests: u64) -> Report {
@@ -404,26 +389,16 @@ fn processes_are_upgraded_one_by_one() {
 fn an_older_copy_of_a_folder_is_found_out() {
     let mut pair = Pair::start("copied");
     let (folder, copy) = (pair.folder.join("data/server-0-0"), pair.folder.join("copy"));
-    std::fs::create_dir_all(&copy).expect("it can be written");
     check(&load(&pair.folder, 500));
     [0, 1].into_iter().for_each(|process| pair.stop(process));
-    let copy_all = |from: &Path, to: &Path| {
-        for file in std::fs::read_dir(from).expect("it is there").flatten() {
-            std::fs::copy(file.path(), to.join(file.file_name())).expect("it can be written");
-        }
-    };
-    copy_all(&folder, &copy);
+    copy_folder(&folder, &copy);
     [0, 1].into_iter().for_each(|process| pair.restart(process));
     assert!(load(&pair.folder, 500).is_right());
     [0, 1].into_iter().for_each(|process| pair.stop(process));
-    std::fs::remove_dir_all(&folder).and_then(|()| std::fs::create_dir(&folder)).expect("it is ours");
-    copy_all(&copy, &folder);
+    copy_folder(&copy, &folder);
     [0, 1].into_iter().for_each(|process| pair.restart(process));
-    let ended = (0..2_000).find_map(|_| {
-        std::thread::sleep(Duration::from_millis(10));
-        pair.children[0].try_wait().expect("it is ours")
-    });
-    assert_eq!(ended.and_then(|status| status.code()), Some(1), "it ends by itself");
+    wait_within(Duration::from_secs(30), "its end", || pair.ended(0).is_some());
+    assert_eq!(pair.ended(0).and_then(|status| status.code()), Some(1), "it ends by itself");
 }
 
 /// The maker of a snapshot has the lock and the sockets of its parent, from its fork until it has loaded its program.

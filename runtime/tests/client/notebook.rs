@@ -2,12 +2,13 @@
 //! store. Both run as real processes.
 
 use crate::durable::{Pair, serve_as};
-use crate::plans::{channel, role};
+use crate::plans::{self, channel, role};
+use harness::{Process, wait_within};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
 use std::os::unix::net::UnixStream;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use suki_runtime::client::application::{Client, Error, Options};
 use suki_runtime::client::check::View;
 use suki_runtime::client::json;
@@ -16,7 +17,7 @@ use suki_runtime::client::rng::Rng;
 use suki_runtime::client::workload::{Call, Meaning, Workload};
 use suki_runtime::keep::{KeepError, Parts};
 use suki_runtime::wire::{WireError, decode};
-use suki_runtime::{Address, ClientId, Instance, Net, Node, Plan, Process, Sender, keep};
+use suki_runtime::{Address, ClientId, Instance, Net, Node, Plan, Sender, keep};
 
 const SERVER: u16 = 0;
 pub const CLIENTS: u16 = 1;
@@ -27,7 +28,7 @@ pub const PATIENCE: Duration = Duration::from_secs(120);
 pub static PLAN: Plan = Plan {
     program: "notebook",
     hash: 11,
-    processes: &[Process { name: "server", members: 1, parts: 1 }, Process { name: "store", members: 1, parts: 1 }],
+    processes: &[plans::process("server"), plans::process("store")],
     roles: &[role("server", Some(0), SERVER), role("clients", None, CLIENTS), role("store", Some(1), STORE)],
     channels: &[
         channel("requests", CLIENTS, SERVER),
@@ -240,16 +241,10 @@ pub fn clients(pair: &Pair) -> Option<u64> {
 
 /// Returns a figure of a process's memory, such as `VmRSS`, in MiB. Systems other than Linux report 0.
 pub fn memory_mib(pair: &Pair, process: usize, field: &str) -> u64 {
-    let status = std::fs::read_to_string(format!("/proc/{}/status", pair.id(process))).unwrap_or_default();
-    let line = status.lines().find(|line| line.starts_with(field));
-    line.and_then(|line| line.split_whitespace().nth(1)?.parse::<u64>().ok()).unwrap_or(0) >> 10
+    Process { id: pair.id(process), line: String::new() }.memory_kib(field).unwrap_or(0) >> 10
 }
 
 #[track_caller]
-pub fn eventually(what: &str, mut holds: impl FnMut() -> bool) {
-    let started = Instant::now();
-    while !holds() {
-        assert!(started.elapsed() < PATIENCE / 4, "never: {what}");
-        std::thread::sleep(Duration::from_millis(10));
-    }
+pub fn eventually(what: &str, holds: impl FnMut() -> bool) {
+    wait_within(PATIENCE / 4, what, holds);
 }

@@ -1,6 +1,6 @@
 //! A leader asks an echo, and answers the client.
 
-use crate::cluster::{Cluster, Socket, stop};
+use crate::cluster::{Cluster, Running, Socket, stop};
 use crate::plans::{channel, process, role};
 use std::time::Duration;
 use suki_runtime::wire::{WireError, decode};
@@ -93,6 +93,13 @@ impl<N: Node> Node for Frozen<N> {
     fn turn(&mut self, net: &mut Net) {
         self.0.turn(net);
     }
+}
+
+/// Starts the leader and the echo of `plan`, on Unix sockets.
+pub fn start(plan: &'static Plan) -> (Cluster, [Running; 2]) {
+    let cluster = Cluster::new(plan, false);
+    let running = [cluster.start(LEADER_PLACE, Leader::default), cluster.start(ECHO_PLACE, Echo::default)];
+    (cluster, running)
 }
 
 /// Sends `value` to the leader, and checks the reply.

@@ -133,9 +133,7 @@ fn when_a_part_goes_all_go() {
     let second = cluster.start(part(1), || Part(part(1), Vec::new()));
     let mut client = cluster.client(HOME_PLACE, CLIENTS, 1);
     client.send(ASKED, &true);
-    let mut answers: Vec<u64> = (0..3).map(|_| client.receive().expect("a reply").1).collect();
-    answers.sort_unstable();
-    assert_eq!(answers[1..], [u64::MAX - 1, u64::MAX]);
+    crate::outage::expect_replies(&mut client);
     assert_eq!(second.stop(), ExitReason::Stopped);
     assert_eq!(home.ended(), ExitReason::FamilyLost("parts/0/1".into()));
     assert_eq!(first.ended(), ExitReason::FamilyLost("home/0/0".into()));

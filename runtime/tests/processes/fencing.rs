@@ -1,7 +1,7 @@
 //! A process that comes back is another one.
 
 use crate::cluster::{Cluster, Socket, stop};
-use crate::echo::{CLIENTS, ECHO, ECHO_PLACE, Echo, LEADER, LEADER_PLACE, Leader, PLAN, assert_served};
+use crate::echo::{CLIENTS, ECHO, ECHO_PLACE, Echo, LEADER, LEADER_PLACE, Leader, PLAN, assert_served, start};
 use crate::plans::role;
 use suki_runtime::wire::hello::{From, HELLO_BYTES, Hello, Refusal, Welcome, encode_answer};
 use suki_runtime::{ExitReason, Plan, Role};
@@ -17,9 +17,7 @@ static RESTARTABLE: Plan = Plan {
 
 #[test]
 fn a_returned_answerer_is_refused() {
-    let cluster = Cluster::new(&PLAN, false);
-    let leader = cluster.start(LEADER_PLACE, Leader::default);
-    let echo = cluster.start(ECHO_PLACE, Echo::default);
+    let (cluster, [leader, echo]) = start(&PLAN);
     let mut client = cluster.client(LEADER_PLACE, CLIENTS, 1);
     assert_served(&mut client, 1);
     assert_eq!(echo.stop(), ExitReason::Stopped);
@@ -30,9 +28,7 @@ fn a_returned_answerer_is_refused() {
 
 #[test]
 fn a_returned_dialer_is_refused() {
-    let cluster = Cluster::new(&PLAN, false);
-    let leader = cluster.start(LEADER_PLACE, Leader::default);
-    let echo = cluster.start(ECHO_PLACE, Echo::default);
+    let (cluster, [leader, echo]) = start(&PLAN);
     let mut client = cluster.client(LEADER_PLACE, CLIENTS, 1);
     assert_served(&mut client, 1);
     assert_eq!(leader.stop(), ExitReason::Stopped);
@@ -43,9 +39,7 @@ fn a_returned_dialer_is_refused() {
 
 #[test]
 fn a_restartable_process_may_return() {
-    let cluster = Cluster::new(&RESTARTABLE, false);
-    let leader = cluster.start(LEADER_PLACE, Leader::default);
-    let mut echo = cluster.start(ECHO_PLACE, Echo::default);
+    let (cluster, [leader, mut echo]) = start(&RESTARTABLE);
     let mut client = cluster.client(LEADER_PLACE, CLIENTS, 1);
     for value in 0..5u64 {
         assert_served(&mut client, value);

@@ -1,7 +1,9 @@
 //! Bad bytes on every port: refused, counted, and the work goes on.
 
 use crate::cluster::{Cluster, Socket, stop};
-use crate::echo::{ANSWERS, CLIENTS, ECHO_PLACE, Echo, LEADER_PLACE, Leader, PLAN, REPLIES, REQUESTS, assert_served};
+use crate::echo::{
+    ANSWERS, CLIENTS, ECHO_PLACE, Echo, LEADER_PLACE, Leader, PLAN, REPLIES, REQUESTS, assert_served, start,
+};
 use suki_runtime::client::rng::Rng;
 use suki_runtime::limits::{ADMIN_CONNECTIONS_MAX, FRAME_BYTES_MAX, HANDSHAKES_MAX};
 use suki_runtime::wire::frame;
@@ -10,9 +12,7 @@ use suki_runtime::{ClientId, ExitReason, Place};
 
 /// Does something bad, then sees that the others are served and that it was counted under this name.
 fn check(counted: &str, bad: impl Fn(&Cluster)) {
-    let cluster = Cluster::new(&PLAN, false);
-    let leader = cluster.start(LEADER_PLACE, Leader::default);
-    let echo = cluster.start(ECHO_PLACE, Echo::default);
+    let (cluster, [leader, echo]) = start(&PLAN);
     let mut good = cluster.client(LEADER_PLACE, CLIENTS, 1);
     assert_served(&mut good, 1);
     let before = cluster.counter(LEADER_PLACE, counted);
@@ -161,9 +161,7 @@ fn a_frame_that_never_ends_is_given_up() {
 
 #[test]
 fn a_second_connection_of_a_client_replaces_the_first() {
-    let cluster = Cluster::new(&PLAN, false);
-    let leader = cluster.start(LEADER_PLACE, Leader::default);
-    let echo = cluster.start(ECHO_PLACE, Echo::default);
+    let (cluster, [leader, echo]) = start(&PLAN);
     let mut first = cluster.client(LEADER_PLACE, CLIENTS, 1);
     let mut second = cluster.client(LEADER_PLACE, CLIENTS, 1);
     assert_eq!(first.rest(), "");
@@ -173,9 +171,7 @@ fn a_second_connection_of_a_client_replaces_the_first() {
 
 #[test]
 fn noise_does_no_harm() {
-    let cluster = Cluster::new(&PLAN, false);
-    let leader = cluster.start(LEADER_PLACE, Leader::default);
-    let echo = cluster.start(ECHO_PLACE, Echo::default);
+    let (cluster, [leader, echo]) = start(&PLAN);
     let mut random = Rng::new(3, 0, 0);
     for round in 0..300 {
         let mut socket =

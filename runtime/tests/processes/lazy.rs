@@ -1,7 +1,8 @@
 //! Lazy durability: the contents of the log, synced channels, replay and snapshots.
 
 use crate::cluster::{Folder, eventually};
-use crate::relay::{DIRECT, FRONT, Service, copy_folder, worker};
+use crate::relay::{DIRECT, FRONT, Service, worker};
+use harness::copy_folder;
 use std::time::Duration;
 use suki_runtime::rejoin::Storage;
 use suki_runtime::{ExitReason, Plan};

@@ -1,7 +1,8 @@
 //! Members that come and go: sessions, changes, identities and fencing.
 
 use crate::cluster::{Folder, eventually};
-use crate::relay::{DIRECT, FRONT, HELPED, Service, copy_folder, worker};
+use crate::relay::{DIRECT, FRONT, HELPED, Service, worker};
+use harness::copy_folder;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 use suki_runtime::rejoin::{Identity, Storage};

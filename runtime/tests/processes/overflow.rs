@@ -77,6 +77,13 @@ pub fn false_echo(cluster: &Cluster, then: impl FnOnce(UnixStream) + Send + 'sta
     std::thread::spawn(move || then(accept_as_peer(&listener).0));
 }
 
+/// Stands for an `echo/1/0` that neither reads nor closes its connection until the result is dropped.
+fn stopped_echo(cluster: &Cluster) -> std::sync::mpsc::Sender<()> {
+    let (done, wait) = std::sync::mpsc::channel();
+    false_echo(cluster, move |_socket| _ = wait.recv());
+    done
+}
+
 /// Sends so many requests of 256 KiB, and reads the answers of `echo/0/0`.
 pub fn pump(client: Socket, count: usize) -> Vec<(u32, u64)> {
     let mut reader = client.try_clone();
@@ -95,12 +102,7 @@ pub fn pump(client: Socket, count: usize) -> Vec<(u32, u64)> {
 #[test]
 fn a_member_that_has_stopped_is_given_up_and_the_rest_goes_on() {
     let cluster = Cluster::new(&FAN, false);
-    let (done, wait) = std::sync::mpsc::channel::<()>();
-    false_echo(&cluster, move |socket| {
-        // Never reads, never closes.
-        let _ = wait.recv();
-        drop(socket);
-    });
+    let done = stopped_echo(&cluster);
     let leader = cluster.start(LEADER_PLACE, Fan::default);
     let first = cluster.start(echo(0), Measure::default);
     // More than is ever kept for one peer.
@@ -145,11 +147,7 @@ static LOSSY: Plan = Plan {
 #[test]
 fn what_may_be_lost_is_dropped_and_nobody_is_given_up() {
     let cluster = Cluster::new(&LOSSY, false);
-    let (done, wait) = std::sync::mpsc::channel::<()>();
-    false_echo(&cluster, move |socket| {
-        let _ = wait.recv();
-        drop(socket);
-    });
+    let done = stopped_echo(&cluster);
     let leader = cluster.start(LEADER_PLACE, Fan::default);
     let first = cluster.start(echo(0), Measure::default);
     cluster.wait_health(LEADER_PLACE, "\"missing\":[]");

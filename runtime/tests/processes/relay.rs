@@ -4,7 +4,7 @@
 
 use crate::cluster::{Cluster, Running, Socket, eventually};
 use crate::plans::channel;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use suki_runtime::keep::{KeepError, Parts};
 use suki_runtime::rejoin::{self, Identity, Layout, MembersStatus, Storage, Wanted};
@@ -270,14 +270,5 @@ impl Client {
         self.send(slot, number, 0);
         let (slot, sum, weighted): (u32, u64, String) = self.0.receive().expect("there is a reply").1;
         (slot, sum, weighted.parse().expect("it is a number"))
-    }
-}
-
-/// Replaces the folder `to` by a copy of `from`. The copy of a running process is what a crash would leave.
-pub fn copy_folder(from: &Path, to: &Path) {
-    let _ = std::fs::remove_dir_all(to);
-    std::fs::create_dir_all(to).expect("it can be created");
-    for entry in std::fs::read_dir(from).expect("it exists").flatten() {
-        std::fs::copy(entry.path(), to.join(entry.file_name())).expect("it can be copied");
     }
 }

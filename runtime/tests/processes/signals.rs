@@ -2,7 +2,8 @@
 
 use crate::cluster::{Cluster, Folder};
 use crate::echo::{CLIENTS, ECHO_PLACE, Echo, LEADER_PLACE, Leader, PLAN, REPLIES, REQUESTS};
-use std::process::{Child, Command};
+use harness::{Child, Signal};
+use std::process::Command;
 use suki_runtime::{ExitReason, Membership, Options, run};
 use tokio::signal::unix::SignalKind;
 
@@ -25,7 +26,7 @@ fn child() {
 }
 
 fn spawn(folder: &Folder) -> Child {
-    command(folder).stderr(std::process::Stdio::null()).spawn().expect("it starts")
+    Child::start(command(folder).stderr(std::process::Stdio::null()))
 }
 
 /// The leader in a process of its own, which logs to standard error.
@@ -37,13 +38,8 @@ pub fn command(folder: &Folder) -> Command {
     command
 }
 
-fn signal(child: &Child, name: &str) {
-    let sent = Command::new("kill").args([name, &child.id().to_string()]).status().expect("there is `kill`");
-    assert!(sent.success());
-}
-
 /// Sends a signal under load.
-fn ends_when_its_work_is_done(name: &str) {
+fn ends_when_its_work_is_done(signal: Signal) {
     let cluster = Cluster::new(&PLAN, true);
     let mut child = spawn(&cluster.folder);
     let echo = cluster.start(ECHO_PLACE, Echo::default);
@@ -52,7 +48,7 @@ fn ends_when_its_work_is_done(name: &str) {
         client.send(REQUESTS, &value);
     }
     assert_eq!(client.receive::<u64>().expect("a reply"), (REPLIES, 1));
-    signal(&child, name);
+    child.signal(signal);
     // What it had taken in is answered.
     let mut replies = 1;
     while let Ok((_, value)) = client.receive::<u64>() {
@@ -60,13 +56,13 @@ fn ends_when_its_work_is_done(name: &str) {
         assert_eq!(value, replies);
     }
     assert!(replies <= 1_000);
-    assert_eq!(child.wait().expect("it ends").code(), Some(0));
+    assert_eq!(child.wait().code(), Some(0));
     assert_eq!(echo.stop(), ExitReason::Stopped);
 }
 
 #[test]
 fn sigterm_ends_a_process_when_its_work_is_done() {
-    ends_when_its_work_is_done("-TERM");
+    ends_when_its_work_is_done(Signal::TERM);
 }
 
 #[test]
@@ -76,7 +72,7 @@ fn ctrl_c_does_the_same() {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("an event loop");
         runtime.block_on(async { tokio::signal::unix::signal(SignalKind::interrupt()).map(drop) }).expect("a handler");
     }
-    ends_when_its_work_is_done("-INT");
+    ends_when_its_work_is_done(Signal::INT);
 }
 
 #[test]
@@ -85,10 +81,9 @@ fn a_killed_process_is_missed_and_not_waited_for() {
     let mut child = spawn(&cluster.folder);
     let echo = cluster.start(ECHO_PLACE, Echo::default);
     cluster.wait_health(ECHO_PLACE, "\"ready\":true");
-    child.kill().expect("it runs");
-    child.wait().expect("it ends");
+    child.stop(Signal::KILL);
     cluster.wait_health(ECHO_PLACE, "\"missing\":[\"leader/0/0\"]");
     let mut again = spawn(&cluster.folder);
-    assert_eq!(again.wait().expect("it ends").code(), Some(i32::from(ExitReason::Fenced(String::new()).code())));
+    assert_eq!(again.wait().code(), Some(i32::from(ExitReason::Fenced(String::new()).code())));
     assert_eq!(echo.stop(), ExitReason::Stopped);
 }

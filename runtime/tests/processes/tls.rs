@@ -5,6 +5,7 @@ use crate::certificates::connect;
 use crate::cluster::{Cluster, Running, Socket, eventually, stop};
 use crate::echo::{CLIENTS, ECHO_PLACE, Echo, LEADER_PLACE, Leader, PLAN, REPLIES, REQUESTS, assert_served};
 use crate::signals::{TLS, command};
+use harness::Child;
 use std::path::PathBuf;
 use std::time::Duration;
 use suki_runtime::tls::{self, ACCEPT_UNSCOPED, Door, Tls, metrics_name, scope_name};
@@ -44,6 +45,13 @@ impl Guarded {
             self.cluster.start_with(LEADER_PLACE, |options| options.tls = leader, Leader::default),
             self.cluster.start_with(ECHO_PLACE, |options| options.tls = echo, Echo::default),
         ]
+    }
+
+    /// Starts the leader in a process of its own, and returns it with the path of its log.
+    fn spawn_leader(&self) -> (Child, PathBuf) {
+        let log = self.cluster.folder.path().join("log");
+        let file = std::fs::File::create(&log).expect("the folder can be written");
+        (Child::start(command(&self.cluster.folder).env(TLS, self.folder("leader")).stderr(file)), log)
     }
 
     fn address(&self, place: Place) -> String {
@@ -182,14 +190,10 @@ fn a_process_does_not_connect_to_another_deployment() {
     guarded.authority.write(&guarded.folder("leader"), &[LEADER_NAME, &scope_name("production", "echo")]);
     let tls = Some(guarded.folder("echo"));
     let echo = guarded.cluster.start_with(ECHO_PLACE, |options| options.tls = tls, Echo::default);
-    let log = guarded.cluster.folder.path().join("log");
-    let mut command = command(&guarded.cluster.folder);
-    command.env(TLS, guarded.folder("leader")).stderr(std::fs::File::create(&log).expect("the folder can be written"));
-    let mut leader = command.spawn().expect("it starts");
+    let (leader, log) = guarded.spawn_leader();
     let why = "it was issued for another deployment";
     eventually(why, || std::fs::read_to_string(&log).is_ok_and(|log| log.contains(why)).then_some(()));
-    leader.kill().expect("it runs");
-    leader.wait().expect("it ends");
+    drop(leader);
     echo.stop();
 }
 
@@ -294,10 +298,7 @@ fn each_refusal_is_logged_once() {
     let guarded = Guarded::new();
     guarded.authority.write(&guarded.folder("stranger"), &["suki://other/client"]);
     Authority::new("theirs").write(&guarded.folder("theirs"), &[CLIENT_NAME]);
-    let mut command = command(&guarded.cluster.folder);
-    let log = guarded.cluster.folder.path().join("log");
-    command.env(TLS, guarded.folder("leader")).stderr(std::fs::File::create(&log).expect("the folder can be written"));
-    let mut leader = command.spawn().expect("it starts");
+    let (leader, log) = guarded.spawn_leader();
     // Where the echo should be is the leader itself: it is not taken for another.
     let address = guarded.address(LEADER_PLACE);
     std::fs::write(guarded.cluster.folder.path().join("echo-0-0"), &address).expect("the folder can be written");
@@ -312,8 +313,7 @@ fn each_refusal_is_logged_once() {
     }
     let another = "it was issued for suki://echo/leader/0/0, not for suki://echo/echo/0/0";
     eventually(another, || std::fs::read_to_string(&log).is_ok_and(|log| log.contains(another)).then_some(()));
-    leader.kill().expect("it runs");
-    leader.wait().expect("it ends");
+    drop(leader);
     let log = std::fs::read_to_string(log).expect("it is text");
     for why in [
         "presented the certificate of another instance",
@@ -331,18 +331,14 @@ fn each_refusal_is_logged_once() {
 fn a_certificate_that_has_expired_is_reported() {
     let guarded = Guarded::new();
     guarded.authority.write_valid(&guarded.folder("leader"), &[LEADER_NAME], Valid::Before);
-    let log = guarded.cluster.folder.path().join("log");
-    let mut command = command(&guarded.cluster.folder);
-    command.env(TLS, guarded.folder("leader")).stderr(std::fs::File::create(&log).expect("the folder can be written"));
-    let mut leader = command.spawn().expect("it starts");
+    let (leader, log) = guarded.spawn_leader();
     let why = "tls.crt expired on 2001-01-01 00:00 UTC: peers reject it until it is renewed";
     eventually(why, || std::fs::read_to_string(&log).is_ok_and(|log| log.contains(why)).then_some(()));
     guarded.authority.write(&guarded.folder("leader"), &[LEADER_NAME]);
     eventually("a new one", || {
         std::fs::read_to_string(&log).is_ok_and(|log| log.contains("new_certificates")).then_some(())
     });
-    leader.kill().expect("it runs");
-    leader.wait().expect("it ends");
+    drop(leader);
 }
 
 #[test]

@@ -1,5 +1,5 @@
 use super::*;
-use crate::planning::recheck;
+use crate::planning::recheck::{self, HANDLER};
 use crate::service::origin::Flags;
 use crate::service::stored::Stored;
 use suki_driver::Options;
@@ -11,31 +11,6 @@ const SOURCE: &str = r#"process a; process b; external clients;
     let pairs = x.join(y);
     #[selectivity(0.01)] let large = pairs.filter(|(_, (left, _))| *left > 100);
     clients.output("out", large.map(|x| (ClientId::new(0), x)));"#;
-
-/// The plan splits the handler of the leader.
-const HANDLER: &str = r#"use std::collections::BTreeMap;
-    process leader; cluster voters[2]; external clients;
-    enum Event { Request(ClientId), Vote(u64) }
-    enum Effect { Accept(u64), Chosen(ClientId, u64) }
-    #[derive(Default)] struct Leader { next: u64, open: BTreeMap<u64, ClientId> }
-    let requests = clients.input::<u64>("requests").send(leader).map(|(client, _)| Event::Request(client));
-    let effects: Effect = requests.union(votes.map(|n| Event::Vote(n))).arrival_order()
-        .scan(|| Leader::default(), #[cost_ns(50000)] |state, event, out| match event {
-            Event::Request(client) => {
-                state.next += 1;
-                let n = state.next;
-                state.open.insert(n, client);
-                out.push(Effect::Accept(n));
-            }
-            Event::Vote(n) => {
-                let Some(client) = state.open.remove(&n) else { return };
-                out.push(Effect::Chosen(client, n));
-            }
-        })
-        .unordered();
-    let accepts = effects.filter_map(|it| match it { Effect::Accept(n) => Some(n), _ => None });
-    #[rate(2.0)] let votes: u64 = accepts.broadcast(voters).send(leader).map(|(_, n)| n);
-    clients.output("replies", effects.filter_map(|it| match it { Effect::Chosen(client, n) => Some((client, n)), _ => None }));"#;
 
 fn program(text: &str) -> Program {
     recheck::valid(text).expect("it is valid")

@@ -3,7 +3,7 @@
 use crate::store::store;
 use crate::{App, block_on, fresh};
 use serde_json::{Value, json};
-use std::path::Path;
+use std::process::Command;
 use suki::Embedded;
 
 /// Performs `op` on one key, and returns the previous value.
@@ -16,18 +16,13 @@ fn apply(nodes: &Embedded, op: Value) -> Value {
     })
 }
 
-fn copy(from: &Path, to: &Path) {
-    let status = std::process::Command::new("cp").arg("-R").arg(from.join(".")).arg(to).status();
-    assert!(status.expect("there is a cp").success());
-}
-
 #[test]
 fn state_survives_a_stop_a_crash_and_a_lost_folder() {
     let (data, crashed) = (fresh("durable"), fresh("crashed"));
     let nodes = Embedded::start_durable(store, &data).expect("it starts");
     apply(&nodes, json!({ "Write": "first" }));
     // The files of running nodes are what a crash would leave.
-    copy(&data, &crashed);
+    harness::run(Command::new("cp").arg("-R").arg(data.join(".")).arg(&crashed)).succeeds();
     let addresses = nodes.addresses().to_path_buf();
     nodes.stop().expect("it writes its snapshots");
     assert!(!addresses.exists());

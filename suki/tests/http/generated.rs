@@ -45,10 +45,7 @@ fn check(program: &str, script: &str) {
         for (name, app) in ["SERVICES", "STORE"].into_iter().zip(&apps) {
             shell.env(name, format!("{}/api", serve(app.0.clone()).await));
         }
-        let ended =
-            tokio::task::spawn_blocking(move || shell.output()).await.expect("it returns").expect("there is a shell");
-        let printed = String::from_utf8_lossy(&[ended.stdout, ended.stderr].concat()).into_owned();
-        assert!(ended.status.success(), "{printed}");
+        tokio::task::spawn_blocking(move || harness::run(&mut shell)).await.expect("it returns").succeeds();
 
         let mut counts = String::new();
         for app in &apps {

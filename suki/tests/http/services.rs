@@ -71,9 +71,7 @@ fn the_document_has_only_public_methods_and_their_types() {
 #[test]
 fn a_benchmark_over_http_is_refused() {
     let mut bench = std::process::Command::new(env!("CARGO_BIN_EXE_suki-jobq"));
-    let ended = bench.args(["bench", "--http", "1"]).output().expect("it is built");
-    assert_eq!(ended.status.code(), Some(2));
-    assert!(String::from_utf8_lossy(&ended.stderr).contains("workload of services over HTTP"), "{ended:?}");
+    harness::run(bench.args(["bench", "--http", "1"])).exits(2, "workload of services over HTTP");
 }
 
 #[test]

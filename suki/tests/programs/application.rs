@@ -3,6 +3,7 @@
 //!
 //! All processes are this program once more, with one test and a variable that says which of them it is.
 
+use super::take_over::{plan_of, write_plan};
 use super::{Build, kvs, outside, paxos};
 use harness::{Child, Signal, wait_within};
 use std::path::Path;
@@ -87,13 +88,9 @@ impl Fleet {
     fn start(name: &str) -> Fleet {
         let temporary = tempfile::tempdir().expect("a temporary directory");
         let folder = temporary.path();
-        std::fs::create_dir_all(folder.join("at")).expect("it can be written");
         let program = build(name).program;
-        let mut options = suki_driver::Options::default().within(8);
-        options.goal.keeps_closures = true;
-        let plan = suki_driver::plan(&program, &options).expect("a plan");
-        let text = format!("// A plan.\n\n{program}\n// ---- The plan.\n\n{}", plan.program());
-        std::fs::write(folder.join(format!("at/{name}.plan")), text).expect("it can be written");
+        let plan = plan_of(&program, 8);
+        write_plan(folder.join(format!("at/{name}.plan")), &program, &plan);
         let mut processes = Vec::new();
         for (number, kind) in executable(name, folder).plan().processes.iter().enumerate() {
             for (member, part) in (0..kind.members).flat_map(|member| (0..kind.parts).map(move |part| (member, part))) {
@@ -101,7 +98,7 @@ impl Fleet {
                 processes.push((text.clone(), spawn(&text)));
             }
         }
-        assert!(processes.len() > 3, "it is optimised: {}", plan.program());
+        assert!(processes.len() > 3, "it is optimised: {plan}");
         Fleet { folder: temporary, processes }
     }
 
@@ -165,8 +162,7 @@ fn another_program_is_told_by_its_difference() {
     let program = build("kvs").program.to_string();
     let other = program.replace("register.replace(new)", "register.insert(new)");
     assert_ne!(program, other);
-    std::fs::write(folder.join("kvs.plan"), format!("// A plan.\n\n{other}\n// ---- The plan.\n\n{other}"))
-        .expect("it can be written");
+    write_plan(folder.join("kvs.plan"), &other, &other);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("an event loop");
     let error = runtime.block_on(suki::connect(kvs::kvs, folder)).expect_err("it is another program").to_string();
     assert!(error.contains("kvs.plan is out of date, because the program has changed:\n  "), "{error}");

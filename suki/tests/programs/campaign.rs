@@ -4,6 +4,7 @@
 
 use super::PROGRAMS;
 use super::paxos::{Acceptors, Proposers, Replicas};
+use super::take_over::{plan_of, write_plan};
 use std::process::Command;
 use std::time::Instant;
 use suki::{Place, Simulation};
@@ -42,15 +43,11 @@ fn one() {
 #[test]
 #[ignore = "campaign: simulates 1,000 seeds of each program and plan"]
 fn a_long_campaign_finds_nothing_in_programs_or_plans() {
-    let mut options = suki_driver::Options::default().within(12);
-    options.goal.keeps_closures = true;
     let mut wrong = Vec::new();
     for (name, build) in PROGRAMS {
         let program = build().unwrap_or_else(|problems| panic!("{name}:\n{problems}")).program;
-        let plan = suki_driver::plan(&program, &options).unwrap_or_else(|error| panic!("{name}: {error}"));
         let path = format!("{}/campaign-{name}.plan", env!("CARGO_TARGET_TMPDIR"));
-        let text = format!("// A plan.\n\n{program}\n// ---- The plan.\n\n{}", plan.program());
-        std::fs::write(&path, text).expect("it can be written");
+        write_plan(&path, &program, plan_of(&program, 12));
         for is_planned in [false, true] {
             let mut command = Command::new(std::env::current_exe().expect("it is this program"));
             command.args(["--exact", "campaign::one", "--nocapture"]).env(VARIABLE, name).env("RUST_BACKTRACE", "0");
@@ -58,12 +55,11 @@ fn a_long_campaign_finds_nothing_in_programs_or_plans() {
                 command.env("SUKI_PLAN", &path);
             }
             let began = Instant::now();
-            let ended = command.output().expect("it is this program");
+            let ended = harness::run(&mut command);
             let which = if is_planned { "as planned" } else { "as written" };
             println!("{name}, {which}: {:.0} s", began.elapsed().as_secs_f64());
-            if !ended.status.success() {
-                let said = [ended.stdout, ended.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
-                println!("{}", said.concat());
+            if ended.code != 0 {
+                println!("{}", ended.text());
                 wrong.push(format!("{name}, {which}"));
             }
         }

@@ -1,5 +1,6 @@
 //! The command line that `suki::run` gives a program.
 
+use super::take_over::{plan_of, write_plan};
 use harness::{Service, Signal, wait_within};
 use std::path::PathBuf;
 use std::process::Command;
@@ -22,28 +23,18 @@ fn check(arguments: &[&str], variables: &[(&str, &str)], code: i32, parts: &[&st
 /// A plan file, as `plan` writes it.
 fn plan(name: &str, change: impl Fn(&str) -> String) -> PathBuf {
     let text = run(&["ir"], &[]).text();
-    let program = suki_ir::parse(&text).0;
-    let mut options = suki_driver::Options::default().within(6);
-    options.goal.keeps_closures = true;
-    let planned = suki_driver::plan(&program, &options).expect("a plan");
     let path = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(name);
-    let text = format!("// A plan.\n\n{}\n// ---- The plan.\n\n{}", change(&text), planned.program());
-    std::fs::write(&path, text).expect("it can be written");
+    write_plan(&path, change(&text), plan_of(&suki_ir::parse(&text).0, 6));
     path
 }
 
 #[test]
 fn a_program_runs_as_written_and_as_planned() {
-    let flags = ["--requests", "200"];
-    check(
-        &[&["run"][..], &flags].concat(),
-        &[],
-        0,
-        &["begin, as written, 3 processes", "0 lost, 0 duplicated, 0 wrong"],
-    );
+    let flags = ["run", "--requests", "200"];
+    check(&flags, &[], 0, &["begin, as written, 3 processes", "0 lost, 0 duplicated, 0 wrong"]);
     let path = plan("begin.plan", str::to_string);
     let planned = [("SUKI_PLAN", path.to_str().expect("it is UTF-8"))];
-    check(&[&["run"][..], &flags].concat(), &planned, 0, &["begin, as planned, 7 processes", "0 lost, 0 duplicated"]);
+    check(&flags, &planned, 0, &["begin, as planned, 7 processes", "0 lost, 0 duplicated"]);
     check(&["simulate", "--seeds", "5"], &planned, 0, &["begin, as planned: 5 seeds, no violations"]);
     check(&["simulate", "--seeds", "5", "--as-written"], &planned, 0, &["begin, as written: 5 seeds"]);
 }

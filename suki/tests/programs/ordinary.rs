@@ -17,9 +17,7 @@ fn check<Places>(program: impl suki::Protocol<Places> + Copy + 'static, expect: 
     let read = suki_ir::read("flow", &text, &mut |_| Err(String::new()));
     assert!(!read.diagnostics.iter().any(suki_ir::Diagnostic::is_error), "{:?}\n{text}", read.diagnostics);
     assert!(read.program == built, "{text}");
-    let mut options = suki_driver::Options::default().within(8);
-    options.goal.keeps_closures = true;
-    suki_driver::plan(&read.program, &options).unwrap_or_else(|error| panic!("{error}\n{text}"));
+    crate::take_over::plan_of(&read.program, 8);
     let mut replies = suki::simulate(program).send("n", [1_u64, 2, 3, 4]).replies::<u64>("out");
     replies.sort_unstable();
     assert_eq!(replies, expect);

@@ -106,10 +106,8 @@ pub fn copied(worker: Worker, clients: Clients) {
 fn files_are_read_and_written() {
     let temporary = tempfile::tempdir().expect("a temporary directory");
     let folder = temporary.path();
-    std::fs::create_dir_all(folder.join("at")).expect("it can be written");
     let program = suki::build(copied).unwrap_or_else(|problems| panic!("{problems}")).program;
-    let plan = format!("// A plan.\n\n{program}\n// ---- The plan.\n\n{program}");
-    std::fs::write(folder.join("at/copied.plan"), plan).expect("it can be written");
+    super::take_over::write_plan(folder.join("at/copied.plan"), &program, &program);
     let pictures: String = (0..100).map(|n| format!("{{\"pixels\":[{n}]}}\n")).collect();
     std::fs::write(folder.join("pictures.jsonl"), &pictures).expect("it can be written");
     let _process = harness::Child::start(process_of(&format!("copied 0 0 0 {}", folder.display())).current_dir(folder));

@@ -1,6 +1,7 @@
 //! Plans run the compiled operators of their programs.
 
 use super::PROGRAMS;
+use super::take_over::planned;
 use suki::native::Executable;
 use suki_ir::{Op, Program};
 
@@ -19,19 +20,12 @@ fn check_routes(name: &str, plan: &Program) {
 
 #[test]
 fn each_plan_finds_its_operators_and_the_parts_of_their_states() {
-    let mut options = suki_driver::Options::default().within(12);
-    options.goal.keeps_closures = true;
     for (name, build) in PROGRAMS {
         let flow = build().unwrap_or_else(|problems| panic!("{name}:\n{problems}"));
-        let plan = suki_driver::plan(&flow.program, &options).unwrap_or_else(|error| panic!("{name}: {error}"));
-        let planned = Executable::planned(name, plan.program(), &flow.program, &flow.makes);
-        if let Err(unbound) = planned {
-            panic!(
-                "{name}: {}\n{}",
-                unbound.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n"),
-                plan.program()
-            );
+        let plan = planned(&flow, 12);
+        if let Err(unbound) = Executable::planned(name, &plan, &flow.program, &flow.makes) {
+            panic!("{name}: {}\n{plan}", unbound.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n"));
         }
-        check_routes(name, plan.program());
+        check_routes(name, &plan);
     }
 }

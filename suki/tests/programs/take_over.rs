@@ -2,6 +2,8 @@
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::fmt::Display;
+use std::path::Path;
 use std::rc::Rc;
 use suki::native::Executable;
 use suki::prelude::*;
@@ -352,9 +354,19 @@ pub fn executable(flow: &Flow, plan: &Program) -> Executable {
 }
 
 pub fn planned(flow: &Flow, machines: u32) -> Program {
+    plan_of(&flow.program, machines)
+}
+
+/// Plans a program whose closures are compiled.
+pub fn plan_of(program: &Program, machines: u32) -> Program {
     let mut options = suki_driver::Options::default().within(machines);
     options.goal.keeps_closures = true;
-    suki_driver::plan(&flow.program, &options).expect("there is a plan").program().clone()
+    suki_driver::plan(program, &options).unwrap_or_else(|error| panic!("{error}\n{program}")).program().clone()
+}
+
+/// Writes a plan file without metadata.
+pub fn write_plan(path: impl AsRef<Path>, program: impl Display, plan: impl Display) {
+    harness::write(path, format!("// A plan.\n\n{program}\n// ---- The plan.\n\n{plan}"));
 }
 
 /// The program as written, then these plans, then as written again.

@@ -153,6 +153,5 @@ fn the_plan_gains_3x_on_20_machines_and_survives_faults() {
         .expect("it can be written");
     let mut simulate = Command::new(env!("CARGO_BIN_EXE_suki-checkout"));
     simulate.args(["simulate", "--seeds", "3"]).env("SUKI_PLAN", path).env("SUKI_OPT", "/nowhere");
-    let output = simulate.output().expect("it is built");
-    assert!(String::from_utf8_lossy(&output.stdout).contains("as planned: 3 seeds, no violations"), "{output:?}");
+    harness::run(&mut simulate).prints(0, &["as planned: 3 seeds, no violations"]);
 }

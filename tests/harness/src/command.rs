@@ -43,6 +43,20 @@ impl Run {
         self.exits(0, "")
     }
 
+    /// Checks that the exit code is 0, and that standard error is empty.
+    #[track_caller]
+    pub fn succeeds_quietly(self) -> Run {
+        assert!(self.stderr.is_empty(), "expected no message: {self:?}");
+        self.succeeds()
+    }
+
+    /// Checks that the exit code is not 0, and that standard error contains `words`.
+    #[track_caller]
+    pub fn fails(self, words: &str) -> Run {
+        assert!(self.code != 0 && self.stderr.contains(words), "expected a failure with {words:?}: {self:?}");
+        self
+    }
+
     /// Checks the exit code, and that standard error contains `words`.
     #[track_caller]
     pub fn exits(self, code: i32, words: &str) -> Run {

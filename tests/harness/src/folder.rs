@@ -62,6 +62,15 @@ pub fn write(path: impl AsRef<Path>, contents: impl AsRef<[u8]>) {
     std::fs::write(path, contents).expect("the file can be written");
 }
 
+/// Replaces the folder `to` by a copy of the files in `from`. The copy of a running process is what a crash would leave.
+pub fn copy_folder(from: &Path, to: &Path) {
+    let _ = std::fs::remove_dir_all(to);
+    std::fs::create_dir_all(to).expect("it can be created");
+    for entry in std::fs::read_dir(from).expect("it exists").flatten() {
+        std::fs::copy(entry.path(), to.join(entry.file_name())).expect("it can be copied");
+    }
+}
+
 /// Waits until no other thread or process holds the lock on the file at `path`, and holds it until the result is dropped.
 ///
 /// Creates the file and its directory if they are missing, and keeps its contents otherwise.

@@ -16,7 +16,7 @@ mod service;
 mod wait;
 
 pub use command::{Child, Run, WAITING, progress, run, run_cleanly};
-pub use folder::{Folder, build_once, lock, write};
+pub use folder::{Folder, build_once, copy_folder, lock, write};
 pub use http::{Failure, Gateway, Response};
 pub use process::Process;
 pub use rustix::process::Signal;

@@ -4,7 +4,7 @@
 
 use super::stand_in::{StandIn, name, waiting};
 use super::{assert_fails, path_with};
-use crate::support::{command, root, run, utf8};
+use crate::support::{command, read_json, root, run, utf8};
 use serde_json::{Value, json};
 use std::process::Command;
 use std::time::Duration;
@@ -60,10 +60,8 @@ impl Version {
     /// Writes the base, and returns its objects with the names that Kustomize would give them.
     fn write(&self, cluster: &StandIn, context: Option<&Kubectl>) -> Vec<Value> {
         self.0.write(&self.1, context, &cluster.dir.join("base")).expect("it is written");
-        let [objects, mut drafts] = ["base/objects.json", "base/drafts/objects.json"].map(|file| {
-            let text = std::fs::read(cluster.dir.join(file)).expect("it exists");
-            serde_json::from_slice::<Value>(&text).expect("it is JSON")["items"].as_array().expect("a list").clone()
-        });
+        let [objects, mut drafts] = ["base/objects.json", "base/drafts/objects.json"]
+            .map(|file| read_json(cluster.dir.join(file))["items"].as_array().expect("a list").clone());
         drafts.iter_mut().for_each(|draft| draft["metadata"]["name"] = json!(format!("{}.draft", name(draft))));
         [objects, drafts].concat()
     }

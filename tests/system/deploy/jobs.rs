@@ -4,7 +4,7 @@ use super::{Cluster, assert_fails};
 use crate::epochs::jobs::{PROGRAM, table};
 use crate::program::Compiled;
 use crate::support::runs::wait_until;
-use crate::support::{fresh, in_rust, root, run, suki_opt, utf8};
+use crate::support::{empty_folder, fresh, in_rust, root, run, suki_opt, utf8};
 use serde_json::{Value, json};
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -103,10 +103,9 @@ impl Cluster {
     /// Creates the volume claim `files`, and returns its directory on this host.
     fn shared_volume(&self) -> PathBuf {
         use std::os::unix::fs::PermissionsExt;
-        let (dir, name) = (fresh(&format!("{}-files", self.name)), format!("{}-{}", self.name, std::process::id()));
-        fs::create_dir_all(&dir)
-            .and_then(|()| fs::set_permissions(&dir, PermissionsExt::from_mode(0o777)))
-            .expect("a folder");
+        let (dir, name) =
+            (empty_folder(&format!("{}-files", self.name)), format!("{}-{}", self.name, std::process::id()));
+        fs::set_permissions(&dir, PermissionsExt::from_mode(0o777)).expect("it exists");
         let (modes, size) = (["ReadWriteMany"], json!({ "storage": "1Gi" }));
         let volume = json!({ "accessModes": modes, "capacity": size, "hostPath": { "path": dir } });
         let claim = json!({ "accessModes": modes, "resources": { "requests": size }, "storageClassName": "", "volumeName": name });

@@ -3,7 +3,7 @@
 use super::stand_in::{StandIn, name, waiting};
 use crate::members::cluster::{Cluster, Program};
 use crate::support::runs::{cached, wait_until};
-use crate::support::{Run, command, fresh, in_rust, run, scratch, suki_opt, utf8};
+use crate::support::{Run, command, fresh, in_rust, numbered, run, scratch, suki_opt, utf8};
 use harness::{Child, Signal};
 use serde_json::{Value, json};
 use std::process::{Command, Stdio};
@@ -97,7 +97,7 @@ fn a_pod_starts_only_a_member_that_has_been_created_and_never_creates_it_again()
 #[test]
 fn a_pod_lets_the_previous_executable_finish_a_lazy_log() {
     let (dir, old) = (fresh("pod-lazy"), in_rust("suki-store"));
-    let (data, record, new) = (dir.join("data"), dir.join("members"), dir.join("store"));
+    let (data, record, new) = (dir.join("data"), dir.join("members"), numbered(&old, "pod-lazy", 1));
     std::fs::create_dir_all(dir.join("at")).expect("a directory");
     assert_eq!(suki_opt(&["member", "init", utf8(&data), utf8(&old), "nodes/0"]).code, 0);
     let mut process = Command::new(&old);
@@ -111,9 +111,6 @@ fn a_pod_lets_the_previous_executable_finish_a_lazy_log() {
     let slots = json!({ "0": { "id": 0, "phase": "active" } });
     let members = json!({ "version": 0, "clusters": { "nodes": { "founders": 3, "slots": slots } } });
     std::fs::write(&record, json!({ "format": 1, "record": members }).to_string()).expect("a file");
-    let mut copy = Command::new("sh");
-    copy.args(["-c", "cp \"$0\" \"$1\" && echo >> \"$1\""]).args([&old, &new]);
-    assert!(copy.status().expect("a shell").success());
     for (program, has_snapshot) in [(&old, false), (&new, true)] {
         let member =
             ["--cluster", "nodes", "--process", "nodes/0/0", "--storage", "0", "--lazy", "--record", utf8(&record)];

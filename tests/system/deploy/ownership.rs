@@ -91,8 +91,7 @@ fn undeploy_deletes_data_with_any_version_and_preferences_of_kubectl() {
 
 #[test]
 fn undeploy_fails_if_a_volume_remains() {
-    let ended = undeploy_with("remains", "false");
-    assert!(ended.code != 0 && ended.stderr.contains("persistentvolumeclaim/data still exists"), "{ended:?}");
+    undeploy_with("remains", "false").fails("persistentvolumeclaim/data still exists");
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Scopes that feed each other publish what a naive evaluation of every window computes, also if their state is migrated on the way.
 
 use super::{BackEnd, Generated, PlannedGenerated, PlannedRust, Rust, folder, published};
-use crate::support::{in_rust, read, run};
+use crate::support::{in_rust, numbered, read, run};
 use harness::{Service, Signal, wait_until, write};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -172,12 +172,8 @@ fn a_file_changes_between_partitions_and_one_reader() {
 #[test]
 fn open_windows_survive_another_executable() {
     check_migrations(Rust, "rebuilt", |folder| {
-        // The shell writes the copy, because a file that this process has had open for writing may be busy.
-        let mut rebuilt = Command::new("sh");
-        rebuilt
-            .args(["-c", "cp \"$0\" rebuilt && echo >> rebuilt && exec ./rebuilt run \"$@\""])
-            .arg(in_rust("suki-epochs"));
-        rebuilt.env("EXAMPLE", "composed").current_dir(folder);
+        let mut rebuilt = Command::new(numbered(&in_rust("suki-epochs"), "rebuilt", 1));
+        rebuilt.arg("run").env("EXAMPLE", "composed").current_dir(folder);
         vec![Rust.example("composed", folder), rebuilt]
     });
 }

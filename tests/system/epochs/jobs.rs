@@ -59,8 +59,7 @@ fn a_job_whose_last_windows_cannot_close_is_refused() {
         #[lossy] let times = p.read_from::<u64>(json_lines("Cargo.toml")).send(q);
         let _all = times.window(pane, |time| *time).write_to(stdout());"#;
     let file = folder("blocked-end", &[("job.ir", text.as_bytes())]).join("job.ir");
-    let refused = suki_opt(&["run", &file.to_string_lossy()]);
-    assert!(refused.code != 0 && refused.stderr.contains("last windows of `pane` would never close"), "{refused:?}");
+    suki_opt(&["run", &file.to_string_lossy()]).fails("last windows of `pane` would never close");
 }
 
 const SESSIONS: &str = r#"

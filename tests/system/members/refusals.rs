@@ -50,12 +50,6 @@ fn begin_scaling(service: &Cluster, count: u32) -> Child {
     child
 }
 
-#[track_caller]
-fn assert_fails(child: Child, words: &str) {
-    let run = child.finish();
-    assert!(run.code != 0 && run.stderr.contains(words), "{run:?}");
-}
-
 /// Two of the three founders are frozen, so that no change completes before the next one begins.
 #[test]
 #[ignore = "slow: waits for frozen members"]
@@ -63,9 +57,9 @@ fn a_scale_that_is_overtaken_or_interrupted_does_not_report_success() {
     let service = started(Program::Rust);
     signal_founders(&service, Signal::STOP);
     let (first, mut second) = (begin_scaling(&service, 4), begin_scaling(&service, 5));
-    assert_fails(first, "another command has scaled the cluster to 5");
+    first.finish().fails("another command has scaled the cluster to 5");
     second.signal(Signal::INT);
-    assert_fails(second, "the service continues with the change");
+    second.finish().fails("the service continues with the change");
     signal_founders(&service, Signal::CONT);
     service.await_nodes(&["ready"; 5]);
     service.refused("member scale DIR nodes=0", 2, "to stop all members");

@@ -4,7 +4,7 @@
 
 use super::states;
 use crate::support::runs::{cache, runner};
-use crate::support::{command, run, scratch, utf8};
+use crate::support::{command, read_json, run, scratch, utf8};
 use harness::{Service, Signal, run_cleanly, write};
 use serde_json::json;
 use std::collections::BTreeMap;
@@ -124,10 +124,7 @@ fn upgrade_plans_like_emit_rust() {
     let (data, workspace) = (states("by-hand"), states("by-hand-code"));
     write(data.join("server-0-0/lock"), "");
     let (own_cache, program) = (states("by-hand-cache"), ["examples/kvs.ir", "--max-machines", "3"]);
-    let hash = |manifest: PathBuf| {
-        let text = std::fs::read_to_string(manifest).expect("it was generated");
-        serde_json::from_str::<serde_json::Value>(&text).expect("it is JSON")["hash"].clone()
-    };
+    let hash = |manifest: PathBuf| read_json(manifest)["hash"].take();
     let emitted = |flags: &[&str]| {
         let emit = ["--emit", &format!("rust={}", utf8(&workspace))].map(String::from);
         assert_eq!(run(command(&[&program, flags].concat()).args(emit).env("SUKI_CACHE", cache())).code, 0);

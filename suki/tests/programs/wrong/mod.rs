@@ -11,8 +11,7 @@ fn errors(name: &str) -> Vec<(usize, String)> {
     rustc.args(crate::artifacts::link_flags(&[]));
     let temporary = tempfile::tempdir().expect("a temporary directory");
     rustc.arg("-o").arg(temporary.path().join(name)).arg(source);
-    let output = rustc.output().expect("rustc runs");
-    let text = String::from_utf8_lossy(&output.stderr).into_owned();
+    let text = harness::run(&mut rustc).stderr;
     let error = |line: &str| {
         let (_, rest) = line.split_once(".rs:")?;
         let (number, rest) = rest.split_once(':')?;
