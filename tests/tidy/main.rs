@@ -3,6 +3,7 @@
 mod closure_text;
 mod defaults;
 mod documentation;
+mod imports;
 mod layers;
 mod modules;
 mod mutants;

@@ -1,7 +1,9 @@
 //! The modules of `ir`, of the analyses and of the runtime use one another in one direction.
 
+use super::imports::{Segments, assert_acyclic, module_name, modules, uses};
 use super::{root, sources};
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 
 /// The modules of `ir`, and which of the others each may use. All other files there are the program as data, and use none.
 const MODULES_OF_IR: [(&str, &[&str]); 17] = [
@@ -24,96 +26,34 @@ const MODULES_OF_IR: [(&str, &[&str]); 17] = [
     ("view", &["text", "check"]),
     ("compare", &["text", "check", "view"]),
 ];
-/// What the crate exports by its name alone, and the module that it is of.
-const EXPORTED_BY_IR: [(&str, &str); 7] = [
-    ("canonicalize", "text"),
-    ("parse", "text"),
-    ("infer", "check"),
-    ("infer_whole", "check"),
-    ("check", "check"),
-    ("read", "reading"),
-    ("Reading", "reading"),
-];
-
-/// The names that `text` takes from its own crate: those behind `crate::`, also of lists, each with what it begins with.
-fn taken_from_the_crate(text: &str) -> BTreeSet<String> {
-    let is_code = |line: &&str| !line.trim_start().starts_with("//");
-    let code: String = text.lines().filter(is_code).flat_map(|line| [line, "\n"]).collect();
-    let mut names = BTreeSet::new();
-    for taken in code.split("crate::").skip(1) {
-        let (mut depth, mut name) = (0, String::new());
-        for sign in taken.chars() {
-            match sign {
-                '{' => depth += 1,
-                '}' => depth -= 1,
-                _ if sign.is_alphanumeric() || sign == '_' => name.push(sign),
-                _ => {}
-            }
-            if !(sign.is_alphanumeric() || sign == '_') {
-                names.extend(Some(std::mem::take(&mut name)).filter(|name| !name.is_empty()));
-                if depth == 0 {
-                    break;
-                }
-            }
-        }
-    }
-    names
-}
-
-/// Uses in `folder` that lead back to a module above; a use is a name behind `crate::`.
-fn upward(folder: &str, modules: &[(&str, &[&str])], exported: &[(&str, &str)]) -> Vec<String> {
-    let below = root().join(folder);
-    let mut found = Vec::new();
-    for (path, text) in sources(&below) {
-        let inside = path.strip_prefix(&below).expect("it is below");
-        let first = inside.components().next().map(|part| part.as_os_str().to_string_lossy().replace(".rs", ""));
-        let module = first.expect("it has a name");
-        let is_test =
-            inside.components().any(|part| ["tests", "tests.rs"].iter().any(|name| part.as_os_str() == *name));
-        if module == "lib" || is_test {
-            continue;
-        }
-        let allowed = modules.iter().find(|(name, _)| *name == module).map_or(&[][..], |(_, allowed)| allowed);
-        let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap_or(&text);
-        // Paths that were promised before there was a better one.
-        let code = code.replace("pub use crate::reading::{Reading, read};", "");
-        for name in taken_from_the_crate(&code) {
-            let of = exported.iter().find(|(exported, _)| *exported == name).map(|(_, module)| *module);
-            let used = of.unwrap_or(&name);
-            if modules.iter().any(|(known, _)| *known == used) && used != module && !allowed.contains(&used) {
-                found.push(format!("{folder}/{}: {name}", inside.display()));
-            }
-        }
-    }
-    found
-}
 
 #[test]
 fn modules_use_one_another_in_one_direction() {
-    let found = upward("ir/src", &MODULES_OF_IR, &EXPORTED_BY_IR);
+    let mut found = Vec::new();
+    for (user, used) in uses("ir/src") {
+        let (Some(upper), Some(lower)) = (user.first(), used.first()) else { continue };
+        let allowed =
+            |module: &str| MODULES_OF_IR.iter().find(|(name, _)| *name == module).map(|(_, allowed)| *allowed);
+        // `text::read` and `text::Reading` were promised before there was a better path.
+        let is_promised = user == ["text"] && used == ["reading"];
+        let is_allowed = upper == lower || is_promised || allowed(upper).unwrap_or_default().contains(&lower.as_str());
+        if allowed(lower).is_some() && !is_allowed {
+            found.push(format!("{} uses {}", user.join("::"), used.join("::")));
+        }
+    }
     assert!(found.is_empty(), "these lead back to a module that is above:\n{}", found.join("\n"));
 }
 
 /// The sources of the crates of the runtime.
 const RUNTIME: [&str; 3] = ["runtime/src", "runtime/base/src", "runtime/client/src"];
 
-/// Returns the top-level modules of a crate, each with those that its code uses. Exported names count for their modules.
-fn imports_of(folder: &str) -> BTreeMap<String, BTreeSet<String>> {
-    let below = root().join(folder);
-    let lib = std::fs::read_to_string(below.join("lib.rs")).expect("the runtime is a library");
-    let mut exported = BTreeMap::new();
-    for (module, names) in lib.split("\npub use ").skip(1).filter_map(|rest| rest.split(';').next()?.split_once("::")) {
-        exported.extend(taken_from_the_crate(&format!("crate::{names};")).into_iter().map(|name| (name, module)));
-    }
+/// Returns the modules directly inside `parent`, each with the others that it uses.
+fn imports_within(parent: &[&str], uses: BTreeSet<(Segments, Segments)>) -> BTreeMap<String, BTreeSet<String>> {
+    let child = |module: &Segments| module.get(parent.len()).filter(|_| module[..parent.len()] == *parent).cloned();
+    let pairs = uses.iter().filter_map(|(user, used)| child(user).zip(child(used)));
     let mut imports: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
-    for (path, text) in sources(&below) {
-        let inside = path.strip_prefix(&below).expect("it is below").with_extension("");
-        if inside.iter().all(|part| part != "tests") {
-            let module = inside.iter().next().expect("it has a name").to_string_lossy();
-            let names = taken_from_the_crate(text.split("#[cfg(test)]\nmod tests {").next().unwrap_or(&text));
-            let used = names.into_iter().map(|name| exported.get(&name).map_or(name, ToString::to_string));
-            imports.entry(module.to_string()).or_default().extend(used.filter(|used| *used != module));
-        }
+    for (user, used) in pairs.filter(|(user, used)| user != used) {
+        imports.entry(user).or_default().insert(used);
     }
     imports
 }
@@ -121,14 +61,14 @@ fn imports_of(folder: &str) -> BTreeMap<String, BTreeSet<String>> {
 /// The one exception is inherent: `Net` delivers to a `Node`, which sends through `Net`.
 #[test]
 fn the_runtime_has_no_import_cycle() {
-    let mut imports = imports_of("runtime/src");
+    let mut imports = imports_within(&[], uses("runtime/src"));
     assert!(imports.get_mut("node").is_some_and(|used| used.remove("net")));
     let of_node = imports.remove("node").unwrap_or_default();
     imports.get_mut("net").expect("it exists").extend(of_node);
     imports.get_mut("net").expect("it exists").remove("node");
     imports.insert("node".into(), ["net".to_string()].into());
     assert_acyclic(imports);
-    assert_acyclic(imports_of("runtime/base/src"));
+    assert_acyclic(imports_within(&[], uses("runtime/base/src")));
 }
 
 /// The files of `rewrites/src/analyses` that define `Encoded`, fill it, or work on the finished e-graph. All others are analyses.
@@ -149,52 +89,20 @@ const USERS_OF_ENCODED: [&str; 11] = [
 /// An analysis that got `Encoded` could read the result of any other. Without it, its imports show all of its inputs.
 #[test]
 fn the_analyses_have_no_cycle() {
-    let below = root().join("rewrites/src/analyses");
-    let parent = std::fs::read_to_string(below.join("mod.rs")).expect("it exists");
-    let mut exported = BTreeMap::new();
-    for (module, names) in parent.lines().filter_map(|line| line.split_once("use ")?.1.split_once("::")) {
-        exported.extend(names.split(|sign: char| !sign.is_alphanumeric() && sign != '_').map(|name| (name, module)));
+    let exempt = USERS_OF_ENCODED.map(|file| module_name(&Path::new("analyses").join(file)));
+    let is_analysis = |name: &Segments| name.first().is_some_and(|first| first == "analyses") && !exempt.contains(name);
+    for (name, module) in modules("rewrites/src").iter().filter(|(name, _)| is_analysis(name)) {
+        let takes_all = module.paths.iter().flatten().any(|segment| segment == "Encoded");
+        assert!(!takes_all, "{} must get its inputs as arguments", name.join("::"));
     }
-    exported.retain(|_, module| parent.contains(&format!("mod {module};")));
-    let mut imports: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
-    for (path, text) in sources(&below) {
-        let inside = path.strip_prefix(&below).expect("it is below");
-        if USERS_OF_ENCODED.iter().any(|user| inside.as_os_str() == *user) || inside.ends_with("tests.rs") {
-            continue;
-        }
-        let module = inside.iter().next().expect("it has a name").to_string_lossy().replace(".rs", "");
-        let depth = inside.iter().count() - usize::from(inside.ends_with("mod.rs"));
-        let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap_or(&text);
-        let names = taken_from_the_crate(
-            &code.replace("crate::analyses::", "crate::").replace(&"super::".repeat(depth), "crate::"),
-        );
-        let used = names.iter().map(|name| exported.get(name.as_str()).map_or(name.clone(), ToString::to_string));
-        let used = BTreeSet::from_iter(used.filter(|used| *used != module));
-        assert!(
-            !used.contains("Encoded") && !used.contains("stages"),
-            "{} must get its inputs as arguments",
-            inside.display()
-        );
-        imports.entry(module).or_default().extend(used);
+    let mut uses = uses("rewrites/src");
+    uses.retain(|(user, _)| is_analysis(user));
+    let imports = imports_within(&["analyses"], uses);
+    for (name, used) in &imports {
+        assert!(!used.contains("stages"), "{name} must get its inputs as arguments");
     }
     assert!(imports["barrier"].contains("observed"), "the imports were not read: {imports:#?}");
     assert_acyclic(imports);
-}
-
-/// Fails if the modules, each given with those that it uses, form a cycle.
-pub fn assert_acyclic(mut imports: BTreeMap<String, BTreeSet<String>>) {
-    // A module is on no cycle if it uses none of the remaining ones, or if none of them uses it.
-    loop {
-        let before = imports.clone();
-        imports.retain(|module, used| {
-            used.retain(|name| before.contains_key(name));
-            !used.is_empty() && before.values().any(|others| others.contains(module))
-        });
-        if imports == before {
-            break;
-        }
-    }
-    assert!(imports.is_empty(), "these modules import one another: {imports:#?}");
 }
 
 /// A part of the network gets the parts below it as arguments, so its signatures show what it can change.
