@@ -110,6 +110,14 @@ pub(super) fn check(graph: &Graph, places: &[Place], orders: &[Order], id: Opera
     }
     let name = connectors::written_name(&operator.op);
     let (culprit, reason) = blame(graph, orders, input);
+    let mut help = suggestion(graph, &operator.op, places[id.index()].clock);
+    let union = graph.op(culprit);
+    if union.op == Op::Union
+        && matches!(places[culprit.index()].clock, Clock::Outside)
+        && union.inputs.iter().all(|input| orders.get(input.index()) == Some(&Order::Total))
+    {
+        help = format!("write `interleave` instead of `union` to keep the order of each input; otherwise {help}");
+    }
     Some(
         Diagnostic::new(
             Code::Unordered,
@@ -118,7 +126,7 @@ pub(super) fn check(graph: &Graph, places: &[Place], orders: &[Order], id: Opera
         )
         .label("expected an ordered stream")
         .note(graph.span(culprit), reason)
-        .help(suggestion(graph, &operator.op, places[id.index()].clock)),
+        .help(help),
     )
 }
 

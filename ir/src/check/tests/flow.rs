@@ -32,6 +32,13 @@ fn no_order() {
          see union(batch) -- a union is unordered
          help: add `.arrival_order()` before `.batch(t)`, or add `#[commutative]` to the closure if order does not affect its result",
     );
+    check(
+        "let _x = sorted.union(sorted).enumerate();",
+        "S0010 `enumerate` depends on order, but `sorted.union(..)` is unordered
+         at enumerate() -- expected an ordered stream
+         see union(sorted) -- a union is unordered
+         help: write `interleave` instead of `union` to keep the order of each input; otherwise add `.arrival_order()` before `.enumerate(..)`",
+    );
     check("let _x = batch.union(batch).fold(|| 0, #[commutative] |n, r| *n += 1).all_ticks();", "");
     check(
         "let _x = votes.batch(t).enumerate().map(|(i, _)| i).all_ticks();",
