@@ -30,8 +30,8 @@ impl Render for Report {
         let _ = writeln!(page, "  certificate  {}", certificate(&self.certificate));
         let _ = writeln!(page, "  clauses      {}", clauses(&self.clauses, &self.refinement, self.has_timers));
         let _ = writeln!(page, "  refinement   {}", refinement(&self.refinement, self.has_timers));
-        let _ = writeln!(page, "  code         of the source {}", generated(&self.generated));
-        let _ = writeln!(page, "               of the plan {}", generated(&self.generated_plan));
+        let _ = writeln!(page, "  code         of the source {}", generated(&self.generated, self.panic.is_some()));
+        let _ = writeln!(page, "               of the plan {}", generated(&self.generated_plan, self.panic.is_some()));
         match &self.simulation {
             None => {
                 let _ = writeln!(page, "  simulation   skipped: {}", self.simulation_skipped.unwrap_or_default());
@@ -149,11 +149,12 @@ fn certificate(certificate: &Certificate) -> String {
     }
 }
 
-fn generated(found: &Generated) -> String {
+fn generated(found: &Generated, has_panicked: bool) -> String {
     if let Some(why) = &found.skipped {
         return format!("was not compared with the interpreter: {why}");
     }
     match &found.difference {
+        Some(_) if has_panicked => "could not be compared with the interpreter, because of the panic below".into(),
         Some(_) => "differs from the interpreter: see below".into(),
         None => format!(
             "matches the interpreter in {}: {}, {} elements sent",

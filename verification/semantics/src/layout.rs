@@ -12,7 +12,7 @@ use crate::{Bounds, EvalContext, InterpretError};
 use bundles::{Followers, share_queues};
 use instances::{instances, recover};
 use observers::Observers;
-pub(crate) use observers::{MarkedSlot, Observer, ObserverIx, Rule, reached};
+pub(crate) use observers::{MarkedSlot, Observer, ObserverIx, Rule};
 use readers::{decides, is_recovered, readers};
 use role::Partitioned;
 pub(crate) use role::Role;

@@ -2,7 +2,7 @@
 
 mod support;
 
-use suki_ir::{Op, OperatorId};
+use suki_ir::{Op, OperatorId, Program};
 use suki_meaning::{Arrivals, EvalContext, InterpretError, Message, ProcessId, Transducers, Value, compare};
 use support::{native_closures, numbers, program};
 
@@ -15,6 +15,17 @@ struct ByHand {
     output: OperatorId,
     /// The number for which its answer is wrong.
     mistake: Option<u64>,
+    /// Whether it sends the results of a turn in reverse order.
+    reverses: bool,
+}
+
+impl ByHand {
+    /// Creates a correct process, whose results leave through the second channel of `program`.
+    fn of(program: &Program) -> Self {
+        let is_channel = |id: &OperatorId| matches!(program.operator(*id).op, Op::Send { .. } | Op::Output { .. });
+        let channels = Vec::from_iter(program.operator_ids().filter(is_channel));
+        ByHand { send: channels[0], output: channels[1], mistake: None, reverses: false }
+    }
 }
 
 impl Transducers for ByHand {
@@ -32,30 +43,32 @@ impl Transducers for ByHand {
             let element = Value::number(if self.mistake == Some(x) { x } else { x + 1 });
             Message { operator: self.output, from: (0, 0), to: (0, 0), element }
         };
-        Ok(arrivals.letters.iter().map(reply).collect())
+        let mut replies = Vec::from_iter(arrivals.letters.iter().filter(|it| it.operator == self.send).map(reply));
+        if self.reverses {
+            replies.reverse();
+        }
+        Ok(replies)
     }
 }
 
 #[test]
 fn a_difference_is_found_and_made_small() {
     let program = program(TEXT);
-    let named = |wanted: fn(&Op) -> bool| program.operator_ids().find(|id| wanted(&program.operator(*id).op));
-    let send = named(|op| matches!(op, Op::Send { .. })).expect("there is one");
-    let output = named(|op| matches!(op, Op::Output { .. })).expect("there is one");
     let mut native_closures = native_closures();
     let mut context = EvalContext::new(&mut native_closures);
     let bounds = numbers("in", &[1, 2, 3, 4, 5, 6]);
     for seed in 0..20 {
-        let mut right = ByHand { send, output, mistake: None };
+        let mut right = ByHand::of(&program);
         let same = compare(&program, &bounds, seed, 100, &mut right, &mut context).expect("it runs");
         assert_eq!((same.letters, same.difference), (6, None), "seed {seed}");
-        let mut wrong = ByHand { send, output, mistake: Some(2) };
+        let mut wrong = ByHand { mistake: Some(2), ..ByHand::of(&program) };
         let other = compare(&program, &bounds, seed, 100, &mut wrong, &mut context).expect("it runs");
         let difference = other.difference.expect("one element is wrong");
         // The first turn has no arrivals. Then 1 arrives, and 2 with it or after it.
         assert!(other.turns <= 3, "seed {seed}: {difference:?}");
         assert!(
-            difference.reference.contains("\"out\": 3") && difference.generated.contains("\"out\": 2"),
+            difference.reference.contains("  a -> client 0  \"out\": 3\n")
+                && difference.generated.contains("\"out\": 2"),
             "{difference:?}"
         );
     }
@@ -64,10 +77,24 @@ fn a_difference_is_found_and_made_small() {
 #[test]
 fn a_difference_behind_an_open_order_is_neither_a_match_nor_a_violation() {
     let program = program(&TEXT.replace("y.map(", "y.cross_product(y).arrival_order().map(|x| x.0).map("));
-    let [send, output] = ["send", "output"]
-        .map(|name| program.operator_ids().find(|id| program.operator(*id).op.name() == name).expect(name));
-    let (mut code, mut closures) = (ByHand { send, output, mistake: None }, native_closures());
+    let (mut code, mut closures) = (ByHand::of(&program), native_closures());
     let error = compare(&program, &numbers("in", &[1, 2]), 0, 100, &mut code, &mut EvalContext::new(&mut closures))
         .unwrap_err();
     assert!(error.needs_compiled_code() && error.to_string().contains("`cross_product`"), "{error}");
+}
+
+#[test]
+fn the_order_of_a_channel_matters_if_only_each_key_has_an_order() {
+    for (order, matters) in [("ordered_by(|x| *x % 2)", true), ("unordered()", false)] {
+        let sums = "arrival_order().scan(|| 0, |sum, x, out| { *sum += x; out.push(*sum); })";
+        let text =
+            TEXT.replace("y.map(|x| x + 1)", &format!("y.arrival_order().map(|x| x + 1).{order}.send(b).{sums}"));
+        let (program, mut closures) = (program(&format!("process b; {text}")), native_closures());
+        let (bounds, context) = (numbers("in", &[1, 3, 5, 7]), &mut EvalContext::new(&mut closures));
+        let mut differs = |reverses| {
+            let mut code = ByHand { reverses, ..ByHand::of(&program) };
+            (0..20).any(|seed| compare(&program, &bounds, seed, 100, &mut code, context).unwrap().difference.is_some())
+        };
+        assert_eq!([differs(false), differs(true)], [false, matters], "{order}");
+    }
 }

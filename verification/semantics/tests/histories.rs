@@ -77,3 +77,16 @@ fn a_client_sees_the_joins_of_a_lattice() {
         .expect("no closure fails");
     assert_eq!(Vec::from_iter(seen), ["c0 < out: 3", "c0 < out: 5"]);
 }
+
+#[test]
+fn a_counterexample_shows_which_element_was_overtaken() {
+    let text = SUMS.replace(".map(|x| x.1)", ".map(|x| x.1).flat_map(|x| vec![x, x + 10]).unordered().send(b)");
+    let (program, mut closures) = (support::program(&format!("process b; {text}")), support::native_closures());
+    let mut specification = |_: usize, history: &[Event], store: &Store| {
+        Ok(history.iter().map(|it| it.line(store)).find(|it| it == "c0 < out: 11").filter(|_| history.len() == 2))
+    };
+    let (cases, context) = ([support::numbers("in", &[1])], &mut EvalContext::new(&mut closures));
+    let check = check_histories(&program, &cases, Outputs::AtOnce, 1_000, &mut specification, context);
+    let trace = check.expect("no closure fails").counterexample.expect("11 can arrive first").to_string();
+    assert!(trace.contains("a -> b  numbers: 11, ahead of 1\n"), "{trace}");
+}

@@ -5,7 +5,7 @@
 
 mod schedule;
 
-use crate::layout::{InstanceIx, Layout, reached};
+use crate::layout::{InstanceIx, Layout};
 use crate::machine::{Machine, Sent};
 use crate::shrink::{self, Recording};
 use crate::{Bounds, Choices, EvalContext, InterpretError, Recorded, Seeded, Value};
@@ -13,6 +13,7 @@ use schedule::Schedule;
 use std::fmt::Write;
 use suki_ir::check::Vocabulary;
 use suki_ir::check::transparency::{Cause, Transparency};
+use suki_ir::reach::reached;
 use suki_ir::{Kind, LocationId, LocationKind, Op, OperatorId, Order, Program, Ty};
 
 /// A process.
@@ -138,31 +139,35 @@ fn side_by_side(
         };
         turns.push((next.place, arrivals));
         let (place, arrivals) = (next.place, &turns[comparison.turns].1);
-        let with_run = |error: InterpretError| {
+        let with_run = |error: InterpretError, ending: &str| {
             let busy = (1..).zip(&turns).filter(|(_, (_, arrivals))| *arrivals != Arrivals::default());
             let text: String =
-                busy.map(|(number, (place, arrivals))| described(program, number, *place, arrivals)).collect();
-            error.with_run(text.lines().map(String::from).collect())
+                busy.map(|(number, (place, arrivals))| described(machine, number, *place, arrivals)).collect();
+            error.with_run(text.lines().chain([ending]).map(String::from).collect())
         };
-        let (after, sent) =
-            machine.take_turn(next.state, &next.instances, &next.arrived, next.is_first, context).map_err(with_run)?;
+        let (after, sent) = machine
+            .take_turn(next.state, &next.instances, &next.arrived, next.is_first, context)
+            .map_err(|error| with_run(error, "the interpreter panics in this turn, so the fault is in the program"))?;
         state = after;
         let visible: Vec<&Sent> = sent.iter().filter(|sent| generated.has(sent.id) && !schedule.stays(sent)).collect();
         let reference = visible.into_iter().map(|sent| message(machine, sent, context)).collect();
-        let mut generated_messages = generated.turn(place, arrivals).map_err(with_run)?;
+        let mut generated_messages = generated
+            .turn(place, arrivals)
+            .map_err(|error| with_run(error, "the generated code panics in this turn, but the interpreter does not"))?;
         // The runtime drops the messages for vacant slots.
         generated_messages.retain(|message| {
             let to = program.operator(message.operator).op.target();
             to.is_none_or(|to| !(program.members(to)..program.slots(to)).contains(&message.to.0))
         });
-        let (reference, generated_messages) = (ordered(machine, reference), ordered(machine, generated_messages));
+        let (reference, generated_messages) =
+            (ordered(&machine.layout, reference), ordered(&machine.layout, generated_messages));
         comparison.turns += 1;
         comparison.letters += reference.len();
         if reference != generated_messages {
             if let Some(op) = next.instances.iter().find_map(|instance| open_order(&machine.layout, *instance)) {
                 return Err(InterpretError::needing_compiled_code(format!(
                     "they differ at {}, which may take the results of a `{}` in any order",
-                    name(program, place),
+                    name(machine, place),
                     op.name()
                 )));
             }
@@ -170,11 +175,11 @@ fn side_by_side(
             if let Some(table) = hash_table(program, &locations) {
                 return Err(InterpretError::needing_compiled_code(format!(
                     "they differ at {}, where a stream has a `{table}`, whose order the interpreter does not preserve",
-                    name(program, place)
+                    name(machine, place)
                 )));
             }
-            let turn = described(program, comparison.turns, place, arrivals);
-            let (reference, generated) = (written(program, &reference), written(program, &generated_messages));
+            let turn = described(machine, comparison.turns, place, arrivals);
+            let (reference, generated) = (written(machine, &reference), written(machine, &generated_messages));
             comparison.difference = Some(Difference { turn, reference, generated });
             break;
         }
@@ -188,6 +193,11 @@ fn open_order<'p>(layout: &Layout<'p>, instance: InstanceIx) -> Option<&'p Op> {
         observes_order(layout.op(*id), &layout.streams[id.index()].element)
             && layout.runs_at(*id) == layout.instances[instance].location
     };
+    open_order_before(layout, layout.program.operator_ids().filter(is_observer).collect())
+}
+
+/// Returns an operator that leads to one of `streams` within a process, and whose results have an order that each implementation may choose.
+fn open_order_before<'p>(layout: &Layout<'p>, streams: Vec<OperatorId>) -> Option<&'p Op> {
     let inputs =
         |id| if layout.op(id).target().is_some() { Vec::new() } else { layout.program.operator(id).inputs.clone() };
     let is_open = |id: &OperatorId| {
@@ -195,10 +205,7 @@ fn open_order<'p>(layout: &Layout<'p>, instance: InstanceIx) -> Option<&'p Op> {
         matches!(operator.op, Op::Join { .. } | Op::CrossProduct)
             || operator.keyed && operator.op.kind() == Kind::Aggregate
     };
-    reached(layout.program.operator_ids().filter(is_observer).collect(), inputs)
-        .into_iter()
-        .find(is_open)
-        .map(|id| layout.op(id))
+    reached(streams, inputs).into_iter().find(is_open).map(|id| layout.op(id))
 }
 
 /// Returns whether the results of `op`, which have the type `element`, show the order of an unordered input.
@@ -224,10 +231,10 @@ fn hash_table(program: &Program, locations: &[LocationId]) -> Option<String> {
 }
 
 /// Describes a turn by its process and its arrivals.
-fn described(program: &Program, number: usize, place: ProcessId, arrivals: &Arrivals) -> String {
-    let beats = arrivals.beats.iter().map(|(id, number)| format!("  {} {number}\n", program.operator(*id).op.name()));
-    let inputs = beats.collect::<String>() + &written(program, &arrivals.letters);
-    format!("turn {number} at {}, with the inputs:\n{inputs}", name(program, place))
+fn described(machine: &Machine, number: usize, place: ProcessId, arrivals: &Arrivals) -> String {
+    let beats = arrivals.beats.iter().map(|(id, number)| format!("  {} {number}\n", machine.layout.op(*id).name()));
+    let inputs = beats.collect::<String>() + &written(machine, &arrivals.letters);
+    format!("turn {number} at {}, with the inputs:\n{inputs}", name(machine, place))
 }
 
 /// Converts an element to the form that both sides use.
@@ -245,31 +252,38 @@ fn message(machine: &Machine, sent: &Sent, context: &EvalContext) -> Message {
     Message { operator: sent.id, from: who(sent.from), to: who(sent.to), element: context.store.value(element) }
 }
 
-/// Sorts messages whose order is not observable.
-fn ordered(machine: &Machine, mut letters: Vec<Message>) -> Vec<Message> {
+/// Sorts messages whose order is not observable, or is left to the implementation.
+fn ordered(layout: &Layout, mut letters: Vec<Message>) -> Vec<Message> {
     letters.sort_by_key(|message| (message.operator, message.from, message.to));
-    letters.chunk_by_mut(|a, b| (a.operator, a.from, a.to) == (b.operator, b.from, b.to)).for_each(|line| {
-        if machine.layout.streams[line[0].operator.index()].order == Order::None {
+    for line in letters.chunk_by_mut(|a, b| (a.operator, a.from, a.to) == (b.operator, b.from, b.to)) {
+        let channel = line[0].operator;
+        let is_open = || open_order_before(layout, layout.program.operator(channel).inputs.clone()).is_some();
+        if layout.streams[channel.index()].order == Order::None
+            && (!layout.delivery.is_fifo(&layout.streams, channel) || is_open())
+        {
             line.sort();
         }
-    });
+    }
     letters
 }
 
-fn name(program: &Program, place: ProcessId) -> String {
-    format!("{}[{}].{}", program.location(place.location).name, place.member, place.part)
+/// Names a process as the traces of the interpreter do.
+fn name(machine: &Machine, place: ProcessId) -> String {
+    machine.process_name(place.location, place.member, place.part)
 }
 
 /// Formats messages, one on each line.
-fn written(program: &Program, letters: &[Message]) -> String {
-    let mut text = String::new();
+fn written(machine: &Machine, letters: &[Message]) -> String {
+    let (layout, mut text) = (&machine.layout, String::new());
     for Message { operator, from, to, element } in letters {
-        let what = match &program.operator(*operator).op {
-            Op::Output { port, .. } => format!("\"{port}\""),
+        let (op, name) = (layout.op(*operator), |at, (member, part)| machine.process_name(at, member, part));
+        let sender = name(layout.streams[layout.input(*operator, 0).index()].at, *from);
+        let receiver = match op {
             Op::PersistTo { log } => format!("log \"{log}\""),
-            op => format!("{} {}", op.name(), program.operator(*operator).name.as_deref().unwrap_or("")),
+            Op::Output { .. } => format!("client {}", to.0),
+            _ => name(layout.streams[operator.index()].at, *to),
         };
-        let _ = writeln!(text, "  {}.{} -> {}.{} {}: {element}", from.0, from.1, to.0, to.1, what.trim_end());
+        let _ = writeln!(text, "  {sender} -> {receiver}  {}: {element}", machine.stream_name(*operator));
     }
     text
 }

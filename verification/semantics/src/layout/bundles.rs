@@ -1,9 +1,9 @@
 //! Queues for paths that stay in step: one queue where they fork, and none on the paths.
 
 use super::Reader;
-use super::observers::reached;
 use rustc_hash::{FxHashMap, FxHashSet};
 use suki_ir::delivery::{Bundle, Delivery};
+use suki_ir::reach::reached;
 use suki_ir::{Kind, Op, OperatorId, Program, Stream};
 
 /// By the reader and argument position that own a shared queue: the other readers that get each of its elements.
@@ -69,5 +69,5 @@ fn data_streams(program: &Program, bundle: &Bundle) -> Vec<OperatorId> {
         let inputs = &operator.inputs[..operator.inputs.len() - usize::from(is_last)];
         inputs.iter().copied().filter(|input| bundle.local.contains(input)).collect()
     };
-    reached(bundle.ends.iter().flat_map(|end| data_inputs(*end)).collect(), data_inputs)
+    reached(bundle.ends.iter().flat_map(|end| data_inputs(*end)), data_inputs).into_iter().collect()
 }

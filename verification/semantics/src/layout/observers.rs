@@ -5,6 +5,7 @@
 use super::role::Partitioned;
 use super::{ChannelIx, InstanceIx, Layout, SlotIx};
 use rustc_hash::{FxHashMap, FxHashSet};
+use suki_ir::reach::reached;
 use suki_ir::{Kind, Op, OperatorId, Order, Shape, TickId};
 
 /// Position in `Observers::all`.
@@ -113,7 +114,7 @@ impl Layout<'_> {
             let is_ordered = self.keeps_siblings(at) && self.streams[at.index()].order != Order::None;
             if is_ordered && !is_scan(&at) { consumers[at.index()].clone() } else { Vec::new() }
         };
-        let mut scans: Vec<OperatorId> = reached(vec![id], in_order).into_iter().filter(is_scan).collect();
+        let mut scans: Vec<OperatorId> = reached([id], in_order).into_iter().filter(is_scan).collect();
         if self.is_plan {
             Some(Rule::Unkeyed)
         } else if self.streams[id.index()].shape == Shape::Keyed {
@@ -191,9 +192,4 @@ impl Layout<'_> {
     fn is_entry(&self, id: OperatorId) -> bool {
         matches!(self.op(id), Op::Batch(_) | Op::Snapshot(_))
     }
-}
-
-/// Returns the operators `open`, and all to which `next` leads from them.
-pub(crate) fn reached(from: Vec<OperatorId>, next: impl Fn(OperatorId) -> Vec<OperatorId>) -> Vec<OperatorId> {
-    suki_ir::reach::reached(from, next).into_iter().collect()
 }

@@ -1,10 +1,10 @@
 //! Steps as text.
 
-use super::{Decision, Machine, StepEvent};
+use super::{Decision, Machine, State, Step, StepEvent};
 use crate::layout::InstanceIx;
 use crate::refine::Line;
-use crate::{EvalContext, ValueId};
-use suki_ir::{LocationKind, Op, OperatorId, TickId};
+use crate::{EvalContext, Store, ValueId};
+use suki_ir::{LocationId, LocationKind, Op, OperatorId, TickId};
 
 impl Machine<'_> {
     /// Describes a part of a step. Observable events are described when they are seen.
@@ -37,6 +37,26 @@ impl Machine<'_> {
             }
             StepEvent::Decided { .. } | StepEvent::Ignored | StepEvent::Output { .. } | StepEvent::Observed(_) => None,
         }
+    }
+
+    /// Names the elements that `step` passes over, if it chooses among several that wait for one operator.
+    pub(crate) fn passed_over(&self, state: &State, step: &Step, store: &Store) -> Option<String> {
+        let (&Step::Take { channel, position }, layout) = (step, &self.layout) else { return None };
+        let taken = &layout.channels[channel];
+        if taken.from != taken.to && layout.delivery.is_fifo(&layout.streams, taken.id) {
+            return None;
+        }
+        let queues = layout.channels.iter().enumerate();
+        let mut waiting = queues
+            .filter(|(_, it)| (it.id, it.from, it.to) == (taken.id, taken.from, taken.to))
+            .flat_map(|(queue, it)| (0..store.items(state.0[it.slot]).len()).map(move |at| (queue, at)))
+            .filter(|other| *other != (channel, position));
+        let (queue, at) = waiting.next()?;
+        let first = store.value(self.queued(state, queue, at, store));
+        Some(match waiting.count() {
+            0 => format!(", ahead of {first:#}"),
+            more => format!(", ahead of {first:#} and {more} more"),
+        })
     }
 
     /// The port of an output, and the name of the sender.
@@ -93,18 +113,22 @@ impl Machine<'_> {
         self.bounds.crashes.iter().position(|(name, number)| name == location && *number == member)
     }
 
-    /// `leader`, `acceptors[1]`, `fan[1].0`, `client 0`.
     fn instance_name(&self, instance: InstanceIx) -> String {
         let instance = &self.layout.instances[instance];
+        self.process_name(instance.location, instance.member, instance.part)
+    }
+
+    /// Names a process or a client: `leader`, `acceptors[1]`, `fan[1].0`, `client 0`.
+    pub(crate) fn process_name(&self, location: LocationId, member: u32, part: u32) -> String {
         let program = self.layout.program;
-        let name = &program.location(instance.location).name;
-        let member = match program.location(program.family(instance.location)).kind {
-            LocationKind::External => return format!("client {}", instance.member),
-            LocationKind::Cluster { .. } => format!("[{}]", instance.member),
+        let name = &program.location(location).name;
+        let member = match program.location(program.family(location)).kind {
+            LocationKind::External => return format!("client {member}"),
+            LocationKind::Cluster { .. } => format!("[{member}]"),
             LocationKind::Process | LocationKind::Helper { .. } => String::new(),
         };
-        let part = match program.location(instance.location).kind {
-            LocationKind::Helper { parts, .. } if parts > 1 => format!(".{}", instance.part),
+        let part = match program.location(location).kind {
+            LocationKind::Helper { parts, .. } if parts > 1 => format!(".{part}"),
             _ => String::new(),
         };
         format!("{name}{member}{part}")

@@ -72,8 +72,14 @@ impl<'m, 'p> TraceRecorder<'m, 'p> {
     }
 
     pub fn step(&mut self, step: &Step, context: &mut EvalContext) -> Result<(), InterpretError> {
-        let mut events = Vec::new();
+        let (mut events, passed) = (Vec::new(), self.machine.passed_over(&self.state, step, &context.store));
         self.state = self.machine.log_step(Some((&self.state, step)), &mut events, context)?;
+        if let Some(passed) = passed
+            && matches!(events.first(), Some(StepEvent::Take { .. }))
+        {
+            let line = self.machine.line(&events.remove(0), context);
+            self.before.extend(line.map(|line| Line { what: line.what + &passed, ..line }));
+        }
         self.record(events, context);
         Ok(())
     }

@@ -1,12 +1,13 @@
 //! A source and its plan, with common names for their members, their clocks and the operators that make choices.
 
-use crate::layout::{ChannelIx, InstanceIx, Layout, reached};
+use crate::layout::{ChannelIx, InstanceIx, Layout};
 use crate::machine::StepEvent;
 use crate::refine::machines;
 use crate::{Bounds, EvalContext, InterpretError, Machine, Store, ValueId};
 use rustc_hash::FxHashMap;
 use std::collections::BTreeSet;
 use suki_ir::handler_part::{SplitRule, splits};
+use suki_ir::reach::reached;
 use suki_ir::{Fact, Kind, LocationKind, Op, OperatorId, Program};
 
 /// The number of a process, cluster member or client, which includes its helpers. Those of the source come first.
