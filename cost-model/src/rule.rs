@@ -107,7 +107,7 @@ impl<'a> Rules<'a> {
                 {
                     Some("assumed to yield one output per input; set with #[selectivity] or #[rate]")
                 }
-                _ => Some("assumed to see no faults; set with #[rate]"),
+                _ => Some("assumed to emit as if nothing fails; set with #[rate]"),
             },
             Op::AllTicks | Op::AllTicksAtomic | Op::FlatMap(_)
                 if !self.ticking_batches(id).is_empty() && of(id).total > 0.0 =>

@@ -51,6 +51,11 @@ pub fn shard_function(program: &Program, port: &str) -> Option<String> {
     program.items.iter().any(|item| item.text.starts_with(&format!("fn {name}("))).then_some(name)
 }
 
+/// Returns whether `expression` is the variable or the call by which an expansion refers to the shard of an element.
+pub fn is_shard(expression: &str) -> bool {
+    expression.strip_prefix(PREFIX).is_some_and(|rest| rest == "shard" || rest.starts_with("shard_of_"))
+}
+
 /// Returns whether `program` is an expansion, or a plan of one.
 pub fn is_sharded(program: &Program) -> bool {
     program

@@ -12,7 +12,7 @@ use suki_rewrites::analyses::lineage::Memo;
 /// The number of names that one list shows.
 const NAMED_MAX: usize = 4;
 const SEQUENTIAL: &str = "this handler is sequential, and must see every event; if keys are independent, use `#[shards]`, and if \
-                          one order is the product, count the votes with `quorum`; the manual's page \"Shards\" shows both";
+                          clients rely on one order, count the votes with `quorum`; the manual's page \"Shards\" shows both";
 
 /// Returns why the busiest case of the handler `scan` stays with the others, and what the author can do.
 pub fn obstacle(plan: &CheckedPlan, scan: OperatorId) -> Option<(String, String)> {

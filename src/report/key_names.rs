@@ -1,7 +1,7 @@
 //! Chooses the names under which the plan summary shows partitioning keys.
 
 use suki_ir::view::field_name;
-use suki_ir::{Kind, Op, OperatorId, Program, Stream};
+use suki_ir::{Kind, Op, OperatorId, Program, Shape, Stream, shards};
 use syn::Pat;
 
 /// Names the field at `path` in the output of `operator`.
@@ -9,7 +9,13 @@ use syn::Pat;
 /// Prefers the expression that computes the field. If that has only a position, uses the variable that a later closure binds to it.
 pub fn key_name(plan: &Program, streams: &[Stream], operator: OperatorId, path: &[String]) -> String {
     let name = field_name(plan, streams, operator, path);
-    is_position(&name).then(|| bound_name(plan, &plan.consumers(), operator, path)).flatten().unwrap_or(name)
+    let bound = is_position(&name).then(|| bound_name(plan, streams, &plan.consumers(), operator, path));
+    without_generated_name(bound.flatten().unwrap_or(name))
+}
+
+/// Replaces the name that the expansion of `#[shards]` gives to the shard, which the author has never seen.
+pub fn without_generated_name(name: String) -> String {
+    if shards::is_shard(&name) { "shard".into() } else { name }
 }
 
 /// Removes the aliases among the key names of one helper: tuple positions if there is a real name, and `x.id` beside `id`.
@@ -28,14 +34,23 @@ fn is_position(name: &str) -> bool {
 }
 
 /// Finds the variable that a reader of `stream` binds to the field at `path`.
-fn bound_name(plan: &Program, consumers: &[Vec<OperatorId>], stream: OperatorId, path: &[String]) -> Option<String> {
+fn bound_name(
+    plan: &Program,
+    streams: &[Stream],
+    consumers: &[Vec<OperatorId>],
+    stream: OperatorId,
+    path: &[String],
+) -> Option<String> {
     consumers[stream.index()].iter().find_map(|reader| {
         let (closure, path) = match &plan.operator(*reader).op {
             Op::Map(f) | Op::Filter(f) | Op::FilterMap(f) | Op::FlatMap(f) | Op::KeyBy(f) => (f, path),
             // Its closure gets the vote without the sender.
             Op::Quorum { key, .. } if path.first()? == "1" => (key, &path[1..]),
+            Op::Scan { step, .. } if streams[stream.index()].shape == Shape::Collection => {
+                return binding(step.parsed()?.inputs.get(1)?, path);
+            }
             op if op.kind() == Kind::Move || matches!(op, Op::Union | Op::ArrivalOrder | Op::Unordered) => {
-                return bound_name(plan, consumers, *reader, path);
+                return bound_name(plan, streams, consumers, *reader, path);
             }
             _ => return None,
         };

@@ -250,7 +250,9 @@ fn finite(value: f64) -> Option<f64> {
 fn locations(planned: &CostedProgram<'_>, certificate: &Certificate) -> Vec<Location> {
     let (plan, after) = (planned.program, planned.estimate);
     let key_name = |operator, key: &Key| match key {
-        Key::Closure(closure) if position_of(key).is_none() => view::key_name(closure),
+        Key::Closure(closure) if position_of(key).is_none() => {
+            key_names::without_generated_name(view::key_name(closure))
+        }
         _ => in_short(key, &|path| key_names::key_name(plan, &planned.streams, operator, path)),
     };
     let alive = |family: LocationId| {

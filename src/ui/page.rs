@@ -444,7 +444,7 @@ fn advice(report: &Report) -> Vec<(&'static str, String)> {
     let obstacle = report
         .obstacle
         .iter()
-        .flat_map(|limit| [("obstacle", limit.to_string()), ("help", format!("not planned: {}", limit.fix))]);
+        .flat_map(|limit| [("obstacle", limit.to_string()), ("help", format!("{} (gain not estimated)", limit.fix))]);
     let obstacle = obstacle.take(rows);
     let suggestion = report.refused.iter().map(|step| {
         ("suggestion", format!("a further {:.2}x with {}: {}", step.alternative.gain, step.how, step.words))

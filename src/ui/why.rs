@@ -71,7 +71,7 @@ fn limits(found: &Explanation, paint: Paint) -> String {
     let more = suggestions(&found.more, "none found in the program, the budget or the flags");
     let laws = suggestions(&found.laws, "none: no rule condition blocks a better plan");
     let sections = [
-        ("obstacles at the bottleneck, the most fundamental first", obstacles),
+        ("obstacles at the bottleneck and at processes almost as busy, the most fundamental first", obstacles),
         ("changes that would raise throughput, each planned separately", more),
         ("gains blocked by rule conditions, which are needed for correctness", laws),
         ("closures outside the subset that the checker can analyze", unreadable(&found.unreadable)),

@@ -1,6 +1,7 @@
 //! The summary suggests shards only if the workload shows that keys are independent, and its edit brings the predicted gain.
 
-use crate::advice::report;
+use crate::advice::{report, summary};
+use crate::support::sharded_raft;
 
 const RAFT: &str = include_str!("../../examples/raft.ir");
 
@@ -31,4 +32,13 @@ fn an_invariant_over_all_keys_prevents_the_suggestion() {
     let found = report("unsharded", &RAFT.replace("retry_after", invariant));
     assert!(found["refused"].is_null(), "{}", found["refused"]);
     assert!(found["obstacle"]["fix"].to_string().contains("this handler is sequential"), "{}", found["obstacle"]);
+}
+
+#[test]
+fn the_summary_names_the_shard_as_the_key() {
+    for (name, text) in [("raft", sharded_raft(RAFT).as_str()), ("chain", include_str!("../system/shards/ordered.ir"))]
+    {
+        let summary = summary(&format!("shard_key_{name}"), text, &[]);
+        assert!(summary.contains("partitioned by `shard`\n"), "{summary}");
+    }
 }
