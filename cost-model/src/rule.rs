@@ -107,7 +107,7 @@ impl<'a> Rules<'a> {
                 {
                     Some("assumed to yield one output per input; set with #[selectivity] or #[rate]")
                 }
-                _ => Some("assumed to emit as if nothing fails; set with #[rate]"),
+                _ => Some("rate assumes no failure; set with #[rate]"),
             },
             Op::AllTicks | Op::AllTicksAtomic | Op::FlatMap(_)
                 if !self.ticking_batches(id).is_empty() && of(id).total > 0.0 =>
@@ -127,21 +127,19 @@ impl<'a> Rules<'a> {
     pub fn is_charged_to_one(&self, id: OperatorId) -> bool {
         let operator = self.program.operator(id);
         let Op::Demux { to, .. } = &operator.op else { return false };
-        let clauses = self.program.workload.iter().flat_map(|workload| &workload.clauses);
         let from_clients =
             operator.inputs.first().is_some_and(|input| matches!(self.program.operator(*input).op, Op::Input { .. }));
         from_clients
             && self.program.members(*to) > 1
             && !self.stated.balanced[id.index()]
-            && !clauses.into_iter().any(|clause| matches!(clause, Clause::Redirect { .. }))
+            && !self.program.clauses().any(|clause| matches!(clause, Clause::Redirect { .. }))
     }
 
     /// Returns whether the program has a workload that drives other inputs, but not `port`.
     fn is_undriven(&self, port: &str) -> bool {
-        let clauses = self.program.workload.iter().flat_map(|workload| &workload.clauses);
-        let mut driven = clauses
-            .filter_map(|clause| if let Clause::Drive { port, .. } = clause { Some(port) } else { None })
-            .peekable();
+        let ports =
+            self.program.clauses().filter_map(|it| if let Clause::Drive { port, .. } = it { Some(port) } else { None });
+        let mut driven = ports.peekable();
         driven.peek().is_some() && driven.all(|driven| driven != port)
     }
 

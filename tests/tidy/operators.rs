@@ -36,6 +36,7 @@ const SOUND_DEFAULTS: [(&str, &[&str]); 3] = [
             "ir/src/check/cycle.rs::without_tick",
             "ir/src/check/element.rs::result",
             "ir/src/check/encoding.rs::check",
+            "ir/src/check/order.rs::check",
             "ir/src/check/order.rs::check_ordered_by",
             "ir/src/check/expect.rs::clock",
             "ir/src/check/expect.rs::first_value",
