@@ -32,6 +32,8 @@ mod restart;
 mod services;
 #[cfg(feature = "durable")]
 mod table;
+#[cfg(test)]
+pub(crate) mod tests;
 
 pub use crate::stored::{KeepError, SectionHeader, Stream};
 #[cfg(feature = "durable")]

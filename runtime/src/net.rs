@@ -267,4 +267,4 @@ impl Queues for (&mut Peers, &mut Clients) {
     }
 }
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

@@ -171,17 +171,16 @@ impl<R: Read> Read for Text<R> {
 mod tests {
     use super::*;
 
+    fn reader(bytes: &[u8], is_windows: bool) -> impl Read {
+        Text::new(bytes, is_windows).expect("it can be read").unwrap_or_else(|what| panic!("{what}"))
+    }
+
     #[test]
     fn one_text_in_all_encodings() {
         let text = "näme;prix €\n𝄞;1\n".repeat(9_000);
         let units = |bytes: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(bytes).collect::<Vec<u8>>();
         let marked = |mark: &[u8], bytes: &[u8]| [mark, bytes].concat();
-        let read = |bytes: &[u8]| {
-            let mut found = String::new();
-            let text = Text::new(bytes, false).expect("it can be read");
-            text.unwrap_or_else(|what| panic!("{what}")).read_to_string(&mut found).expect("it is text");
-            found
-        };
+        let read = |bytes: &[u8]| io::read_to_string(reader(bytes, false)).expect("it is text");
         for bytes in [
             text.as_bytes().to_vec(),
             marked(&[0xef, 0xbb, 0xbf], text.as_bytes()),
@@ -215,11 +214,7 @@ mod tests {
 
     #[test]
     fn windows_letters() {
-        let mut found = String::new();
-        let text =
-            Text::new(&b"M\xfcller \x80"[..], true).expect("it can be read").unwrap_or_else(|what| panic!("{what}"));
-        { text }.read_to_string(&mut found).expect("it is text");
-        assert_eq!(found, "Müller €");
+        assert_eq!(io::read_to_string(reader(b"M\xfcller \x80", true)).expect("it is text"), "Müller €");
     }
 
     #[test]
@@ -230,8 +225,7 @@ mod tests {
             let text = format!("{}{inner}", "a".repeat(length));
             for (end, size) in [("", 1), (MARK, 1), ("\u{feff}\u{feff}", 2), (MARK, PIECE_BYTES)] {
                 let bytes = format!("{text}{end}");
-                let reader = Text::new(bytes.as_bytes(), false).expect("it can be read");
-                let mut reader = reader.unwrap_or_else(|what| panic!("{what}"));
+                let mut reader = reader(bytes.as_bytes(), false);
                 let mut found = vec![0; length - 1];
                 reader.read_exact(&mut found).expect("it is long enough");
                 let mut piece = vec![0; size];

@@ -91,11 +91,13 @@ fn post(address: SocketAddr, declared: usize, body: &str) -> TcpStream {
 }
 
 fn send(address: SocketAddr, rest: &str) -> TcpStream {
+    send_raw(address, &format!("POST /in HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n{rest}"))
+}
+
+fn send_raw(address: SocketAddr, requests: &str) -> TcpStream {
     let mut stream = TcpStream::connect(address).expect("it listens");
     stream.set_read_timeout(Some(Duration::from_secs(30))).expect("it is a socket");
-    stream
-        .write_all(format!("POST /in HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n{rest}").as_bytes())
-        .expect("it reads");
+    stream.write_all(requests.as_bytes()).expect("it reads");
     stream
 }
 
@@ -120,11 +122,8 @@ fn long_bodies_are_refused_with_the_limit() {
     let address = start(10);
     check(post(address, 1_000_000_000, ""), 413, "limit of 100000 bytes");
     let chunk = " ".repeat(0x10_000);
-    check(
-        send(address, &format!("Transfer-Encoding: chunked\r\n\r\n10000\r\n{chunk}\r\n10000\r\n{chunk}")),
-        413,
-        "100000",
-    );
+    let chunked = format!("Transfer-Encoding: chunked\r\n\r\n10000\r\n{chunk}\r\n10000\r\n{chunk}");
+    check(send(address, &chunked), 413, "100000");
     check(post(address, 100_000, &"7".repeat(100_000)), 200, "777");
 }
 
@@ -172,11 +171,9 @@ fn a_truncated_body_gets_a_response() {
 
 #[test]
 fn pipelined_requests_are_answered_in_order() {
-    let mut stream = TcpStream::connect(start(1)).expect("it listens");
     let request = |body, more| format!("POST /in HTTP/1.1\r\nHost: localhost\r\n{more}Content-Length: 1\r\n\r\n{body}");
     let all = request('7', "") + &request('8', "Connection: close\r\n");
-    stream.write_all(all.as_bytes()).expect("it reads");
-    check(stream, 200, "\r\n\r\n7HTTP/1.1 200");
+    check(send_raw(start(1), &all), 200, "\r\n\r\n7HTTP/1.1 200");
 }
 
 #[test]
@@ -198,11 +195,8 @@ fn connections_are_dealt_to_all_threads() {
 /// Sends a request without closing the connection, and returns the head of the response. `7` is the body of both.
 fn keep_alive(stream: &mut TcpStream, method: &str, headers: &str) -> String {
     stream.set_read_timeout(Some(Duration::from_secs(30))).expect("it is a socket");
-    stream
-        .write_all(
-            format!("{method} /in HTTP/1.1\r\nHost: localhost\r\n{headers}Content-Length: 1\r\n\r\n7").as_bytes(),
-        )
-        .expect("it reads");
+    let request = format!("{method} /in HTTP/1.1\r\nHost: localhost\r\n{headers}Content-Length: 1\r\n\r\n7");
+    stream.write_all(request.as_bytes()).expect("it reads");
     let mut response = [0; 1_000];
     let length = stream.read(&mut response).expect("it responds");
     String::from_utf8_lossy(&response[..length]).into()
@@ -310,11 +304,7 @@ fn connections_have_no_nagle_delay() {
 #[test]
 fn every_route_checks_the_host() {
     let address = start(10);
-    let ask = |head: String| {
-        let mut stream = TcpStream::connect(address).expect("it listens");
-        stream.write_all(format!("{head}\r\nConnection: close\r\n\r\n").as_bytes()).expect("it reads");
-        stream
-    };
+    let ask = |head: String| send_raw(address, &format!("{head}\r\nConnection: close\r\n\r\n"));
     for route in ["POST /in", "GET /metrics"] {
         check(ask(format!("{route} HTTP/1.1\r\nHost: other.test:{}", address.port())), 403, "--allow-origin");
         check(ask(format!("{route} HTTP/1.1")), 400, "one header Host");

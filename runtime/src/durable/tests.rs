@@ -109,6 +109,11 @@ impl Folder {
         Folder(TempDir::with_prefix(name).expect("a temporary directory"), 0)
     }
 
+    /// Returns a folder whose log is too large to ever need a snapshot.
+    fn roomy(name: &str) -> Folder {
+        Folder(Folder::new(name).0, u64::MAX)
+    }
+
     fn options(&self) -> Options {
         let membership = Membership::read(self.0.path()).expect("it is a folder");
         let data = Some(self.0.path().join("data"));
@@ -289,8 +294,7 @@ fn programs_are_kept_once_and_nothing_else() {
     std::fs::create_dir_all(&programs).expect("it can be written");
     // No process has such a number.
     std::fs::write(programs.join("part-1999999999"), "some").expect("it can be written");
-    keep_program(&PLAN, Place { process: 0, member: 0, part: 0 }, &folder.0.path().join("data"), None)
-        .expect("there is room");
+    keep_program(&PLAN, ME, &folder.0.path().join("data"), None).expect("there is room");
     let files = std::fs::read_dir(&programs).expect("it is there").flatten().map(|entry| entry.file_name());
     let executable = crate::turn_log::writer::Writer::current().executable.expect("the test can read itself");
     assert_eq!(files.collect::<Vec<_>>(), [format!("adder-0000000000000005-{executable:016x}").as_str()]);
@@ -298,8 +302,7 @@ fn programs_are_kept_once_and_nothing_else() {
 
 /// A folder with the files 0 and 1, the latter without turns.
 fn two_files(name: &str) -> (Folder, (Adder, Vec<Vec<u8>>)) {
-    let mut folder = Folder::new(name);
-    folder.1 = u64::MAX;
+    let mut folder = Folder::roomy(name);
     let mut running = Running::start(&folder).expect("it is new");
     running.add(1, 5);
     let state = running.state();
@@ -384,11 +387,8 @@ fn what_is_damaged_or_missing_is_refused() {
     }
     std::fs::write(folder.file("state.1"), state).expect("it can be written");
     for length in [10, 0] {
-        std::fs::OpenOptions::new()
-            .write(true)
-            .open(folder.file("turns.1"))
-            .and_then(|file| file.set_len(length))
-            .expect("as above");
+        let log = std::fs::OpenOptions::new().write(true).open(folder.file("turns.1"));
+        log.and_then(|file| file.set_len(length)).expect("as above");
         refused("turns.1: its header and contents are missing");
     }
     std::fs::remove_file(folder.file("turns.1")).expect("it is there");

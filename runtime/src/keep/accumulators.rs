@@ -154,43 +154,28 @@ fn merged(merge: &str, ty: &str, one: Value, other: Value) -> Option<Value> {
 #[cfg(test)]
 mod tests {
     use crate::keep::loading::Loading;
-    use crate::keep::sections::{Saved, Writer};
-    use crate::keep::{Parts, Stream};
+    use crate::keep::tests::{described, written};
+    use crate::keep::{KeepError, Parts, Stream};
 
-    static SCAN: Stream = Stream {
-        name: "n",
-        part: "",
-        op: "scan",
-        place: "",
-        location: "",
-        meaning: 1,
-        key: "",
-        entry: "",
-        copied: None,
-    };
+    static SCAN: Stream = described("n", "scan", "", "");
     const BOTH: &[[&str; 3]] = &[["0", "sum", "u8"], ["1", "max", "i64"]];
 
     type State = (u8, i64);
 
-    fn keep(state: &mut State, accumulators: &[[&str; 3]], parts: &mut Parts<'_>) {
+    fn keep(state: &mut State, accumulators: &[[&str; 3]], parts: &mut Parts<'_>) -> Result<(), KeepError> {
         parts.of(&SCAN);
         parts.copies_outside(&[]);
         if !accumulators.is_empty() {
-            parts.accumulators(accumulators).expect("it is written to memory");
+            parts.accumulators(accumulators)?;
         }
-        parts.tables("n", state, |into, from, _| *into = from).expect("the types fit");
+        parts.tables("n", state, |into, from, _| *into = from)
     }
 
     /// Returns the state of the new partition `part`, or the reason for the refusal.
     fn migrated(old: &[State], [before, after]: [&[[&str; 3]]; 2], part: u32) -> Result<State, String> {
-        let save = |mut state: State| {
-            let mut writer = Writer::in_memory();
-            keep(&mut state, before, &mut Parts::save(&mut writer));
-            Saved::of(std::io::Cursor::new(writer.into_bytes())).expect("it is a snapshot")
-        };
-        let (mut loading, mut new) =
-            (Loading::take_over(old.iter().copied().map(save).collect(), part, &[&SCAN]), (0, 0));
-        keep(&mut new, after, &mut Parts::load(&mut loading));
+        let files = old.iter().copied().map(|mut state| written(|parts| keep(&mut state, before, parts))).collect();
+        let (mut loading, mut new) = (Loading::take_over(files, part, &[&SCAN]), (0, 0));
+        keep(&mut new, after, &mut Parts::load(&mut loading)).expect("the types fit");
         loading.misfit().map_or(Ok(new), Err)
     }
 
@@ -212,11 +197,7 @@ mod tests {
 
     #[test]
     fn a_renamed_stream_keeps_its_totals() {
-        let save = |mut state: State| {
-            let mut writer = Writer::in_memory();
-            keep(&mut state, BOTH, &mut Parts::save(&mut writer));
-            Saved::of(std::io::Cursor::new(writer.into_bytes())).expect("it is a snapshot")
-        };
+        let save = |mut state: State| written(|parts| keep(&mut state, BOTH, parts));
         static TOTAL: Stream = Stream { name: "total", ..SCAN };
         let (mut loading, mut new) = (Loading::take_over([(5, 3); 3].map(save).into(), 0, &[&TOTAL]), (0, 0));
         let mut parts = Parts::load(&mut loading);
@@ -237,18 +218,17 @@ mod tests {
     fn every_new_partition_continues_after_the_largest_id() {
         let keep = |ids: &mut (u8, crate::UniqueIds), parts: &mut Parts<'_>| {
             parts.of(&SCAN);
-            parts.tables("n", ids, |_, _, _| ()).expect("the types fit");
+            parts.tables("n", ids, |_, _, _| ())
         };
         let save = |count: usize| {
-            let (mut state, mut writer) = ((0, crate::UniqueIds::new()), Writer::in_memory());
+            let mut state = (0, crate::UniqueIds::new());
             (0..count).for_each(|_| _ = state.1.next());
-            keep(&mut state, &mut Parts::save(&mut writer));
-            Saved::of(std::io::Cursor::new(writer.into_bytes())).expect("it is a snapshot")
+            written(|parts| keep(&mut state, parts))
         };
         for part in 0..2 {
             let (mut loading, mut new) =
                 (Loading::take_over([3, 9, 5].map(save).into(), part, &[&SCAN]), Default::default());
-            keep(&mut new, &mut Parts::load(&mut loading));
+            keep(&mut new, &mut Parts::load(&mut loading)).expect("the types fit");
             assert_eq!((loading.misfit(), new.1.next()), (None, 10));
         }
     }

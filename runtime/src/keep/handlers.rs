@@ -162,6 +162,7 @@ impl<'de> Visitor<'de> for &mut Table {
 mod tests {
     use super::*;
     use crate::keep::loading::Loading;
+    use crate::keep::tests::{described, written};
     use crate::keep::{Parts, Stream};
     use std::collections::BTreeSet;
 
@@ -178,17 +179,7 @@ mod tests {
         slots: BTreeSet<u64>,
     }
 
-    static WHOLE: Stream = Stream {
-        name: "n",
-        part: "",
-        op: "scan",
-        place: "",
-        location: "p",
-        meaning: 1,
-        key: "",
-        entry: "",
-        copied: None,
-    };
+    static WHOLE: Stream = described("n", "scan", "", "");
     static FRONT: Stream = Stream {
         name: "n_front",
         key: "version 1; handler n; role front; values next ballot; unused open done.slots",
@@ -203,21 +194,19 @@ mod tests {
         Leader { next, ballot, open, done: Done { slots: slots.iter().map(|slot| slot + 10).collect() } }
     }
 
-    fn keep(stream: &'static Stream, state: &mut Leader, mut parts: Parts<'_>) {
-        parts.states("[]").expect("it is a list");
+    fn keep(stream: &'static Stream, state: &mut Leader, parts: &mut Parts<'_>) -> Result<(), KeepError> {
+        parts.states("[]")?;
         parts.of(stream);
-        parts.part("", state).expect("the types fit");
+        parts.part("", state)
     }
 
     fn saved((stream, state): &(&'static Stream, Leader)) -> Saved {
-        let mut writer = Writer::in_memory();
-        keep(stream, &mut state.clone(), Parts::save(&mut writer));
-        Saved::of(std::io::Cursor::new(writer.into_bytes())).expect("it is a snapshot")
+        written(|parts| keep(stream, &mut state.clone(), parts))
     }
 
     fn loaded(mut loading: Loading, stream: &'static Stream) -> Result<Leader, String> {
         let mut state = Leader::default();
-        keep(stream, &mut state, Parts::load(&mut loading));
+        keep(stream, &mut state, &mut Parts::load(&mut loading)).expect("the types fit");
         loading.refused().map_or(Ok(state), Err)
     }
 

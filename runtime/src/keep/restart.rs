@@ -73,47 +73,32 @@ impl Parts<'_> {
 mod tests {
     use super::REDIVIDED;
     use crate::keep::loading::Loading;
-    use crate::keep::sections::{Saved, Writer};
-    use crate::keep::{Parts, Share, Stream, take};
+    use crate::keep::tests::{described, written};
+    use crate::keep::{KeepError, Parts, Share, Stream, take};
     use std::collections::BTreeMap;
 
-    static SCAN: Stream = Stream {
-        name: "n",
-        part: "",
-        op: "scan",
-        place: "",
-        location: "",
-        meaning: 1,
-        key: "",
-        entry: "",
-        copied: None,
-    };
+    static SCAN: Stream = described("n", "scan", "", "");
 
     /// Saves the first partition with one version of `keep`, and restarts it with another.
-    fn is_refused<V>([old, new]: [V; 2], keep: fn(V, &mut Parts<'_>)) -> bool {
-        let mut writer = Writer::in_memory();
-        keep(old, &mut Parts::save(&mut writer));
-        let saved = Saved::of(std::io::Cursor::new(writer.into_bytes())).expect("it is a snapshot");
-        let mut loading = Loading::earlier(saved, &[&SCAN]);
+    fn is_refused<V>([old, new]: [V; 2], keep: fn(V, &mut Parts<'_>) -> Result<(), KeepError>) -> bool {
+        let mut loading = Loading::earlier(written(|parts| keep(old, parts)), &[&SCAN]);
         loading.restarted = Some(0);
-        keep(new, &mut Parts::load(&mut loading));
+        keep(new, &mut Parts::load(&mut loading)).expect("the types fit");
         loading.refused().inspect(|why| assert!(why.ends_with(REDIVIDED), "{why}")).is_some()
     }
 
-    fn tables((partitioned, owner): (&[&str], u32), parts: &mut Parts<'_>) {
+    fn tables((partitioned, owner): (&[&str], u32), parts: &mut Parts<'_>) -> Result<(), KeepError> {
         parts.of(&SCAN);
         if !partitioned.is_empty() {
             parts.copies_outside(partitioned);
         }
         let mut state = (BTreeMap::from([(1_u8, 2_u8)]), BTreeMap::from([(3_u8, 4_u8)]));
-        parts
-            .tables("n", &mut state, |into, from, is_own| take(&mut into.0, from.0, |_| is_own(Share::Part(owner))))
-            .expect("the types fit");
+        parts.tables("n", &mut state, |into, from, is_own| take(&mut into.0, from.0, |_| is_own(Share::Part(owner))))
     }
 
-    fn rows(share: Share, parts: &mut Parts<'_>) {
+    fn rows(share: Share, parts: &mut Parts<'_>) -> Result<(), KeepError> {
         parts.of(&SCAN);
-        parts.table("n", &mut BTreeMap::from([(1_u8, 2_u8)]), |_| share).expect("the types fit");
+        parts.table("n", &mut BTreeMap::from([(1_u8, 2_u8)]), |_| share)
     }
 
     #[test]

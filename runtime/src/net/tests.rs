@@ -1,4 +1,4 @@
-//! Tests when messages are written.
+//! Tests when messages are written. Other tests of the network share the first fixtures.
 
 use super::*;
 use crate::Channel;
@@ -7,14 +7,31 @@ use crate::tests::{channel, process, role};
 use crate::transport::Writing;
 use std::rc::Rc;
 
+/// A plan without processes, from which others take the fields that they do not need.
+pub const EMPTY: Plan =
+    Plan { program: "test", hash: 1, processes: &[], roles: &[], channels: &[], timers: &[], logs: &[] };
+pub const FIRST: Place = Place { process: 0, member: 0, part: 0 };
+
+/// Returns the network of a process that has neither connections nor files.
+pub fn unconnected(plan: &'static Plan, me: Place) -> Net {
+    Net::new(plan, me, 1, Flush::Turn, Journal::hosted(plan, me))
+}
+
+/// A node that refuses all elements.
+pub struct Idle;
+
+impl crate::Node for Idle {
+    fn receive(&mut self, channel: u16, _: crate::Sender, _: &[u8]) -> Result<(), WireError> {
+        Err(WireError::Channel(channel))
+    }
+    fn turn(&mut self, _: &mut Net) {}
+}
+
 static PLAN: Plan = Plan {
-    program: "test",
-    hash: 1,
     processes: &[process("leader"), process("follower")],
     roles: &[role("leader", Some(0), 0), role("follower", Some(1), 1)],
     channels: &[channel("accepts", 0, 1), Channel { piggyback: true, ..channel("commits", 0, 1) }],
-    timers: &[],
-    logs: &[],
+    ..EMPTY
 };
 const ACCEPT: u16 = 0;
 const COMMIT: u16 = 1;
@@ -24,8 +41,7 @@ fn check(flush: Flush, channels: [u16; 3], expect: [u64; 4]) {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_io().build().expect("there is a runtime");
     runtime.block_on(async {
         let (here, _there) = tokio::net::UnixStream::pair().expect("there are sockets");
-        let me = Place { process: 0, member: 0, part: 0 };
-        let mut net = Net::new(&PLAN, me, 1, flush, Journal::hosted(&PLAN, me));
+        let mut net = Net::new(&PLAN, FIRST, 1, flush, Journal::hosted(&PLAN, FIRST));
         net.peers.meet_all();
         let reader = tokio::spawn(async {}).abort_handle();
         let connection = Connection::new(Writing::Unix(here.into_split().1), reader);
@@ -55,7 +71,7 @@ fn a_batched_broadcast_equals_single_messages() {
     let lengths = (0..300).chain([200_000, 1]);
     let values: Vec<Vec<u64>> = lengths.map(|length| vec![7; length]).collect();
     let effect = |is_durable: bool, send: &dyn Fn(&mut Net)| {
-        let mut net = Net::hosted(&PLAN, Place { process: 0, member: 0, part: 0 }, 1);
+        let mut net = Net::hosted(&PLAN, FIRST, 1);
         if is_durable {
             net.make_durable(&[]);
         }
@@ -84,7 +100,7 @@ fn a_batched_broadcast_equals_single_messages() {
 
 #[test]
 fn the_receivers_of_a_large_element_share_its_frame() {
-    let mut net = Net::hosted(&PLAN, Place { process: 0, member: 0, part: 0 }, 1);
+    let mut net = Net::hosted(&PLAN, FIRST, 1);
     net.send_all(ACCEPT, &[Instance::new(1, 0, 0); 2], &"x".repeat(2_000));
     let slices = Vec::from_iter(net.peers[1].queue.outbox.unwritten_slices());
     assert!(matches!(slices[..], [first, second] if std::ptr::eq(first, second)));
@@ -128,7 +144,7 @@ fn long_elements_travel_in_pieces() {
 
 /// A durable leader with the sessions of clients 0 and 1, which stand in for the follower's role.
 fn with_sessions(message_limit: Option<usize>) -> Net {
-    let mut net = Net::hosted(&PLAN, Place { process: 0, member: 0, part: 0 }, 1);
+    let mut net = Net::hosted(&PLAN, FIRST, 1);
     net.make_durable(&[]);
     net.cx.message_limit = message_limit;
     for client in [0, 1] {
@@ -188,8 +204,7 @@ fn a_missing_member_is_reported_once_with_its_cluster() {
         |net, to| net.send_encoded_in_runs(ACCEPT, &[to], &|_| Ok(())),
     ];
     for send in senders {
-        let me = Place { process: 0, member: 0, part: 0 };
-        let mut net = Net::new(&PLAN, me, 1, Flush::Turn, Journal::hosted(&PLAN, me));
+        let mut net = unconnected(&PLAN, FIRST);
         (1..4).for_each(|member| send(&mut net, Instance::new(1, member, 0)));
         let lines = LINES.take();
         assert!(matches!(&lines[..], [line] if line.contains("`follower` has no member 1")), "{lines:?}");

@@ -128,23 +128,14 @@ fn respond(net: &Net, tls: Option<&Tls>, request: &[u8], is_trusted: bool) -> (&
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::journal::Journal;
-    use crate::{Flush, Place, Plan, Process};
+    use crate::net::tests::{EMPTY, FIRST, unconnected};
+    use crate::{Plan, Process};
 
-    static PLAN: Plan = Plan {
-        program: "test",
-        hash: 1,
-        processes: &[Process { name: "secret", members: 1, parts: 1 }],
-        roles: &[],
-        channels: &[],
-        timers: &[],
-        logs: &[],
-    };
+    static PLAN: Plan = Plan { processes: &[Process { name: "secret", members: 1, parts: 1 }], ..EMPTY };
 
     #[test]
     fn strangers_learn_only_whether_the_process_is_ready() {
-        let me = Place { process: 0, member: 0, part: 0 };
-        let net = Net::new(&PLAN, me, 1, Flush::Turn, Journal::hosted(&PLAN, me));
+        let net = unconnected(&PLAN, FIRST);
         let get =
             |path: &str, is_trusted| respond(&net, None, format!("GET {path} HTTP/1.1\r\n\r\n").as_bytes(), is_trusted);
         assert_eq!(get("/health", false), ("200 OK", "application/json", "{\"ready\":true}".into()));

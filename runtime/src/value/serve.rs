@@ -132,15 +132,7 @@ mod tests {
 
     /// A program without processes.
     const NOBODY: Processes = Processes {
-        plan: &crate::Plan {
-            program: "none",
-            hash: 0,
-            processes: &[],
-            roles: &[],
-            channels: &[],
-            timers: &[],
-            logs: &[],
-        },
+        plan: &crate::net::tests::EMPTY,
         node: |_| unreachable!("there is no process"),
         read: |_, _| Err(ValueError::new("no channel")),
         write: |_, _| Err(ValueError::new("no channel")),

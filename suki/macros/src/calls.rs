@@ -306,11 +306,10 @@ fn calls(input: &Input, element: &Type, leaves: &[Leaf]) -> TokenStream {
 #[cfg(test)]
 mod tests {
     use super::expand;
-    use syn::parse_quote;
 
     #[track_caller]
-    fn check(function: syn::ItemFn, parts: &[&str], count: usize) {
-        let text = expand(&function).to_string();
+    fn check(function: &str, parts: &[&str], count: usize) {
+        let text = expand(&syn::parse_str(function).expect("a function")).to_string();
         for part in parts {
             assert!(text.contains(part), "no `{part}` in {text}");
         }
@@ -320,13 +319,11 @@ mod tests {
     #[test]
     fn requests_have_the_types_and_numbers_of_their_clauses() {
         check(
-            parse_quote! {
-                fn shop(clients: Clients) {
-                    let adds = clients.input::<(MemberId<Nodes>, Add)>("adds").demux(nodes);
-                    clients.drive_again("adds", |i, acked, _, target, rng| (target, Add { id: i, acked, item: i + 1 }));
-                    clients.answer("adds", "totals", |(_, add): &(MemberId<Nodes>, Add), total: &Total| add.id == total.id);
-                }
-            },
+            r#"fn shop(clients: Clients) {
+                let adds = clients.input::<(MemberId<Nodes>, Add)>("adds").demux(nodes);
+                clients.drive_again("adds", |i, acked, _, target, rng| (target, Add { id: i, acked, item: i + 1 }));
+                clients.answer("adds", "totals", |(_, add): &(MemberId<Nodes>, Add), total: &Total| add.id == total.id);
+            }"#,
             &[
                 "Calls < (MemberId < Nodes > , Add) , Total , By > for Clients",
                 "Calls < Add , Total , By > for Clients",
@@ -340,49 +337,14 @@ mod tests {
 
     #[test]
     fn what_is_not_written_is_left_out() {
-        check(
-            parse_quote!(
-                fn f(clients: Clients) {
-                    clients.input("notes").send(leader);
-                }
-            ),
-            &[],
-            0,
-        );
-        check(
-            parse_quote!(
-                fn f<T>(clients: Clients) {
-                    clients.input::<T>("notes").send(leader);
-                }
-            ),
-            &[],
-            0,
-        );
-        check(
-            parse_quote!(
-                fn f(clients: impl External) {
-                    clients.input::<u64>("notes").send(leader);
-                }
-            ),
-            &[],
-            0,
-        );
-        check(
-            parse_quote!(
-                fn f(clients: Clients) {
-                    #[cfg(any())]
-                    clients.input::<u64>("notes");
-                }
-            ),
-            &[],
-            0,
-        );
-        let shadowed = parse_quote! {
-            fn f(clients: Clients) {
-                clients.input::<Note>("notes").send(leader);
-                clients.drive("notes", |i, _| { let i = i as u32; Note { id: i } });
-            }
-        };
+        check(r#"fn f(clients: Clients) { clients.input("notes").send(leader); }"#, &[], 0);
+        check(r#"fn f<T>(clients: Clients) { clients.input::<T>("notes").send(leader); }"#, &[], 0);
+        check(r#"fn f(clients: impl External) { clients.input::<u64>("notes").send(leader); }"#, &[], 0);
+        check(r#"fn f(clients: Clients) { #[cfg(any())] clients.input::<u64>("notes"); }"#, &[], 0);
+        let shadowed = r#"fn f(clients: Clients) {
+            clients.input::<Note>("notes").send(leader);
+            clients.drive("notes", |i, _| { let i = i as u32; Note { id: i } });
+        }"#;
         check(shadowed, &["Calls < Note , () , By >"], 1);
     }
 }

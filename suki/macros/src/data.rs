@@ -243,70 +243,40 @@ fn words_in(mut streams: Vec<TokenStream>) -> Vec<String> {
     words
 }
 
-/// `derive` as an attribute, for tests.
-#[cfg(test)]
-fn derived(item: TokenStream) -> String {
-    let made = expand(&TokenStream::new(), item).expect("it is data");
-    let file: syn::File = syn::parse2(made).expect("items");
-    let mut item = file.items.into_iter().next().expect("the type");
-    let list: Attribute = attributes(&mut item).remove(0);
-    list.meta.to_token_stream().to_string()
-}
-
 #[cfg(test)]
 mod tests {
-    use super::{derived, expand};
-    use quote::quote;
+    use super::*;
+
+    fn expanded(arguments: &str, item: &str) -> syn::Result<TokenStream> {
+        expand(&arguments.parse().expect("tokens"), item.parse().expect("tokens"))
+    }
+
+    /// Returns the first attribute of the expanded `item`, which lists its derives.
+    fn derived(item: &str) -> String {
+        let file: syn::File = syn::parse2(expanded("", item).expect("it is data")).expect("items");
+        let mut item = file.items.into_iter().next().expect("the type");
+        attributes(&mut item).remove(0).meta.to_token_stream().to_string()
+    }
 
     #[test]
     fn derives_are_those_that_fields_allow() {
-        assert!(
-            derived(quote!(
-                struct A {
-                    id: u64,
-                }
-            ))
-            .contains("Eq , Hash , PartialOrd , Ord")
-        );
-        let measured = derived(quote!(
-            struct A {
-                mean: Option<f64>,
-            }
-        ));
+        assert!(derived("struct A { id: u64 }").contains("Eq , Hash , PartialOrd , Ord"));
+        let measured = derived("struct A { mean: Option<f64> }");
         assert!(measured.contains("PartialEq , PartialOrd") && !measured.contains("Hash"), "{measured}");
-        let own = derived(quote!(
-            #[derive(Clone, Copy)]
-            struct A {
-                id: u64,
-            }
-        ));
+        let own = derived("#[derive(Clone, Copy)] struct A { id: u64 }");
         assert!(!own.contains("Clone"), "{own}");
     }
 
     #[test]
     fn a_former_name_cannot_be_that_of_another_field() {
-        let is_accepted = |text: &str| expand(&quote!(), text.parse().expect("tokens")).is_ok();
-        assert!(!is_accepted("struct A { #[was(total)] net: u64, total: u64 }"));
-        assert!(is_accepted("enum A { B { #[was(total)] net: u64 }, C { total: u64 } }"));
+        assert!(expanded("", "struct A { #[was(total)] net: u64, total: u64 }").is_err());
+        assert!(expanded("", "enum A { B { #[was(total)] net: u64 }, C { total: u64 } }").is_ok());
     }
 
     #[test]
     fn only_types_are_data() {
-        let refused = expand(
-            &quote!(),
-            quote!(
-                fn a() {}
-            ),
-        )
-        .expect_err("a function");
-        assert_eq!(refused.to_string(), "`#[suki::data]` applies only to structs and enums");
-        let refused = expand(
-            &quote!(parial),
-            quote!(
-                struct A;
-            ),
-        )
-        .expect_err("a word");
-        assert_eq!(refused.to_string(), "unknown option `parial`; did you mean `partial`?");
+        let refusal = |arguments, item| expanded(arguments, item).expect_err(item).to_string();
+        assert_eq!(refusal("", "fn a() {}"), "`#[suki::data]` applies only to structs and enums");
+        assert_eq!(refusal("parial", "struct A;"), "unknown option `parial`; did you mean `partial`?");
     }
 }

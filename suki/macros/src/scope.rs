@@ -165,14 +165,8 @@ mod tests {
     #[track_caller]
     fn check(kind: &str, expect: Result<&str, &str>) {
         let given = format!("Source, {kind}").parse().expect("tokens");
-        let found = epoch(
-            given,
-            quote!(
-                struct Pane;
-            ),
-        )
-        .map(|code| code.to_string())
-        .map_err(|error| error.to_string());
+        let found = epoch(given, "struct Pane;".parse().expect("tokens"));
+        let found = found.map(|code| code.to_string()).map_err(|error| error.to_string());
         match (&found, expect) {
             (Ok(found), Ok(part)) | (Err(found), Err(part)) => assert!(found.contains(part), "{found}"),
             _ => panic!("{kind}: {found:?}"),

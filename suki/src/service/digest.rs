@@ -8,6 +8,7 @@ use serde::ser::{self, Serialize, Serializer};
 use std::any::type_name;
 use std::fmt::Error;
 use suki_runtime::idempotency::hash;
+use suki_runtime::{ser_compounds, ser_methods};
 
 /// The size above which an encoded value is left out, because it would delay the comparison of states.
 pub(super) const ENCODED_BYTES_MAX: usize = 4_096;
@@ -75,8 +76,6 @@ macro_rules! numbers {
     };
 }
 
-type Name = &'static str;
-
 impl<'a> Serializer for &'a mut Digest {
     type Ok = ();
     type Error = Error;
@@ -102,80 +101,24 @@ impl<'a> Serializer for &'a mut Digest {
         Ok(())
     }
 
-    fn serialize_bool(self, value: bool) -> Result<(), Error> {
-        self.serialize_u8(value.into())
-    }
-
-    fn serialize_char(self, value: char) -> Result<(), Error> {
-        self.serialize_u32(value.into())
-    }
-
-    fn serialize_str(self, text: &str) -> Result<(), Error> {
-        self.serialize_bytes(text.as_bytes())
-    }
-
-    fn serialize_none(self) -> Result<(), Error> {
-        self.serialize_bool(false)
-    }
-
-    fn serialize_some<T: Serialize + ?Sized>(self, value: &T) -> Result<(), Error> {
-        (true, value).serialize(self)
-    }
-
-    fn serialize_unit(self) -> Result<(), Error> {
-        self.serialize_bytes(&[])
-    }
-
-    fn serialize_unit_struct(self, _: Name) -> Result<(), Error> {
-        self.serialize_unit()
-    }
-
-    fn serialize_unit_variant(self, _: Name, index: u32, _: Name) -> Result<(), Error> {
-        self.serialize_u32(index)
-    }
-
-    fn serialize_newtype_struct<T: Serialize + ?Sized>(self, _: Name, value: &T) -> Result<(), Error> {
-        value.serialize(self)
-    }
-
-    fn serialize_newtype_variant<T: Serialize + ?Sized>(
-        self,
-        _: Name,
-        index: u32,
-        _: Name,
-        value: &T,
-    ) -> Result<(), Error> {
-        (index, value).serialize(self)
-    }
-
-    fn serialize_seq(self, _: Option<usize>) -> Result<Unordered<'a>, Error> {
-        Ok(Unordered { sum: scramble(!std::mem::take(&mut self.hash)), digest: self })
-    }
-
-    fn serialize_map(self, length: Option<usize>) -> Result<Unordered<'a>, Error> {
-        self.serialize_seq(length)
-    }
-
-    fn serialize_tuple(self, _: usize) -> Result<Self, Error> {
-        Ok(self)
-    }
-
-    fn serialize_tuple_struct(self, _: Name, _: usize) -> Result<Self, Error> {
-        Ok(self)
-    }
-
-    fn serialize_struct(self, _: Name, _: usize) -> Result<Self, Error> {
-        Ok(self)
-    }
-
-    fn serialize_tuple_variant(self, _: Name, index: u32, _: Name, _: usize) -> Result<Self, Error> {
-        self.add(&index);
-        Ok(self)
-    }
-
-    fn serialize_struct_variant(self, _: Name, index: u32, _: Name, _: usize) -> Result<Self, Error> {
-        self.add(&index);
-        Ok(self)
+    ser_methods! {
+        self;
+        serialize_bool(value) => self.serialize_u8(value.into());
+        serialize_char(value) => self.serialize_u32(value.into());
+        serialize_str(text) => self.serialize_bytes(text.as_bytes());
+        serialize_none() => self.serialize_bool(false);
+        serialize_some(value) => (true, value).serialize(self);
+        serialize_unit() | serialize_unit_struct(_) => self.serialize_bytes(&[]);
+        serialize_unit_variant(_, index, _) => self.serialize_u32(index);
+        serialize_newtype_struct(_, value) => value.serialize(self);
+        serialize_newtype_variant(_, index, _, value) => (index, value).serialize(self);
+        serialize_seq(_) | serialize_map(_)
+            => Ok(Unordered { sum: scramble(!std::mem::take(&mut self.hash)), digest: self });
+        serialize_tuple(_) | serialize_tuple_struct(_, _) | serialize_struct(_, _) => Ok(self);
+        serialize_tuple_variant(_, index, _, _) | serialize_struct_variant(_, index, _, _) => {
+            self.add(&index);
+            Ok(self)
+        };
     }
 
     fn collect_seq<I: IntoIterator<Item: Serialize>>(self, elements: I) -> Result<(), Error> {
@@ -192,26 +135,11 @@ impl<'a> Serializer for &'a mut Digest {
     }
 }
 
-macro_rules! fields {
-    ($($trait:ident::$method:ident($($name:ty)?))*) => {
-        $(impl ser::$trait for &mut Digest {
-            type Ok = ();
-            type Error = Error;
-
-            fn $method<T: Serialize + ?Sized>(&mut self, $(_: $name,)? value: &T) -> Result<(), Error> {
-                value.serialize(&mut **self)
-            }
-
-            fn end(self) -> Result<(), Error> {
-                Ok(())
-            }
-        })*
-    };
-}
-
-fields! {
-    SerializeTuple::serialize_element() SerializeTupleStruct::serialize_field() SerializeTupleVariant::serialize_field()
-    SerializeStruct::serialize_field(Name) SerializeStructVariant::serialize_field(Name)
+ser_compounds! {
+    impl for &mut Digest => Result<(), Error>;
+    end(self) => Ok(());
+    SerializeTuple(value) | SerializeTupleStruct(value) | SerializeTupleVariant(value) | SerializeStruct(_, value)
+        | SerializeStructVariant(_, value) => value.serialize(&mut **self);
 }
 
 impl ser::SerializeSeq for Unordered<'_> {

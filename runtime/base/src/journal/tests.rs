@@ -32,15 +32,21 @@ fn write(folder: &Path, values: &[u64]) {
     assert!(!journal.sync().expect("there is nothing more"));
 }
 
+/// Returns a new data directory, with its guard, after a start that writes the `values`.
+fn written(values: &[u64]) -> (tempfile::TempDir, PathBuf) {
+    let temporary = tempfile::tempdir().expect("a temporary directory");
+    let folder = temporary.path().join("data");
+    write(&folder, values);
+    (temporary, folder)
+}
+
 fn file(folder: &Path) -> PathBuf {
     folder.join("p-0-0-a.log")
 }
 
 #[test]
 fn elements_come_back_over_several_starts() {
-    let temporary = tempfile::tempdir().expect("a temporary directory");
-    let folder = &temporary.path().join("data");
-    write(folder, &[1, 2]);
+    let (_temporary, folder) = &written(&[1, 2]);
     write(folder, &[3]);
     let (_, recovered) = open(folder, &PLAN).expect("it opens");
     assert_eq!(recovered.read::<u64>(0), Ok(vec![1, 2, 3]));
@@ -100,9 +106,7 @@ fn logs_in_the_first_form_go_on() {
 
 #[test]
 fn damage_before_the_end_is_an_error() {
-    let temporary = tempfile::tempdir().expect("a temporary directory");
-    let folder = &temporary.path().join("data");
-    write(folder, &[1]);
+    let (_temporary, folder) = &written(&[1]);
     write(folder, &[2]);
     let new = std::fs::read(file(folder)).expect("it is there");
     for (form, whole) in [("new", new), ("first", in_first_form(&[1, 2, 3]))] {
@@ -122,9 +126,7 @@ fn damage_before_the_end_is_an_error() {
 
 #[test]
 fn a_damaged_last_record_is_an_error() {
-    let temporary = tempfile::tempdir().expect("a temporary directory");
-    let folder = &temporary.path().join("data");
-    write(folder, &[1]);
+    let (_temporary, folder) = &written(&[1]);
     write(folder, &[2]);
     let new = std::fs::read(file(folder)).expect("it is there");
     for whole in [new, in_first_form(&[1, 2, 3])] {
@@ -141,9 +143,7 @@ fn a_damaged_last_record_is_an_error() {
 /// All of it would look like one interrupted write.
 #[test]
 fn a_damaged_version_is_an_error() {
-    let temporary = tempfile::tempdir().expect("a temporary directory");
-    let folder = &temporary.path().join("data");
-    write(folder, &[1]);
+    let (_temporary, folder) = &written(&[1]);
     write(folder, &[2]);
     let bytes = [&first_form::MAGIC, &std::fs::read(file(folder)).expect("it is there")[MAGIC.len()..]].concat();
     std::fs::write(file(folder), &bytes).expect("it can be written");
@@ -153,9 +153,7 @@ fn a_damaged_version_is_an_error() {
 
 #[test]
 fn a_log_has_one_process_only() {
-    let temporary = tempfile::tempdir().expect("a temporary directory");
-    let folder = &temporary.path().join("data");
-    write(folder, &[1]);
+    let (_temporary, folder) = &written(&[1]);
     let (mut journal, _) = open(folder, &PLAN).expect("it opens");
     let error = open(folder, &PLAN).expect_err("it is in use");
     assert!(matches!(error, JournalError::Locked { .. }), "{error}");
@@ -169,9 +167,7 @@ fn a_log_has_one_process_only() {
 
 #[test]
 fn another_plan_goes_on_with_a_log() {
-    let temporary = tempfile::tempdir().expect("a temporary directory");
-    let folder = &temporary.path().join("data");
-    write(folder, &[1]);
+    let (_temporary, folder) = &written(&[1]);
     let (mut journal, recovered) = open(folder, &OTHER).expect("it opens");
     assert_eq!(recovered.read::<u64>(0), Ok(vec![1]));
     assert!(recovered.read::<(u64, String)>(0).is_err(), "elements of another type");

@@ -67,10 +67,8 @@ fn flag_holds(history: &[Operation<Flag, u64>]) -> bool {
         *flag = request.unwrap_or(*flag);
         u64::from(read)
     };
-    let mut check =
-        Linearizability::new(Sequential::new(|_: &Flag| Some(()), || false, apply, |reply: &u64| Some(*reply)));
-    history.iter().cloned().for_each(|operation| check.over(operation));
-    check.finish().verdict.holds()
+    let spec = Sequential::new(|_: &Flag| Some(()), || false, apply, |reply: &u64| Some(*reply));
+    verdict_of(spec, history.to_vec()).holds()
 }
 
 fn flag(invoked: u64, request: Flag, returned: u64, reply: u64) -> Operation<Flag, u64> {
@@ -219,7 +217,6 @@ fn simulate(seed: u64, clients: u64, operations: u64, keys: u64) -> History {
         })
         .collect();
     planned.sort_unstable();
-    let spec = registers();
     let mut states: Vec<u64> = vec![0; keys as usize];
     let answer = |(_, invoked, returned, request): (u64, u64, u64, Request)| {
         let key = request.0 as usize;
@@ -227,9 +224,7 @@ fn simulate(seed: u64, clients: u64, operations: u64, keys: u64) -> History {
         states[key] = request.1.unwrap_or(before);
         Operation { invoked, request, answer: Some((returned, before)) }
     };
-    let history: History = planned.into_iter().map(answer).collect();
-    drop(spec);
-    history
+    planned.into_iter().map(answer).collect()
 }
 
 proptest! {
@@ -310,11 +305,8 @@ fn a_log_is_its_own_witness() {
     // Time of the request, the number added, and time and content of the answer: position and sum before.
     type Row = (u64, u64, Option<(u64, (u64, u64))>);
     let check = |name: &str, rows: &[Row], expect: bool| {
-        let mut check = Linearizability::new(log());
-        rows.iter().for_each(|(invoked, request, answer)| {
-            check.over(Operation { invoked: *invoked, request: *request, answer: *answer });
-        });
-        let verdict = check.finish().verdict;
+        let history = rows.iter().map(|&(invoked, request, answer)| Operation { invoked, request, answer });
+        let verdict = verdict_of(log(), history.collect());
         assert_eq!(verdict.holds(), expect, "{name}: {verdict:?}");
     };
     check("in any order of answers", &[(0, 2, Some((9, (1, 5)))), (0, 5, Some((8, (0, 0))))], true);
@@ -345,9 +337,6 @@ fn logs_agree_or_do_not() {
 
 #[test]
 fn a_witness_needs_no_search() {
-    let mut check = Linearizability::new(log());
-    for place in 0..100_000 {
-        check.over(Operation { invoked: 0, request: 1, answer: Some((1, (place, place))) });
-    }
-    assert_eq!(check.finish().verdict, Verdict::Holds);
+    let history = (0..100_000).map(|place| Operation { invoked: 0, request: 1, answer: Some((1, (place, place))) });
+    assert_eq!(verdict_of(log(), history.collect()), Verdict::Holds);
 }

@@ -13,9 +13,12 @@ const OPTIONAL: u64 = 1 << 32;
 struct Numbers {
     keyed: bool,
     view: View,
+    /// Whether the last digit of a request is its shard.
+    sharded: bool,
 }
 
-const KEYED: Numbers = Numbers { keyed: true, view: View::Bag };
+const KEYED: Numbers = Numbers { keyed: true, view: View::Bag, sharded: false };
+const SHARDED: Numbers = Numbers { sharded: true, ..KEYED };
 
 impl Workload for Numbers {
     type Request = (u32, u64, u64);
@@ -32,6 +35,9 @@ impl Workload for Numbers {
     }
     fn key(&self, request: &Self::Request) -> Option<u64> {
         self.keyed.then_some(request.1)
+    }
+    fn shard(&self, request: &Self::Request) -> Option<u32> {
+        self.sharded.then_some((request.1 % 10) as u32)
     }
     fn answers(&self, request: &Self::Request, reply: &Self::Reply) -> bool {
         request.1 == reply.0
@@ -67,7 +73,7 @@ fn word(outcome: &Outcome<(u32, u64, u64)>) -> String {
 
 /// A client sends the requests 1, 11 and 21, and gets `replies`.
 fn check(keyed: bool, view: View, replies: &[u64], expect: &[&str]) {
-    let workload = Numbers { keyed, view };
+    let workload = Numbers { keyed, view, ..KEYED };
     let mut requests = Requests::new(0);
     [1, 11, 21].iter().for_each(|i| assert!(requests.issue(&workload, *i, 0, 0, 0).is_some()));
     let outcome = |reply: &u64| word(&requests.reply(&workload, &(*reply, None), b"payload", 9));
@@ -154,7 +160,7 @@ fn the_attempts_at_a_read_may_have_different_answers() {
 
 #[test]
 fn where_repetitions_do_not_count_each_attempt_may_have_its_answer() {
-    let workload = Numbers { keyed: true, view: View::Set };
+    let workload = Numbers { view: View::Set, ..KEYED };
     let mut requests = Requests::new(0);
     requests.issue(&workload, 0, 0, 0, 0);
     assert_eq!(requests.overdue(&workload, |_| 4, 5), [0]);
@@ -173,7 +179,7 @@ fn what_nothing_answers_is_sent_and_not_waited_for() {
 #[test]
 fn what_may_stay_open_is_recognised_and_not_waited_for() {
     for keyed in [true, false] {
-        let workload = Numbers { keyed, view: View::Bag };
+        let workload = Numbers { keyed, ..KEYED };
         let mut requests = Requests::new(0);
         let [first, last] = [OPTIONAL, OPTIONAL + OPTIONAL_MAX as u64];
         (first..=last).for_each(|i| assert_eq!(requests.issue(&workload, i, i, 0, 0), Some(&(0, i, i))));
@@ -237,4 +243,45 @@ fn requests_avoid_members_without_a_connection() {
     assert_eq!(targets(&requests, &stranded), [0], "a request does not wait for a member that has gone");
     let patience = |now_ns| requests.is_failing_over(now_ns);
     assert_eq!([patience(4), patience(60_000_000_000)], [true, false]);
+}
+
+/// Returns a client that has learned that member 1 leads shard 1, and then that member 2 leads shard 2.
+fn with_two_leaders() -> Requests<Numbers> {
+    let mut requests = Requests::new(0);
+    for leader in [1_u32, 2] {
+        let i = u64::from(leader);
+        requests.issue(&SHARDED, i, 0, 0, 0);
+        requests.reply(&SHARDED, &(i, Some(leader)), b"", 0);
+        assert_eq!(requests.awaited(i), Some(&(leader, i, i)));
+        requests.reply(&SHARDED, &(i, None), b"", 0);
+    }
+    requests
+}
+
+/// Issues request `i` at the time `i`, and returns its target.
+fn issue(requests: &mut Requests<Numbers>, i: u64) -> u32 {
+    requests.issue(&SHARDED, i, 0, i, i).expect("few requests are outstanding").0
+}
+
+#[test]
+fn a_shard_keeps_its_leader_and_a_new_one_begins_with_the_latest() {
+    let mut requests = with_two_leaders();
+    assert_eq!([11, 12, 13].map(|i| issue(&mut requests, i)), [1, 2, 2]);
+}
+
+#[test]
+fn timeouts_move_their_own_shard_by_one_member() {
+    let mut requests = with_two_leaders();
+    assert_eq!([12, 22, 31].map(|i| issue(&mut requests, i)), [2, 2, 1]);
+    assert_eq!(requests.overdue(&SHARDED, |_| 10, 35).len(), 2);
+    assert_eq!([12, 22, 31].map(|i| requests.awaited(i).map(|request| request.0)), [Some(0), Some(0), Some(1)]);
+    assert_eq!([41, 42].map(|i| issue(&mut requests, i)), [1, 0]);
+}
+
+#[test]
+fn a_shard_leaves_a_member_that_is_away() {
+    let mut requests = with_two_leaders();
+    assert_eq!(issue(&mut requests, 11), 1);
+    assert_eq!(requests.members_changed(&SHARDED, vec![false, true, false], 12).len(), 1);
+    assert_eq!(requests.awaited(11), Some(&(2, 11, 11)));
 }

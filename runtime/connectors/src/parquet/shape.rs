@@ -103,11 +103,6 @@ impl<'de> Deserializer<'de> for Asked<'_> {
         deserialize_byte_buf visit_bytes &[] => Shape::List(Box::new(Shape::Integer { bits: 8, is_signed: false }));
     }
 
-    fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        *self.found = Shape::Text;
-        visitor.visit_unit()
-    }
-
     fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
         let mut inner = Shape::Text;
         let value = visitor.visit_some(Asked { found: &mut inner, depth: self.depth })?;
@@ -120,41 +115,31 @@ impl<'de> Deserializer<'de> for Asked<'_> {
         self, visitor;
         deserialize_newtype_struct(_) => visitor.visit_newtype_struct(self);
         deserialize_tuple(count) | deserialize_tuple_struct(_, count) => self.tuple(count, visitor);
+        deserialize_any() => {
+            *self.found = Shape::Text;
+            visitor.visit_unit()
+        };
+        deserialize_seq() => {
+            let (value, mut shapes) = self.items(1, |items| visitor.visit_seq(items))?;
+            *self.found = Shape::List(Box::new(shapes.remove(0)));
+            Ok(value)
+        };
+        deserialize_map() => {
+            *self.found = Shape::Text;
+            visitor.visit_map(MapDeserializer::new(std::iter::empty::<(&str, &str)>()))
+        };
+        deserialize_struct(_, fields) => {
+            let (value, shapes) = self.items(fields.len(), |items| visitor.visit_map(Fields { fields, items }))?;
+            *self.found = Shape::Fields(fields.iter().map(ToString::to_string).zip(shapes).collect());
+            Ok(value)
+        };
+        deserialize_enum(_, variants) => {
+            *self.found = Shape::Text;
+            visitor.visit_enum(First { variant: variants.first().copied().unwrap_or_default(), depth: self.depth + 1 })
+        };
     }
 
     serde::forward_to_deserialize_any! { unit unit_struct ignored_any }
-
-    fn deserialize_seq<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        let (value, mut shapes) = self.items(1, |items| visitor.visit_seq(items))?;
-        *self.found = Shape::List(Box::new(shapes.remove(0)));
-        Ok(value)
-    }
-
-    fn deserialize_map<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        *self.found = Shape::Text;
-        visitor.visit_map(MapDeserializer::new(std::iter::empty::<(&str, &str)>()))
-    }
-
-    fn deserialize_struct<V: Visitor<'de>>(
-        self,
-        _: &'static str,
-        fields: &'static [&'static str],
-        visitor: V,
-    ) -> Result<V::Value, Error> {
-        let (value, shapes) = self.items(fields.len(), |items| visitor.visit_map(Fields { fields, items }))?;
-        *self.found = Shape::Fields(fields.iter().map(ToString::to_string).zip(shapes).collect());
-        Ok(value)
-    }
-
-    fn deserialize_enum<V: Visitor<'de>>(
-        self,
-        _: &'static str,
-        variants: &'static [&'static str],
-        visitor: V,
-    ) -> Result<V::Value, Error> {
-        *self.found = Shape::Text;
-        visitor.visit_enum(First { variant: variants.first().copied().unwrap_or_default(), depth: self.depth + 1 })
-    }
 }
 
 /// Elements that note their shapes.

@@ -52,11 +52,6 @@ impl<'r> Row<'r> {
 impl<'de> Deserializer<'de> for Row<'_> {
     type Error = Error;
 
-    /// A type of one value is in the first column.
-    fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        self.cell(0, None).deserialize_any(visitor)
-    }
-
     fn deserialize_struct<V: Visitor<'de>>(
         self,
         _: &'static str,
@@ -82,7 +77,7 @@ impl<'de> Deserializer<'de> for Row<'_> {
     }
 
     one_cell! {
-        deserialize_bool deserialize_i8 deserialize_i16 deserialize_i32 deserialize_i64
+        deserialize_any deserialize_bool deserialize_i8 deserialize_i16 deserialize_i32 deserialize_i64
         deserialize_i128 deserialize_u8 deserialize_u16 deserialize_u32 deserialize_u64
         deserialize_u128 deserialize_f32 deserialize_f64 deserialize_char deserialize_str deserialize_string deserialize_option
     }
@@ -202,12 +197,9 @@ impl Cell<'_> {
 impl<'de> Deserializer<'de> for Cell<'_> {
     type Error = Error;
 
-    fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        visitor.visit_str::<Error>(self.text).map_err(|why| self.wrong(why))
-    }
-
     de_methods! {
         self, visitor;
+        deserialize_any() => visitor.visit_str::<Error>(self.text).map_err(|why| self.wrong(why));
         deserialize_i8() => visitor.visit_i8(self.number(true)?);
         deserialize_i16() => visitor.visit_i16(self.number(true)?);
         deserialize_i32() => visitor.visit_i32(self.number(true)?);
@@ -221,6 +213,10 @@ impl<'de> Deserializer<'de> for Cell<'_> {
         deserialize_f32() => visitor.visit_f32(self.float()?);
         deserialize_f64() => visitor.visit_f64(self.float()?);
         deserialize_newtype_struct(_) => visitor.visit_newtype_struct(self);
+        deserialize_option()
+            => if self.text.trim().is_empty() { visitor.visit_none() } else { visitor.visit_some(self) };
+        deserialize_enum(_, _)
+            => visitor.visit_enum(StrDeserializer::<Error>::new(self.text.trim())).map_err(|why| self.wrong(why));
     }
 
     fn deserialize_bool<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
@@ -229,19 +225,6 @@ impl<'de> Deserializer<'de> for Cell<'_> {
             "false" | "no" | "0" => visitor.visit_bool(false),
             _ => Err(self.wrong(format!("`{}` is not a boolean: expected true, false, yes, no, 1 or 0", self.text))),
         }
-    }
-
-    fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        if self.text.trim().is_empty() { visitor.visit_none() } else { visitor.visit_some(self) }
-    }
-
-    fn deserialize_enum<V: Visitor<'de>>(
-        self,
-        _: &'static str,
-        _: &'static [&'static str],
-        visitor: V,
-    ) -> Result<V::Value, Error> {
-        visitor.visit_enum(StrDeserializer::<Error>::new(self.text.trim())).map_err(|why| self.wrong(why))
     }
 
     serde::forward_to_deserialize_any! {

@@ -278,10 +278,8 @@ mod tests {
     #[test]
     fn spaces_are_text_unless_all_separators_have_them() {
         let check = |text: &str, expect: &str| {
-            let mut found = String::new();
-            let mut table = Unspaced::new(text.as_bytes(), b',', Spaces::of(text.as_bytes(), b','));
-            table.read_to_string(&mut found).expect("it is text");
-            assert_eq!(found, expect, "{text:?}");
+            let table = Unspaced::new(text.as_bytes(), b',', Spaces::of(text.as_bytes(), b','));
+            assert_eq!(std::io::read_to_string(table).expect("it is text"), expect, "{text:?}");
         };
         check("id, name\n1, Li\n", "id,name\n1,Li\n");
         check("id , name\n1 , Li \n", "id,name\n1,Li \n");

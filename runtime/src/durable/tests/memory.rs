@@ -125,8 +125,7 @@ fn a_state_near_the_memory_limit_is_saved_and_loaded() {
         return assert!(status.as_ref().is_ok_and(|status| status.success()), "{status:?}");
     };
     std::fs::write(Path::new(&group).join("cgroup.procs"), "0").expect("the process can join the group");
-    let mut folder = Folder::new("hoard");
-    folder.1 = u64::MAX;
+    let folder = Folder::roomy("hoard");
     let mut running = Running::<Hoard>::with(&PLAN, &folder.options()).expect("it is new");
     (0..128).for_each(|number| running.add(1, number));
     settle_last(&mut running.node, &mut running.net).expect("no second process is needed");

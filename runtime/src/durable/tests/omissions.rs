@@ -28,8 +28,7 @@ impl Node for Cached {
 
 #[test]
 fn a_skipped_field_is_refused_only_for_new_data() {
-    let mut folder = Folder::new("skipped-field");
-    folder.1 = u64::MAX;
+    let folder = Folder::roomy("skipped-field");
     let start = || Running::<Cached>::with(&PLAN, &folder.options());
     // The first refusal must not leave anything that counts as data.
     for _ in 0..2 {

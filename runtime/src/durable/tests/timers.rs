@@ -69,16 +69,9 @@ impl Running<Clock> {
     }
 }
 
-/// Returns a directory whose log is too large to ever need a snapshot.
-fn roomy(name: &str) -> Folder {
-    let mut folder = Folder::new(name);
-    folder.1 = 1 << 30;
-    folder
-}
-
 #[test]
 fn silent_timer_turns_are_synced_with_the_next_effect() {
-    let folder = roomy("timers");
+    let folder = Folder::roomy("timers");
     let mut running = Running::clock(&folder);
     for (timer, expected) in EFFECTS.into_iter().zip([11, 22, 33]) {
         running.fire(SILENT, 10);
@@ -94,7 +87,7 @@ fn silent_timer_turns_are_synced_with_the_next_effect() {
 #[test]
 fn a_request_is_synced_although_a_timer_shares_its_turn() {
     for is_timer_first in [false, true] {
-        let folder = roomy("request-and-timer");
+        let folder = Folder::roomy("request-and-timer");
         let mut running = Running::clock(&folder);
         // Without a session there is no acknowledgement, which would be synced anyway.
         let request = Entry::Client { role: CLIENTS, client: ClientId::new(1), frames: &[] };
@@ -108,7 +101,7 @@ fn a_request_is_synced_although_a_timer_shares_its_turn() {
 
 #[test]
 fn postponed_turns_are_bounded() {
-    let folder = roomy("many-timers");
+    let folder = Folder::roomy("many-timers");
     let mut running = Running::clock(&folder);
     running.fire(SILENT, 3_000);
     assert_eq!(running.net.cx.counters.syncs, 2);
@@ -118,7 +111,7 @@ fn postponed_turns_are_bounded() {
 
 #[test]
 fn postponed_turns_are_synced_after_some_time() {
-    let folder = roomy("old-timers");
+    let folder = Folder::roomy("old-timers");
     let mut running = Running::clock(&folder);
     running.fire(SILENT, 1);
     for round in 1..=3 * POSTPONED_ROUNDS_MAX {
@@ -131,7 +124,7 @@ fn postponed_turns_are_synced_after_some_time() {
 
 #[test]
 fn a_graceful_stop_loses_no_postponed_turn() {
-    let folder = roomy("last-timers");
+    let folder = Folder::roomy("last-timers");
     let mut running = Running::clock(&folder);
     running.fire(SILENT, 3);
     assert_eq!(settle_last(&mut running.node, &mut running.net), Ok(()));

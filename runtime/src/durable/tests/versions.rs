@@ -1,14 +1,11 @@
 //! Folders that other code wrote. Each test rewrites the head of a log, as another build would have written it.
 
 use super::*;
-use crate::Plan;
 use crate::block_file::{self, BLOCK_HEADER_BYTES, BlockFile};
 use crate::control::{Inspection, Origin};
-use crate::disk::File;
 use crate::turn_log::writer::Writer;
 use crate::turn_log::{Head, MAGIC};
 use crate::wire::{Codec, Wire};
-use twox_hash::XxHash3_64;
 
 /// Encodes a head of [`PLAN`] as the releases without a [`Writer`] did. They hashed this text for its shape.
 pub fn first_head(head: &Head) -> Vec<u8> {
@@ -36,8 +33,7 @@ fn written_by(change: impl Fn(&mut Writer)) -> impl Fn(&Head) -> Vec<u8> {
 
 /// Crashes a process of `plan` after one request, and replaces the head of its log. Returns the folder and the state.
 fn crashed(name: &str, plan: &'static Plan, head: impl Fn(&Head) -> Vec<u8>) -> (Folder, (Adder, Vec<Vec<u8>>)) {
-    let mut folder = Folder::new(name);
-    folder.1 = u64::MAX;
+    let folder = Folder::roomy(name);
     let mut running = Running::of(plan, &folder).expect("it is new");
     running.add(1, 5);
     let state = running.state();

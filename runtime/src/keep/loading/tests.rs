@@ -1,14 +1,11 @@
 use super::*;
 use crate::disk::File;
 use crate::keep::sections::{self, Writer};
+use crate::keep::tests::{described, written};
 use crate::keep::{Parts, Share};
 use crate::op::{Groups, Join, Keyed, Quorum, Unique, UniqueJoin, Until};
 use std::collections::BTreeMap;
 use tempfile::TempDir;
-
-const fn described(name: &'static str, op: &'static str, key: &'static str, entry: &'static str) -> Stream {
-    Stream { name, part: "", op, place: "a.ir:1", location: "server", meaning: 1, key, entry, copied: None }
-}
 
 /// States of several kinds, of the location's part `part` of `parts`.
 #[derive(Clone, Debug)]
@@ -130,25 +127,20 @@ fn states_are_divided_anew() {
 
 #[test]
 fn maps_are_divided_by_their_keys() {
-    #[derive(Default)]
-    struct Prices(BTreeMap<u64, u64>);
-    impl Prices {
-        fn keep(&mut self, parts: &mut Parts<'_>, of: u32) -> Result<(), KeepError> {
-            static PRICES: Stream = described("prices", "scan", "", "u64: (u64)");
-            parts.of(&PRICES);
-            parts.table("prices", &mut self.0, |key| Share::of(key, of))
-        }
-    }
-    let mut all = Prices((0..100).map(|key| (key, key * 2)).collect());
-    let folder = stored(|parts| all.keep(parts, 1));
+    static PRICES: Stream = described("prices", "scan", "", "u64: (u64)");
+    let keep = |prices: &mut BTreeMap<u64, u64>, parts: &mut Parts<'_>, of: u32| {
+        parts.of(&PRICES);
+        parts.table("prices", prices, |key| Share::of(key, of))
+    };
+    let folder = stored(|parts| keep(&mut (0..100).map(|key| (key, key * 2)).collect(), parts, 1));
     let mut count = 0;
     for part in 0..3 {
-        let (mut own, mut streams) = (Prices::default(), Vec::new());
-        own.keep(&mut Parts::check(&mut streams), 3).expect("it can be saved");
+        let (mut own, mut streams) = (BTreeMap::new(), Vec::new());
+        keep(&mut own, &mut Parts::check(&mut streams), 3).expect("it can be saved");
         let mut loading = Loading::take_over(vec![opened(&folder)], part, &streams);
-        own.keep(&mut Parts::load(&mut loading), 3).expect("it fits");
-        assert!(own.0.iter().all(|(key, value)| Share::of(key, 3) == Share::Part(part) && *value == key * 2));
-        count += own.0.len();
+        keep(&mut own, &mut Parts::load(&mut loading), 3).expect("it fits");
+        assert!(own.iter().all(|(key, value)| Share::of(key, 3) == Share::Part(part) && *value == key * 2));
+        count += own.len();
     }
     assert_eq!(count, 100);
 }
@@ -324,13 +316,6 @@ fn both_joins_have_one_form() {
     parts.of(&OPEN);
     parts.table("open", &mut unique, |_| Share::All).expect("it fits");
     assert_eq!([1, 2, 3].map(|key| unique.right(key, ())), [Some((1, (7, ()))), None, Some((3, (7, ())))]);
-}
-
-/// A snapshot in memory.
-fn written(keep: impl FnOnce(&mut Parts<'_>) -> Result<(), KeepError>) -> Saved {
-    let mut writer = Writer::in_memory();
-    keep(&mut Parts::save(&mut writer)).expect("it can be saved");
-    Saved::of(std::io::Cursor::new(writer.into_bytes())).expect("it has sections")
 }
 
 #[test]

@@ -1,13 +1,12 @@
 //! Saves the states of several parts, and migrates them to one part.
 
 use crate::keep::loading::Loading;
-use crate::keep::sections::{Saved, Writer};
-use crate::keep::{Parts, Share, Stream, take};
+use crate::keep::tests::{described, written};
+use crate::keep::{KeepError, Parts, Share, Stream, take};
 use crate::op::Keyed;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, HashSet};
-use std::io::Cursor;
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 struct Count(u64);
@@ -23,22 +22,8 @@ fn sale(buyers: &[&str], left: u64) -> Sale {
     Sale { buyers: buyers.iter().map(ToString::to_string).collect(), left: (Count(left), true), prices: vec![5, 7] }
 }
 
-const fn scan(meaning: u64) -> Stream {
-    Stream {
-        name: "sold",
-        part: "",
-        op: "scan",
-        place: "a.ir:1",
-        location: "shop",
-        meaning,
-        key: "",
-        entry: "",
-        copied: None,
-    }
-}
-
-static SAME: Stream = scan(1);
-static CHANGED: Stream = scan(2);
+static SAME: Stream = described("sold", "scan", "", "");
+static CHANGED: Stream = Stream { meaning: 2, ..SAME };
 
 /// Migrates `old` states of the stream [`SAME`] into `new`, and returns why that is refused.
 fn migrate<T>(
@@ -46,31 +31,28 @@ fn migrate<T>(
     is_guarded: bool,
     stream: &'static Stream,
     new: &mut T,
-    keep: impl Fn(&mut T, &mut Parts<'_>),
+    keep: impl Fn(&mut T, &mut Parts<'_>) -> Result<(), KeepError>,
 ) -> Option<String> {
     let save = |mut state: T| {
-        let mut writer = Writer::in_memory();
-        let parts = &mut Parts::save(&mut writer);
-        if is_guarded {
-            parts.clients(0).expect("it is written to memory");
-        }
-        parts.of(&SAME);
-        keep(&mut state, parts);
-        Saved::of(Cursor::new(writer.into_bytes())).expect("it is a snapshot")
+        written(|parts| {
+            if is_guarded {
+                parts.clients(0)?;
+            }
+            parts.of(&SAME);
+            keep(&mut state, parts)
+        })
     };
     let mut loading = Loading::take_over(old.into_iter().map(save).collect(), 0, &[stream]);
     let parts = &mut Parts::load(&mut loading);
     parts.of(stream);
-    keep(new, parts);
+    keep(new, parts).expect("the types fit");
     loading.misfit()
 }
 
 fn merged(old: &[Sale], is_guarded: bool, stream: &'static Stream) -> Result<Sale, String> {
     let mut new = sale(&[], 3);
     let refused = migrate(old.to_vec(), is_guarded, stream, &mut new, |state, parts| {
-        let tables = parts
-            .tables("sold", state, |into, from, is_own| take(&mut into.buyers, from.buyers, |_| is_own(Share::All)));
-        tables.expect("the types fit");
+        parts.tables("sold", state, |into, from, is_own| take(&mut into.buyers, from.buyers, |_| is_own(Share::All)))
     });
     refused.map_or(Ok(new), Err)
 }
@@ -120,11 +102,8 @@ fn a_key_of_a_keyed_scan_at_two_parts_is_refused() {
         keys.iter().for_each(|key| *states.state(key, || 0) += 1);
         states
     };
-    let refused = |old| {
-        migrate(old, true, &SAME, &mut Keyed::new(), |states, parts| {
-            parts.table("sold", states, |_| Share::All).expect("the types fit")
-        })
-    };
+    let refused =
+        |old| migrate(old, true, &SAME, &mut Keyed::new(), |states, parts| parts.table("sold", states, |_| Share::All));
     assert_eq!(refused(vec![part([1, 2]), part([3, 4])]), None);
     assert!(refused(vec![part([1, 2]), part([2, 4])]).is_some_and(|why| why.contains("an entry for the keys 2.")));
 }
@@ -135,12 +114,14 @@ fn groups(keys: &[u8], size: u8) -> Groups {
     keys.iter().map(|key| (*key, (0..size).collect())).collect()
 }
 
-fn keep_first_partitioned<C: Serialize + DeserializeOwned>(state: &mut (Groups, C), parts: &mut Parts<'_>) {
-    let tables = parts.tables("sold", state, |into, from, is_own| {
+fn keep_first_partitioned(
+    state: &mut (Groups, impl Serialize + DeserializeOwned),
+    parts: &mut Parts<'_>,
+) -> Result<(), KeepError> {
+    parts.tables("sold", state, |into, from, is_own| {
         into.1 = from.1;
         take(&mut into.0, from.0, |_| is_own(Share::All));
-    });
-    tables.expect("the types fit");
+    })
 }
 
 /// Migrates to a plan that partitions the first field, which it calls `name`, and copies the second.
@@ -151,7 +132,7 @@ fn divided<C: Default + Serialize + DeserializeOwned>(
     let mut new = Default::default();
     let refused = migrate(old.into(), true, &SAME, &mut new, |state: &mut (Groups, C), parts| {
         parts.copies_outside(&[name]);
-        keep_first_partitioned(state, parts);
+        keep_first_partitioned(state, parts)
     });
     refused.map_or(Ok(new), Err)
 }
@@ -210,7 +191,7 @@ fn a_table_that_no_plan_partitions_is_not_united() {
         migrate(old.into(), true, &SAME, &mut Default::default(), |state: &mut (Groups, Groups), parts| {
             parts.copies_outside(&["0"]);
             parts.requires_equal_copies();
-            keep_first_partitioned(state, parts);
+            keep_first_partitioned(state, parts)
         })
     };
     assert_eq!(migrated([&[7], &[7]]), None);

@@ -2,15 +2,14 @@
 
 use super::*;
 use crate::host::Receiver;
+use crate::net::tests::{EMPTY, Idle};
 use crate::net::{Storage, Target};
 use crate::tests::{channel, process, role};
-use crate::wire::{WireError, frame};
-use crate::{ClientId, Node, Place, Plan, Role, Sender, poison, release};
+use crate::wire::frame;
+use crate::{ClientId, Place, Plan, Role, poison, release};
 
 /// One fault domain, in which elements pass from `worker` through `root` to `outlet`.
 static PLAN: Plan = Plan {
-    program: "test",
-    hash: 1,
     processes: &[process("root"), process("worker"), process("outlet")],
     roles: &[
         role("root", Some(0), 0),
@@ -19,18 +18,8 @@ static PLAN: Plan = Plan {
         Role { name: "clients", process: None, members: 0, parts: 1, family: 3, restartable: false },
     ],
     channels: &[channel("gathered", 1, 0), channel("decoupled", 0, 2), channel("replies", 2, 3)],
-    timers: &[],
-    logs: &[],
+    ..EMPTY
 };
-
-struct Idle;
-
-impl Node for Idle {
-    fn receive(&mut self, channel: u16, _: Sender, _: &[u8]) -> Result<(), WireError> {
-        Err(WireError::Channel(channel))
-    }
-    fn turn(&mut self, _: &mut Net) {}
-}
 
 #[test]
 fn notices_follow_the_elements_and_precede_the_reply() {

@@ -74,34 +74,21 @@ impl Peers {
 mod tests {
     use super::*;
     use crate::clock::PeerClock;
-    use crate::journal::Journal;
-    use crate::net::Net;
-    use crate::{Flush, Place, Plan, Process};
+    use crate::net::tests::{EMPTY, FIRST, unconnected};
+    use crate::{Plan, Process};
 
     const DAY_MS: i64 = 86_400_000;
-    static PLAN: Plan = Plan {
-        program: "test",
-        hash: 1,
-        processes: &[Process { name: "nodes", members: 3, parts: 1 }],
-        roles: &[],
-        channels: &[],
-        timers: &[],
-        logs: &[],
-    };
+    static PLAN: Plan = Plan { processes: &[Process { name: "nodes", members: 3, parts: 1 }], ..EMPTY };
 
     /// Passes pings to a node, each with its sender and the days by which that is ahead. Returns the days by which the agreed time is.
     fn agreed_days(pings: &[(usize, i64)]) -> Option<i64> {
-        let me = Place { process: 0, member: 0, part: 0 };
-        let mut net = Net::new(&PLAN, me, 1, Flush::Turn, Journal::hosted(&PLAN, me));
+        let mut net = unconnected(&PLAN, FIRST);
         net.peers[1..].iter_mut().for_each(|peer| peer.bond = Bond::Open);
         AGREEMENT.set(Agreement::Pending);
         net.peers.agree_on_time(&mut net.cx);
         for (index, days) in pings {
-            net.peers.take_clock(
-                &mut net.cx,
-                *index,
-                &wall_clock_ms().saturating_add_signed(days * DAY_MS).to_le_bytes(),
-            );
+            let time_ms = wall_clock_ms().saturating_add_signed(days * DAY_MS);
+            net.peers.take_clock(&mut net.cx, *index, &time_ms.to_le_bytes());
             net.peers.agree_on_time(&mut net.cx);
         }
         let agreed = clock::now_ms();

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::Role;
+use crate::net::tests::EMPTY;
 use crate::tests::{channel, process};
 
 const fn role(name: &'static str, process: u16, family: u16) -> Role {
@@ -10,13 +11,10 @@ const fn role(name: &'static str, process: u16, family: u16) -> Role {
 
 /// A location with a helper, and another process; all of them recover.
 static PLAN: Plan = Plan {
-    program: "test",
-    hash: 1,
     processes: &[process("home"), process("part"), process("other")],
     roles: &[role("home", 0, 0), role("part", 1, 0), role("other", 2, 2)],
     channels: &[channel("told", 0, 2)],
-    timers: &[],
-    logs: &[],
+    ..EMPTY
 };
 
 #[test]

@@ -112,7 +112,7 @@ fn executables() -> [Executable; 4] {
     assert_eq!(suki_ir::check(&plan).into_iter().filter(suki_ir::Diagnostic::is_error).collect::<Vec<_>>(), []);
     let planned = |plan| Executable::planned("conformance", plan, &flow.program, &flow.makes);
     let [split, early] = [false, true].map(|sends_late| widest_plan(&flow.program, sends_late));
-    [&flow.program, &plan, &split, &early].map(|plan| planned(plan).unwrap_or_else(|unbound| panic!("{unbound:#?}")))
+    [&flow.program, &plan, &split, &early].map(|plan| planned(plan).expect("all code is there"))
 }
 
 /// Formats files as in the golden: a line for each, with its sorted rows.
@@ -212,7 +212,7 @@ fn lossy_results(a: A, b: B, job: Job) {
 #[test]
 fn work_behind_a_blocked_end_is_never_reported_as_finished() {
     let flow = crate::build(lossy_results).unwrap_or_else(|problems| panic!("{problems}"));
-    let executable = Executable::planned("lossy", &flow.program, &flow.program, &flow.makes)
-        .unwrap_or_else(|unbound| panic!("{unbound:#?}"));
+    let executable =
+        Executable::planned("lossy", &flow.program, &flow.program, &flow.makes).expect("all code is there");
     assert_eq!(files(&executable.simulated()).map_err(|why| why.ends_with("cannot finish")), Err(true));
 }

@@ -120,8 +120,7 @@ fn rows_of(flow: &Flow, epochs: impl IntoIterator<Item = Epoch>) -> Rows {
 }
 
 fn published(flow: &Flow, plan: &Program) -> Result<Rows, String> {
-    let executable = Executable::planned("queries", plan, &flow.program, &flow.makes)
-        .unwrap_or_else(|unbound| panic!("{unbound:#?}"));
+    let executable = Executable::planned("queries", plan, &flow.program, &flow.makes).expect("all code is there");
     let start = |path: &str| path.strip_prefix("own/")?.strip_suffix(".csv")?.parse().ok();
     Ok(files(&executable.simulated())?
         .iter()

@@ -48,8 +48,7 @@ impl Node for Observed {
 #[test]
 fn a_local_tick_shows_the_number_of_its_deferred_elements() {
     let flow = crate::build(deferring).unwrap_or_else(|problems| panic!("{problems}"));
-    let executable =
-        Executable::new("deferring", &flow.program, &flow.makes).unwrap_or_else(|unbound| panic!("{unbound:#?}"));
+    let executable = Executable::new("deferring", &flow.program, &flow.makes).expect("all code is there");
     let place = executable.plan().places().next().expect("it has a process");
     let process = Rc::new(RefCell::new(executable.process(place, || 0)));
     let node = Box::new(Observed(process.clone()));

@@ -88,7 +88,7 @@ pub fn makes() -> Vec<Make> {
 
 /// By statement, how many elements its operators handle in a tick with a `put`, and in one with a query too.
 fn turns(text: &str, program: &Program, ticks: u64) -> BTreeMap<String, [u64; 2]> {
-    let executable = Executable::new("history", program, &makes()).unwrap_or_else(|unbound| panic!("{unbound:#?}"));
+    let executable = Executable::new("history", program, &makes()).expect("all code is there");
     let plan = executable.plan();
     let place = plan.places().next().expect("a process");
     let disk = Recovered::new(Vec::new());

@@ -81,9 +81,7 @@ fn voting_does_what_it_means() {
 pub fn planned(name: &str, makes: &[Make]) -> [Executable; 2] {
     let plan = suki_ir::parse(&read(&format!("tests/golden/{name}.plan.ir"))).0;
     let source = example(name);
-    let written = Executable::new(name, &source, makes);
-    let planned = Executable::planned(name, &plan, &source, makes);
-    [written, planned].map(|made| made.unwrap_or_else(|unbound| panic!("{unbound:#?}")))
+    [&source, &plan].map(|plan| Executable::planned(name, plan, &source, makes).expect("all code is there"))
 }
 
 #[test]

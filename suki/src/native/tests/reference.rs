@@ -168,7 +168,7 @@ impl Transducers for Processes<'_> {
 
 /// Runs both under the schedules of so many seeds; returns how many elements were sent, logged and answered.
 pub fn same(name: &str, program: &Program, makes: &[Make], bounds: &Bounds, seeds: u64) -> usize {
-    let executable = Executable::new(name, program, makes).unwrap_or_else(|unbound| panic!("{unbound:#?}"));
+    let executable = Executable::new(name, program, makes).expect("all code is there");
     let mut closures = Compiled::new(makes);
     let mut context = EvalContext::new(&mut closures);
     let mut processes = Processes { executable: &executable, hosts: BTreeMap::new(), saves: false };

@@ -53,9 +53,8 @@ fn split_files_have_the_same_bytes_and_survive_crashes() {
     let flow = crate::build(jobs).unwrap_or_else(|problems| panic!("{problems}"));
     let plan = widest_plan(&flow.program, false);
     assert_eq!(plan.to_string().matches("#[split]").count(), 5, "{plan}");
-    let [written, planned] = [&flow.program, &plan].map(|plan| {
-        Executable::planned("jobs", plan, &flow.program, &flow.makes).unwrap_or_else(|unbound| panic!("{unbound:#?}"))
-    });
+    let [written, planned] = [&flow.program, &plan]
+        .map(|plan| Executable::planned("jobs", plan, &flow.program, &flow.makes).expect("all code is there"));
     let expected = files(&written.simulated()).expect("it finishes");
     assert!(expected.len() > 10 && expected.values().all(|rows| !rows.is_empty()), "{expected:?}");
     assert_eq!(files(&planned.simulated()), Ok(expected));

@@ -43,8 +43,7 @@ fn released_voting() -> [Executable; 2] {
         let docs = vec!["Every participant must have seen a request before the client hears back.".to_string()];
         Program { docs, ..suki_ir::parse(&read(path)).0 }
     });
-    [Executable::new("voting", &source, &voting()), Executable::planned("voting", &plan, &source, &voting())]
-        .map(|made| made.unwrap_or_else(|unbound| panic!("{unbound:#?}")))
+    [&source, &plan].map(|plan| Executable::planned("voting", plan, &source, &voting()).expect("all code is there"))
 }
 
 /// A log, watermarks, a send within a process, and a cross product whose build side differs from that of generated code.
@@ -70,7 +69,7 @@ fn sections() -> Executable {
         vec![n::cross_product::<u64, u64>(), n::union::<(u64, u64)>(), n::map(|x: (u64, u64)| (ClientId::new(0), x.0))],
         vec![n::all_ticks::<(ClientId, u64)>(), n::output::<u64>()],
     ];
-    Executable::new("sections", &suki_ir::parse(text).0, &makes.concat()).unwrap_or_else(|it| panic!("{it:#?}"))
+    Executable::new("sections", &suki_ir::parse(text).0, &makes.concat()).expect("all code is there")
 }
 
 #[test]

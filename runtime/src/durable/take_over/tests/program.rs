@@ -125,17 +125,7 @@ impl Node for Counter {
     }
 
     fn keep(&mut self, parts: &mut Parts<'_>) -> Result<(), KeepError> {
-        const STREAM: Stream = Stream {
-            name: "counts",
-            part: "",
-            op: "scan",
-            place: "",
-            location: "",
-            meaning: 1,
-            key: "",
-            entry: "",
-            copied: None,
-        };
+        const STREAM: Stream = crate::keep::tests::described("counts", "scan", "", "");
         parts.clients(self.version.plan.hash)?;
         let (version, channel) =
             (self.version, if self.is_front { self.version.requests } else { self.version.counts });

@@ -1,11 +1,10 @@
 //! Tests how far back-pressure reaches, and that it ends.
 
 use super::*;
-use crate::journal::Journal;
+use crate::net::tests::{EMPTY, Idle, unconnected};
 use crate::net::{Net, Target};
 use crate::tests::{process, role};
-use crate::wire::WireError;
-use crate::{Channel, Flush, Node, Place, Plan, Reach, Sender};
+use crate::{Channel, Place, Plan, Reach};
 
 const COUNT: usize = 4;
 
@@ -15,8 +14,6 @@ const fn channel(from: u16, to: u16) -> Channel {
 
 /// Three processes in a circle, in both directions; the first also sends to a fourth.
 static PLAN: Plan = Plan {
-    program: "test",
-    hash: 1,
     processes: &[process("a"), process("b"), process("c"), process("d")],
     roles: &[role("a", Some(0), 0), role("b", Some(1), 1), role("c", Some(2), 2), role("d", Some(3), 3)],
     channels: &[
@@ -28,23 +25,12 @@ static PLAN: Plan = Plan {
         channel(0, 2),
         channel(0, 3),
     ],
-    timers: &[],
-    logs: &[],
+    ..EMPTY
 };
-
-struct Nothing;
-
-impl Node for Nothing {
-    fn receive(&mut self, _: u16, _: Sender, _: &[u8]) -> Result<(), WireError> {
-        Ok(())
-    }
-    fn turn(&mut self, _: &mut Net) {}
-}
 
 fn nets() -> Vec<Net> {
     let net = |process| {
-        let me = Place { process, member: 0, part: 0 };
-        let mut net = Net::new(&PLAN, me, 1, Flush::Turn, Journal::hosted(&PLAN, me));
+        let mut net = unconnected(&PLAN, Place { process, member: 0, part: 0 });
         net.peers.meet_all();
         net
     };
@@ -62,7 +48,7 @@ fn deliver(nets: &mut [Net]) -> usize {
             outbox.wrote(bytes.len());
             outbox.forget_written();
             frame::elements(&bytes, |_| count += 1);
-            nets[to].arrived(&mut Nothing, Target::Peer(from), &bytes).1.expect("it is a report");
+            nets[to].arrived(&mut Idle, Target::Peer(from), &bytes).1.expect("it is a report");
             nets[to].flush();
         }
         if count == before {
