@@ -110,13 +110,12 @@ mod tests {
     /// Checks a `send` by the first field, after `stages` on pairs that have arrived by their first field.
     #[track_caller]
     fn check(stages: &str, expect: bool) {
-        let (plan, errors) = suki_ir::parse(&format!(
+        let plan = crate::testing::Fixture::of(&format!(
             r#"process p; process q; external clients; helper g of p[4]; helper h of q[4]; fuse(p, q); fuse(g, h);
             let pairs = clients.input::<(u64, u64)>("in").send(g, |x| x.1.0.clone()).map(|x| x.1);
             let sent = pairs{stages}.send(h, |x| x.0.clone());"#
         ));
-        assert_eq!(errors, []);
-        assert_eq!(aligned(&plan, &suki_ir::infer(&plan).0).contains(&true), expect, "{stages}");
+        assert_eq!(aligned(&plan.program, &plan.streams).contains(&true), expect, "{stages}");
     }
 
     #[test]

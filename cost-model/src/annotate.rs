@@ -88,26 +88,19 @@ fn mismatches(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::{Draft, f, send};
-    use suki_ir::Op;
+    use crate::testing::Fixture;
 
     /// Annotates a program that splits each line into eight words.
     ///
     /// `split` and `sent` are the initial facts of the `flat_map` and of the `send` after it, and `expect` has their final facts.
     fn check(split: &[Fact], sent: &[Fact], expect: [&[Fact]; 2]) {
-        let (mut draft, input) = Draft::with_input();
-        let (reader, counter) = (draft.process("reader"), draft.process("counter"));
-        let lines = draft.op(send(reader), &[input]);
-        let words = draft.op(Op::FlatMap(f()), &[lines]);
-        let arrived = draft.op(send(counter), &[words]);
-        for (id, name, facts) in [(lines, "lines", &[][..]), (words, "words", split), (arrived, "arrived", sent)] {
-            draft.name(id, name);
-            facts.iter().for_each(|fact| draft.fact(id, fact.clone()));
-        }
+        let mut fixture = Fixture::server("process q; let words = requests.flat_map(|x| x); let sent = words.send(q);");
+        split.iter().for_each(|fact| fixture.declare("words", fact.clone()));
+        sent.iter().for_each(|fact| fixture.declare("sent", fact.clone()));
         let carried = [None, Some(1.0), Some(8.0), Some(8.0)];
-        annotate(&mut draft.program, &draft.streams, &Profile::default(), &carried);
-        assert_eq!([words, arrived].map(|id| draft.rate(id).total), [8.0, 8.0]);
-        let found = [words, arrived].map(|id| draft.program.operator(id).facts.as_slice());
+        annotate(&mut fixture.program, &fixture.streams, &Profile::default(), &carried);
+        assert_eq!(["words", "sent"].map(|name| fixture.rate(name).total), [8.0, 8.0]);
+        let found = ["words", "sent"].map(|name| fixture.program.operator(fixture.id(name)).facts.as_slice());
         assert_eq!(found, expect, "{split:?} {sent:?}");
     }
 

@@ -105,7 +105,7 @@ mod tests {
 
     #[test]
     fn only_busy_closures_without_a_cost_are_named_and_the_busiest_comes_first() {
-        let (program, _) = suki_ir::parse(
+        let fixture = crate::testing::Fixture::of(
             r#"process p; external clients;
             let first = clients.input::<u64>("in").send(p).map(|(client, n)| (client, n + 1));
             #[rate(3.0)] let priced = first.flat_map(#[cost_ns(50)] |pair| [pair; 3]);
@@ -113,9 +113,7 @@ mod tests {
             let idle = rare.map(|(client, n)| (client, n + 2));
             clients.output("out", idle);"#,
         );
-        let profile = Profile::default();
-        let rates = crate::rate::rates(&program, &suki_ir::infer(&program).0, &profile);
-        let found = unpriced_closures(&program, &rates, &profile).expect("two closures are unpriced");
+        let found = unpriced_closures(&fixture.program, &fixture.rates(), &Profile::default()).expect("two have none");
         assert_eq!(found.sentence, "2 closures without #[cost_ns], priced at 0: filter `rare`, map `first`");
         assert!(found.lists_closures());
     }

@@ -239,6 +239,7 @@ fn variant_named(vocabulary: &Vocabulary, text: &str, ty: &Ty) -> Option<Size> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::testing::Fixture;
 
     fn ty(text: &str) -> Ty {
         Vocabulary::default().ty(&syn::parse_str(text).expect("it is a type"))
@@ -247,13 +248,12 @@ mod tests {
     #[test]
     fn a_stated_size_follows_its_payload() {
         let bytes = |operators: &str| {
-            let (program, _) = suki_ir::parse(&format!(
+            let fixture = Fixture::of(&format!(
                 "process server; external clients;
                 #[bytes(1008)] let texts = clients.input::<String>(\"texts\").send(server);
                 clients.output(\"out\", texts.{operators});"
             ));
-            let rates = crate::rates(&program, &suki_ir::infer(&program).0, &crate::Profile::default());
-            rates.bytes[program.operators.last().unwrap().inputs[0].index()]
+            fixture.rates().bytes[fixture.program.operators.last().unwrap().inputs[0].index()]
         };
         assert_eq!(bytes("map(|(c, text)| (text, c)).map(|(text, c)| (c, (1u32, text)))"), 1012.0);
         assert_eq!(bytes("map(|(c, _)| (c, 1u32))"), 12.0);
@@ -262,13 +262,9 @@ mod tests {
 
     #[test]
     fn types_have_fixed_width() {
-        let mut vocabulary = Vocabulary::default();
-        let field = |name: &str, text: &str| (name.to_string(), ty(text));
-        vocabulary
-            .enums
-            .insert("Op".to_string(), vec![("Get".to_string(), vec![]), ("Put".to_string(), vec![field("0", "u64")])]);
-        vocabulary.structs.insert("Request".to_string(), vec![field("seq", "u64"), field("op", "Op")]);
-        vocabulary.structs.insert("List".to_string(), vec![field("next", "Option<Box<List>>")]);
+        let items =
+            "enum Op { Get, Put(u64) } struct Request { seq: u64, op: Op } struct List { next: Option<Box<List>> }";
+        let vocabulary = Vocabulary::of(&Fixture::of(items).program);
         let check = |text: &str, bytes: f64| assert_eq!(size(&vocabulary, &ty(text)), known(bytes), "{text}");
         check("u64", 8.0);
         check("Option<u32>", 5.0);
@@ -309,10 +305,9 @@ mod tests {
 
     #[test]
     fn a_measured_size_applies_to_the_enum_that_a_plan_could_send_instead() {
-        let (program, _) = suki_ir::parse(include_str!("../../examples/multipaxos.ir"));
+        let fixture = Fixture::of(include_str!("../../examples/multipaxos.ir"));
         let profile = crate::Profile::parse("[streams]\naccepts = { bytes = 65 }").unwrap();
-        let found = crate::rates(&program, &suki_ir::infer(&program).0, &profile);
-        let at = |name| program.operators.iter().position(|it| it.name.as_deref() == Some(name)).unwrap();
-        assert_eq!(["to_accept", "proposer_out"].map(|name| found.bytes[at(name)].round()), [65.0, 69.0]);
+        let bytes = crate::rates(&fixture.program, &fixture.streams, &profile).bytes;
+        assert_eq!(["to_accept", "proposer_out"].map(|name| bytes[fixture.id(name).index()].round()), [65.0, 69.0]);
     }
 }

@@ -41,7 +41,7 @@ pub fn machines_on(plan: &Program, streams: &[Stream], target: &Target) -> Vec<M
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::{Draft, voting_plan};
+    use crate::testing::{Fixture, voting_plan};
     use crate::{Bound, Flush};
 
     fn four_cores() -> Target {
@@ -49,10 +49,10 @@ mod tests {
     }
 
     /// Returns a plan with a leader, three partitions of its helper and three participants.
-    fn with_cores(cores: u32) -> Draft {
-        let mut draft = voting_plan(3);
-        suki_ir::machines::assign(&mut draft.program, |_, _| cores);
-        draft
+    fn with_cores(cores: u32) -> Fixture {
+        let mut plan = voting_plan(3);
+        suki_ir::machines::assign(&mut plan.program, |_, _| cores);
+        plan
     }
 
     #[test]

@@ -255,9 +255,8 @@ fn price_per_hour(program: &Program, target: &Target, roles: &Roles, gateways: u
 mod tests {
     use super::*;
     use crate::limits::UNKNOWN_BYTES;
-    use crate::testing::{Draft, broadcast, cluster, demux, f, send, voting, voting_plan};
+    use crate::testing::{Fixture, cluster, voting, voting_plan};
     use proptest::prelude::*;
-    use suki_ir::Op;
 
     fn target(name: &str) -> Target {
         Target::shipped(name).unwrap()
@@ -301,39 +300,25 @@ mod tests {
 
     #[test]
     fn replicated_streams_do_not_divide() {
-        let estimate = |parts: u32| {
-            let (mut draft, input) = Draft::with_input();
-            let process = draft.process("p");
-            let helper = draft.helper("h", process, parts);
-            let all = draft.ops([send(process), Op::Replicate { to: helper }, Op::Map(f())], input);
-            let input = draft.input();
-            let split = draft.ops([send(process), Op::Exchange { to: helper, key: f() }], input);
-            let joined = draft.op(Op::Join { until: None }, &[split, all]);
-            draft.output(joined);
-            draft.estimate(&cluster(), Flush::Each)
-        };
         for parts in [2, 5] {
+            let plan = Fixture::server(&format!(
+                r#"helper h of p[{parts}]; let all = requests.replicate(h).map(|x| x);
+                clients.output("out", clients.input::<u64>("more").send(p).exchange(h, |x| x.0).join(all));"#
+            ));
+            let roles = plan.estimate(&cluster(), Flush::Each).roles;
             let fixed_ns = messages_ns(1.0, 0.0) + 5.0 + 40.0;
             let divisible_ns = messages_ns(1.0, 1.0) + 40.0;
-            near(estimate(parts).roles[1].load_ns, fixed_ns + divisible_ns / f64::from(parts));
+            near(roles[1].load_ns, fixed_ns + divisible_ns / f64::from(parts));
             // The root process reads two messages, writes one plus a copy for each partition, and hashes a key.
-            near(estimate(parts).roles[0].load_ns, messages_ns(2.0, 1.0 + f64::from(parts)) + 5.0);
+            near(roles[0].load_ns, messages_ns(2.0, 1.0 + f64::from(parts)) + 5.0);
         }
     }
 
     #[test]
     fn fused_locations_are_one_role() {
-        let estimate = |fused: bool| {
-            let (mut draft, input) = Draft::with_input();
-            let (p, q, c) = (draft.process("p"), draft.process("q"), draft.cluster("c", 4));
-            if fused {
-                draft.fuse(&[p, q, c]);
-            }
-            let replies = draft.ops([send(p), send(q), broadcast(c), demux(c)], input);
-            draft.output(replies);
-            draft.estimate(&cluster(), Flush::Each)
-        };
-        let (apart, fused) = (estimate(false), estimate(true));
+        let text = r#"process q; cluster c[4]; clients.output("out", requests.send(q).broadcast(c).demux(c));"#;
+        let estimate = |fuse: &str| Fixture::server(&format!("{text} {fuse}")).estimate(&cluster(), Flush::Each);
+        let (apart, fused) = (estimate(""), estimate("fuse(p, q, c);"));
         assert_eq!((apart.machines, fused.machines), (6, 4));
         assert_eq!((fused.roles[0].name.as_str(), fused.roles[0].members, fused.roles.len()), ("p+q+c", 4, 1));
         // One queue leads from p to q. Both run at the hottest member of c, so one of the four broadcast copies also uses a queue. The
@@ -368,14 +353,10 @@ mod tests {
         let per_s = |streams: usize, turns_per_s: f64| {
             let mut target = cluster();
             target.link.turn.turns_per_s = turns_per_s;
-            let (mut draft, input) = Draft::with_input();
-            let (p, q) = (draft.process("p"), draft.process("q"));
-            let requests = draft.ops([send(p)], input);
-            let sent: Vec<_> = (0..streams).map(|_| draft.ops([send(q)], requests)).collect();
-            for sent in sent {
-                draft.output(sent);
-            }
-            draft.estimate(&target, Flush::Turn).throughput_per_s
+            let outputs = (0..streams).map(|n| format!(r#"clients.output("out{n}", requests.send(q));"#));
+            Fixture::server(&format!("process q; {}", String::from_iter(outputs)))
+                .estimate(&target, Flush::Turn)
+                .throughput_per_s
         };
         // Many streams lose no more throughput to system calls than one does.
         let lost = |streams: usize| 1.0 - per_s(streams, 50.0) / per_s(streams, 0.001);
@@ -389,15 +370,10 @@ mod tests {
         let mut target = cluster();
         target.link.turn.turns_per_s = 20.0;
         let busy_share = |logs: usize, target: &Target| {
-            let (mut draft, input) = Draft::with_input();
-            let p = draft.process("p");
-            let mut stream = draft.ops([send(p)], input);
-            for log in 0..logs {
-                stream = draft.op(Op::PersistTo { log: format!("log{log}") }, &[stream]);
-            }
-            draft.output(stream);
-            let (per_s, rates) = (1e5, crate::rates(&draft.program, &draft.streams, &Profile::default()));
-            let shares = crate::shares(&draft.program, &draft.streams, &rates, target, Flush::Turn, per_s);
+            let logs = String::from_iter((0..logs).map(|n| format!(r#".persist_to("log{n}")"#)));
+            let (fixture, per_s) = (Fixture::server(&format!(r#"clients.output("out", requests{logs});"#)), 1e5);
+            let shares =
+                crate::shares(&fixture.program, &fixture.streams, &fixture.rates(), target, Flush::Turn, per_s);
             shares.iter().map(|share| (share.work_ns * per_s).round()).sum::<f64>()
         };
         let (records_ns, syncs_ns) = (60.0 * 1e5, target.runtime.sync_cpu_ns * target.link.turn.turns_per_s);
@@ -409,10 +385,10 @@ mod tests {
 
     #[test]
     fn a_location_without_operators_has_no_machine() {
-        let mut draft = voting();
-        draft.process("idle");
-        assert_eq!(draft.estimate(&cluster(), Flush::Each).machines, 4);
-        let empty = Draft::default().estimate(&target("loopback"), Flush::Each);
+        let mut fixture = voting();
+        fixture.program.locations.push(suki_ir::Location::new("idle", suki_ir::LocationKind::Process));
+        assert_eq!(fixture.estimate(&cluster(), Flush::Each).machines, 4);
+        let empty = Fixture::of("").estimate(&target("loopback"), Flush::Each);
         assert_eq!((empty.machines, empty.bottleneck.as_str(), empty.throughput_per_s), (0, "", f64::INFINITY));
     }
 
@@ -424,33 +400,31 @@ mod tests {
         assert_eq!(price("emulated-cluster"), None);
     }
 
+    /// Returns the voting program with its leader in `us-east-1`, and its participants in `region`.
+    fn voting_with_participants_in(region: &str) -> Fixture {
+        let mut fixture = voting();
+        for (location, region) in fixture.program.locations[1..].iter_mut().zip(["us-east-1", region]) {
+            location.wishes.region = Some(region.into());
+        }
+        fixture
+    }
+
     #[test]
     fn machines_are_priced_by_region() {
-        let mut draft = voting();
-        for (location, region) in
-            draft.program.locations.iter_mut().zip([None, Some("us-east-1"), Some("eu-central-1")])
-        {
-            location.wishes.region = region.map(str::to_string);
-        }
         let target = target("aws-three-regions");
         let [one, three] = ["us-east-1", "eu-central-1"].map(|region| target.price_per_hour_in(Some(region)));
-        let found = draft.estimate(&target, Flush::Turn).price_per_hour;
+        let found = voting_with_participants_in("eu-central-1").estimate(&target, Flush::Turn).price_per_hour;
         near(found.expect("it has a price"), one.expect("it is in the file") + 3.0 * three.expect("it is in the file"));
         assert!(one < three);
     }
 
     #[test]
     fn crossing_regions_adds_their_round_trip_time() {
-        let latency_ns = |region: &str| {
-            let mut draft = voting();
-            for (location, region) in draft.program.locations.iter_mut().zip([None, Some("us-east-1"), Some(region)]) {
-                location.wishes.region = region.map(str::to_string);
-            }
-            draft.estimate(&target("aws-three-regions"), Flush::Each).latency_ns_p50
-        };
+        let target = target("aws-three-regions");
+        let latency_ns = |region| voting_with_participants_in(region).estimate(&target, Flush::Each).latency_ns_p50;
         let far = latency_ns("eu-central-1") - latency_ns("us-east-1");
         // The round trip to the participants crosses regions instead of staying within a zone.
-        let within = 2.0 * target("aws-three-regions").link.delay_ns_p50;
+        let within = 2.0 * target.link.delay_ns_p50;
         near(far + within, 91e6);
     }
 

@@ -266,8 +266,8 @@ impl Ord for Time {
 mod tests {
     use crate::Flush;
     use crate::limits::UNKNOWN_BYTES;
-    use crate::testing::{Draft, cluster, f, send, voting, voting_plan};
-    use suki_ir::{Fact, Op, OperatorId};
+    use crate::testing::{Fixture, cluster, voting, voting_plan};
+    use suki_ir::Fact;
 
     /// Returns the time from the start of sending `copies` copies of a message to the end of receiving one.
     fn message_ns(copies: f64) -> f64 {
@@ -276,8 +276,8 @@ mod tests {
     }
 
     #[track_caller]
-    fn check(draft: &Draft, expect: f64) {
-        let found = draft.estimate(&cluster(), Flush::Turn).latency_ns_p50;
+    fn check(fixture: &Fixture, expect: f64) {
+        let found = fixture.estimate(&cluster(), Flush::Turn).latency_ns_p50;
         assert!((found - expect).abs() < 1e-6, "{found} instead of {expect}");
     }
 
@@ -301,60 +301,36 @@ mod tests {
 
     #[test]
     fn latency_includes_the_disk_and_local_queues() {
-        let (mut draft, input) = Draft::with_input();
-        let (p, q) = (draft.process("p"), draft.process("q"));
-        draft.fuse(&[p, q]);
-        let logged = draft.ops([send(p), send(q), Op::PersistTo { log: "log".to_string() }], input);
-        draft.output(logged);
-        check(&draft, 2.0 * message_ns(1.0) + 5.0 + 1_300.0 + 180_000.0);
+        let logged = between(r#"process q; fuse(p, q); let replies = requests.send(q).persist_to("log");"#);
+        check(&logged, 2.0 * message_ns(1.0) + 5.0 + 1_300.0 + 180_000.0);
     }
 
-    /// Returns a program with one process, in which `build` adds the operators between the input and the output.
-    fn between(build: impl Fn(&mut Draft, OperatorId) -> OperatorId) -> Draft {
-        let (mut draft, input) = Draft::with_input();
-        let p = draft.process("p");
-        let requests = draft.op(send(p), &[input]);
-        draft.name(requests, "requests");
-        let replies = build(&mut draft, requests);
-        draft.output(replies);
-        draft
+    /// Returns a server with `statements` between its `requests` and its `replies`.
+    fn between(statements: &str) -> Fixture {
+        Fixture::server(&format!(r#"{statements} clients.output("out", replies);"#))
     }
 
     #[test]
     fn a_slow_copy_counts_if_half_of_the_requests_have_one() {
-        let branch = |rate: f64| {
-            between(|draft, requests| {
-                let slow = draft.ops([Op::Map(f()), Op::Unique], requests);
-                draft.name(slow, "slow");
-                draft.fact(slow, Fact::Rate(rate));
-                draft.op(Op::Union, &[slow, requests])
-            })
-        };
-        check(&branch(0.5), 2.0 * message_ns(1.0) + 5.0 + 40.0 + 5.0);
-        check(&branch(0.4), 2.0 * message_ns(1.0) + 5.0);
+        let copy = "let slow = requests.map(|x| x).unique(); let replies = slow.union(requests);";
+        check(&between(&format!("#[rate(0.5)] {copy}")), 2.0 * message_ns(1.0) + 5.0 + 40.0 + 5.0);
+        check(&between(&format!("#[rate(0.4)] {copy}")), 2.0 * message_ns(1.0) + 5.0);
     }
 
     #[test]
     fn rare_replies_have_the_same_latency_as_frequent_ones() {
-        let rare = |rate: f64| {
-            between(|draft, requests| {
-                draft.fact(requests, Fact::Rate(rate));
-                requests
-            })
-        };
-        check(&rare(1.0), 2.0 * message_ns(1.0));
-        check(&rare(0.01), 2.0 * message_ns(1.0));
+        for rate in [1.0, 0.01] {
+            let mut echo = Fixture::server(r#"clients.output("out", requests);"#);
+            echo.declare("requests", Fact::Rate(rate));
+            check(&echo, 2.0 * message_ns(1.0));
+        }
     }
 
     #[test]
     fn a_rare_stream_that_every_reply_passes_counts() {
-        let batched = between(|draft, requests| {
-            let batches = draft.op(Op::Filter(f()), &[requests]);
-            draft.fact(batches, Fact::Rate(0.01));
-            let replies = draft.op(Op::Filter(f()), &[batches]);
-            draft.fact(replies, Fact::Rate(1.0));
-            replies
-        });
+        let batched = between(
+            "#[rate(0.01)] let batches = requests.filter(|x| x); #[rate(1.0)] let replies = batches.filter(|x| x);",
+        );
         check(&batched, 2.0 * message_ns(1.0) + 10.0);
     }
 
@@ -362,20 +338,9 @@ mod tests {
     #[test]
     fn a_cycle_counts_one_round_trip_if_most_elements_take_it() {
         for (selectivity, operators_ns) in [(0.2, 45.0), (0.5, 45.0 + 5.0 + 45.0), (0.9, 45.0 + 5.0 + 45.0)] {
-            let union_first = between(|draft, requests| {
-                let union = draft.op(Op::Union, &[requests, draft.later(2)]);
-                let state = draft.op(Op::Unique, &[union]);
-                let back = draft.op(Op::Filter(f()), &[state]);
-                draft.fact(back, Fact::Selectivity(selectivity));
-                state
-            });
-            let filter_first = between(|draft, requests| {
-                let back = draft.op(Op::Filter(f()), &[draft.later(2)]);
-                draft.streams[back.index()].at = draft.streams[requests.index()].at;
-                draft.fact(back, Fact::Selectivity(selectivity));
-                let union = draft.op(Op::Union, &[back, requests]);
-                draft.op(Op::Unique, &[union])
-            });
+            let back = format!("#[selectivity({selectivity})] let back = replies.filter(|x| x);");
+            let union_first = between(&format!("let replies = requests.union(back).unique(); {back}"));
+            let filter_first = between(&format!("{back} let replies = back.union(requests).unique();"));
             check(&union_first, 2.0 * message_ns(1.0) + operators_ns);
             check(&filter_first, 2.0 * message_ns(1.0) + operators_ns);
         }

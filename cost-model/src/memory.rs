@@ -24,21 +24,17 @@ pub fn kept_bytes(program: &Program, rates: &Rates) -> Vec<f64> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Profile, rates};
+    use crate::testing::Fixture;
 
     #[test]
     fn retained_bytes_count_unique_and_join_state() {
         let check = |chain: &str, expect: f64| {
-            let text = format!(
+            let fixture = Fixture::of(&format!(
                 "process p; external clients;
                 #[bytes(10)] let all = clients.input::<(u64, u64)>(\"in\").send(p).map(|(_, pair)| pair);
                 clients.output(\"out\", {chain}.map(|x| (ClientId::new(0), x)));"
-            );
-            let (program, diagnostics) = suki_ir::parse(&text);
-            assert_eq!(diagnostics, []);
-            let (streams, _) = suki_ir::infer(&program);
-            let rates = rates(&program, &streams, &Profile::default());
-            assert_eq!(kept_bytes(&program, &rates).iter().sum::<f64>(), expect, "{chain}");
+            ));
+            assert_eq!(kept_bytes(&fixture.program, &fixture.rates()).iter().sum::<f64>(), expect, "{chain}");
         };
         check("all.map(|x| x)", 0.0);
         check("all.unique()", 10.0);

@@ -57,43 +57,38 @@ pub fn piggyback(program: &Program, streams: &[Stream], rates: &Rates) -> Vec<Op
 mod tests {
     use super::piggyback;
     use crate::Flush;
-    use crate::testing::{Draft, broadcast, cluster, f, quorum, send};
-    use suki_ir::{Fact, Op, OperatorId};
+    use crate::testing::{Fixture, cluster};
+    use suki_ir::Fact;
 
-    /// Returns a program whose leader collects votes from acceptors and notifies replicas, with its accept, vote and commit operators.
-    fn consensus(is_fused: bool) -> (Draft, [OperatorId; 3]) {
-        let (mut draft, input) = Draft::with_input();
-        let (leader, acceptors) = (draft.process("leader"), draft.cluster("acceptors", 3));
-        let replicas = draft.cluster("replicas", 3);
-        if is_fused {
-            draft.fuse(&[leader, acceptors, replicas]);
-        }
-        let requests = draft.op(send(leader), &[input]);
-        let accepts = draft.op(broadcast(acceptors), &[requests]);
-        let votes = draft.ops([Op::Map(f()), send(leader)], accepts);
-        let chosen = draft.op(quorum(3), &[votes]);
-        let commits = draft.op(broadcast(replicas), &[chosen]);
-        draft.output(commits);
-        (draft, [accepts, votes, commits])
+    const FUSED: &str = "fuse(p, acceptors, replicas);";
+
+    /// Returns a program whose leader `p` collects votes from acceptors and notifies replicas.
+    fn consensus(affinity: &str) -> Fixture {
+        Fixture::server(&format!(
+            r#"cluster acceptors[3]; cluster replicas[3]; {affinity}
+            let votes = requests.broadcast(acceptors).map(|x| x).send(p);
+            let commits = votes.quorum(|x| *x, 3).broadcast(replicas);
+            clients.output("out", commits);"#
+        ))
     }
 
     #[test]
     fn commits_piggyback_on_accepts_when_fused() {
-        let found = |draft: &Draft| piggyback(&draft.program, &draft.streams, &draft.rates());
-        assert_eq!(found(&consensus(false).0), []);
+        let found = |fixture: &Fixture| piggyback(&fixture.program, &fixture.streams, &fixture.rates());
+        assert_eq!(found(&consensus("")), []);
         // Votes go the other way.
-        let (fused, [_, _, commits]) = consensus(true);
-        assert_eq!(found(&fused), [commits]);
+        let fused = consensus(FUSED);
+        assert_eq!(found(&fused), [fused.id("commits")]);
     }
 
     #[test]
     fn piggybacked_messages_need_no_system_calls() {
-        let (mut draft, [_, _, commits]) = consensus(true);
+        let mut fused = consensus(FUSED);
         let target = cluster();
-        let load_ns = |draft: &Draft, flush| draft.estimate(&target, flush).roles[0].load_ns;
-        let before_ns = [Flush::Each, Flush::Turn].map(|flush| load_ns(&draft, flush));
-        draft.fact(commits, Fact::Piggyback);
-        let after_ns = [Flush::Each, Flush::Turn].map(|flush| load_ns(&draft, flush));
+        let load_ns = |fixture: &Fixture, flush| fixture.estimate(&target, flush).roles[0].load_ns;
+        let before_ns = [Flush::Each, Flush::Turn].map(|flush| load_ns(&fused, flush));
+        fused.declare("commits", Fact::Piggyback);
+        let after_ns = [Flush::Each, Flush::Turn].map(|flush| load_ns(&fused, flush));
         // The leader saves its writes to the two replicas in other processes.
         let saved_ns = before_ns[0] - after_ns[0];
         assert!((saved_ns - 2.0 * target.link.write_ns).abs() < 1e-6, "{saved_ns}");

@@ -235,102 +235,71 @@ fn sends_messages(kind: Kind) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::{Draft, broadcast, demux, f, quorum, rate, said, scan, send, voting, voting_plan};
-    use suki_ir::{Fact, LocationId, Op};
+    use crate::testing::{Fixture, rate, said, voting, voting_plan};
+    use suki_ir::Fact;
 
-    /// Returns a program with a stream of rate 1 at a process, and a cluster of three members.
-    fn start() -> (Draft, OperatorId, LocationId, LocationId) {
-        let (mut draft, input) = Draft::with_input();
-        let process = draft.process("p");
-        let cluster = draft.cluster("c", 3);
-        let stream = draft.op(send(process), &[input]);
-        draft.name(stream, "requests");
-        (draft, stream, process, cluster)
-    }
+    const SCAN: &str = "scan(|| 0, |_, x, out| out.push(x))";
 
     #[test]
     fn rates_propagate_through_operator_chains() {
-        let (_, _, process, cluster) = start();
-        let check = |ops: &[Op], expect: Rate| {
-            let (mut draft, stream, ..) = start();
-            let id = draft.ops(ops.iter().cloned(), stream);
-            assert_eq!(draft.rate(id), expect, "{ops:?}");
+        let check = |chain: &str, expect: Rate| {
+            let fixture = Fixture::server(&format!("cluster c[3]; let last = requests.{chain};"));
+            assert_eq!(["requests", "last"].map(|name| fixture.rate(name)), [rate(1.0, 1.0), expect], "{chain}");
         };
-        check(&[], rate(1.0, 1.0));
-        check(&[Op::Map(f()), Op::KeyBy(f()), Op::ArrivalOrder, scan(), Op::Values, Op::Unique], rate(1.0, 1.0));
-        check(&[broadcast(cluster)], rate(3.0, 1.0));
-        check(&[demux(cluster)], rate(1.0, 1.0));
-        check(&[broadcast(cluster), Op::Filter(f())], rate(3.0, 1.0));
-        check(&[broadcast(cluster), send(process)], rate(3.0, 3.0));
-        check(&[broadcast(cluster), broadcast(cluster)], rate(9.0, 3.0));
-        check(&[broadcast(cluster), send(process), quorum(3)], rate(1.0, 1.0));
-        check(&[broadcast(cluster), Op::Map(f()), send(process), Op::Map(f()), quorum(2)], rate(1.0, 1.0));
-        check(&[broadcast(cluster), demux(cluster)], rate(3.0, 3.0));
+        check(&format!("map(|x| x).key_by(|x| x.1).arrival_order().{SCAN}.values().unique()"), rate(1.0, 1.0));
+        check("broadcast(c)", rate(3.0, 1.0));
+        check("demux(c)", rate(1.0, 1.0));
+        check("broadcast(c).filter(|x| x)", rate(3.0, 1.0));
+        check("broadcast(c).send(p)", rate(3.0, 3.0));
+        check("broadcast(c).broadcast(c)", rate(9.0, 3.0));
+        check("broadcast(c).send(p).quorum(|x| *x, 3)", rate(1.0, 1.0));
+        check("broadcast(c).map(|x| x).send(p).map(|x| x).quorum(|x| *x, 2)", rate(1.0, 1.0));
+        check("broadcast(c).demux(c)", rate(3.0, 3.0));
     }
 
     #[test]
     fn facts_propagate_upstream_within_a_let() {
-        let check = |ops: &[Op], fact: Fact, expect: &[Rate]| {
-            let (mut draft, stream, ..) = start();
-            let first = draft.later(0).index();
-            let id = draft.ops(ops.iter().cloned(), stream);
-            draft.name(id, "here");
-            draft.fact(id, fact);
-            assert_eq!(draft.rates().by_operator[first..], *expect, "{ops:?}");
+        let check = |fact: &str, chain: &str, expect: &[Rate]| {
+            let fixture = Fixture::server(&format!("cluster c[3]; #[{fact}] let last = requests.{chain};"));
+            assert_eq!(fixture.rates().by_operator[fixture.id("requests").index() + 1..], *expect, "{chain}");
         };
-        let (_, _, process, cluster) = start();
-        check(&[Op::Map(f())], Fact::Rate(0.5), &[rate(0.5, 0.5)]);
-        check(
-            &[Op::Filter(f()), broadcast(cluster)],
-            Fact::Rate(0.3),
-            &[rate(0.3 / 3.0, 0.3 / 3.0), rate(0.3, 0.3 / 3.0)],
-        );
-        check(&[broadcast(cluster), Op::Filter(f())], Fact::Rate(1.5), &[rate(3.0, 1.0), rate(1.5, 0.5)]);
-        check(&[Op::Filter(f()), Op::Map(f())], Fact::Selectivity(0.25), &[rate(0.25, 0.25), rate(0.25, 0.25)]);
-        check(&[demux(cluster), Op::Map(f())], Fact::Balanced, &[rate(1.0, 1.0 / 3.0), rate(1.0, 1.0 / 3.0)]);
-        check(
-            &[broadcast(cluster), scan(), send(process)],
-            Fact::Selectivity(0.5),
-            &[rate(3.0, 1.0), rate(1.5, 0.5), rate(1.5, 1.5)],
-        );
+        check("rate(0.5)", "map(|x| x)", &[rate(0.5, 0.5)]);
+        check("rate(0.3)", "filter(|x| x).broadcast(c)", &[rate(0.3 / 3.0, 0.3 / 3.0), rate(0.3, 0.3 / 3.0)]);
+        check("rate(1.5)", "broadcast(c).filter(|x| x)", &[rate(3.0, 1.0), rate(1.5, 0.5)]);
+        check("selectivity(0.25)", "filter(|x| x).map(|x| x)", &[rate(0.25, 0.25), rate(0.25, 0.25)]);
+        check("balanced", "demux(c).map(|x| x)", &[rate(1.0, 1.0 / 3.0), rate(1.0, 1.0 / 3.0)]);
+        let round_trip = format!("broadcast(c).{SCAN}.send(p)");
+        check("selectivity(0.5)", &round_trip, &[rate(3.0, 1.0), rate(1.5, 0.5), rate(1.5, 1.5)]);
     }
 
     #[test]
     fn measured_overrides_declared_overrides_assumed() {
-        let (mut draft, stream, ..) = start();
-        let kept = draft.op(Op::Filter(f()), &[stream]);
-        assert_eq!(draft.rate(kept).total, 1.0);
+        let [mut assumed, declared] =
+            ["", "#[rate(0.5)]"].map(|fact| Fixture::server(&format!("{fact} let kept = requests.filter(|x| x);")));
+        let kept = assumed.id("kept");
+        assert_eq!([assumed.rate("kept").total, declared.rate("kept").total], [1.0, 0.5]);
+        assumed.program.operators[kept.index()].name = None;
         assert_eq!(
-            said(&draft.rates().assumptions),
+            said(&assumed.rates().assumptions),
             ["filter: assumed to yield one output per input; set with #[selectivity] or #[rate]"]
         );
-        draft.name(kept, "kept");
-        draft.fact(kept, Fact::Rate(0.5));
-        assert_eq!(draft.rate(kept).total, 0.5);
-        assert!(said(&draft.rates().assumptions).is_empty());
+        assert!(said(&declared.rates().assumptions).is_empty());
         let profile = Profile::parse("[streams]\nkept = { rate = 0.25, bytes = 7 }").unwrap();
-        let found = rates(&draft.program, &draft.streams, &profile);
+        let found = rates(&declared.program, &declared.streams, &profile);
         assert_eq!((found.of(kept).total, found.bytes[kept.index()]), (0.25, 7.0));
     }
 
     #[test]
     fn clients_that_choose_a_member_are_charged_to_one() {
-        let (mut draft, _, _, cluster) = start();
-        let input = draft.program.operator_ids().next().expect("the input is the first");
-        let chosen = draft.op(demux(cluster), &[input]);
-        let expect = ["demux: assumed to send everything to one member; #[balanced] declares an even spread"];
-        assert_eq!(said(&draft.rates().assumptions), expect);
-        draft.fact(chosen, Fact::Balanced);
-        assert!(said(&draft.rates().assumptions).is_empty());
+        let mut fixture = Fixture::untyped(r#"cluster c[3]; let chosen = clients.input::<u64>("in").demux(c);"#);
+        let expect = ["demux `chosen`: assumed to send everything to one member; #[balanced] declares an even spread"];
+        assert_eq!(said(&fixture.rates().assumptions), expect);
+        fixture.declare("chosen", Fact::Balanced);
+        assert!(said(&fixture.rates().assumptions).is_empty());
     }
 
-    /// Returns the rates of the named streams in `text`.
-    fn of_text(text: &str) -> BTreeMap<String, Rate> {
-        let (program, diagnostics) = suki_ir::parse(&format!("process a; cluster b[4]; external clients;\n{text}"));
-        assert_eq!(diagnostics.iter().filter(|it| it.is_error()).count(), 0, "{diagnostics:?}");
-        let (streams, _) = suki_ir::infer(&program);
-        let found = rates(&program, &streams, &Profile::default());
-        program.operator_ids().filter_map(|id| Some((program.operator(id).name.clone()?, found.of(id)))).collect()
+    fn of_text(text: &str) -> Fixture {
+        Fixture::of(&format!("process a; cluster b[4]; external clients;\n{text}"))
     }
 
     #[test]
@@ -342,9 +311,9 @@ mod tests {
                  clients.output(\"out\", work);"
             )
         };
-        assert_eq!(of_text(&text(".round_robin(b)"))["work"], rate(1.0, 0.25));
+        assert_eq!(of_text(&text(".round_robin(b)")).rate("work"), rate(1.0, 0.25));
         let named = ".map(|(client, n)| (MemberId::<b>::new(0), (client, n))).demux(b)";
-        assert_eq!(of_text(&text(named))["work"], rate(1.0, 1.0));
+        assert_eq!(of_text(&text(named)).rate("work"), rate(1.0, 1.0));
     }
 
     #[test]
@@ -357,7 +326,7 @@ mod tests {
              let kept = asked.batch(t).join(table.batch(t).persist());
              let once = asked.batch(t).join(table.batch(t));",
         );
-        assert_eq!(["outside", "kept", "once"].map(|name| found[name].total), [1.0, 1.0, 0.0]);
+        assert_eq!(["outside", "kept", "once"].map(|name| found.rate(name).total), [1.0, 1.0, 0.0]);
     }
 
     #[test]
@@ -370,38 +339,29 @@ mod tests {
              let answers = asked.batch(t).join(counts);
              clients.output(\"out\", answers.map(|(client, (_, n))| (client, n)).all_ticks());",
         );
-        assert_eq!([found["counts"].total, found["answers"].total], [0.01, 1.0]);
+        assert_eq!(["counts", "answers"].map(|name| found.rate(name).total), [0.01, 1.0]);
     }
 
     #[test]
     fn tick_operators_derive_their_rates_from_batches() {
-        let (mut draft, stream, process, _) = start();
-        let tick = draft.tick("t", process);
-        let batch = draft.op(Op::Batch(tick), &[stream]);
-        let count = draft.op(Op::Count, &[batch]);
-        let crossed = draft.op(Op::CrossSingleton, &[batch, count]);
-        let none = draft.op(Op::FilterIfNone, &[batch, count]);
-        let some = draft.op(Op::FilterIfSome, &[batch, count]);
-        let values = draft.op(Op::AllTicks, &[count]);
-        let unpacked = draft.op(Op::FlatMap(f()), &[count]);
-        let idle = draft.op(Op::Interval { period_ms: 20, at: process }, &[]);
-        let expect =
-            [(count, 0.0), (crossed, 1.0), (none, 0.0), (some, 1.0), (values, 1.0), (unpacked, 1.0), (idle, 0.0)];
-        for (id, total) in expect {
-            assert_eq!(draft.rate(id).total, total, "{}", draft.program.operator(id).op.name());
-        }
-        assert_eq!(said(&draft.rates().assumptions).len(), 4);
+        let fixture = Fixture::server(
+            "tick t at p; let batch = requests.batch(t); let count = batch.count(); let top = batch.max();
+            let crossed = batch.cross_singleton(count);
+            let none = batch.filter_if_none(top); let some = batch.filter_if_some(top);
+            let values = count.all_ticks(); let unpacked = count.flat_map(|x| x);
+            let idle = p.interval(20ms);",
+        );
+        assert_eq!(["count", "none", "idle"].map(|name| fixture.rate(name).total), [0.0; 3]);
+        assert_eq!(["crossed", "some", "values", "unpacked"].map(|name| fixture.rate(name).total), [1.0; 4]);
+        assert_eq!(said(&fixture.rates().assumptions).len(), 4);
     }
 
     #[test]
     fn cycles_converge_or_are_cut() {
         let gain = |selectivity: f64| {
-            let (mut draft, stream, ..) = start();
-            let union = draft.op(Op::Union, &[stream, draft.later(1)]);
-            let back = draft.op(Op::Filter(f()), &[union]);
-            draft.name(back, "back");
-            draft.fact(back, Fact::Selectivity(selectivity));
-            (draft.rate(union).total, said(&draft.rates().assumptions))
+            let mut fixture = Fixture::server("let all = requests.union(back); let back = all.filter(|x| x);");
+            fixture.declare("back", Fact::Selectivity(selectivity));
+            (fixture.rate("all").total, said(&fixture.rates().assumptions))
         };
         assert!((gain(0.5).0 - 2.0).abs() < 1e-4);
         assert!((gain(0.9).0 - 10.0).abs() < 1e-4);
@@ -416,44 +376,32 @@ mod tests {
     /// Compares several orders of the lines of one program.
     #[test]
     fn the_order_of_lines_does_not_matter() {
-        let lines = |order: [usize; 4]| {
-            let lines = [
-                "let asked: (ClientId, u64) = clients.input::<u64>(\"asked\").send(a);",
-                "let all: (ClientId, u64) = asked.union(again.map(|(_, n)| n));",
-                "let told: (ClientId, u64) = all.broadcast(b);",
-                "let again: (MemberId<b>, (ClientId, u64)) = told.map(|(c, n)| (c, n + 1)).send(a);",
-            ];
-            let text = order.map(|line| lines[line]).join("\n");
-            let (program, diagnostics) = suki_ir::parse(&format!(
-                "process a; cluster b[3]; external clients;\n{text}\nclients.output(\"out\", all);"
-            ));
-            assert_eq!(diagnostics, []);
-            let (streams, _) = suki_ir::infer(&program);
-            let found = rates(&program, &streams, &Profile::default());
-            let named =
-                program.operator_ids().filter_map(|id| Some((program.operator(id).name.clone()?, found.of(id))));
-            named.collect::<BTreeMap<_, _>>()
-        };
-        let expected = [("again", 3.0, 3.0), ("all", 1.0, 1.0), ("asked", 1.0, 1.0), ("told", 3.0, 1.0)];
-        let expected = expected.map(|(name, total, hottest)| (name.to_string(), rate(total, hottest)));
+        let lines = [
+            "let asked: (ClientId, u64) = clients.input::<u64>(\"asked\").send(a);",
+            "let all: (ClientId, u64) = asked.union(again.map(|(_, n)| n));",
+            "let told: (ClientId, u64) = all.broadcast(b);",
+            "let again: (MemberId<b>, (ClientId, u64)) = told.map(|(c, n)| (c, n + 1)).send(a);",
+        ];
         for order in [[0, 1, 2, 3], [2, 3, 0, 1], [3, 2, 1, 0], [1, 3, 0, 2]] {
-            assert_eq!(lines(order), BTreeMap::from(expected.clone()), "{order:?}");
+            let text = order.map(|line| lines[line]).join("\n");
+            let fixture = Fixture::of(&format!(
+                "process a; cluster b[3]; external clients; {text} clients.output(\"out\", all);"
+            ));
+            let found = ["asked", "all", "told", "again"].map(|name| fixture.rate(name));
+            assert_eq!(found, [rate(1.0, 1.0), rate(1.0, 1.0), rate(3.0, 1.0), rate(3.0, 3.0)], "{order:?}");
         }
     }
 
     #[test]
     fn an_idle_cycle_needs_no_assumption() {
-        let (mut draft, _, process, _) = start();
-        let beat = draft.op(Op::Interval { period_ms: 20, at: process }, &[]);
-        let union = draft.op(Op::Union, &[beat, draft.later(1)]);
-        let back = draft.op(Op::Filter(f()), &[union]);
-        assert_eq!(draft.rate(back), Rate::ZERO);
-        assert!(said(&draft.rates().assumptions).is_empty());
+        let fixture = Fixture::server("let all = p.interval(20ms).union(back); let back = all.filter(|x| x);");
+        assert_eq!(fixture.rate("back"), Rate::ZERO);
+        assert!(said(&fixture.rates().assumptions).is_empty());
     }
 
     #[test]
     fn plans_have_the_rates_of_their_sources() {
-        let output = |draft: &Draft| draft.rates().by_operator.last().copied();
+        let output = |fixture: &Fixture| fixture.rates().by_operator.last().copied();
         assert_eq!(output(&voting()), Some(rate(1.0, 1.0)));
         assert_eq!(output(&voting_plan(4)), output(&voting()));
     }

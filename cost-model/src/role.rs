@@ -137,18 +137,16 @@ pub(crate) fn lives_at(program: &Program, streams: &[Stream], id: OperatorId) ->
 
 #[cfg(test)]
 mod tests {
-    use crate::testing::{Draft, f};
+    use crate::testing::Fixture;
     use crate::{Flush, Target};
-    use suki_ir::Op;
 
     /// Returns the CPU time of the hottest partition of a server that replies to each request.
     fn load_ns(parts: u32) -> f64 {
-        let (mut draft, input) = Draft::with_input();
-        let server = draft.process("server");
-        let part = draft.helper("part", server, parts);
-        let answers = draft.ops([Op::Send { to: part, key: Some(f()) }, Op::Map(f())], input);
-        draft.output(answers);
-        draft.estimate(&Target::shipped("emulated-cluster").unwrap(), Flush::Turn).roles[0].load_ns
+        let plan = Fixture::untyped(&format!(
+            r#"process server; helper part of server[{parts}];
+            clients.output("out", clients.input::<u64>("in").send(part, |x| x.1).map(|x| x));"#
+        ));
+        plan.estimate(&Target::shipped("emulated-cluster").unwrap(), Flush::Turn).roles[0].load_ns
     }
 
     #[test]

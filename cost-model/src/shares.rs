@@ -111,13 +111,13 @@ pub fn rate_source(program: &Program, profile: &Profile, rates: &Rates, id: Oper
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::{Draft, voting, voting_plan};
-    use crate::{Measured, rates};
+    use crate::Measured;
+    use crate::testing::{Fixture, voting, voting_plan};
 
-    fn check(draft: &Draft) {
+    fn check(fixture: &Fixture) {
         let target = Target::shipped("loopback").unwrap().durable();
-        let (program, streams) = (&draft.program, &draft.streams);
-        let rates = rates(program, streams, &Profile::default());
+        let (program, streams) = (&fixture.program, &fixture.streams);
+        let rates = fixture.rates();
         let roles = Roles::of(program, streams);
         for (flush, per_s) in [(Flush::Each, 1e4), (Flush::Turn, 1e5)] {
             let connections = &sharing(program, streams, &rates, &target, flush);
@@ -150,27 +150,26 @@ mod tests {
 
     #[test]
     fn bytes_count_all_copies() {
-        let draft = voting();
-        let rates = rates(&draft.program, &draft.streams, &Profile::default());
+        let fixture = voting();
+        let rates = fixture.rates();
         let target = Target::shipped("loopback").unwrap();
-        let found = shares(&draft.program, &draft.streams, &rates, &target, Flush::Each, 1e4);
-        let broadcast = draft.program.operators.iter().position(|it| it.op.name() == "broadcast").unwrap();
-        let input = draft.program.operators[broadcast].inputs[0].index();
+        let found = shares(&fixture.program, &fixture.streams, &rates, &target, Flush::Each, 1e4);
+        let broadcast = fixture.program.operators.iter().position(|it| it.op.name() == "broadcast").unwrap();
+        let input = fixture.program.operators[broadcast].inputs[0].index();
         assert_eq!(found[broadcast].network_bytes, 3.0 * rates.bytes[input]);
     }
 
     #[test]
     fn measured_rate_overrides_stated_rate() {
-        let mut draft = voting();
-        let id = draft.program.operator_ids().find(|id| draft.program.operator(*id).op.name() == "quorum").unwrap();
-        draft.name(id, "ready");
-        let rates = rates(&draft.program, &draft.streams, &Profile::default());
-        let ask = |draft: &Draft, profile: &Profile| rate_source(&draft.program, profile, &rates, id);
-        assert_eq!(ask(&draft, &Profile::default()), RateSource::Derived);
-        draft.fact(id, Fact::Rate(1.0));
-        assert_eq!(ask(&draft, &Profile::default()), RateSource::Stated);
+        let mut fixture = voting();
+        let id = fixture.id("ready");
+        let rates = fixture.rates();
+        let ask = |fixture: &Fixture, profile: &Profile| rate_source(&fixture.program, profile, &rates, id);
+        assert_eq!(ask(&fixture, &Profile::default()), RateSource::Derived);
+        fixture.declare("ready", Fact::Rate(1.0));
+        assert_eq!(ask(&fixture, &Profile::default()), RateSource::Stated);
         let mut profile = Profile::default();
         profile.streams.insert("ready".into(), Measured { rate: Some(2.0), ..Measured::default() });
-        assert_eq!(ask(&draft, &profile), RateSource::Measured);
+        assert_eq!(ask(&fixture, &profile), RateSource::Measured);
     }
 }

@@ -129,9 +129,9 @@ fn locks(costs: &Costs) -> Vec<Ceiling> {
 
 #[cfg(test)]
 mod tests {
-    use crate::testing::{Draft, cluster, f, send, voting};
+    use crate::testing::{Fixture, cluster, voting};
     use crate::{Bound, Flush, Target};
-    use suki_ir::{Fact, Op};
+    use suki_ir::Fact;
 
     #[test]
     fn network_bandwidth_limits_throughput() {
@@ -148,31 +148,24 @@ mod tests {
 
     /// Returns the throughput and bound of a program in which a token goes to another process and back for each request.
     fn token(most: Option<u64>, target: &Target) -> (f64, Bound) {
-        let (mut draft, input) = Draft::with_input();
-        let (here, there) = (draft.process("here"), draft.process("there"));
-        let requests = draft.op(send(here), &[input]);
-        let union = draft.op(Op::Union, &[requests, draft.later(2)]);
-        let away = draft.ops([send(there), send(here)], union);
-        draft.name(away, "token");
-        draft.fact(away, Fact::Rate(1.0));
-        if let Some(most) = most {
-            draft.fact(away, Fact::InFlight(most));
-        }
-        let answers = draft.op(Op::Map(f()), &[union]);
-        draft.output(answers);
-        let found = draft.estimate(target, Flush::Each);
+        let limit = most.map(|most| format!("#[in_flight({most})]")).unwrap_or_default();
+        let ring = Fixture::server(&format!(
+            r#"process q; #[rate(1.0)] let all = requests.union(token);
+            #[rate(1.0)] {limit} let token = all.send(q).send(p);
+            clients.output("out", all.map(|x| x));"#
+        ));
+        let found = ring.estimate(target, Flush::Each);
         (found.throughput_per_s, found.bound)
     }
 
     #[test]
     fn the_token_limits_the_throughput_of_a_ring() {
-        let (mut program, _) = suki_ir::parse(include_str!("../../examples/token_ring.ir"));
+        let mut ring = Fixture::of(include_str!("../../examples/token_ring.ir"));
         let target = Target::shipped("gcp-n2-standard-4").unwrap();
-        let (streams, _) = suki_ir::infer(&program);
-        let found = crate::estimate(&program, &streams, &crate::Profile::default(), &target, Flush::Turn);
+        let found = ring.estimate(&target, Flush::Turn);
         assert_eq!((found.bound, found.bottleneck.as_str()), (Bound::Cycle, "nodes"));
-        program.operators.iter_mut().for_each(|operator| operator.facts.retain(|fact| *fact != Fact::InFlight(1)));
-        let free = crate::estimate(&program, &streams, &crate::Profile::default(), &target, Flush::Turn);
+        ring.program.operators.iter_mut().for_each(|operator| operator.facts.retain(|fact| *fact != Fact::InFlight(1)));
+        let free = ring.estimate(&target, Flush::Turn);
         assert!(free.throughput_per_s > found.throughput_per_s);
     }
 

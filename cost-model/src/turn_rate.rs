@@ -78,19 +78,16 @@ fn syncs_ns(program: &Program, streams: &[Stream], target: &Target, flush: Flush
 
 #[cfg(test)]
 mod tests {
-    use crate::testing::{Draft, cluster, send};
+    use crate::testing::{Fixture, cluster};
     use crate::{Flush, Profile, usage};
 
     /// Returns the system calls per second of the first process in a chain of `length`.
     fn calls_per_s(length: usize) -> f64 {
-        let (mut draft, mut stream) = Draft::with_input();
-        for number in 0..length {
-            let process = draft.process(&format!("p{number}"));
-            stream = draft.ops([send(process)], stream);
-        }
-        draft.output(stream);
-        let estimate = draft.estimate(&cluster(), Flush::Turn);
-        let usages = usage(&draft.program, &draft.streams, &Profile::default(), &cluster(), Flush::Turn, &estimate);
+        let processes = String::from_iter((1..length).map(|n| format!("process q{n};")));
+        let sends = String::from_iter((1..length).map(|n| format!(".send(q{n})")));
+        let chain = Fixture::server(&format!(r#"{processes} clients.output("out", requests{sends});"#));
+        let estimate = chain.estimate(&cluster(), Flush::Turn);
+        let usages = usage(&chain.program, &chain.streams, &Profile::default(), &cluster(), Flush::Turn, &estimate);
         usages[0].syscalls * estimate.throughput_per_s
     }
 

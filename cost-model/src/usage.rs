@@ -89,9 +89,16 @@ mod tests {
 
     #[test]
     fn voting_has_a_call_for_each_message_unless_a_turn_shares_them() {
-        let (draft, target) = (voting(), cluster());
+        let (fixture, target) = (voting(), cluster());
         let [each, turn] = [Flush::Each, Flush::Turn].map(|flush| {
-            usage(&draft.program, &draft.streams, &Profile::default(), &target, flush, &draft.estimate(&target, flush))
+            usage(
+                &fixture.program,
+                &fixture.streams,
+                &Profile::default(),
+                &target,
+                flush,
+                &fixture.estimate(&target, flush),
+            )
         });
         let counts =
             |it: &RoleUsage| [it.syscalls, it.messages, it.bytes, it.cpu_ns / it.busiest_cpu_ns].map(f64::round);

@@ -107,17 +107,10 @@ fn voting_plan_in_text() {
 
 #[test]
 fn fusing_raises_throughput_on_a_single_machine() {
-    let (source, streams) = read(PAXOS);
     let box_of_two_cores = Target::shipped("loopback").unwrap();
-    let located = |name: &str| source.location_named(name).unwrap();
-    let mut fused = source.clone();
-    fused.affinities.push(suki_ir::Affinity {
-        kind: suki_ir::AffinityKind::Fuse,
-        locations: ["proposers", "acceptors", "replicas"].map(located).to_vec(),
-        span: suki_ir::Span::NONE,
-    });
-    let [apart, together] = [&source, &fused]
-        .map(|program| estimate(program, &streams, &Profile::default(), &box_of_two_cores, Flush::Each));
+    let [apart, together] = [PAXOS, &format!("{PAXOS} fuse(proposers, acceptors, replicas);")]
+        .map(read)
+        .map(|(program, streams)| estimate(&program, &streams, &Profile::default(), &box_of_two_cores, Flush::Each));
     assert_eq!((apart.machines, together.machines), (8, 3));
     assert!(together.latency_ns_p50 <= apart.latency_ns_p50);
     let gain = together.throughput_per_s / apart.throughput_per_s;

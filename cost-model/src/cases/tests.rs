@@ -1,29 +1,16 @@
 //! Each test compares the derived rates of a small protocol with those of its steady state.
 
-use crate::{Profile, Rates, rates};
-use suki_ir::{OperatorId, Program, Stream};
+use crate::testing::Fixture;
+use crate::{Profile, rates};
 
-struct Derived(Program, Vec<Stream>, Rates);
-
-impl Derived {
-    fn of(text: &str) -> Self {
-        let (program, diagnostics) = suki_ir::parse(text);
-        assert!(!diagnostics.iter().any(|it| it.is_error()), "{diagnostics:?}");
-        let streams = suki_ir::infer(&program).0;
-        let rates = rates(&program, &streams, &Profile::default());
-        Derived(program, streams, rates)
-    }
-
-    fn id(&self, name: &str) -> OperatorId {
-        self.0.operator_ids().find(|id| self.0.operator(*id).name.as_deref() == Some(name)).expect(name)
-    }
-
-    fn rates<const N: usize>(&self, names: [&str; N]) -> [f64; N] {
-        names.map(|name| (self.2.of(self.id(name)).total * 1e4).round() / 1e4)
+impl Fixture {
+    fn totals<const N: usize>(&self, names: [&str; N]) -> [f64; N] {
+        let rates = self.rates();
+        names.map(|name| (rates.of(self.id(name)).total * 1e4).round() / 1e4)
     }
 
     fn guesses(&self) -> usize {
-        self.2.assumptions.iter().filter(|it| it.guesses_rate()).count()
+        self.rates().assumptions.iter().filter(|it| it.guesses_rate()).count()
     }
 }
 
@@ -31,15 +18,15 @@ const WORKLOAD: &str = r#"clients.output("replies", replies);
     workload { drive("requests", |i, _| i); answer("requests", "replies", |a, b| true); retry_after(1s); }"#;
 
 /// Returns a server with these statements between `requests` and `replies`.
-fn server(statements: &str) -> Derived {
-    Derived::of(&format!(
+fn server(statements: &str) -> Fixture {
+    Fixture::of(&format!(
         r#"process p; external clients; let requests = clients.input::<u64>("requests").send(p); {statements} {WORKLOAD}"#
     ))
 }
 
 /// Returns five nodes with one handler, whose `match` has these arms before the ordinary ones.
-fn nodes(arms: &str) -> Derived {
-    Derived::of(&format!(
+fn nodes(arms: &str) -> Fixture {
+    Fixture::of(&format!(
         r#"const N: u32 = 5; cluster nodes[5]; external clients;
         enum Msg {{ Ask, Vote, Refuse, Commit, Ping }}
         enum In {{ Request, Peer(MemberId<nodes>, Msg), Timer }}
@@ -79,14 +66,14 @@ fn nodes(arms: &str) -> Derived {
 /// Checks that each request takes one round of asks, votes and commits.
 #[track_caller]
 fn check_one_round(arms: &str) {
-    assert_eq!(nodes(arms).rates(["asks", "votes", "sent", "replies"]), [4.0, 4.0, 12.0, 1.0], "{arms}");
+    assert_eq!(nodes(arms).totals(["asks", "votes", "sent", "replies"]), [4.0, 4.0, 12.0, 1.0], "{arms}");
 }
 
 #[test]
 fn a_quorum_in_a_handler_decides_once() {
     check_one_round("");
     let found = nodes("");
-    assert_eq!(["asks", "votes"].map(|name| found.2.of(found.id(name)).hottest.round()), [1.0, 4.0]);
+    assert_eq!(["asks", "votes"].map(|name| found.rate(name).hottest.round()), [1.0, 4.0]);
     assert_eq!(found.guesses(), 1);
 }
 
@@ -94,7 +81,7 @@ fn a_quorum_in_a_handler_decides_once() {
 #[test]
 fn a_demux_within_a_cluster_is_charged_to_the_members_that_send() {
     let found = nodes("");
-    assert_eq!(found.2.of(found.0.operator(found.id("sent")).inputs[0]).hottest.round(), 8.0);
+    assert_eq!(found.rates().of(found.program.operator(found.id("sent")).inputs[0]).hottest.round(), 8.0);
 }
 
 #[test]
@@ -133,14 +120,14 @@ fn a_condition_selects_members_or_a_period() {
     ] {
         let found =
             nodes(&format!("In::Peer(from, Msg::Commit) if {condition} => out.push(Out::To(from, Msg::Ping)),"));
-        assert_eq!(found.rates(["sent"]), [12.0 + pings], "{condition}");
+        assert_eq!(found.totals(["sent"]), [12.0 + pings], "{condition}");
     }
 }
 
 #[test]
 fn requests_that_wait_for_a_timer_do_not_leave_the_program_idle() {
     let found = nodes("In::Request => {} In::Timer => self.to_peers(Msg::Ask, out),");
-    assert!(found.rates(["sent", "replies"]).iter().all(|rate| *rate > 0.0) && found.guesses() > 0);
+    assert!(found.totals(["sent", "replies"]).iter().all(|rate| *rate > 0.0) && found.guesses() > 0);
 }
 
 #[test]
@@ -154,16 +141,16 @@ fn shards_change_no_rate() {
         clients.output("replies", replies.union(actions));"#;
     for (text, key) in [(raft, "|request| request.seq"), (filters, "|e| match e { E::A(n) | E::B(n) => *n }")] {
         let sharded = text.replace("let requests", &format!("#[shards(9, {key})] let requests"));
-        let [source, sharded] = [text, &sharded].map(|it| Derived::of(it).rates(["messages", "actions", "replies"]));
+        let [source, sharded] = [text, &sharded].map(|it| Fixture::of(it).totals(["messages", "actions", "replies"]));
         assert_eq!(sharded, source);
     }
 }
 
 #[test]
 fn multipaxos_needs_no_declarations() {
-    let found = Derived::of(include_str!("../../../examples/multipaxos.ir"));
-    assert_eq!(found.rates(["proposer_out", "accepts", "accepted", "log", "replies"]), [1.0, 3.0, 3.0, 3.0, 1.0]);
-    assert_eq!(found.rates(["prepares", "promises", "rejections", "redirects"]), [0.0; 4]);
+    let found = Fixture::of(include_str!("../../../examples/multipaxos.ir"));
+    assert_eq!(found.totals(["proposer_out", "accepts", "accepted", "log", "replies"]), [1.0, 3.0, 3.0, 3.0, 1.0]);
+    assert_eq!(found.totals(["prepares", "promises", "rejections", "redirects"]), [0.0; 4]);
     assert_eq!(found.guesses(), 2);
 }
 
@@ -172,7 +159,7 @@ fn opposite_filters_share_their_input() {
     let check = |other: &str, replies: &str, expected: [f64; 2]| {
         let lines =
             format!("let a = requests.filter(|(_, n)| *n < 5); let b = requests.{other}; let replies = {replies};");
-        assert_eq!(server(&lines).rates(["a", "b"]), expected, "{other}");
+        assert_eq!(server(&lines).totals(["a", "b"]), expected, "{other}");
     };
     for opposite in
         ["filter(|it| it.1 >= 5)", "filter(|(_, m)| !(5 > *m))", "filter_map(|it| (5 <= it.1).then_some(it))"]
@@ -186,7 +173,7 @@ fn opposite_filters_share_their_input() {
 #[test]
 fn conditional_replies_add_up_to_one() {
     let found = server("let replies = requests.filter(|it| is_read(it)).union(requests.filter(|it| is_write(it)));");
-    assert_eq!((found.rates(["replies"]), found.guesses()), ([1.0], 2));
+    assert_eq!((found.totals(["replies"]), found.guesses()), ([1.0], 2));
     assert_eq!(server("let replies = requests.filter(|it| is_valid(it));").guesses(), 0);
 }
 
@@ -197,7 +184,7 @@ fn a_declared_rate_scales_all_variants() {
         #[rate(6.0)] let all = requests.flat_map(|_| [E::A, E::A, E::B]);
         let a = all.filter(|it| !matches!(it, E::B));",
     );
-    assert_eq!((found.rates(["a"]), found.guesses()), ([4.0], 0));
+    assert_eq!((found.totals(["a"]), found.guesses()), ([4.0], 0));
 }
 
 #[test]
@@ -209,7 +196,7 @@ fn code_beyond_the_limits_yields_one_output_per_input() {
             let replies = requests.map(|it| it);
             let pushed = requests.arrival_order().scan(|| 0, |_, _, out| {{ {body} }});"
         ));
-        assert_eq!((found.rates(["pushed"]), found.guesses()), ([1.0], 1), "{body}");
+        assert_eq!((found.totals(["pushed"]), found.guesses()), ([1.0], 1), "{body}");
     }
 }
 
@@ -218,7 +205,7 @@ fn the_measured_size_of_a_channel_prices_its_named_input() {
     let found =
         server("process q; let texts = requests.map(|(c, n)| (c, n.to_string())); let replies = texts.send(q);");
     let profile = Profile::parse("streams.replies.bytes = 65").unwrap();
-    assert_eq!(rates(&found.0, &found.1, &profile).bytes[found.id("texts").index()], 65.0);
+    assert_eq!(rates(&found.program, &found.streams, &profile).bytes[found.id("texts").index()], 65.0);
 }
 
 #[test]
@@ -234,14 +221,15 @@ fn a_periodic_push_adds_to_the_ordinary_ones() {
             "let replies = requests.map(|it| it);
             let pushed = requests.arrival_order().scan(|| 0u64, |n, _, out| {{ *n += 1; {body} }});"
         ));
-        assert_eq!(found.rates(["pushed"]), [rate], "{body}");
+        assert_eq!(found.totals(["pushed"]), [rate], "{body}");
     }
 }
 
 /// These are the sizes that a simulation counts. No slot has a `NoOp`, and no acceptor sends a `Promise`.
 #[test]
 fn variants_that_do_not_occur_have_no_part_in_a_size() {
-    let found = Derived::of(include_str!("../../../examples/multipaxos.ir"));
-    let bytes = ["to_accept", "acceptor_out", "majorities", "log"].map(|name| found.2.bytes[found.id(name).index()]);
+    let found = Fixture::of(include_str!("../../../examples/multipaxos.ir"));
+    let bytes =
+        ["to_accept", "acceptor_out", "majorities", "log"].map(|name| found.rates().bytes[found.id(name).index()]);
     assert_eq!(bytes, [65.0, 69.0, 65.0, 53.0]);
 }
