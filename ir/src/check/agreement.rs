@@ -19,7 +19,7 @@ pub fn missing_agreement(program: &Program) -> Option<String> {
         let inputs = |id| Some(id).filter(is_local).into_iter().flat_map(|id| program.operator(id).inputs.clone());
         reached([*id], inputs).iter().any(is_broadcast)
     });
-    let has = |is: fn(&Clause) -> bool| program.workload.iter().flat_map(|workload| &workload.clauses).any(is);
+    let has = |is: fn(&Clause) -> bool| program.clauses().any(is);
     let has_leader =
         has(|it| matches!(it, Clause::Linearizable { .. })) && has(|it| matches!(it, Clause::Redirect { .. }));
     log.and_then(|log| line_for(program, log)).or_else(|| {

@@ -7,7 +7,7 @@ use std::collections::HashMap;
 
 /// Reports outputs whose observation depends on an order, on numbers or on points that are not there.
 pub(super) fn check(graph: &Graph, places: &[Place], orders: &[Order], retries: &[Retries]) -> Vec<Diagnostic> {
-    let clauses = graph.program.workload.iter().flat_map(|workload| &workload.clauses);
+    let clauses = graph.program.clauses();
     let views: HashMap<&str, View> = clauses
         .filter_map(|clause| match clause {
             Clause::Observe { port, view } => Some((port.as_str(), *view)),

@@ -100,7 +100,7 @@ fn is_guard(op: &Op) -> bool {
 }
 
 fn redirects<'a>(graph: &Graph<'a>) -> HashSet<&'a str> {
-    let clauses = graph.program.workload.iter().flat_map(|workload| &workload.clauses);
+    let clauses = graph.program.clauses();
     clauses
         .filter_map(|clause| match clause {
             Clause::Redirect { port, .. } => Some(port.as_str()),

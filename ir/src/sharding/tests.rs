@@ -6,9 +6,7 @@ const START: &str = r#"process p; cluster c[3]; external clients; struct Request
 
 #[track_caller]
 fn expanded(text: &str) -> Program {
-    let (program, errors) = crate::parse(&format!(r#"{text} clients.output("out", x);"#));
-    assert_eq!(errors, []);
-    program
+    crate::text::tests::sound(&format!(r#"{text} clients.output("out", x);"#))
 }
 
 /// Checks that there is one error, which has these words and begins at `place`.

@@ -62,8 +62,7 @@ mod tests {
              let joined = {joined};
              clients.output(\"b\", joined.map(|_| (ClientId::new(0), 0)));"
         );
-        let (program, found) = crate::parse(&text);
-        assert!(found.iter().all(|one| !one.is_error()), "{found:?}");
+        let program = crate::text::tests::sound(&text);
         let id = program.operator_ids().find(|id| program.operator(*id).name.as_deref() == Some("joined"));
         assert_eq!(copied_side(&program, &crate::infer(&program).0, id.expect("it is there")), expect, "{joined}");
     }

@@ -2,7 +2,7 @@
 
 use super::layout::Rect;
 use super::{Layout, Picture, dot, mermaid, svg};
-use crate::{Diagnostic, Program, infer, parse};
+use crate::infer;
 use proptest::prelude::*;
 
 const VOTING: &str = r#"
@@ -12,14 +12,8 @@ let votes = requests.map(|(_, id)| id).broadcast(members).map(|id| id < 9).send(
 clients.output("replies", requests.join(votes.map(|vote| vote)).map(|(client, _)| (client, "ok")));
 "#;
 
-fn program(text: &str) -> Program {
-    let (program, diagnostics) = parse(text);
-    assert!(!diagnostics.iter().any(Diagnostic::is_error), "{diagnostics:?}");
-    program
-}
-
 fn picture(text: &str) -> Picture {
-    let program = program(text);
+    let program = crate::text::tests::sound(text);
     let (streams, _) = infer(&program);
     Picture::of(&program, &streams)
 }

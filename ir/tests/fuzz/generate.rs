@@ -311,9 +311,27 @@ fn chained(random: &mut Random) -> String {
     text
 }
 
-/// Deletes, doubles, moves or inserts something.
+/// Damages a whole program up to four times. Half of the results have all their words intact.
+pub fn damaged_program(text: &str, random: &mut Random) -> String {
+    const PHRASES: [&str; 5] = ["process p;", "let a = b;", ".until(a, |x| x)", ".map", "#[rate(1/0)]"];
+    let (mut text, keeps_words) = (text.to_string(), random.once_in(2));
+    for _ in 0..=random.below(4) {
+        let pieces: &[&str] = if random.once_in(6) { &PHRASES } else { &TOKENS };
+        damage_with(&mut text, random, pieces, keeps_words);
+    }
+    text
+}
+
 fn damage(text: &mut String, random: &mut Random) {
-    let boundary = |text: &str, at: usize| (0..=at).rev().find(|at| text.is_char_boundary(*at)).unwrap_or(0);
+    damage_with(text, random, &TOKENS, false);
+}
+
+/// Deletes, doubles or moves something, or inserts one of `pieces`.
+fn damage_with(text: &mut String, random: &mut Random, pieces: &[&str], keeps_words: bool) {
+    let is_word = |c: char| keeps_words && (c.is_alphanumeric() || c == '_');
+    let is_cut = |(before, after): (&str, &str)| !(before.ends_with(is_word) && after.starts_with(is_word));
+    let boundary =
+        |text: &str, at: usize| (0..=at).rfind(|at| text.split_at_checked(*at).is_some_and(is_cut)).unwrap_or(0);
     let one = boundary(text, random.below(text.len() + 1));
     let two = boundary(text, (one + random.below(24)).min(text.len())).max(one);
     match random.below(4) {
@@ -322,7 +340,7 @@ fn damage(text: &mut String, random: &mut Random) {
             let part = text[one..two].to_string();
             text.insert_str(one, &part);
         }
-        2 => text.insert_str(one, random.pick(&TOKENS)),
+        2 => text.insert_str(one, random.pick(pieces)),
         _ => {
             let moved = text[one..two].to_string();
             text.replace_range(one..two, "");

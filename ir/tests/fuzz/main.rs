@@ -5,17 +5,19 @@
 //! `SUKI_FUZZ_INPUTS=10000000 SUKI_FUZZ_SEED=1 cargo test --release --test fuzz -- --ignored --nocapture`
 
 mod generate;
-mod process;
 mod random;
+#[path = "../../../tests/support/stopwatch.rs"]
+mod stopwatch;
 
 use generate::Corpus;
 use random::Random;
 use std::io::Write;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, Instant};
+use std::time::Duration;
+use stopwatch::Stopwatch;
 use suki_ir::text::{format, lexemes, on_a_stack, read};
-use suki_ir::{Diagnostic, json, parse};
+use suki_ir::{Diagnostic, Program, json, parse};
 
 /// Seconds that one input may compute.
 const INPUT_SECONDS_MAX: u64 = 20;
@@ -37,6 +39,33 @@ fn a_long_campaign_finds_nothing() {
     campaign(number("SUKI_FUZZ_INPUTS").unwrap_or(100_000), number("SUKI_FUZZ_SEED").unwrap_or(1));
 }
 
+#[test]
+#[ignore = "slow: checks many or large cases"]
+fn damage_to_the_examples_is_reported() {
+    let examples = ["voting", "two_pc", "kvs", "paxos"].map(|name| {
+        std::fs::read_to_string(format!("{}/../../examples/{name}.ir", env!("CARGO_MANIFEST_DIR"))).expect(name)
+    });
+    let seed = number("SUKI_FUZZ_SEED").unwrap_or(1);
+    for (number, example) in (0..400).zip(examples.iter().cycle()) {
+        let text = generate::damaged_program(example, &mut Random::new(seed, number));
+        let (program, diagnostics) = parse(&text);
+        for one in &diagnostics {
+            assert!(text.get(one.span.start as usize..one.span.end as usize).is_some(), "{number}: {one:?}");
+        }
+        if !diagnostics.iter().any(Diagnostic::is_error) {
+            assert_eq!(round_trip(&program).to_string(), program.to_string());
+        }
+    }
+}
+
+/// Returns the peak of resident memory, or `None` if there is no `/proc`.
+fn resident_bytes_max() -> Option<usize> {
+    let status = std::fs::read_to_string("/proc/self/status").ok()?;
+    let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"))?;
+    let kib: usize = line.trim().strip_suffix("kB")?.trim().parse().ok()?;
+    Some(kib << 10)
+}
+
 fn number(name: &str) -> Option<u64> {
     std::env::var(name).ok()?.parse().ok()
 }
@@ -54,18 +83,17 @@ fn campaign(inputs: u64, seed: u64) {
             for number in first..end {
                 let text = corpus.input(&mut Random::new(seed, number));
                 current.lock().expect("nobody panics with it").clone_from(&text);
-                let start = process::computed();
+                let start = Stopwatch::start();
                 match std::panic::catch_unwind(|| examine(&text, &corpus)) {
                     Ok(true) => sound += 1,
                     Ok(false) => wrong += 1,
                     Err(_) => panic!("seed {seed}, input {number}:\n{text:?}"),
                 }
-                let spent = process::computed().zip(start).map(|(end, start)| end.saturating_sub(start));
-                slowest = slowest.max((spent.unwrap_or_default(), number));
+                slowest = slowest.max((start.spent(), number));
                 done.store(number + 1, Ordering::Relaxed);
             }
         });
-        peak_bytes = process::peak_bytes().unwrap_or(0);
+        peak_bytes = resident_bytes_max().unwrap_or(0);
         let before = format!("seed {seed}, one of the inputs from {first} to {end}");
         assert!(peak_bytes <= MEMORY_BYTES_MAX, "{before}: {} MiB of memory", peak_bytes >> 20);
     }
@@ -82,16 +110,13 @@ fn campaign(inputs: u64, seed: u64) {
 /// Ends the process when one input takes too long, and says which.
 fn watch(current: Arc<Mutex<String>>, done: Arc<AtomicU64>, inputs: u64) {
     std::thread::spawn(move || {
-        // A machine may be busy, or stand still: what the process computes counts, where the platform tells.
-        let start = Instant::now();
-        let spent = || process::computed().unwrap_or(start.elapsed());
-        let (mut last, mut since) = (0, spent());
+        let (mut last, mut since) = (0, Stopwatch::start());
         while last < inputs {
             std::thread::sleep(Duration::from_millis(200));
             let now = done.load(Ordering::Relaxed);
             if now != last {
-                (last, since) = (now, spent());
-            } else if spent().saturating_sub(since) > Duration::from_secs(INPUT_SECONDS_MAX) {
+                (last, since) = (now, Stopwatch::start());
+            } else if since.spent() > Duration::from_secs(INPUT_SECONDS_MAX) {
                 let text = current.lock().map(|text| text.clone()).unwrap_or_default();
                 let _ = writeln!(std::io::stderr(), "more than {INPUT_SECONDS_MAX} s for input {now}:\n{text:?}");
                 std::process::exit(1);
@@ -126,10 +151,14 @@ fn examine(text: &str, corpus: &Corpus) -> bool {
         return false;
     }
     let printed = reading.program.to_string();
-    let (again, diagnostics) = parse(&printed);
-    assert_eq!(diagnostics, [], "{printed}");
-    assert!(again == reading.program, "{printed}");
-    assert!(suki_ir::canonicalize(again) == reading.program, "{printed}");
+    assert!(suki_ir::canonicalize(round_trip(&reading.program)) == reading.program, "{printed}");
     assert!(json::read(&json::write(&reading.program)).as_ref() == Ok(&reading.program), "{printed}");
     true
+}
+
+/// Checks that the text of a program reads back as the same program, and returns that copy.
+fn round_trip(program: &Program) -> Program {
+    let (again, diagnostics) = parse(&program.to_string());
+    assert!(diagnostics.is_empty() && again == *program, "{program}\n{diagnostics:?}");
+    again
 }

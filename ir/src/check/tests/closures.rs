@@ -1,8 +1,8 @@
 //! What the reader makes of closures.
 
+use super::vocabulary::{read as ty, vocabulary};
+use crate::Ty;
 use crate::check::closure::{Flaw, Reader};
-use crate::check::vocabulary::{self, Vocabulary};
-use crate::{Item, Program, Span, Ty};
 
 const ITEMS: &str = "
     use std::collections::BTreeMap;
@@ -18,25 +18,13 @@ const ITEMS: &str = "
     fn feed(out: &mut Vec<Wrap>, n: u64) {}
     fn pick(x: &Accept) -> Option<Ballot> { None }";
 
-fn items() -> Vocabulary {
-    let items = vec![Item { text: ITEMS.to_string(), span: Span::NONE }];
-    Vocabulary::of(&Program { items, ..Program::default() })
-}
-
-fn ty(text: &str) -> Ty {
-    vocabulary::ty(&syn::parse_str(text).expect("a type"))
-}
-
 fn closure(text: &str) -> syn::ExprClosure {
-    match syn::parse_str(text).expect("an expression") {
-        syn::Expr::Closure(closure) => closure,
-        _ => panic!("no closure: {text}"),
-    }
+    syn::parse_str(text).expect("a closure")
 }
 
 /// The closure's result, and its flaws, for one argument of type `argument`.
 fn read(text: &str, argument: &str) -> (String, Vec<Flaw>) {
-    let vocabulary = items();
+    let vocabulary = vocabulary(ITEMS);
     let mut reader = Reader::new(&vocabulary, ty("MemberId<proposers>"));
     let result = reader.call(&closure(text), &[ty(argument)]);
     (result.to_string(), reader.flaws)
@@ -144,7 +132,7 @@ fn iterators() {
 #[test]
 fn steps_push_their_output() {
     let check = |text: &str, state: &str, element: &str, expect: &str| {
-        let vocabulary = items();
+        let vocabulary = vocabulary(ITEMS);
         let mut reader = Reader::new(&vocabulary, Ty::Unknown);
         assert_eq!(reader.step(&closure(text), ty(state), ty(element)).to_string(), expect, "{text}");
     };

@@ -7,6 +7,7 @@ const ITEMS: &str = "
     struct Mean { sum: f64, count: u64, low: i32 }
     let readings: Reading = clients.input::<Reading>(\"readings\").send(leader).map(|(_, reading)| reading);
     let _read = readings.map(|r| r.value);";
+const MEAN: &str = "Mean { sum: 0.0, count: 0, low: 0 }";
 
 /// Folds readings with a step that is said to be commutative, from an accumulator; what arithmetic is refused.
 fn folded(init: &str, step: &str, expect: &str) {
@@ -58,12 +59,8 @@ fn sums_of_floating_point_numbers_are_refused() {
     folded("0.0", "|sum, r| { *sum = (r.value * 2.0 - *sum); }", "- f64");
     folded("(0.0, 0u64)", "|acc, r| { acc.0 += r.value; acc.1 += 1; }", "+= f64");
     folded("(0.0, 0u64)", "|(sum, n), r| { *sum += r.value; *n += 1; }", "+= f64");
-    folded("Mean { sum: 0.0, count: 0, low: 0 }", "|mean, r| { mean.count += 1; mean.sum += r.value; }", "+= f64");
-    folded(
-        "Mean { sum: 0.0, count: 0, low: 0 }",
-        "|mean, r| { let Mean { sum, .. } = mean; *sum /= r.value; }",
-        "/= f64",
-    );
+    folded(MEAN, "|mean, r| { mean.count += 1; mean.sum += r.value; }", "+= f64");
+    folded(MEAN, "|mean, r| { let Mean { sum, .. } = mean; *sum /= r.value; }", "/= f64");
     folded("BTreeMap::new()", "|sums, r| *sums.entry(r.id).or_insert(0.0) += r.value", "+= f64");
     folded("BTreeMap::new()", "|sums, r| if let Some(sum) = sums.get_mut(&r.id) { *sum += r.value }", "+= f64");
     folded("vec![0.0; 8]", "|sums, r| for sum in sums.iter_mut() { *sum += r.value }", "+= f64");
@@ -73,8 +70,7 @@ fn sums_of_floating_point_numbers_are_refused() {
 #[test]
 fn signed_numbers_that_saturate_are_refused() {
     folded("0i32", "|sum, r| *sum = sum.saturating_sub(r.delta as i32)", "saturating_sub i32");
-    let mean = "Mean { sum: 0.0, count: 0, low: 0 }";
-    folded(mean, "|mean, r| mean.low = mean.low.saturating_mul(r.delta as i32)", "saturating_mul i32");
+    folded(MEAN, "|mean, r| mean.low = mean.low.saturating_mul(r.delta as i32)", "saturating_mul i32");
 }
 
 #[test]

@@ -76,22 +76,14 @@ fn messages() {
             help: send its nodes in a flat `Vec`, with indices instead of boxes
         "#,
     );
-    check(
-        r#"struct Unit; let _x = clients.input::<Vec<Unit>>("units").send(leader);"#,
-        r#"
-            S0034 `Vec<Unit>` has zero-sized elements: a short message could claim any length
-            at input::<Vec<Unit>>("units") -- has type `Vec<Unit>`
-            help: send the number of elements as a `u64`
-        "#,
-    );
-    check(
-        r#"let _x = clients.input::<BTreeMap<(), ()>>("units").send(leader);"#,
-        r#"
-            S0034 `BTreeMap<(), ()>` has zero-sized elements: a short message could claim any length
-            at input::<BTreeMap<(), ()>>("units") -- has type `BTreeMap<(), ()>`
-            help: send the number of elements as a `u64`
-        "#,
-    );
+    for ty in ["Vec<Unit>", "BTreeMap<(), ()>"] {
+        let error = format!(
+            r#"S0034 `{ty}` has zero-sized elements: a short message could claim any length
+             at input::<{ty}>("units") -- has type `{ty}`
+             help: send the number of elements as a `u64`"#
+        );
+        check(&format!(r#"struct Unit; let _x = clients.input::<{ty}>("units").send(leader);"#), &error);
+    }
     check(r#"let _x = clients.input::<Vec<Option<()>>>("options").send(leader);"#, "");
     check(
         r#"let _x = requests.map(|(c, _)| (c, "yes")).send(other);"#,

@@ -2,17 +2,26 @@
 
 use super::check;
 
+/// Checks that merging `value`, which has type `ty`, is refused because of `culprit`. `own` is the start of the help.
+fn check_no_lattice(items: &str, value: &str, ty: &str, culprit: &str, own: &str) {
+    check(
+        &format!("{items} let _x = votes.map(|(_, v)| {value}).merge();"),
+        &format!(
+            "S0025 `merge` takes lattice values, but `{culprit}` is not a lattice
+             at merge() -- expected a lattice, found `{ty}`
+             see map(|(_, v)| {value}) -- `votes.map(..)` has type `{ty}`
+             help: {own}map it to `Max<_>`, `Min<_>`, `SetUnion<_>`, `MapUnion<_, _>`, `Pair<_, _>` or `Lww<_>`"
+        ),
+    );
+}
+
 #[test]
 fn what_has_a_join() {
-    check(
-        "let _x = votes.map(|(_, v)| v.id).merge();",
-        r#"
-            S0025 `merge` takes lattice values, but `u64` is not a lattice
-            at merge() -- expected a lattice, found `u64`
-            see map(|(_, v)| v.id) -- `votes.map(..)` has type `u64`
-            help: map it to `Max<_>`, `Min<_>`, `SetUnion<_>`, `MapUnion<_, _>`, `Pair<_, _>` or `Lww<_>`
-        "#,
-    );
+    check_no_lattice("", "v.id", "u64", "u64", "");
+    check_no_lattice("", "Pair(Max(v.id), v)", "Pair<Max<u64>, Vote>", "Vote", "write `impl Lattice for Vote`, or ");
+    check_no_lattice("", "MapUnion::from_one(v.id, 7u64)", "MapUnion<u64, u64>", "u64", "");
+    let own = "struct Max { top: u64 }";
+    check_no_lattice(own, "Max { top: v.id }", "Max", "Max", "write `impl Lattice for Max`, or ");
     check("let _x = votes.map(|(_, v)| SetUnion::from_one(v.id)).merge();", "");
     check("let _x = votes.map(|(_, v)| Pair(Max(v.id), Min(v.id))).merge();", "");
     check(
@@ -30,24 +39,6 @@ fn what_has_a_join() {
         "#,
     );
     check(
-        "let _x = votes.map(|(_, v)| Pair(Max(v.id), v)).merge();",
-        r#"
-            S0025 `merge` takes lattice values, but `Vote` is not a lattice
-            at merge() -- expected a lattice, found `Pair<Max<u64>, Vote>`
-            see map(|(_, v)| Pair(Max(v.id), v)) -- `votes.map(..)` has type `Pair<Max<u64>, Vote>`
-            help: write `impl Lattice for Vote`, or map it to `Max<_>`, `Min<_>`, `SetUnion<_>`, `MapUnion<_, _>`, `Pair<_, _>` or `Lww<_>`
-        "#,
-    );
-    check(
-        "let _x = votes.map(|(_, v)| MapUnion::from_one(v.id, 7u64)).merge();",
-        r#"
-            S0025 `merge` takes lattice values, but `u64` is not a lattice
-            at merge() -- expected a lattice, found `MapUnion<u64, u64>`
-            see map(|(_, v)| MapUnion::from_one(v.id, 7u64)) -- `votes.map(..)` has type `MapUnion<u64, u64>`
-            help: map it to `Max<_>`, `Min<_>`, `SetUnion<_>`, `MapUnion<_, _>`, `Pair<_, _>` or `Lww<_>`
-        "#,
-    );
-    check(
         "struct Seen { top: u64 } impl Lattice for Seen { fn merge(&mut self, other: Seen) -> bool { let grew = other.top > self.top; self.top = self.top.max(other.top); grew } } let _x = votes.map(|(_, v)| Seen { top: v.id }).merge();",
         "",
     );
@@ -58,15 +49,6 @@ fn what_has_a_join() {
             at merge() -- expected a lattice, found `Seen`
             see map(|(_, v)| Seen { top: v.id }) -- `votes.map(..)` has type `Seen`
             help: write `fn merge(&mut self, other: Self) -> bool`, which returns whether `self` grew
-        "#,
-    );
-    check(
-        "struct Max { top: u64 } let _x = votes.map(|(_, v)| Max { top: v.id }).merge();",
-        r#"
-            S0025 `merge` takes lattice values, but `Max` is not a lattice
-            at merge() -- expected a lattice, found `Max`
-            see map(|(_, v)| Max { top: v.id }) -- `votes.map(..)` has type `Max`
-            help: write `impl Lattice for Max`, or map it to `Max<_>`, `Min<_>`, `SetUnion<_>`, `MapUnion<_, _>`, `Pair<_, _>` or `Lww<_>`
         "#,
     );
     check(
@@ -82,17 +64,23 @@ fn what_has_a_join() {
 
 #[test]
 fn who_may_read_them() {
+    let all = "let all = votes.map(|(_, v)| Max(v.id)).merge();";
+    let check = |text: &str, expect: &str| check(&format!("{all} {text}"), expect);
+    for (reader, call, expected) in [
+        ("filter", "filter(|top| top.0 > 3)", "an unkeyed stream"),
+        ("count", "count()", "a collection or a keyed stream"),
+        ("batch", "batch(t)", "a collection"),
+    ] {
+        let error = format!(
+            "S0024 `{reader}` cannot read the lattice stream `all`: its result may not hold for a larger value
+             at {call} -- expected {expected}
+             see merge() -- `all` is a lattice stream
+             help: read it with `.snapshot(tick)`, or apply a `#[monotone]` closure with `.map(..)`"
+        );
+        check(&format!("let _x = all.{call};"), &error);
+    }
     check(
-        "let all = votes.map(|(_, v)| Max(v.id)).merge(); let _x = all.filter(|top| top.0 > 3);",
-        r#"
-            S0024 `filter` cannot read the lattice stream `all`: its result may not hold for a larger value
-            at filter(|top| top.0 > 3) -- expected an unkeyed stream
-            see merge() -- `all` is a lattice stream
-            help: read it with `.snapshot(tick)`, or apply a `#[monotone]` closure with `.map(..)`
-        "#,
-    );
-    check(
-        "let all = votes.map(|(_, v)| Max(v.id)).merge(); let _x = all.map(|top| top.0);",
+        "let _x = all.map(|top| top.0);",
         r#"
             S0024 `map` reads the lattice stream `all`, but its closure is not declared monotone
             at map(|top| top.0) -- a larger input might give a smaller result
@@ -100,40 +88,16 @@ fn who_may_read_them() {
             help: add `#[monotone]` to the closure if a larger input never gives a smaller result, or read the stream with `.snapshot(tick)`
         "#,
     );
+    check("let _x = all.map(#[monotone] |top| Max(top.0 + 1)).merge();", "");
+    check("let _x = all.filter_map(#[monotone] |top| (top.0 > 3).then(|| top)).snapshot(t);", "");
     check(
-        "let all = votes.map(|(_, v)| Max(v.id)).merge(); let _x = all.map(#[monotone] |top| Max(top.0 + 1)).merge();",
-        "",
-    );
-    check(
-        "let all = votes.map(|(_, v)| Max(v.id)).merge(); let _x = all.filter_map(#[monotone] |top| (top.0 > 3).then(|| top)).snapshot(t);",
-        "",
-    );
-    check(
-        "let all = votes.map(|(_, v)| Max(v.id)).merge(); let _x = all.union(votes.map(|(_, v)| Max(v.id)));",
+        "let _x = all.union(votes.map(|(_, v)| Max(v.id)));",
         r#"
             S0024 `union` mixes the lattice stream `all` with the collection `votes.map(..)`
             at union(votes.map(|(_, v)| Max(v.id))) -- expected two lattice streams
             see merge() -- `all` is a lattice stream
             see map(|(_, v)| Max(v.id)) -- `votes.map(..)` is a collection
             help: add `.merge()` to `votes.map(..)`, or read `all` with `.snapshot(tick)` first
-        "#,
-    );
-    check(
-        "let all = votes.map(|(_, v)| Max(v.id)).merge(); let _x = all.count();",
-        r#"
-            S0024 `count` cannot read the lattice stream `all`: its result may not hold for a larger value
-            at count() -- expected a collection or a keyed stream
-            see merge() -- `all` is a lattice stream
-            help: read it with `.snapshot(tick)`, or apply a `#[monotone]` closure with `.map(..)`
-        "#,
-    );
-    check(
-        "let all = votes.map(|(_, v)| Max(v.id)).merge(); let _x = all.batch(t);",
-        r#"
-            S0024 `batch` cannot read the lattice stream `all`: its result may not hold for a larger value
-            at batch(t) -- expected a collection
-            see merge() -- `all` is a lattice stream
-            help: read it with `.snapshot(tick)`, or apply a `#[monotone]` closure with `.map(..)`
         "#,
     );
 }

@@ -1,6 +1,7 @@
 //! The four programs: nothing to say, and the types that others rely on.
 
 use super::streams as check;
+use crate::text::tests::PROGRAMS;
 use crate::{infer, parse};
 
 #[test]
@@ -72,21 +73,11 @@ fn paxos() {
 /// Code generation and costs need them all.
 #[test]
 fn every_stream_of_the_programs_has_a_type() {
-    for text in [
-        include_str!("../../../../examples/voting.ir"),
-        include_str!("../../../../examples/two_pc.ir"),
-        include_str!("../../../../examples/kvs.ir"),
-        include_str!("../../../../examples/paxos.ir"),
-    ] {
+    for (_, text) in PROGRAMS {
         let (program, _) = parse(text);
         for (operator, stream) in program.operators.iter().zip(infer(&program).0) {
-            assert!(
-                !stream.element.to_string().contains('_'),
-                "{} {:?}: {}",
-                operator.op.name(),
-                operator.name,
-                stream.element
-            );
+            let (op, name, ty) = (operator.op.name(), &operator.name, stream.element.to_string());
+            assert!(!ty.contains('_'), "{op} {name:?}: {ty}");
         }
     }
 }

@@ -4,18 +4,18 @@ use super::check;
 
 #[test]
 fn what_reaches_outside() {
-    check(
-        "let _x = requests.map(|r| (r, std::time::Instant::now()));",
-        "S0022 `Instant` makes this code depend on more than its arguments
-         at |r| (r, std::time::Instant::now()) -- closures may run repeatedly and on several machines, and must give the same result
-         help: for time, use a timer: `loc.interval(20ms)`",
-    );
-    check(
-        "let _x = requests.filter(|_| std::env::args().count() > 1);",
-        "S0022 `env` makes this code depend on more than its arguments
-         at |_| std::env::args().count() > 1 -- closures may run repeatedly and on several machines, and must give the same result
-         help: use a `const` item",
-    );
+    let check_impure = |operator: &str, closure: &str, name: &str, help: &str| {
+        let error = format!(
+            "S0022 `{name}` makes this code depend on more than its arguments
+             at {closure} -- closures may run repeatedly and on several machines, and must give the same result
+             help: {help}"
+        );
+        check(&format!("let _x = requests.{operator}({closure});"), &error);
+    };
+    let (timer, id) = ("for time, use a timer: `loc.interval(20ms)`", "use `self_id()` for the member's ID");
+    check_impure("map", "|r| (r, std::time::Instant::now())", "Instant", timer);
+    check_impure("filter", "|_| std::env::args().count() > 1", "env", "use a `const` item");
+    check_impure("filter", "|(_, r)| r.id > std::process::id() as u64", "process", id);
     check("struct Cell { id: u64 } let _x = requests.map(|(_, r)| Cell { id: r.id });", "");
     check(
         "use std::cell::Cell; let _x = requests.map(|(_, r)| Cell::new(r.id));",
@@ -25,12 +25,6 @@ fn what_reaches_outside() {
          S0022 `Cell` makes this code depend on more than its arguments
          at |(_, r)| Cell::new(r.id) -- closures may run repeatedly and on several machines, and must give the same result
          help: keep state in `scan` or `fold`",
-    );
-    check(
-        "let _x = requests.filter(|(_, r)| r.id > std::process::id() as u64);",
-        "S0022 `process` makes this code depend on more than its arguments
-         at |(_, r)| r.id > std::process::id() as u64 -- closures may run repeatedly and on several machines, and must give the same result
-         help: use `self_id()` for the member's ID",
     );
     check("let _x = requests.map(|(_, r)| { let process = r.id; process != 3 });", "");
     check("let _x = requests.map(|(_, r)| { let (env, net) = (r.id, r.key); env + net });", "");

@@ -4,8 +4,10 @@ use super::check;
 
 #[test]
 fn who_counts() {
+    let again = r#"#[at_least_once] let again = clients.input::<u64>("again").send(leader);"#;
+    let check = |text: &str, expect: &str| check(&format!("{again} {text}"), expect);
     check(
-        r#"#[at_least_once] let again = clients.input::<u64>("again").send(leader); let _x = again.count().snapshot(t);"#,
+        "let _x = again.count().snapshot(t);",
         r#"
             S0026 `count` is sensitive to duplicates, but `again` may contain them
             at count() -- expected a stream without duplicates
@@ -13,12 +15,9 @@ fn who_counts() {
             help: add `.unique()` before it
         "#,
     );
+    check("let _x = again.unique().count().snapshot(t);", "");
     check(
-        r#"#[at_least_once] let again = clients.input::<u64>("again").send(leader); let _x = again.unique().count().snapshot(t);"#,
-        "",
-    );
-    check(
-        r#"#[at_least_once] let again = clients.input::<u64>("again").send(leader); let _x = again.map(|(_, x)| x).arrival_order().scan(|| 0u64, |n, x, out| { *n += x; out.push(*n); });"#,
+        "let _x = again.map(|(_, x)| x).arrival_order().scan(|| 0u64, |n, x, out| { *n += x; out.push(*n); });",
         r#"
             S0026 `scan` is sensitive to duplicates, but `again.map(..).arrival_order()` may contain them
             at scan(|| 0u64, |n, x, out| { *n += x; out.push(*n); }) -- expected a stream without duplicates
@@ -27,15 +26,12 @@ fn who_counts() {
         "#,
     );
     check(
-        r#"#[at_least_once] let again = clients.input::<u64>("again").send(leader); let _x = again.map(|(_, x)| x).arrival_order().scan(|| 0u64, #[idempotent] |n, x, out| { *n = x; out.push(*n); });"#,
+        "let _x = again.map(|(_, x)| x).arrival_order().scan(|| 0u64, #[idempotent] |n, x, out| { *n = x; out.push(*n); });",
         "",
     );
+    check("let _x = again.map(|(_, x)| x).max().snapshot(t);", "");
     check(
-        r#"#[at_least_once] let again = clients.input::<u64>("again").send(leader); let _x = again.map(|(_, x)| x).max().snapshot(t);"#,
-        "",
-    );
-    check(
-        r#"#[at_least_once] let again = clients.input::<u64>("again").send(leader); let _x = again.arrival_order().batch(t).last().all_ticks();"#,
+        "let _x = again.arrival_order().batch(t).last().all_ticks();",
         r#"
             S0026 `last` is sensitive to duplicates, but `again.arrival_order().batch(..)` may contain them
             at last() -- expected a stream without duplicates
@@ -44,7 +40,7 @@ fn who_counts() {
         "#,
     );
     check(
-        r#"#[at_least_once] let again = clients.input::<u64>("again").send(leader); clients.output("again", again); workload { observe("again", bag); }"#,
+        r#"clients.output("again", again); workload { observe("again", bag); }"#,
         r#"
             S0041 "again" is observed as a bag, but `again` may contain duplicates
             at output("again", again) -- expected a stream without duplicates
@@ -52,11 +48,8 @@ fn who_counts() {
             help: add `.unique()` to it, or observe a `set`
         "#,
     );
-    check(
-        r#"#[at_least_once] let again = clients.input::<u64>("again").send(leader); clients.output("again", again); workload { observe("again", set); }"#,
-        "",
-    );
-    check(
+    check(r#"clients.output("again", again); workload { observe("again", set); }"#, "");
+    super::check(
         "#[at_least_once] let _x = requests.map(|(_, r)| r);",
         r#"
             S0088 `#[at_least_once]` applies to client inputs, but `_x` is not one

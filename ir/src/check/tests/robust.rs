@@ -1,17 +1,10 @@
 //! Nothing that a program can be makes the checks panic or take long.
 
+use crate::text::tests::generated::quoted;
 use crate::{
     Affinity, AffinityKind, Fact, Item, Location, LocationId, LocationKind, Op, Operator, OperatorId, Program, Quoted,
     Span, Tick, TickId, TickKind, infer, parse,
 };
-
-fn quoted(text: &str) -> Quoted {
-    Quoted::from_canonical(text, Span::NONE)
-}
-
-fn location(name: &str, kind: LocationKind) -> Location {
-    Location::new(name, kind)
-}
 
 /// Two processes, a cluster, clients, a helper, a tick at two of them, and three scopes.
 fn base() -> Program {
@@ -28,11 +21,11 @@ fn base() -> Program {
     Program {
         items: vec![Item { text: "struct S { id: u64, s: (u64, bool) }".into(), span: Span::NONE }],
         locations: vec![
-            location("p", LocationKind::Process),
-            location("q", LocationKind::Process),
-            location("c", cluster),
-            location("clients", LocationKind::External),
-            location("h", LocationKind::Helper { of: LocationId(0), parts: 2 }),
+            Location::new("p", LocationKind::Process),
+            Location::new("q", LocationKind::Process),
+            Location::new("c", cluster),
+            Location::new("clients", LocationKind::External),
+            Location::new("h", LocationKind::Helper { of: LocationId(0), parts: 2 }),
         ],
         ticks: [0, 2].map(|at| Tick::new(format!("t{at}"), LocationId(at))).into_iter().chain(scopes).collect(),
         ..Program::default()

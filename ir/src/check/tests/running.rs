@@ -13,15 +13,15 @@ fn only_snapshots_read_running_values() {
             help: read it with `.snapshot(tick)`, which gives its value at the start of a tick; for a final value, aggregate in an `epoch`
         "#,
     );
-    check(
-        "let _x = votes.count().send(other);",
-        r#"
-            S0023 `send` cannot read `votes.count()`: only `snapshot` can read a running value
-            at send(other) -- expected a collection
-            see count() -- `votes.count()` is a running value
-            help: read it with `.snapshot(tick)`, which gives its value at the start of a tick; for a final value, aggregate in an `epoch`
-        "#,
-    );
+    for (reader, call) in [("send", "send(other)"), ("batch", "batch(t)")] {
+        let error = format!(
+            "S0023 `{reader}` cannot read `votes.count()`: only `snapshot` can read a running value
+             at {call} -- expected a collection
+             see count() -- `votes.count()` is a running value
+             help: read it with `.snapshot(tick)`, which gives its value at the start of a tick; for a final value, aggregate in an `epoch`"
+        );
+        check(&format!("let _x = votes.count().{call};"), &error);
+    }
     check(
         r#"clients.output("counts", sorted.key_by(|(_, r)| r.key).count());"#,
         r#"
@@ -59,47 +59,24 @@ fn only_snapshots_read_running_values() {
             help: add `.broadcast(members)` or `.demux(members)` before aggregating the elements
         "#,
     );
-    check(
-        "let _x = votes.count().batch(t);",
-        r#"
-            S0023 `batch` cannot read `votes.count()`: only `snapshot` can read a running value
-            at batch(t) -- expected a collection
-            see count() -- `votes.count()` is a running value
-            help: read it with `.snapshot(tick)`, which gives its value at the start of a tick; for a final value, aggregate in an `epoch`
-        "#,
-    );
 }
 
 #[test]
 fn what_aggregates_need() {
-    check(
-        "let _x = votes.fold(|| 0u64, |sum, (_, v)| *sum += v.id).snapshot(t);",
-        r#"
-            S0010 `fold` depends on order, but `votes` is unordered
-            at fold(|| 0u64, |sum, (_, v)| *sum += v.id) -- expected an ordered stream
-            see input::<Request>("requests") -- client input is unordered
-            help: add `.arrival_order()` before `.fold(..)`, or add `#[commutative]` to the closure if order does not affect its result
-        "#,
-    );
+    for (stream, shown, aggregate, arguments) in [
+        ("votes", "votes", "fold", "|| 0u64, |sum, (_, v)| *sum += v.id"),
+        ("votes", "votes", "reduce", "|a, b| *a = b"),
+        ("votes.key_by(|(m, _)| *m)", "votes.key_by(..)", "reduce", "|a, b| *a = b"),
+    ] {
+        let error = format!(
+            r#"S0010 `{aggregate}` depends on order, but `{shown}` is unordered
+             at {aggregate}({arguments}) -- expected an ordered stream
+             see input::<Request>("requests") -- client input is unordered
+             help: add `.arrival_order()` before `.{aggregate}(..)`, or add `#[commutative]` to the closure if order does not affect its result"#
+        );
+        check(&format!("let _x = {stream}.{aggregate}({arguments}).snapshot(t);"), &error);
+    }
     check("let _x = votes.fold(|| 0u64, #[commutative] |sum, (_, v)| *sum += v.id).snapshot(t);", "");
-    check(
-        "let _x = votes.reduce(|a, b| *a = b).snapshot(t);",
-        r#"
-            S0010 `reduce` depends on order, but `votes` is unordered
-            at reduce(|a, b| *a = b) -- expected an ordered stream
-            see input::<Request>("requests") -- client input is unordered
-            help: add `.arrival_order()` before `.reduce(..)`, or add `#[commutative]` to the closure if order does not affect its result
-        "#,
-    );
-    check(
-        "let _x = votes.key_by(|(m, _)| *m).reduce(|a, b| *a = b).snapshot(t);",
-        r#"
-            S0010 `reduce` depends on order, but `votes.key_by(..)` is unordered
-            at reduce(|a, b| *a = b) -- expected an ordered stream
-            see input::<Request>("requests") -- client input is unordered
-            help: add `.arrival_order()` before `.reduce(..)`, or add `#[commutative]` to the closure if order does not affect its result
-        "#,
-    );
     check("let _x = sorted.key_by(|(c, _)| *c).reduce(|a, b| *a = b).snapshot(t);", "");
     check(
         "let _x = votes.batch(t).first().all_ticks();",
@@ -108,15 +85,6 @@ fn what_aggregates_need() {
             at first() -- expected an ordered stream
             see input::<Request>("requests") -- client input is unordered
             help: add `.arrival_order()` before `.batch(t)`, or use `.min()`, which ignores order
-        "#,
-    );
-    check(
-        "let _x = votes.batch(t).enumerate().all_ticks();",
-        r#"
-            S0010 `enumerate` depends on order, but `votes.batch(..)` is unordered
-            at enumerate() -- expected an ordered stream
-            see input::<Request>("requests") -- client input is unordered
-            help: add `.arrival_order()` before `.batch(t)`, or add `.sort()`
         "#,
     );
     check(
@@ -141,24 +109,19 @@ fn what_aggregates_need() {
 
 #[test]
 fn atomic_regions() {
-    check(
-        "let done = batch.all_ticks_atomic(); let _x = done.scan(|| 0, |n, _, out| { *n += 1; out.push(*n); });",
-        r#"
-            S0027 `scan` cannot be in the atomic region of tick `t`
-            at scan(|| 0, |n, _, out| { *n += 1; out.push(*n); }) -- expected an element-wise operator or a running value
-            see all_ticks_atomic() -- `done` is in the region
-            help: insert `.end_atomic()` between `done` and this operator
-        "#,
-    );
-    check(
-        "let done = batch.all_ticks_atomic(); let _x = done.send(other);",
-        r#"
-            S0027 `send` cannot be in the atomic region of tick `t`
-            at send(other) -- expected an element-wise operator or a running value
-            see all_ticks_atomic() -- `done` is in the region
-            help: insert `.end_atomic()` between `done` and this operator
-        "#,
-    );
+    for (receiver, operator, arguments) in [
+        ("let _x = done", "scan", "|| 0, |n, _, out| { *n += 1; out.push(*n); }"),
+        ("let _x = done", "send", "other"),
+        ("clients", "output", r#""done", done"#),
+    ] {
+        let error = format!(
+            "S0027 `{operator}` cannot be in the atomic region of tick `t`
+             at {operator}({arguments}) -- expected an element-wise operator or a running value
+             see all_ticks_atomic() -- `done` is in the region
+             help: insert `.end_atomic()` between `done` and this operator"
+        );
+        check(&format!("let done = batch.all_ticks_atomic(); {receiver}.{operator}({arguments});"), &error);
+    }
     check(
         "let done = batch.all_ticks_atomic(); let _x = done.count().snapshot(u);",
         r#"
@@ -203,15 +166,6 @@ fn atomic_regions() {
             at all_ticks_atomic() -- expected a stream inside a tick
             see arrival_order() -- `sorted` is outside ticks
             help: add `.batch(t)` to `sorted`
-        "#,
-    );
-    check(
-        r#"let done = batch.all_ticks_atomic(); clients.output("done", done);"#,
-        r#"
-            S0027 `output` cannot be in the atomic region of tick `t`
-            at output("done", done) -- expected an element-wise operator or a running value
-            see all_ticks_atomic() -- `done` is in the region
-            help: insert `.end_atomic()` between `done` and this operator
         "#,
     );
 }

@@ -3,12 +3,12 @@
 use crate::check::vocabulary::{Vocabulary, ty};
 use crate::{Item, Program, Span, Ty};
 
-fn vocabulary(text: &str) -> Vocabulary {
+pub(super) fn vocabulary(text: &str) -> Vocabulary {
     let items = vec![Item { text: text.to_string(), span: Span::NONE }];
     Vocabulary::of(&Program { items, ..Program::default() })
 }
 
-fn read(text: &str) -> Ty {
+pub(super) fn read(text: &str) -> Ty {
     ty(&syn::parse_str(text).expect("a type"))
 }
 

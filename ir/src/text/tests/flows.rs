@@ -147,9 +147,7 @@ fn parameters_stand_for_whatever_stands_in_a_chain() {
          let (a, b) = kept(requests, |r| r.id, \"one\", 20ms);
          let (c, d) = requests.twice(|r| r.id);"
     );
-    let (program, diagnostics) = parse(&text);
-    assert_eq!(diagnostics, []);
-    let text = program.to_string();
+    let text = sound(&text).to_string();
     for expect in [
         "let a = requests.key_by(|r| r.id).values().persist_to(\"one\");",
         "let b = leader.interval(20ms);",
@@ -423,7 +421,7 @@ fn the_library_never_refers_to_a_type_of_the_same_name_in_the_program() {
 #[test]
 fn multi_paxos_may_omit_its_proxy_share() {
     let expanded = |shares: &str| {
-        let (program, diagnostics) = parse(&format!(
+        let program = sound(&format!(
             r#"use std::replicated; cluster nodes[3]; external clients;
             struct Put {{ seq: u64, acked: u64, attempt: u64, value: u64 }}
             let requests = clients.input::<(MemberId<nodes>, Put)>("requests").demux(nodes);
@@ -432,7 +430,6 @@ fn multi_paxos_may_omit_its_proxy_share() {
             );
             clients.output("replies", replies); clients.output("redirects", redirects);"#
         ));
-        assert!(!diagnostics.iter().any(crate::Diagnostic::is_error), "{diagnostics:?}");
         program.to_string()
     };
     assert_eq!(expanded("0.25"), expanded("0.25, 0.0"));
@@ -441,7 +438,7 @@ fn multi_paxos_may_omit_its_proxy_share() {
 #[test]
 fn multi_paxos_accepts_the_signature_of_0_1_1() {
     let expanded = |call: &str| {
-        let (program, diagnostics) = parse(&format!(
+        let program = sound(&format!(
             r#"use std::replicated; cluster nodes[3]; external clients;
             struct Put {{ seq: u64, acked: u64, attempt: u64, value: u64 }}
             fn lane(put: &Put) -> u64 {{ put.value }}
@@ -454,7 +451,6 @@ fn multi_paxos_accepts_the_signature_of_0_1_1() {
             let (replies, redirects) = requests.outer::<Put>(nodes, lane);
             clients.output("replies", replies); clients.output("redirects", redirects);"#
         ));
-        assert!(!diagnostics.iter().any(crate::Diagnostic::is_error), "{diagnostics:?}");
         program.to_string()
     };
     for order_of in ["lane", "select", "|put| put.value / 2"] {

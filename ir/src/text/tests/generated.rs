@@ -48,7 +48,7 @@ fn seed() -> impl Strategy<Value = Seed> {
         })
 }
 
-fn quoted(text: &str) -> Quoted {
+pub(crate) fn quoted(text: &str) -> Quoted {
     Quoted::from_canonical(text, Span::NONE)
 }
 
@@ -303,28 +303,15 @@ fn every_operator_is_made() {
 
 #[test]
 fn statements_beyond_a_limit_are_split() {
-    let mut long = declarations();
-    long.operators.push(Operator::new(Op::Interval { period_ms: 1, at: LocationId(0) }, Vec::new()));
-    for at in 0..5_000 {
-        long.operators.push(Operator::new(Op::Unique, vec![OperatorId(at)]));
-    }
-    round_trip(&canonicalize(long));
-
-    let mut deep = declarations();
-    deep.operators.push(Operator::new(Op::Interval { period_ms: 1, at: LocationId(0) }, Vec::new()));
-    for at in 0..3_000 {
-        deep.operators.push(Operator::new(Op::Interval { period_ms: 1, at: LocationId(0) }, Vec::new()));
-        deep.operators.push(Operator::new(Op::Union, vec![OperatorId(2 * at + 1), OperatorId(2 * at)]));
-    }
-    round_trip(&canonicalize(deep));
-
-    let mut wide = declarations();
-    wide.operators.push(Operator::new(Op::Interval { period_ms: 1, at: LocationId(0) }, Vec::new()));
-    let closure = quoted(&format!("|x| [{}]", vec!["x"; 4_000].join(", ")));
-    for at in 0..20 {
-        wide.operators.push(Operator::new(Op::Map(closure.clone()), vec![OperatorId(at)]));
-    }
-    round_trip(&canonicalize(wide));
+    let timer = || Operator::new(Op::Interval { period_ms: 1, at: LocationId(0) }, Vec::new());
+    let check = |rest: Vec<Operator>| {
+        round_trip(&canonicalize(Program { operators: [vec![timer()], rest].concat(), ..declarations() }));
+    };
+    let chain = |op: Op, length| (0..length).map(|at| Operator::new(op.clone(), vec![OperatorId(at)])).collect();
+    let nested = |at: u32| [timer(), Operator::new(Op::Union, vec![OperatorId(2 * at + 1), OperatorId(2 * at)])];
+    check(chain(Op::Unique, 5_000));
+    check((0..3_000).flat_map(nested).collect());
+    check(chain(Op::Map(quoted(&format!("|x| [{}]", vec!["x"; 4_000].join(", ")))), 20));
 }
 
 #[test]

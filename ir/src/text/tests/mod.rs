@@ -1,4 +1,4 @@
-//! Programs in, programs out; errors; random programs, tokens and mutations.
+//! Programs in, programs out; errors; random programs and tokens.
 
 mod errors;
 mod flows;
@@ -7,7 +7,6 @@ mod grammar;
 mod hostile;
 mod hygiene;
 mod modules;
-mod mutations;
 mod spacing;
 
 use crate::{Program, parse};
