@@ -35,6 +35,13 @@ fn pods(objects: &[Value]) -> Vec<(&str, &Value)> {
     pods
 }
 
+/// Counts the pods that the selector of `owner` matches.
+fn selected(objects: &[Value], owner: &Value) -> usize {
+    let labels = owner["spec"]["selector"]["matchLabels"].as_object().expect("it has labels");
+    let matches = |pod: &Value| labels.iter().all(|(key, value)| pod["metadata"]["labels"][key] == *value);
+    pods(objects).into_iter().filter(|(_, pod)| matches(pod)).count()
+}
+
 fn text<'a>(value: &'a Value, path: &str) -> &'a str {
     value.pointer(path).and_then(Value::as_str).unwrap_or_default()
 }
@@ -165,12 +172,8 @@ fn names_are_valid_and_belong_to_one_thing() {
             assert_eq!(before, None, "{kind} {name} is there twice");
         }
     }
-    let hosts = |program: &str, source: &str| -> (usize, usize) {
-        let composed: Value = serde_json::from_str(&generated(program, source)["deploy/compose.json"]).expect("JSON");
-        (composed["services"].as_object().expect("it has services").len(), 5)
-    };
-    let (found, expected) = hosts("a.ir", unusual);
-    assert_eq!(found, expected, "four processes and a client");
+    let composed: Value = serde_json::from_str(&generated("a.ir", unusual)["deploy/compose.json"]).expect("JSON");
+    assert_eq!(composed["services"].as_object().expect("it has services").len(), 5, "four processes and a client");
 }
 
 #[test]
@@ -233,12 +236,8 @@ fn one_member_that_is_away_takes_nobody_out_of_service() {
     let budgets: Vec<&Value> = objects.iter().filter(|object| object["kind"] == "PodDisruptionBudget").collect();
     assert_eq!(budgets.len(), 1, "the participants are a cluster");
     assert_ne!(budgets[0]["metadata"]["name"], "voting-participants", "a released budget cannot be updated");
-    let selector = budgets[0]["spec"]["selector"]["matchLabels"].as_object().expect("it has labels");
-    let all = pods(&objects);
-    let counted =
-        all.iter().filter(|(_, pod)| selector.iter().all(|(key, value)| pod["metadata"]["labels"][key] == *value));
     // The helpers count too.
-    assert_eq!((counted.count(), &budgets[0]["spec"]["minAvailable"]), (9, &Value::from(8)));
+    assert_eq!((selected(&objects, budgets[0]), &budgets[0]["spec"]["minAvailable"]), (9, &Value::from(8)));
 }
 
 #[test]
@@ -254,11 +253,7 @@ fn each_instance_has_an_address_that_leads_to_it() {
         let host = format!("{}-0.{}:7000", text(set, "/metadata/name"), text(service, "/metadata/name"));
         assert!(members.contains(&format!("= \"{host}\"\n")), "{host} is not in\n{members}");
         assert!(hosts.insert(host));
-        let selector = set["spec"]["selector"]["matchLabels"].as_object().expect("it has labels");
-        let all = pods(&objects);
-        let found =
-            all.iter().filter(|(_, pod)| selector.iter().all(|(key, value)| pod["metadata"]["labels"][key] == *value));
-        assert_eq!(found.count(), 1, "a set has its own pods alone");
+        assert_eq!(selected(&objects, set), 1, "a set has its own pods alone");
     }
     assert_eq!(members.lines().count(), hosts.len() + 1);
 }

@@ -9,7 +9,7 @@ mod equivalence;
 mod files;
 mod join;
 mod prelude;
-mod rust;
+pub mod rust;
 mod scoping;
 mod strata;
 #[cfg(test)]

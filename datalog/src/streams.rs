@@ -3,6 +3,7 @@
 //! Rows come in any order and are never taken back, so that the optimizer may spread them over as many machines as there
 //! are. A rule that leads back to its own relation sends its rows to itself.
 
+use super::batch::rust::rust_type;
 use super::monotone::{Atom, Datalog, Relation, Rule, Term};
 use super::syntax::{Fault, Type, fault};
 use std::collections::BTreeMap;
@@ -147,13 +148,7 @@ fn written(term: &Term) -> &str {
 }
 
 fn row_type(relation: &Relation) -> String {
-    let columns = relation.columns.iter().map(|column| match column {
-        Type::Number => "i64",
-        Type::Unsigned => "u64",
-        Type::Float => "f64",
-        Type::Symbol | Type::Record(_) => "String",
-    });
-    tuple(columns)
+    tuple(relation.columns.iter().map(|column| rust_type(*column)))
 }
 
 /// A tuple; of one thing that thing.

@@ -3,21 +3,19 @@
 use clap::Parser;
 use suki_baselines::cli::Cli;
 use suki_baselines::client::Report;
-use suki_baselines::deployment::{Deployment, Process};
+use suki_baselines::deployment::{Deployment, Process, Processes};
 use suki_baselines::paxos::Quorum;
 
 const REQUESTS: u64 = 5_000;
 
-fn run(deployment: &Deployment, flags: &[&str], load: &[&str]) -> Report {
+fn run(processes: Processes, flags: &[&str], load: &[&str]) -> Report {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("an event loop");
-    let processes = deployment.processes();
     tokio::task::LocalSet::new().block_on(&runtime, async {
         for Process { args, .. } in processes.servers {
             tokio::task::spawn_local(parse(args, flags).run(|_| {}));
         }
-        let mut client = processes.client;
-        client.extend(["--connections", "3", "--outstanding", "20"].iter().chain(load).map(|flag| (*flag).to_string()));
-        parse(client, flags).run(|_| {}).await.expect("the sockets work").expect("clients report")
+        let client = parse(processes.client, &[&["--outstanding", "20"], load, flags].concat());
+        client.run(|_| {}).await.expect("the sockets work").expect("clients report")
     })
 }
 
@@ -27,7 +25,7 @@ fn parse(args: Vec<String>, flags: &[&str]) -> Cli {
 }
 
 fn check(deployment: &Deployment, flags: &[&str]) {
-    let report = run(deployment, flags, &["--requests", &REQUESTS.to_string()]);
+    let report = run(deployment.processes(), flags, &["--connections", "3", "--requests", &REQUESTS.to_string()]);
     assert!(report.is_right(), "{deployment:?} {flags:?}: {report:?}");
     assert_eq!(report.replies, REQUESTS, "{deployment:?} {flags:?}");
 }
@@ -75,14 +73,7 @@ fn two_phase_commit_on_disk() {
     for process in &mut processes.servers {
         process.args.extend(["--data".into(), data.into()]);
     }
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("an event loop");
-    let report = tokio::task::LocalSet::new().block_on(&runtime, async {
-        for Process { args, .. } in processes.servers {
-            tokio::task::spawn_local(parse(args, &[]).run(|_| {}));
-        }
-        processes.client.extend(["--outstanding", "20", "--requests", "200"].map(str::to_string));
-        parse(processes.client, &[]).run(|_| {}).await.expect("the sockets work").expect("clients report")
-    });
+    let report = run(processes, &[], &["--requests", "200"]);
     assert!(report.is_right() && report.replies == 200, "{report:?}");
     let journals = std::fs::read_dir(folder.path()).expect("it is there").flatten();
     let sizes: Vec<u64> = journals.map(|file| file.metadata().expect("it is there").len()).collect();
@@ -97,7 +88,8 @@ fn a_slower_cpu_gets_there_too() {
 #[test]
 fn whole_waves_are_measured() {
     let base = Deployment::Base { quorum: Quorum::All, replicas: 3, batch: 1 };
-    let report = run(&base, &["--flush", "turn"], &["--warm-up", "0.01", "--seconds", "0.05"]);
+    let report =
+        run(base.processes(), &["--flush", "turn"], &["--connections", "3", "--warm-up", "0.01", "--seconds", "0.05"]);
     assert!(report.measured > 0 && report.measured.is_multiple_of(3 * 20), "{report:?}");
     assert!(report.is_right(), "{report:?}");
 }

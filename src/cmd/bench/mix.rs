@@ -9,14 +9,13 @@ const RATIO_MAX: f64 = 2.0;
 /// Describes the input whose share of the driven requests differs most from its share of the rates, if that is too much.
 pub fn contradiction(program: &Program, profile: &Profile) -> Option<String> {
     let rates = rates(program, &suki_ir::infer(program).0, profile);
-    let clauses = || program.workload.iter().flat_map(|workload| &workload.clauses);
     let driven = program.operator_ids().filter_map(|id| {
         let Op::Input { port, .. } = &program.operator(id).op else { return None };
         let weight = |clause: &Clause| match clause {
             Clause::Drive { port: driven, make } if driven == port => make.weight(),
             _ => 0,
         };
-        Some((port, clauses().map(weight).sum::<u64>() as f64, rates.of(id).total))
+        Some((port, program.clauses().map(weight).sum::<u64>() as f64, rates.of(id).total))
             .filter(|(_, weight, _)| *weight > 0.0)
     });
     let driven = Vec::from_iter(driven);
