@@ -1,6 +1,7 @@
 //! Plans generated cases, executes the plans that differ from their sources, and reports the differences.
 
 use crate::case::{Case, Language, Tier};
+use crate::compiled::{checked, parse};
 use crate::{rustc, translate};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
@@ -8,7 +9,7 @@ use std::time::{Duration, Instant};
 use suki_driver::cost_model::Flush;
 use suki_driver::rewrites::analyses::lineage::Memo;
 use suki_driver::{CheckedPlan, Options};
-use suki_ir::{Diagnostic, Op, Program};
+use suki_ir::{Op, Program};
 
 /// The number of executed cases that are compiled as one crate.
 const BATCH: usize = 600;
@@ -93,7 +94,8 @@ impl Report {
         let machines: u32 = source.location_ids().map(|id| source.members(id)).sum();
         for spare in &case.spare_machines {
             let planned = suki_driver::plan(&source, &options(case, defaults).within(machines + spare));
-            let refused = |error| check(&source).map_or_else(invalid, |()| (format!("refused: {error}"), Vec::new()));
+            let refused =
+                |error| checked(&case.text()).map_or_else(invalid, |_| (format!("refused: {error}"), Vec::new()));
             let planned = planned.map_err(refused)?;
             if let Some(refused) = planned.refused().first() {
                 return Err((format!("refused: {}", refused.reasons.join("; ")), vec![refused.plan.clone()]));
@@ -182,19 +184,4 @@ fn reads_a_key(program: &Program) -> bool {
 fn splits_scan(planned: &CheckedPlan) -> bool {
     let mut placed = planned.program().operators.iter().zip(&planned.outcome().streams);
     placed.any(|(operator, stream)| matches!(operator.op, Op::Scan { .. }) && planned.program().parts(stream.at) > 1)
-}
-
-/// Parses a program, or returns its first syntax error.
-pub fn parse(text: &str) -> Result<Program, String> {
-    let (program, diagnostics) = suki_ir::parse(text);
-    first_error(diagnostics).map(|()| program)
-}
-
-/// Returns the first error that `suki-opt check` reports.
-pub fn check(program: &Program) -> Result<(), String> {
-    first_error(suki_ir::check(program))
-}
-
-fn first_error(diagnostics: Vec<Diagnostic>) -> Result<(), String> {
-    diagnostics.into_iter().find(Diagnostic::is_error).map_or(Ok(()), |error| Err(error.message))
 }

@@ -1,7 +1,7 @@
 //! Checks the grammar itself: every production is valid Rust, and together they cover the syntax of Rust.
 
-use crate::campaign::parse;
 use crate::case::{Case, Language, Tier};
+use crate::compiled::{self, checked};
 use crate::grammar::rare_productions;
 use crate::{rustc, translate};
 use std::collections::{BTreeMap, BTreeSet};
@@ -47,7 +47,7 @@ fn every_production_compiles_and_runs() {
         let cases = examples(language, names);
         let (mut modules, mut errors) = (BTreeMap::new(), BTreeMap::new());
         for case in &cases {
-            match parse(&case.text()).and_then(|source| crate::campaign::check(&source).map(|()| source)) {
+            match checked(&case.text()) {
                 Ok(source) => modules.insert(case.seed, translate::module(case, &source, &[])),
                 Err(error) => errors.insert(case.seed, error),
             };
@@ -81,7 +81,7 @@ fn every_kind_of_syntax_has_a_production_or_an_exemption() {
 /// Returns the variants of `Expr`, `Pat` and `Stmt`. These enums are not exhaustive, so only their source has the list.
 fn variants_in_syn() -> BTreeSet<String> {
     let version =
-        String::from_utf8(rustc::rustc().arg("-vV").output().expect("rustc starts").stdout).expect("it is text");
+        String::from_utf8(compiled::rustc().arg("-vV").output().expect("rustc starts").stdout).expect("it is text");
     let host = version.lines().find_map(|line| line.strip_prefix("host: ")).expect("it names the host");
     let mut cargo = Command::new(env!("CARGO"));
     cargo.args(["metadata", "--offline", "--format-version=1", "--filter-platform", host]);

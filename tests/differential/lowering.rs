@@ -1,7 +1,8 @@
 //! Compiles cases of the closure tier as programs of the `suki` crate, to get the text that it shows to the optimizer.
 
 use crate::case::{Case, declared};
-use crate::rustc::{Scratch, compile};
+use crate::compiled::Scratch;
+use crate::rustc::compile;
 use std::collections::BTreeMap;
 use std::process::Command;
 use suki_ir::Op;

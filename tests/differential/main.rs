@@ -25,6 +25,8 @@
 mod artifacts;
 mod campaign;
 mod case;
+#[path = "../support/compiled.rs"]
+mod compiled;
 mod coverage;
 mod grammar;
 mod handlers;

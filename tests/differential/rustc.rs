@@ -1,13 +1,13 @@
 //! Compiles a batch of cases as one crate, and runs it.
 
 use crate::case::{LIBRARY, Language};
+use crate::compiled::{Scratch, link_harness, rustc};
 use crate::translate::PLANS;
 use serde_json::Value;
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 use std::sync::LazyLock;
-use std::sync::atomic::{AtomicUsize, Ordering};
 
 const WORKLOAD: &str = include_str!("harness/workload.rs");
 const HARNESS_FILES: [(&str, &str); 6] = [
@@ -19,53 +19,11 @@ const HARNESS_FILES: [(&str, &str); 6] = [
     ("stream.rs", include_str!("harness/stream.rs")),
 ];
 
-/// The compiled harness. It is reused until its text or the compiler changes.
-static HARNESS: LazyLock<PathBuf> = LazyLock::new(|| {
+/// The flag that links the harness, which is reused until its text or the compiler changes.
+static HARNESS: LazyLock<String> = LazyLock::new(|| {
     let version = rustc().arg("-vV").output().expect("rustc starts").stdout;
-    let mut hasher = std::hash::DefaultHasher::new();
-    std::hash::Hash::hash(&(HARNESS_FILES, version), &mut hasher);
-    let library = folder().join(format!("libharness-{:x}.rlib", std::hash::Hasher::finish(&hasher)));
-    if !library.exists() {
-        let scratch = Scratch::new();
-        HARNESS_FILES
-            .iter()
-            .for_each(|(name, text)| std::fs::write(scratch.0.join(name), text).expect("it is writable"));
-        let flags = ["lib.rs", "--crate-type=rlib", "--crate-name=harness", "-Copt-level=1", "-Dwarnings"];
-        let ended = rustc().current_dir(&scratch.0).args(flags).output().expect("rustc starts");
-        assert!(ended.status.success(), "{}", String::from_utf8_lossy(&ended.stderr));
-        std::fs::rename(scratch.0.join("libharness.rlib"), &library).expect("it is writable");
-    }
-    library
+    link_harness(&HARNESS_FILES, &[], version)
 });
-
-fn folder() -> PathBuf {
-    Path::new(env!("CARGO_TARGET_TMPDIR")).join("differential")
-}
-
-/// A folder that is deleted when it is dropped.
-pub struct Scratch(pub PathBuf);
-
-impl Scratch {
-    pub fn new() -> Self {
-        static NEXT: AtomicUsize = AtomicUsize::new(0);
-        let path = folder().join(format!("{}-{}", std::process::id(), NEXT.fetch_add(1, Ordering::Relaxed)));
-        std::fs::create_dir_all(&path).expect("it is writable");
-        Self(path)
-    }
-}
-
-impl Drop for Scratch {
-    fn drop(&mut self) {
-        let _ = std::fs::remove_dir_all(&self.0);
-    }
-}
-
-/// Returns the compiler, set up for the fastest build.
-pub fn rustc() -> Command {
-    let mut rustc = Command::new(std::env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()));
-    rustc.args(["--edition=2024", "-Cdebuginfo=0", "-Ccodegen-units=1", "-Cdebug-assertions=off"]);
-    rustc
-}
 
 /// Runs the modules of cases, given by seed. Returns the difference of each case that has one.
 ///
@@ -78,10 +36,7 @@ pub fn execute(modules: BTreeMap<u64, String>, language: Language) -> BTreeMap<u
 pub fn execute_after(prelude: &str, mut modules: BTreeMap<u64, String>, language: Language) -> BTreeMap<u64, String> {
     let scratch = Scratch::new();
     let mut differences = BTreeMap::new();
-    let flags = [
-        format!("--extern=harness={}", HARNESS.display()),
-        format!("-Coverflow-checks={}", language == Language::Rust),
-    ];
+    let flags = [HARNESS.clone(), format!("-Coverflow-checks={}", language == Language::Rust)];
     while !modules.is_empty() {
         let cases: String = modules.keys().map(|seed| format!("({seed}, cases::case{seed}::run), ")).collect();
         let head = format!("use harness::*;\n{prelude}fn main() {{ run(&[{cases}]) }}\n");

@@ -1,50 +1,39 @@
 //! Compiles many programs as one executable, against the libraries that Cargo has built for this test.
 
 use crate::artifacts;
+use crate::compiled::{Scratch, link_harness, rustc};
 use crate::generator::Case;
 use std::collections::BTreeMap;
-use std::hash::{DefaultHasher, Hash, Hasher};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 use std::sync::LazyLock;
-use std::sync::atomic::{AtomicUsize, Ordering};
 
 /// The dependencies of `suki` that generated code and the harness name.
 const LIBRARIES: [&str; 6] = ["suki_runtime", "suki_gateway", "suki_simulator", "suki_connectors", "suki_ir", "serde"];
 
-/// The flags that link the libraries and the harness. The harness is reused until it or a library changes.
-static EXTERNS: LazyLock<Vec<String>> = LazyLock::new(|| {
+const HARNESS_FILES: [(&str, &str); 4] = [
+    ("lib.rs", include_str!("harness/lib.rs")),
+    ("clients.rs", include_str!("harness/clients.rs")),
+    ("laws.rs", include_str!("harness/laws.rs")),
+    ("migrations.rs", include_str!("harness/migrations.rs")),
+];
+
+/// The flags for every crate, which link the libraries and the harness. The harness is reused until it or a library changes.
+static FLAGS: LazyLock<Vec<String>> = LazyLock::new(|| {
     let mut flags = artifacts::link_flags(&LIBRARIES);
+    // An application may build generated code with overflow checks.
+    flags.extend(["-Coverflow-checks=on", "-Cstrip=symbols"].map(String::from));
     let modified = artifacts::library("suki").metadata().and_then(|it| it.modified()).ok();
-    let sources = ["lib", "clients", "laws", "migrations"]
-        .map(|name| crate::read(&format!("tests/equivalence/harness/{name}.rs")));
-    let mut hasher = DefaultHasher::new();
-    (sources, &flags, modified).hash(&mut hasher);
-    let harness = directory().join(format!("libharness-{:x}.rlib", hasher.finish()));
-    if !harness.exists() {
-        let build = Build::new();
-        let mut rustc = build.rustc("harness");
-        rustc.arg(crate::root().join("tests/equivalence/harness/lib.rs")).args(&flags);
-        let ended = rustc.args(["--crate-type=rlib", "-Copt-level=1", "-Dwarnings"]).output().expect("rustc starts");
-        assert!(ended.status.success(), "{}", String::from_utf8_lossy(&ended.stderr));
-        std::fs::rename(build.0.join("libharness.rlib"), &harness).expect("the directory is writable");
-    }
-    flags.push(format!("--extern=harness={}", harness.display()));
+    flags.push(link_harness(&HARNESS_FILES, &flags, modified));
     flags
 });
 
-/// Returns the directory for builds and failed programs.
-pub fn directory() -> PathBuf {
-    Path::new(env!("CARGO_TARGET_TMPDIR")).join("equivalence")
-}
-
 /// A crate in a temporary directory. Program `N` is the module `caseN/mod.rs`, which has a function `main`.
-pub struct Build(PathBuf);
+pub struct Build(Scratch);
 
 impl Build {
     pub fn new() -> Self {
-        static NEXT: AtomicUsize = AtomicUsize::new(0);
-        let build = Self(directory().join(format!("{}-{}", std::process::id(), NEXT.fetch_add(1, Ordering::Relaxed))));
+        let build = Self(Scratch::new());
         // The input of programs with epochs. IDs serve as event times, and some are out of order.
         let row = |n: u64| serde_json::json!({ "client": n % 3, "id": n ^ 5, "key": n * n % 11 % 6, "value": n * 7_919 % 101 });
         build.write("rows.jsonl", &(0..24).map(|n| row(n).to_string() + "\n").collect::<String>());
@@ -52,25 +41,23 @@ impl Build {
     }
 
     pub fn path(&self) -> &Path {
-        &self.0
+        &self.0.0
     }
 
     pub fn write(&self, file: &str, text: &str) {
-        harness::write(self.0.join(file), text);
+        harness::write(self.path().join(file), text);
     }
 
     fn rustc(&self, name: &str) -> Command {
-        let mut rustc = Command::new(std::env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()));
-        rustc.current_dir(&self.0).args(["--edition=2024", "--crate-name", name, "-Ccodegen-units=1"]);
-        // An application may build generated code with overflow checks.
-        rustc.args(["-Cdebug-assertions=off", "-Coverflow-checks=on", "-Cstrip=symbols"]);
+        let mut rustc = rustc();
+        rustc.current_dir(self.path()).args(["--crate-name", name]).args(&*FLAGS);
         rustc
     }
 
     /// Compiles one crate with these `arguments`. It can name the libraries of `suki`, and the interpreter.
     pub fn compile_crate(&self, name: &str, arguments: &[&str]) {
         let interpreter = format!("--extern=suki_meaning={}", artifacts::library("suki_meaning").display());
-        let ended = self.rustc(name).args(arguments).args(&*EXTERNS).arg(interpreter).output().expect("rustc starts");
+        let ended = self.rustc(name).args(arguments).arg(interpreter).output().expect("rustc starts");
         let errors = String::from_utf8_lossy(&ended.stderr);
         assert!(
             ended.status.success(),
@@ -88,7 +75,7 @@ impl Build {
             let main = format!("fn main() {{ match &*std::env::args().nth(1).unwrap() {{ {arms} _ => panic!() }} }}");
             self.write("main.rs", &format!("#![allow(warnings)]\n{head}\n{modules}\n{main}"));
             let flags = ["main.rs", "-o", "batch", "--cap-lints=allow", "--error-format=short"];
-            let ended = self.rustc(name).args(flags).args(&*EXTERNS).output().expect("rustc starts");
+            let ended = self.rustc(name).args(flags).output().expect("rustc starts");
             if ended.status.success() {
                 break;
             }
@@ -110,8 +97,8 @@ impl Build {
 
     /// Runs one program with these arguments after its number, and returns what it prints.
     pub fn run_with(&self, number: usize, arguments: &[String]) -> Result<String, String> {
-        let mut batch = Command::new(self.0.join("batch"));
-        batch.current_dir(&self.0).arg(number.to_string()).args(arguments);
+        let mut batch = Command::new(self.path().join("batch"));
+        batch.current_dir(self.path()).arg(number.to_string()).args(arguments);
         let ended = batch.output().expect("it has been built");
         let printed = String::from_utf8_lossy(&ended.stdout).into_owned();
         eprint!("{}", String::from_utf8_lossy(&ended.stderr));
@@ -120,11 +107,5 @@ impl Build {
             Some(1) => Err(printed),
             _ => Err(format!("aborts: {}", String::from_utf8_lossy(&ended.stderr).trim())),
         }
-    }
-}
-
-impl Drop for Build {
-    fn drop(&mut self) {
-        let _ = std::fs::remove_dir_all(&self.0);
     }
 }

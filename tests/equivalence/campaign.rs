@@ -1,6 +1,7 @@
 //! Checks the property for batches of programs, and shrinks the failures.
 
-use crate::build::{Build, directory};
+use crate::build::Build;
+use crate::compiled::directory;
 use crate::generator::{Case, recipe};
 use crate::planning::{Planned, plan};
 use crate::{BATCH, generated, native, refinement};

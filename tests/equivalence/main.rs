@@ -9,6 +9,8 @@ mod cases;
 mod artifacts;
 mod build;
 mod campaign;
+#[path = "../support/compiled.rs"]
+mod compiled;
 mod coverage;
 mod edits;
 mod fragments;
@@ -37,17 +39,16 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 const BATCH: u64 = 120;
 /// The seeds below this are searched for features that the first batch lacks.
 const SEARCHED_SEEDS: u64 = 3_000;
+/// The programs of a campaign, unless `SUKI_PROGRAMS` is set.
+const CAMPAIGN_PROGRAMS: u64 = 2_000;
 /// A campaign runs each rule and each kind of barrier once for this many of its programs.
 const PROGRAMS_PER_USE: u64 = 50;
 /// It searches this many further seeds for each of its programs, to find the rare ones.
 const SEEDS_PER_PROGRAM: u64 = 10;
 
-fn root() -> &'static Path {
-    Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../.."))
-}
-
 fn read(file: &str) -> String {
-    std::fs::read_to_string(root().join(file)).unwrap_or_else(|error| panic!("cannot read {file}: {error}"))
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(file);
+    std::fs::read_to_string(path).unwrap_or_else(|error| panic!("cannot read {file}: {error}"))
 }
 
 /// Runs a test on a stack that is large enough for the planner.
@@ -75,7 +76,7 @@ fn fixed_seeds_are_equivalent_and_execute_every_feature() {
 #[ignore = "campaign: SUKI_PROGRAMS programs from SUKI_FIRST_SEED on"]
 fn long_campaign_of_equivalence() {
     with_large_stack(|| {
-        let (count, mut next) = count_and_first_seed();
+        let (count, mut next) = count_and_first_seed(CAMPAIGN_PROGRAMS);
         let mut campaign = Campaign::with_refinement();
         while let left @ 1.. = count.saturating_sub(campaign.decided() as u64) {
             // Some plans equal their sources, and do not count.
@@ -99,7 +100,7 @@ fn long_campaign_of_equivalence() {
 #[ignore = "campaign: SUKI_PROGRAMS programs for each combination in SUKI_FRAGMENTS"]
 fn long_campaign_of_fragments() {
     with_large_stack(|| {
-        let ((count, first), mut campaign) = (count_and_first_seed(), Campaign::with_refinement());
+        let ((count, first), mut campaign) = (count_and_first_seed(CAMPAIGN_PROGRAMS), Campaign::with_refinement());
         let wanted = std::env::var("SUKI_FRAGMENTS").expect("SUKI_FRAGMENTS names fragments and edits");
         let mut trials = wanted.split(' ').flat_map(|names| {
             let seeds = (first..first + count * SEARCHED_SEEDS).filter(move |seed| generator::uses(*seed, names));
@@ -118,13 +119,14 @@ fn long_campaign_of_fragments() {
 #[ignore = "campaign: SUKI_PROGRAMS seeds from SUKI_FIRST_SEED on"]
 fn long_campaign_of_certificates() {
     with_large_stack(|| {
-        let ((count, first), mut campaign) = (count_and_first_seed(), Campaign::default());
+        let ((count, first), mut campaign) = (count_and_first_seed(CAMPAIGN_PROGRAMS), Campaign::default());
         campaign.run((first..first + count).map(Trial::of_seed).filter(|trial| trial.failure().is_some()).collect());
         campaign.assert_no_failure();
     });
 }
 
-fn count_and_first_seed() -> (u64, u64) {
+/// Returns `SUKI_PROGRAMS`, which is `count` by default, and `SUKI_FIRST_SEED`.
+fn count_and_first_seed(count: u64) -> (u64, u64) {
     let setting = |name, default| std::env::var(name).map_or(default, |text| text.parse().expect(name));
-    (setting("SUKI_PROGRAMS", 2_000), setting("SUKI_FIRST_SEED", 0))
+    (setting("SUKI_PROGRAMS", count), setting("SUKI_FIRST_SEED", 0))
 }

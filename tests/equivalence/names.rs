@@ -5,10 +5,10 @@
 mod grammar;
 
 use crate::build::Build;
+use crate::compiled::checked;
 use crate::random::Random;
 use grammar::{ITEMS, Kind, NUMBERS, Scope, constant, expression};
 use std::collections::BTreeMap;
-use suki_ir::{Diagnostic, Program};
 
 /// The elements with which closures are called.
 const INPUTS: &str = "[0u64, 1, 2, 3, 5, 14]";
@@ -22,9 +22,9 @@ struct Case {
 }
 
 /// Runs the cases of `count` seeds from `SUKI_FIRST_SEED` on. `SUKI_PROGRAMS` replaces `count`.
-fn check(count: usize, head: &str, generate: fn(&mut Random) -> Case) {
-    let setting = |name, default| std::env::var(name).map_or(default, |text| text.parse().expect(name));
-    let seeds = (setting("SUKI_FIRST_SEED", 0)..).take(setting("SUKI_PROGRAMS", count));
+fn check(count: u64, head: &str, generate: fn(&mut Random) -> Case) {
+    let (count, first) = crate::count_and_first_seed(count);
+    let seeds = (first as usize..).take(count as usize);
     let cases: BTreeMap<usize, Case> = seeds.map(|seed| (seed, generate(&mut Random::new(seed as u64)))).collect();
     let (build, mut failures) = (Build::new(), BTreeMap::new());
     for (seed, case) in &cases {
@@ -57,15 +57,6 @@ fn global_items(offset: u64) -> String {
         "{ITEMS}\nconst K: u64 = 1 + {offset};\nconst LIMIT: u64 = 4 + {offset};\nfn k(n: u64) -> u64 {{ n + 30 + {offset} }}\n\
          fn w(n: u64) -> u64 {{ n + 50 + {offset} }}\nfn double(n: u64) -> u64 {{ 2 * n + {offset} }}\n"
     )
-}
-
-/// Reads and checks a program.
-fn checked(text: &str) -> Result<Program, String> {
-    let (program, mut found) = suki_ir::parse(text);
-    if found.is_empty() {
-        found = suki_ir::check(&program);
-    }
-    found.into_iter().find(Diagnostic::is_error).map_or(Ok(program), |error| Err(format!("refused: {}", error.message)))
 }
 
 /// Generates a flow that is used twice, once through another flow whose parameters have the same names in another order.

@@ -1,10 +1,11 @@
 //! Plans a generated program.
 
+use crate::compiled;
 use crate::generator::Case;
 use std::collections::BTreeSet;
 use suki_driver::Options;
 use suki_driver::cost_model::Flush;
-use suki_ir::{Diagnostic, OperatorId, Program};
+use suki_ir::{OperatorId, Program};
 
 /// A program whose certified plan differs from it.
 pub struct Planned {
@@ -38,7 +39,7 @@ impl Planned {
 
 /// Plans `text`, which is the program of `case`. Returns `None` if the best plan is the program itself.
 pub fn plan(case: &Case, text: String) -> Result<Option<Planned>, String> {
-    let source = read(&text).map_err(|error| format!("invalid: {error}"))?;
+    let source = compiled::checked(&text).map_err(|error| format!("invalid: {error}"))?;
     let machines: u32 = source.location_ids().map(|id| source.members(id)).sum();
     let mut options = Options::default().within(machines + case.spare_machines);
     options.goal.keeps_closures = case.has("native");
@@ -49,7 +50,7 @@ pub fn plan(case: &Case, text: String) -> Result<Option<Planned>, String> {
         return Err(format!("refused: {}\n{}", refused.reasons.join("; "), refused.plan));
     }
     let printed = checked.program().to_string();
-    let plan = read(&printed).map_err(|error| format!("invalid plan: {error}\n{printed}"))?;
+    let plan = compiled::checked(&printed).map_err(|error| format!("invalid plan: {error}\n{printed}"))?;
     if shape(&plan) == shape(&source) {
         return Ok(None);
     }
@@ -65,17 +66,4 @@ fn shape(program: &Program) -> impl PartialEq {
         Vec::from_iter(program.operators.iter().zip(streams).map(|(it, stream)| (it.op.name(), stream.at)));
     placed.sort();
     (placed, program.affinities.len())
-}
-
-fn read(text: &str) -> Result<Program, String> {
-    let (program, mut diagnostics) = suki_ir::parse(text);
-    if !diagnostics.iter().any(Diagnostic::is_error) {
-        diagnostics = suki_ir::check(&program);
-    }
-    let Some(error) = diagnostics.into_iter().find(Diagnostic::is_error) else { return Ok(program) };
-    Err(format!(
-        "{}, at `{}`",
-        error.message,
-        text.get(error.span.start as usize..error.span.end as usize).unwrap_or("")
-    ))
 }

@@ -2,9 +2,13 @@
 #![allow(missing_docs)]
 
 mod corruption;
+mod plans;
+#[path = "../../tests/support/stopwatch.rs"]
+mod stopwatch;
 mod support;
 
-use corruption::{Random, corrupted, proof_of};
+use corruption::{corrupted, proof_of};
+use suki_meaning::Seeded;
 
 /// Corruptions of each example's plan; together ten thousand.
 const CORRUPTIONS: [(&str, u64); 5] =
@@ -24,7 +28,7 @@ fn every_corruption_is_refused() {
             seed += 1;
             assert!(seed < 100 * count, "{name}: what is drawn changes nothing");
             // What is drawn may be what is there already, or say the same in other words: that is no corruption.
-            let Some((what, proof)) = corrupted(&proof, &mut Random::of(seed)) else { continue };
+            let Some((what, proof)) = corrupted(&proof, &mut Seeded::new(seed)) else { continue };
             left -= 1;
             made += 1;
             if proof.check().is_ok() {

@@ -1,5 +1,6 @@
-//! The work list against a naive loop: both close the logical classes under the same rules.
+//! The work list against egg's `Runner`: both close the logical classes under the same rules.
 
+use crate::runner::close_algebra;
 use crate::support::generate::program;
 use crate::support::random::Random;
 use crate::support::{EXAMPLES, example, microbenchmark, read};
@@ -7,32 +8,8 @@ use egg::Id;
 use std::collections::BTreeMap;
 use suki_optimizer::saturate::saturate;
 use suki_rewrites::analyses::Encoded;
+use suki_rewrites::encode;
 use suki_rewrites::language::{Head, Node};
-use suki_rewrites::rules::Apply;
-use suki_rewrites::{encode, rules};
-
-/// Applies every rule of algebra to every node until nothing changes.
-fn naive(mut encoded: Encoded) -> Encoded {
-    loop {
-        let mut changed = false;
-        let nodes: Vec<Node> = encoded.graph.classes().flat_map(|class| class.nodes.clone()).collect();
-        for node in nodes {
-            for rule in rules() {
-                let Apply::Algebra(apply) = rule.apply else { continue };
-                for derived in apply(&mut encoded, &node) {
-                    if encoded.may_rewrite(&derived) {
-                        let [left, right] = [derived.left, derived.right].map(|side| encoded.graph.add(side.outer));
-                        changed |= encoded.graph.union(left, right);
-                    }
-                }
-            }
-        }
-        encoded.graph.rebuild();
-        if !changed {
-            return encoded;
-        }
-    }
-}
 
 /// By class of `from`, its class in `to`. Panics when `to` does not have it, or keeps apart what `from` makes equal.
 pub fn image(from: &Encoded, to: &mut Encoded, name: &str) -> BTreeMap<Id, Id> {
@@ -66,7 +43,7 @@ pub fn check_all(programs: u64, steps: usize, check: impl Fn(&str, &str)) {
 #[track_caller]
 fn check(name: &str, text: &str) {
     let (program, streams) = read(text);
-    let mut slow = naive(encode(&program, &streams));
+    let mut slow = close_algebra(encode(&program, &streams));
     let mut fast = saturate(encode(&program, &streams)).encoded;
     image(&slow, &mut fast, name);
     image(&fast, &mut slow, name);
@@ -97,6 +74,6 @@ fn random_programs_are_closed() {
 #[should_panic(expected = "is missing")]
 fn an_open_graph_is_told_from_a_closed_one() {
     let (program, streams) = read(&example("voting"));
-    let slow = naive(encode(&program, &streams));
+    let slow = close_algebra(encode(&program, &streams));
     image(&slow, &mut encode(&program, &streams), "voting");
 }

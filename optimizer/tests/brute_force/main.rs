@@ -12,7 +12,6 @@ mod mutants;
 mod placements;
 mod proved;
 mod runner;
-mod wrong_ticks;
 
 use enumerate::{All, enumerate};
 use std::ops::Range;
@@ -22,6 +21,7 @@ use suki_optimizer::limits::GAIN_MIN;
 use suki_optimizer::relaxation::Relaxation;
 use suki_optimizer::score::Score;
 use suki_optimizer::{Constraints, Objective, Stop};
+use support::campaign_seeds;
 use support::generate::program;
 use support::random::Random;
 use support::search::Search;
@@ -29,13 +29,6 @@ use support::search::Search;
 /// Plans of one program that are looked at; programs with more are left out.
 const PLANS_MAX: usize = 20_000;
 const PROGRAMS: u64 = 60;
-
-/// The seeds that a campaign is for.
-fn seeds() -> Range<u64> {
-    let number = |name: &str| std::env::var(name).ok().and_then(|number| number.parse().ok());
-    let first = number("SUKI_SEED").unwrap_or(0);
-    first..first + number("SUKI_PROGRAMS").unwrap_or(10_000)
-}
 
 /// A random program on a random target.
 fn random(seed: u64) -> Search {
@@ -88,7 +81,7 @@ fn the_search_finds_the_best_plan() {
 #[test]
 #[ignore = "campaign: runs as long as SUKI_PROGRAMS specifies"]
 fn a_long_campaign_of_programs() {
-    search(seeds());
+    search(campaign_seeds(0, 10_000));
 }
 
 fn search(seeds: Range<u64>) {

@@ -8,21 +8,19 @@ use crate::driver::image;
 use crate::runner::choices;
 use crate::support::read;
 use crate::support::search::Search;
-use crate::wrong_ticks::{
-    COUNTS, PAIRS, SAYS, at_every_partition, by_client, filter_before, flat_map_before, unique_after,
-};
+use crate::support::world::by;
 use algebra::{
-    changed_first, crossing, doubled, doubting, gapped, joined, misread, swapped, unadapted, ungrouped, uniqued,
-    unordered,
+    changed_first, crossing, doubled, doubting, filter_before, flat_map_before, gapped, joined, misread, swapped,
+    unadapted, ungrouped, unique_after, uniqued, unordered,
 };
 use programs::{
-    ANSWERS, COPIES, FILTERED, ITEMS, KEYED, LOGGED, LOOP, MEMBERS, NUMBERS, ORDERED, QUEUES, SHOP, SIZES, STAGES,
-    SUMS, THREE, TICK, TWO, VOTES,
+    ANSWERS, COPIES, COUNTS, FILTERED, ITEMS, KEYED, LOGGED, LOOP, MEMBERS, NUMBERS, ORDERED, PAIRS, QUEUES, SAYS,
+    SHOP, SIZES, STAGES, SUMS, THREE, TICK, TWO, VOTES,
 };
 use smallvec::smallvec;
 use std::collections::BTreeMap;
 use suki_cost_model::Target;
-use suki_ir::{Affinity, AffinityKind, LocationId, LocationKind, Op, Program, Span};
+use suki_ir::{LocationId, LocationKind, Op, Program, Span};
 use suki_optimizer::Constraints;
 use suki_optimizer::problem::{IdVec, Plan, SiteId, WayId};
 use suki_optimizer::relaxation::{Mask, NsPrices, Relaxation};
@@ -184,7 +182,7 @@ fn by_first_field(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
 
 /// A log that parts recover by account, wherever it is written.
 fn written_anywhere(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
-    let by_key = demand.place.distribution == Distribution::Hash(Key::Path(vec!["1".into(), "0".into()]));
+    let by_key = demand.place.distribution == by("1.0");
     offers(encoded, demand, |logical, _| (by_key && matches!(logical, Logical::Source { .. })).then(Vec::new))
 }
 
@@ -221,6 +219,27 @@ fn offers(
         Some(Offer { means: Implementation::Execute(id), needs: needs(logical, children)?.into() })
     });
     offers.collect()
+}
+
+/// What enters a part of a tick group is spread by who has sent it.
+fn by_client(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
+    offers(encoded, demand, |logical, children| {
+        let enters = demand.place.role.is_split() && matches!(logical, Logical::Trigger { .. });
+        enters.then(|| vec![at(encoded, demand, by("0"), children[0])])
+    })
+}
+
+/// Runs any tick group at each partition, on whichever elements that has.
+fn at_every_partition(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
+    offers(encoded, demand, |logical, children| {
+        let needs = match logical {
+            Logical::Project { .. } => &children[1..],
+            Logical::Region { .. } | Logical::Trigger { .. } => &children[..],
+            _ => return None,
+        };
+        let is_anywhere = demand.place.distribution == Distribution::Any;
+        is_anywhere.then(|| needs.iter().map(|stream| demand.beside(*stream)).collect())
+    })
 }
 
 fn same_key(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
@@ -446,16 +465,4 @@ fn every_mutant_is_killed() {
         }
     }
     assert!(faults.is_empty(), "{}", faults.join("\n"));
-}
-
-/// The mutant of `fuse`: a plan merges what the author keeps apart, or does not allow.
-#[test]
-fn a_plan_that_fuses_without_colocate_is_rejected() {
-    let (source, _) = read(STAGES);
-    let ask = crate::support::plan::Ask::machines(4).of(STAGES);
-    let mut plan: Program = ask.plan.clone();
-    assert!(check(&source, &plan, &ask.certificate).is_ok());
-    let both = ["a", "b"].map(|name| plan.location_named(name).expect("a process")).to_vec();
-    plan.affinities.push(Affinity { kind: AffinityKind::Fuse, locations: both, span: Span::NONE });
-    assert!(check(&source, &plan, &ask.certificate).is_err());
 }

@@ -1,5 +1,6 @@
 //! For up to ten operators that may run anywhere, the search finds the optimal placement and shows that it is optimal.
 
+use crate::support::campaign_seeds;
 use crate::support::placement::Placement;
 use crate::support::random::Random;
 use std::ops::Range;
@@ -17,7 +18,7 @@ fn the_best_placement_is_found() {
 #[test]
 #[ignore = "campaign: runs as long as SUKI_PROGRAMS specifies"]
 fn a_long_campaign_of_placements() {
-    search(crate::seeds());
+    search(campaign_seeds(0, 10_000));
 }
 
 fn search(seeds: Range<u64>) {

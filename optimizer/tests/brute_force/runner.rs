@@ -132,9 +132,14 @@ fn run(mut encoded: Encoded, fits: fn(&Rule) -> bool) -> Encoded {
     encoded
 }
 
+/// Applies every algebraic rule to every node until nothing changes.
+pub fn close_algebra(encoded: Encoded) -> Encoded {
+    run(encoded, |rule| matches!(rule.apply, Apply::Algebra(_)))
+}
+
 /// What `Runner` comes to.
 fn by_runner(encoded: Encoded) -> (Encoded, Space) {
-    let mut encoded = run(encoded, |rule| matches!(rule.apply, Apply::Algebra(_)));
+    let mut encoded = close_algebra(encoded);
     encoded.settle();
     let mut shared = Shared::default();
     let roots: Vec<Id> = encoded

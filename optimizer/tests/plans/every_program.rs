@@ -127,9 +127,7 @@ fn every_program_has_a_plan() {
 #[test]
 #[ignore = "campaign: runs as long as SUKI_PROGRAMS specifies"]
 fn a_long_campaign_finds_a_plan_for_every_program() {
-    let number = |name: &str| std::env::var(name).ok().and_then(|number| number.parse().ok());
-    let first = number("SUKI_SEED").unwrap_or(PROGRAMS);
-    campaign(first..first + number("SUKI_PROGRAMS").unwrap_or(5_000));
+    campaign(crate::support::campaign_seeds(PROGRAMS, 5_000));
 }
 
 /// Each row by itself is a valid program, and a plan of itself.

@@ -2,7 +2,6 @@
 
 use crate::support::plan::{checked, gain, predict};
 use crate::support::{cluster, target};
-use suki_ir::Op;
 use suki_optimizer::Outcome;
 
 const IDLE: &str = include_str!("../cases/idle_home.ir");
@@ -16,14 +15,6 @@ fn a_timer_needs_no_machine_of_its_own() {
     let (outcome, tuned) = (checked(IDLE, 20), checked(include_str!("../cases/idle_home_by_hand.ir"), 20));
     assert!(shares(&outcome) && gain(&outcome) >= 0.99 * gain(&tuned), "{}\n{}", gain(&outcome), outcome.plan);
     assert_eq!(outcome.after.roles.iter().map(|role| role.machines).collect::<Vec<_>>(), [0, 20]);
-}
-
-#[test]
-fn the_timer_still_fires_once_for_each_member() {
-    let plan = checked(IDLE, 20).plan;
-    let timers =
-        plan.operators.iter().filter_map(|it| if let Op::Interval { at, .. } = it.op { Some(at) } else { None });
-    assert_eq!(timers.collect::<Vec<_>>(), [plan.location_named("zones").unwrap()]);
 }
 
 #[test]

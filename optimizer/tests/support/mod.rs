@@ -45,6 +45,13 @@ pub fn cluster() -> Target {
     target("emulated-cluster")
 }
 
+/// Returns `count` seeds from `first` on. `SUKI_PROGRAMS` and `SUKI_SEED` replace these defaults.
+pub fn campaign_seeds(first: u64, count: u64) -> std::ops::Range<u64> {
+    let number = |name: &str| std::env::var(name).ok().and_then(|number| number.parse().ok());
+    let first = number("SUKI_SEED").unwrap_or(first);
+    first..first + number("SUKI_PROGRAMS").unwrap_or(count)
+}
+
 /// The text of a program of the folder of examples.
 pub fn example(name: &str) -> String {
     let path = format!("{}/../../examples/{name}.ir", env!("CARGO_MANIFEST_DIR"));

@@ -4,44 +4,11 @@ use super::random::Random;
 use proc_macro2::{Delimiter, Group, Ident, Literal, Span, TokenStream, TokenTree};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Words that mean something to Rust, to the language or to the library, whatever a program declares.
+/// Words that mean something to the language or to the library, whatever a program declares. `syn` knows Rust's keywords.
 const TAKEN: &[&str] = &[
     "generation",
     "id",
-    "as",
     "at",
-    "break",
-    "const",
-    "continue",
-    "crate",
-    "else",
-    "enum",
-    "false",
-    "fn",
-    "for",
-    "if",
-    "impl",
-    "in",
-    "let",
-    "loop",
-    "match",
-    "mod",
-    "move",
-    "mut",
-    "pub",
-    "ref",
-    "return",
-    "self",
-    "Self",
-    "static",
-    "struct",
-    "super",
-    "trait",
-    "true",
-    "type",
-    "use",
-    "where",
-    "while",
     "process",
     "cluster",
     "external",
@@ -97,7 +64,8 @@ pub fn rename(text: &str, seed: u64) -> Renamed {
     let called = foreign_calls(&statements);
     let mut numbers: Vec<usize> = (0..declared.len() + 100).collect();
     random.shuffle(&mut numbers);
-    let free = |name: &&String| !TAKEN.contains(&name.as_str()) && !called.contains(*name);
+    let is_reserved = |name: &str| TAKEN.contains(&name) || syn::parse_str::<syn::Ident>(name).is_err();
+    let free = |name: &&String| !is_reserved(name) && !called.contains(*name);
     let names: BTreeMap<String, String> =
         declared.iter().filter(free).zip(&numbers).map(|(name, number)| (name.clone(), like(name, *number))).collect();
     let mut ports = BTreeMap::new();

@@ -11,7 +11,8 @@ mod harness;
 mod native;
 mod program;
 
-use crate::build::{Build, directory};
+use crate::build::Build;
+use crate::compiled::directory;
 use crate::hygiene::checked;
 use crate::{coverage, with_large_stack, workspace};
 use enumerate::Case;

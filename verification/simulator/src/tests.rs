@@ -116,14 +116,23 @@ impl Node for Store {
     }
 }
 
-struct Clients;
+/// The clients of a register.
+struct Clients {
+    plan: &'static Plan,
+    view: View,
+    retry_after_ms: Option<u64>,
+    /// Whether they may write the largest value, and check that each reply has a written one.
+    checks_values: bool,
+}
+
+static CLIENTS: Clients = Clients { plan: &PLAN, view: View::Bag, retry_after_ms: None, checks_values: true };
 
 impl Workload for Clients {
     type Request = Request;
     type Reply = Reply;
 
     fn request(&self, call: &Call, rng: &mut Rng) -> Request {
-        let value = if rng.below(VALUES) == VALUES - 1 { VALUES - 1 } else { call.i + 1 };
+        let value = if self.checks_values && rng.below(VALUES) == VALUES - 1 { VALUES - 1 } else { call.i + 1 };
         (call.i, (rng.below(2) == 0).then_some(value))
     }
     fn meaning(&self, reply: &Reply) -> Meaning {
@@ -136,30 +145,31 @@ impl Workload for Clients {
         request.0 == reply.0
     }
     fn view(&self, _: &Reply) -> View {
-        View::Bag
+        self.view
     }
     fn targets(&self) -> u32 {
         1
     }
     fn retry_after_ms(&self) -> Option<u64> {
-        None
+        self.retry_after_ms
     }
     fn invariants(&self) -> Vec<Invariant<Request, Reply>> {
         let mut written = std::collections::BTreeSet::from([0]);
-        vec![Invariant::new("`written`", move |seen| match seen {
+        let invariant = Invariant::new("`written`", move |seen| match seen {
             Seen::Asked((_, put)) => {
                 written.extend(*put);
                 true
             }
             Seen::Answered(..) => true,
             Seen::Told((_, value)) => written.contains(value),
-        })]
+        });
+        Vec::from_iter(self.checks_values.then_some(invariant))
     }
 }
 
 impl Program for Clients {
     fn plan(&self) -> &'static Plan {
-        &PLAN
+        self.plan
     }
     fn role(&self) -> u16 {
         0
@@ -225,7 +235,7 @@ where
     S: Spec<Request = Request, Reply = Reply> + 'static,
 {
     let flags = Flags::read(flags.split_whitespace().map(str::to_string), &PLAN).expect("they are right");
-    campaign(&simulated(bug), Default::default(), &Clients, &spec, flags).expect("it asks no program")
+    campaign(&simulated(bug), Default::default(), &CLIENTS, &spec, flags).expect("it asks no program")
 }
 
 #[test]
@@ -367,7 +377,7 @@ fn a_selected_fault_occurs_or_is_refused() {
         "--faults wipe",
     ] {
         let read = Flags::read(flags.split(' ').map(String::from), &PLAN).expect("they are right");
-        let error = campaign(&simulated(Bug::None), Default::default(), &Clients, &register, read).expect_err(flags);
+        let error = campaign(&simulated(Bug::None), Default::default(), &CLIENTS, &register, read).expect_err(flags);
         assert!(error.contains("cannot occur"), "{error}");
     }
 }

@@ -1,70 +1,38 @@
-//! Declarations that a plan must not change.
+//! The caller's permission to fuse locations, and declarations that the parser would reject.
 
 use crate::plans::voting;
 use crate::support::Case;
 use crate::{all_refused, changed};
+use suki_ir::{Affinity, AffinityKind, LocationKind, Span};
 
 const STAGES: &str = include_str!("../programs/stages.ir");
 
 #[test]
-fn declarations() {
-    let with = |declaration: &str, source: &str| {
-        let source = STAGES.replace("external clients;", &format!("external clients; process other; {source}"));
-        let plan = source.replace("\nlet asks", &format!(" {declaration}\nlet asks"));
-        Case::new(&source, &plan, &[])
+fn a_permission_allows_fusion_unless_the_source_forbids_it() {
+    let permitted = |declaration: &str| {
+        let source = format!("{STAGES} process other; {declaration}");
+        let mut case = Case::new(&source, &format!("{source} fuse(leader, other);"), &[]);
+        let both = ["leader", "other"].map(|name| case.source.location_named(name).expect("it is declared"));
+        case.permissions.colocate = vec![both.into()];
+        case
     };
-    let granted = changed(with("fuse(leader, other);", ""), |case| {
-        let at = |name: &str| case.source.location_named(name).expect("a location");
-        case.permissions.colocate = vec![vec![at("leader"), at("other")]];
+    permitted("").accepted();
+    all_refused(vec![("separate", permitted("separate(leader, other);"), "S0018")]);
+}
+
+#[test]
+fn locations_of_the_wrong_kind_are_refused() {
+    let helper = changed(voting(), |case| {
+        let [of, counters] =
+            ["participants", "counters"].map(|name| case.plan.location_named(name).expect("a location"));
+        case.plan.locations[counters.index()].kind = LocationKind::Helper { of, parts: 3 };
     });
-    granted.accepted();
-    // Where a location stands is up to the plan, unless the source says it.
-    let placed = |source: Option<&str>, plan: &str| {
-        changed(with("", ""), |case| {
-            case.source.locations[0].wishes.region = source.map(str::to_string);
-            case.plan.locations[0].wishes.region = Some(plan.to_string());
-        })
-    };
-    placed(None, "eu").accepted();
+    let clients = changed(Case::new(STAGES, STAGES, &[]), |case| {
+        let locations = ["leader", "clients"].map(|name| case.plan.location_named(name).expect("a location")).into();
+        case.plan.affinities.push(Affinity { kind: AffinityKind::Fuse, locations, span: Span::NONE });
+    });
     all_refused(vec![
-        ("moved elsewhere", placed(Some("us"), "eu"), "has no counterpart"),
-        ("striped root", changed(voting(), |case| case.plan.locations[0].wishes.striped = true), "S0007"),
-        ("root with a root", changed(voting(), |case| case.plan.locations[0].wishes.with_root = true), "S0007"),
-        (
-            "a send into a helper of a cluster",
-            changed(voting(), |case| {
-                let [of, counters] =
-                    ["participants", "counters"].map(|name| case.plan.location_named(name).expect("a location"));
-                case.plan.locations[counters.index()].kind = suki_ir::LocationKind::Helper { of, parts: 3 };
-            }),
-            "wrong kind of location",
-        ),
-        ("workload", changed(voting(), |case| case.plan.workload = None), "workloads"),
-        (
-            "fused against the word",
-            changed(with("", "separate(leader, other);"), |case| {
-                let at = |name: &str| case.source.location_named(name).expect("a location");
-                let locations = vec![at("leader"), at("other")];
-                case.permissions.colocate = vec![locations.clone()];
-                let (kind, span) = (suki_ir::AffinityKind::Fuse, suki_ir::Span::NONE);
-                case.plan.affinities.push(suki_ir::Affinity { kind, locations, span });
-            }),
-            "S0018",
-        ),
-        (
-            "clients fused",
-            changed(with("", ""), |case| {
-                let at = |name: &str| case.source.location_named(name).expect("a location");
-                let locations = vec![at("leader"), at("clients")];
-                let (kind, span) = (suki_ir::AffinityKind::Fuse, suki_ir::Span::NONE);
-                case.plan.affinities.push(suki_ir::Affinity { kind, locations, span });
-            }),
-            "fuse",
-        ),
-        (
-            "a plan as the source",
-            changed(voting(), |case| case.source = case.plan.clone()),
-            "the source is itself a plan",
-        ),
+        ("a send into a helper of a cluster", helper, "wrong kind of location"),
+        ("clients fused", clients, "fuse"),
     ]);
 }

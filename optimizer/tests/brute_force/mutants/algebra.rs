@@ -9,8 +9,13 @@ use suki_rewrites::language::{Derived, Head, Node, Side};
 fn below(encoded: &Encoded, node: &Node) -> Option<(Op, Vec<(Node, Logical)>)> {
     let Some(Logical::Stateless(stages)) = encoded.logical(node) else { return None };
     let [stage] = stages.as_slice() else { return None };
-    let nodes = encoded.graph[node.children[0]].nodes.iter();
-    Some((stage.clone(), nodes.filter_map(|node| Some((node.clone(), encoded.logical(node)?.clone()))).collect()))
+    Some((stage.clone(), nodes(encoded, node.children[0])))
+}
+
+/// Lists the logical nodes of a class, each with its operator.
+fn nodes(encoded: &Encoded, class: egg::Id) -> Vec<(Node, Logical)> {
+    let nodes = encoded.graph[class].nodes.iter();
+    nodes.filter_map(|node| Some((node.clone(), encoded.logical(node)?.clone()))).collect()
 }
 
 pub(super) fn swapped(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
@@ -22,7 +27,7 @@ pub(super) fn swapped(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
         let first = encoded.intern(Logical::Stateless(vec![outer.clone()]));
         let second = encoded.intern(Logical::Stateless(vec![stage.clone()]));
         let first = encoded.graph.add(Node { head: first, children: inner.children.clone() });
-        let right = Side::leaf(Node { head: second, children: [first].into_iter().collect() });
+        let right = Side::leaf(unary(second, first));
         found.push(Derived { left: Side::over(node.clone(), Side::leaf(inner)), right });
     }
     found
@@ -32,25 +37,26 @@ pub(super) fn swapped(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
 fn exchanged(encoded: &mut Encoded, node: &Node, below: Node) -> Derived {
     let inner = Node { head: node.head, children: below.children.clone() };
     let first = encoded.graph.add(inner.clone());
-    let outer = Node { head: below.head, children: [first].into_iter().collect() };
+    let outer = unary(below.head, first);
     Derived { left: Side::over(node.clone(), Side::leaf(below)), right: Side::over(outer, Side::leaf(inner)) }
 }
 
 pub(super) fn crossing(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
     let Some((Op::FlatMap(_), below)) = below(encoded, node) else { return Vec::new() };
-    let mut found = Vec::new();
-    for (hop, _) in below.into_iter().filter(|(_, logical)| matches!(logical, Logical::Hop { .. })) {
-        found.push(exchanged(encoded, node, hop));
-    }
-    found
+    let hops = below.into_iter().filter(|(_, logical)| matches!(logical, Logical::Hop { .. }));
+    hops.map(|(hop, _)| exchanged(encoded, node, hop)).collect()
 }
 
 fn stage(encoded: &mut Encoded, op: fn(Closure) -> Op, closure: &str) -> Head {
     encoded.intern(Logical::Stateless(vec![op(Closure::from_canonical(closure, Span::NONE))]))
 }
 
+fn unary(head: Head, child: egg::Id) -> Node {
+    Node { head, children: [child].into_iter().collect() }
+}
+
 fn over(encoded: &mut Encoded, head: Head, child: egg::Id) -> (Node, egg::Id) {
-    let node = Node { head, children: [child].into_iter().collect() };
+    let node = unary(head, child);
     (node.clone(), encoded.graph.add(node))
 }
 
@@ -62,7 +68,7 @@ pub(super) fn doubled(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
     for (hop, _) in hops {
         let (inner, sent) = over(encoded, twice, hop.children[0]);
         let (arrives, class) = over(encoded, hop.head, sent);
-        let outer = Node { head: value, children: [class].into_iter().collect() };
+        let outer = unary(value, class);
         let right = Side::over(outer, Side::over(arrives, Side::leaf(inner)));
         found.push(Derived { left: Side::over(node.clone(), Side::leaf(hop)), right });
     }
@@ -80,7 +86,7 @@ pub(super) fn misread(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
         return Vec::new();
     }
     let (inner, parts) = over(encoded, swap, node.children[0]);
-    let outer = Node { head: node.head, children: [parts].into_iter().collect() };
+    let outer = unary(node.head, parts);
     vec![Derived { left: Side::leaf(node.clone()), right: Side::over(outer, Side::leaf(inner)) }]
 }
 
@@ -143,7 +149,7 @@ pub(super) fn changed_first(encoded: &mut Encoded, node: &Node) -> Vec<Derived> 
             let (once, sent) = over(encoded, node.head, sent);
             let (arrives, class) = over(encoded, hop.head, sent);
             let (made, class) = over(encoded, run.head, class);
-            let outer = Node { head: node.head, children: [class].into_iter().collect() };
+            let outer = unary(node.head, class);
             let sent = Side::over(once, Side::leaf(halves));
             let left = Side::over(node.clone(), Side::over(run.clone(), Side::leaf(hop)));
             found.push(Derived { left, right: Side::over(outer, Side::over(made, Side::over(arrives, sent))) });
@@ -162,29 +168,23 @@ pub(super) fn doubting(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
     vec![Derived { left: Side::leaf(node.clone()), right: Side::leaf(right) }]
 }
 
-/// A scan yields the same of the bag.
-pub(super) fn unordered(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
+/// Moves a `Forget` before each operator below it that satisfies `is`.
+fn forgotten_before(encoded: &mut Encoded, node: &Node, is: fn(&Logical) -> bool) -> Vec<Derived> {
     if encoded.logical(node) != Some(&Logical::Forget) {
         return Vec::new();
     }
-    let mut found = Vec::new();
-    for scan in encoded.graph[node.children[0]].nodes.clone() {
-        if !matches!(encoded.logical(&scan), Some(Logical::Scan { .. })) {
-            continue;
-        }
-        found.push(exchanged(encoded, node, scan));
-    }
-    found
+    let below = nodes(encoded, node.children[0]).into_iter().filter(|(_, logical)| is(logical));
+    below.map(|(below, _)| exchanged(encoded, node, below)).collect()
+}
+
+/// A scan yields the same of the bag.
+pub(super) fn unordered(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
+    forgotten_before(encoded, node, |logical| matches!(logical, Logical::Scan { .. }))
 }
 
 /// Every sequence is sent as a bag, wherever its order comes from.
 pub(super) fn gapped(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
-    if encoded.logical(node) != Some(&Logical::Forget) {
-        return Vec::new();
-    }
-    let mut hops = encoded.graph[node.children[0]].nodes.clone();
-    hops.retain(|hop| matches!(encoded.logical(hop), Some(Logical::Hop { .. })));
-    hops.into_iter().map(|hop| exchanged(encoded, node, hop)).collect()
+    forgotten_before(encoded, node, |logical| matches!(logical, Logical::Hop { .. }))
 }
 
 /// A filter moves before a map with its closure unchanged.
@@ -205,4 +205,61 @@ pub(super) fn ungrouped(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
     let (same, triples) = (stage(encoded, Op::Map, "|x| x"), encoded.graph.add(late.clone()));
     let right = Side::over(over(encoded, same, triples).0, Side::over(late, Side::leaf(early)));
     vec![Derived { left: Side::over(node.clone(), Side::leaf(inner)), right }]
+}
+
+/// What yields two results for one element is applied before the tick.
+pub(super) fn flat_map_before(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
+    before(encoded, node, |op| matches!(op, Op::FlatMap(_)))
+}
+
+/// A filter is applied before a tick that speaks also when nothing is left.
+pub(super) fn filter_before(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
+    before(encoded, node, |op| matches!(op, Op::Filter(_)))
+}
+
+fn before(encoded: &mut Encoded, node: &Node, is: fn(&Op) -> bool) -> Vec<Derived> {
+    let Some(logical) = encoded.logical(node).cloned() else { return Vec::new() };
+    let stage = encoded.program().operators.iter().find(|operator| is(&operator.op));
+    let op = stage.expect("the program has one").op.clone();
+    let is_outside = |logical: &Logical| matches!(logical, Logical::Stateless(stages) if stages[..] == [op.clone()]);
+    let mut derived = Vec::new();
+    let mut enter = |encoded: &mut Encoded, entry: &Node, inner: Option<Node>| {
+        let head = encoded.intern(Logical::Stateless(vec![op.clone()]));
+        let (stage, stream) = over(encoded, head, entry.children[0]);
+        let outer = unary(entry.head, stream);
+        let left = inner.map_or_else(|| Side::leaf(node.clone()), |inner| Side::over(node.clone(), Side::leaf(inner)));
+        derived.push(Derived { left, right: Side::over(outer, Side::leaf(stage)) });
+    };
+    match logical {
+        Logical::Trigger { .. } if !nodes(encoded, node.children[0]).iter().any(|(_, x)| is_outside(x)) => {
+            enter(encoded, node, None);
+        }
+        Logical::InTick(inside) if inside == op => {
+            for (argument, head) in nodes(encoded, node.children[0]) {
+                if matches!(head, Logical::Argument { .. }) {
+                    enter(encoded, &argument, Some(argument.clone()));
+                }
+            }
+        }
+        _ => {}
+    }
+    derived
+}
+
+/// What sees where a tick ends is applied after it.
+pub(super) fn unique_after(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
+    if !matches!(encoded.logical(node), Some(Logical::Project { .. })) {
+        return Vec::new();
+    }
+    let mut derived = Vec::new();
+    for (inside, _) in nodes(encoded, node.children[0]).into_iter().filter(|(_, x)| *x == Logical::InTick(Op::Unique)) {
+        let inner = Node { head: node.head, children: [inside.children[0], node.children[1]].into_iter().collect() };
+        let left = encoded.graph.add(inner.clone());
+        let outer = unary(encoded.intern(Logical::Stateless(vec![Op::Unique])), left);
+        derived.push(Derived {
+            left: Side::over(node.clone(), Side::leaf(inside)),
+            right: Side::over(outer, Side::leaf(inner)),
+        });
+    }
+    derived
 }

@@ -135,3 +135,29 @@ pub const THREE: &str = r#"
     let x = clients.input::<u64>("in").send(a);
     clients.output("out", x.join(x).join(clients.input::<u64>("other").send(a)));
 "#;
+
+/// Two results of one element are counted in its tick; one copy of an element of a tick is enough.
+pub const COUNTS: &str = r#"
+    process a; external clients; tick t at a;
+    let x = clients.input::<u64>("in").send(a);
+    let twice = x.batch(t).flat_map(|(client, n)| vec![(client, n), (client, n)]);
+    let counted = twice.cross_singleton(twice.count()).map(|((client, _), n)| (client, *n));
+    clients.output("out", counted.unique().all_ticks());
+"#;
+
+/// In each tick it is said how many large numbers there are: 0 is said as well.
+pub const SAYS: &str = r#"
+    process a; external clients; tick t at a;
+    let x = clients.input::<u64>("in").send(a);
+    let large = x.batch(t).filter(|(_, n)| *n > 5);
+    clients.output("out", large.count().map(|n| (ClientId::new(0), n)).all_ticks());
+"#;
+
+/// What meets in a tick, or is kept for it, has the same key.
+pub const PAIRS: &str = r#"
+    process a; external clients; tick t at a;
+    let x = clients.input::<(u64, u64)>("in").send(a);
+    let puts = x.batch(t).map(|(client, (k, v))| (k, (client, v)));
+    let pairs = puts.join(puts.persist()).map(|(k, ((client, v), (_, w)))| (client, (k, v + w)));
+    clients.output("out", pairs.all_ticks());
+"#;

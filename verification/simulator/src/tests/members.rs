@@ -1,14 +1,11 @@
 //! Two programs with `#[rejoin]` clusters: a register whose requests pass a pool of workers, and a lazy register.
 
-use super::{Reply, Request, register};
+use super::{Clients, Reply, Request, register};
 use crate::campaign::campaign;
 use crate::flags::Flags;
 use crate::{Report, SimulatedProgram, hexadecimal};
 use std::collections::{BTreeMap, BTreeSet};
 use suki_runtime::client::check::View;
-use suki_runtime::client::program::{Outbox, Program};
-use suki_runtime::client::rng::Rng;
-use suki_runtime::client::workload::{Call, Meaning, Workload};
 use suki_runtime::keep::{KeepError, Parts};
 use suki_runtime::rejoin::{Cluster, Layout, Storage};
 use suki_runtime::wire::{WireError, decode};
@@ -149,57 +146,6 @@ impl Node for Member {
     }
 }
 
-/// Clients retry only where they talk to a `#[rejoin]` member, so the pool must not lose a job.
-struct Clients(&'static Plan);
-
-impl Workload for Clients {
-    type Request = Request;
-    type Reply = Reply;
-
-    fn request(&self, call: &Call, rng: &mut Rng) -> Request {
-        (call.i, (rng.below(2) == 0).then_some(call.i + 1))
-    }
-    fn meaning(&self, reply: &Reply) -> Meaning {
-        Meaning::Answer(Some(reply.0))
-    }
-    fn key(&self, request: &Request) -> Option<u64> {
-        Some(request.0)
-    }
-    fn answers(&self, request: &Request, reply: &Reply) -> bool {
-        request.0 == reply.0
-    }
-    fn view(&self, _: &Reply) -> View {
-        View::Set
-    }
-    fn targets(&self) -> u32 {
-        1
-    }
-    fn retry_after_ms(&self) -> Option<u64> {
-        (self.0.hash == LAZY.hash).then_some(200)
-    }
-}
-
-impl Program for Clients {
-    fn plan(&self) -> &'static Plan {
-        self.0
-    }
-    fn role(&self) -> u16 {
-        0
-    }
-    fn send(&self, _: ClientId, request: &Request, out: &mut impl Outbox) {
-        out.send(0, Instance::new(1, 0, 0), request);
-    }
-    fn receive(&self, _: u16, payload: &[u8]) -> Result<Reply, WireError> {
-        decode(payload)
-    }
-    fn read_json(&self, _: &str, _: &str) -> Result<Request, String> {
-        Err("there are no scripts here".into())
-    }
-    fn write_json(&self, reply: &Reply) -> (&'static str, String) {
-        ("replies", format!("{reply:?}"))
-    }
-}
-
 fn run(plan: &'static Plan, bug: Bug, flags: &str) -> Report {
     let node = move |place| -> Box<dyn Node> {
         let (register, open, joined, finished) = Default::default();
@@ -214,7 +160,10 @@ fn run(plan: &'static Plan, bug: Bug, flags: &str) -> Report {
         claims: Box::new(|_, _| Vec::new()),
     };
     let flags = Flags::read(flags.split_whitespace().map(str::to_string), plan).expect("the flags are valid");
-    campaign(&simulated, Default::default(), &Clients(plan), &register, flags).expect("it asks no program").report
+    // Clients retry only where they talk to a `#[rejoin]` member, so the pool must not lose a job.
+    let retry_after_ms = (plan.hash == LAZY.hash).then_some(200);
+    let clients = Clients { plan, view: View::Set, retry_after_ms, checks_values: false };
+    campaign(&simulated, Default::default(), &clients, &register, flags).expect("it asks no program").report
 }
 
 /// Asserts that one of `oracles` finds a bug, and that the trace contains `traced`.

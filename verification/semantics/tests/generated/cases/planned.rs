@@ -10,6 +10,7 @@ use std::cell::OnceCell;
 use suki_cost_model::{Flush, Profile, Target};
 use suki_ir::barrier::{Gathered, has_barrier};
 use suki_ir::blocks::block_field;
+use suki_ir::locks::LockedScan;
 use suki_ir::{Code, Kind, Op, Operator};
 use suki_optimizer::{Goal, Outcome, Stop, optimize};
 use suki_rewrites::analyses::combiner::{self, Scope};
@@ -229,11 +230,14 @@ fn count(outcome: &Outcome, name: &str, argument: &str) -> usize {
     match (name, argument) {
         ("machines", "") => outcome.after.machines as usize,
         ("optimal", "") => (outcome.extraction.stop == Stop::Optimal).into(),
+        ("saturated", "") => (outcome.egraph.stop == Stop::Saturated).into(),
+        ("nodes", "") => outcome.egraph.nodes,
         ("most_partitions", "") => plan.location_ids().map(|at| plan.parts(at) as usize).max().unwrap_or(0),
         ("helpers", "") => helpers(plan).len(),
         ("barrier", "") => has_barrier(plan).into(),
         ("gathering", "") => Gathered::all(plan).count(),
         ("locks", "") => suki_ir::locks::are_used(plan).into(),
+        ("many_locked_keys", "") => ops().filter_map(LockedScan::of).filter(LockedScan::may_have_many_keys).count(),
         ("hops", "") => ops().filter(|op| op.kind() == Kind::Hop).count(),
         ("routed_sends", part) => {
             ops().filter(|op| matches!(op, Op::Send { key: Some(key), .. } if key.text().contains(part))).count()
@@ -245,6 +249,10 @@ fn count(outcome: &Outcome, name: &str, argument: &str) -> usize {
             let sent = plan.operators.iter().filter(is_channel).map(|it| it.inputs[0]);
             let internal = sent.filter(|id| !matches!(plan.operator(*id).op, Op::Input { .. }));
             internal.filter(|id| streams[id.index()].element.to_string().contains(part)).count()
+        }
+        ("sent_from", op) => {
+            let results = Vec::from_iter(operators(op));
+            operators("send").filter(|id| results.contains(&plan.operator(*id).inputs[0])).count()
         }
         ("occurrences", part) => plan.to_string().matches(part).count(),
         ("warnings", "") => suki_ir::check(&read(&plan.to_string()).0).len(),

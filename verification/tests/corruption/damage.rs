@@ -1,51 +1,45 @@
 //! A certificate that is damaged at random is refused, or it is still a proof of the same plan.
-#![allow(missing_docs)]
 
-mod plans;
-#[path = "support/random.rs"]
-mod random;
-#[path = "../../tests/support/stopwatch.rs"]
-mod stopwatch;
-mod support;
-
-use random::Random;
+use super::{any_distribution, pick};
+use crate::plans;
+use crate::stopwatch::Stopwatch;
+use crate::support::{Case, example, said};
 use std::time::Duration;
-use stopwatch::Stopwatch;
 use suki_ir::{OperatorId, Program};
-use suki_rewrites::{Certificate, Distribution, Instance, Key, Logical, Origin, Placement, Term};
-use support::Case;
+use suki_meaning::{Choices, Seeded};
+use suki_rewrites::{Certificate, Distribution, Instance, Logical, Origin, Placement, Term};
 
 /// Seeds for each plan.
 const SEEDS: u64 = 200;
 
-fn damage(certificate: &mut Certificate, random: &mut Random) {
+fn damage(certificate: &mut Certificate, random: &mut Seeded) {
     let Certificate { terms, instances, variables, origins, placements, version } = certificate;
-    let any = |random: &mut Random, bound: usize| random.below(bound + 2) as u32;
+    let any = |random: &mut Seeded, bound: usize| random.choose(bound + 2) as u32;
     let (term_count, operator_count) = (terms.len(), placements.len());
-    match random.below(16) {
+    match random.choose(16) {
         0 => *version = any(random, 3),
-        1 => drop(random.pick(terms).cloned().map(|term| terms.push(term))),
-        2 if !terms.is_empty() => drop(terms.remove(random.below(term_count))),
+        1 => drop(pick(random, terms).cloned().map(|term| terms.push(term))),
+        2 if !terms.is_empty() => drop(terms.remove(random.choose(term_count))),
         3 if !terms.is_empty() => {
-            let index = random.below(term_count);
+            let index = random.choose(term_count);
             terms[index].children = vec![any(random, term_count)];
         }
         4 if !terms.is_empty() => {
-            let head = random.pick(terms).cloned().map_or(Logical::Union, |term: Term| term.head);
-            let index = random.below(term_count);
+            let head = pick(random, terms).cloned().map_or(Logical::Union, |term: Term| term.head);
+            let index = random.choose(term_count);
             terms[index].head = head;
         }
         5 => instances.push(Instance {
-            rule: random.pick(&["fuse-stateless", "push-down", "forget-early", "x"]).copied().unwrap_or("x").into(),
+            rule: pick(random, &["fuse-stateless", "push-down", "forget-early", "x"]).copied().unwrap_or("x").into(),
             left: any(random, term_count),
             right: any(random, term_count),
         }),
-        6 if !instances.is_empty() => drop(instances.remove(random.below(instances.len()))),
-        7 if !variables.is_empty() => drop(variables.remove(random.below(variables.len()))),
+        6 if !instances.is_empty() => drop(instances.remove(random.choose(instances.len()))),
+        7 if !variables.is_empty() => drop(variables.remove(random.choose(variables.len()))),
         8 => variables.push(OperatorId(any(random, operator_count))),
-        9 if !origins.is_empty() => drop(origins.remove(random.below(origins.len()))),
+        9 if !origins.is_empty() => drop(origins.remove(random.choose(origins.len()))),
         10 if !origins.is_empty() => {
-            let index = random.below(origins.len());
+            let index = random.choose(origins.len());
             origins[index].source = OperatorId(any(random, operator_count));
         }
         11 => {
@@ -56,23 +50,11 @@ fn damage(certificate: &mut Certificate, random: &mut Random) {
             origins.push(origin);
             origins.sort_by_key(|origin| origin.plan);
         }
-        12 if !placements.is_empty() => drop(placements.remove(random.below(placements.len()))),
-        13 => drop(random.pick(placements).cloned().map(|placement: Placement| placements.push(placement))),
+        12 if !placements.is_empty() => drop(placements.remove(random.choose(placements.len()))),
+        13 => drop(pick(random, placements).cloned().map(|placement: Placement| placements.push(placement))),
         _ if !placements.is_empty() => {
-            let index = random.below(operator_count);
-            let other = random
-                .pick(placements)
-                .cloned()
-                .map_or(Distribution::One, |placement: Placement| placement.distribution);
-            let path = |random: &mut Random| random.pick(&["0", "1", "id", "key"]).copied().unwrap_or("0").to_string();
-            placements[index].distribution = match random.below(6) {
-                0 => Distribution::One,
-                1 => Distribution::Any,
-                2 => Distribution::Replicated,
-                3 => Distribution::Hash(Key::Path(vec![path(random)])),
-                4 => Distribution::Hash(Key::Tuple(vec![Key::Path(vec![path(random)]), Key::whole()])),
-                _ => other,
-            };
+            let index = random.choose(operator_count);
+            placements[index].distribution = any_distribution(placements, random);
         }
         _ => {}
     }
@@ -102,16 +84,16 @@ fn is_still_a_proof(case: &Case, damaged: &Certificate) -> bool {
 fn random_damage_is_refused_or_harmless() {
     let mut cases = plans::all();
     for name in ["voting", "two_pc", "kvs", "paxos"] {
-        let text = support::example(name);
+        let text = example(name);
         cases.push(("identity", Case::new(&text, &text, &[])));
     }
     let (mut refused, mut accepted) = (0, 0);
     for (name, case) in &cases {
         case.accepted();
         for seed in 0..SEEDS {
-            let mut random = Random::of(seed);
+            let mut random = Seeded::new(seed);
             let mut damaged = case.clone();
-            for _ in 0..=random.below(3) {
+            for _ in 0..=random.choose(3) {
                 damage(&mut damaged.certificate, &mut random);
             }
             let begin = Stopwatch::start();
@@ -142,7 +124,7 @@ fn huge_certificates_are_refused_in_time() {
     for _ in 0..64 {
         below = tower.term(Logical::Union, &[below, below]);
     }
-    assert!(support::said(&tower.check().expect_err("too many")).contains("UNION_CHILDREN_MAX"));
+    assert!(said(&tower.check().expect_err("too many")).contains("UNION_CHILDREN_MAX"));
     // A long chain of instances that are no instances.
     let mut chain = case.clone();
     for index in 0..100_000 {
@@ -155,7 +137,7 @@ fn huge_certificates_are_refused_in_time() {
     for _ in 0..100_000 {
         below = deep.term(Logical::Project { output: OperatorId(1) }, &[below]);
     }
-    assert!(support::said(&deep.check().expect_err("too much")).contains("no rule instance uses it"));
+    assert!(said(&deep.check().expect_err("too much")).contains("no rule instance uses it"));
     assert!(begin.spent() < Duration::from_secs(60));
 }
 
@@ -164,22 +146,22 @@ fn mutilated_programs_are_refused() {
     let case = plans::voting();
     let mut accepted = Vec::new();
     for seed in 0..SEEDS {
-        let mut random = Random::of(seed);
+        let mut random = Seeded::new(seed);
         let mut plan: Program = case.plan.clone();
         let count = plan.operators.len();
-        let index = random.below(count);
-        match random.below(4) {
+        let index = random.choose(count);
+        match random.choose(4) {
             0 => drop(plan.operators.remove(index)),
             1 => {
-                let other = OperatorId(random.below(count + 2) as u32);
+                let other = OperatorId(random.choose(count + 2) as u32);
                 plan.operators[index].inputs.iter_mut().for_each(|input| *input = other);
             }
             2 => {
-                let other = random.below(count);
+                let other = random.choose(count);
                 plan.operators.swap(index, other);
             }
             _ => {
-                let op = plan.operators[random.below(count)].op.clone();
+                let op = plan.operators[random.choose(count)].op.clone();
                 plan.operators[index].op = op;
             }
         }
