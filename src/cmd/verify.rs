@@ -226,10 +226,9 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
 
 /// Warns of each input that the workload leaves out, because no check covers the operators behind it.
 fn warn_of_undriven_inputs(program: &Program, ui: &Ui) {
-    let clauses = || program.workload.iter().flat_map(|workload| &workload.clauses);
     for operator in &program.operators {
         if let Op::Input { port: input, .. } = &operator.op
-            && !clauses().any(|clause| matches!(clause, Clause::Drive { port, .. } if port == input))
+            && !program.clauses().any(|clause| matches!(clause, Clause::Drive { port, .. } if port == input))
         {
             let help = format!("add `drive({input:?}, |i, rng| ..)` to the workload");
             ui.warning(&format!("no check sends a request to the input {input:?}"), &help);

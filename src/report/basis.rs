@@ -23,12 +23,11 @@ pub fn plan_hash(plan: &Program) -> String {
 
 /// Returns the reason why no simulated run can count the rates of `program`, if there is one.
 pub fn why_uncountable(program: &Program, is_rust: bool) -> Option<&'static str> {
-    let mut clauses = program.workload.iter().flat_map(|workload| &workload.clauses);
     let reasons = [
         (is_rust, "only `cargo run -- plan` counts a Rust program, unless it has services"),
         (program.has_scopes(), "it has epochs"),
         (suki_ir::ask::first_callee(program).is_some(), "it asks another program"),
-        (!clauses.any(|clause| matches!(clause, Clause::Drive { .. })), "it has no workload"),
+        (!program.clauses().any(|clause| matches!(clause, Clause::Drive { .. })), "it has no workload"),
     ];
     reasons.into_iter().find_map(|(applies, reason)| applies.then_some(reason))
 }

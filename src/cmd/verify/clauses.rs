@@ -47,8 +47,7 @@ impl Clauses {
 /// Explores up to `states_max` states of the source. It replaces the inputs of `bounds` by as many requests that conflict.
 pub fn check(source: &Server, bounds: &Bounds, states_max: usize) -> Result<Clauses, InterpretError> {
     let (program, closures) = (&source.program, &mut Compiled::of(source));
-    let clauses = || program.workload.iter().flat_map(|workload| &workload.clauses);
-    let has = |is: fn(&Clause) -> bool| clauses().any(is);
+    let has = |is: fn(&Clause) -> bool| program.clauses().any(is);
     let has_invariant = has(|clause| matches!(clause, Clause::Invariant { .. }));
     let kinds = [("linearizable", has(|it| matches!(it, Clause::Linearizable { .. }))), ("invariant", has_invariant)];
     let checked: Vec<_> = kinds.into_iter().filter_map(|(name, is_there)| is_there.then_some(name)).collect();
@@ -100,8 +99,7 @@ pub fn has_reply(source: &Server, cases: &[Bounds], states_max: usize) -> Result
 /// Returns whether the last event of a history is an output other than a redirect.
 fn ends_with_reply(program: &Program, history: &[Event]) -> bool {
     let Some(Event::Out { port, .. }) = history.last() else { return false };
-    let mut clauses = program.workload.iter().flat_map(|workload| &workload.clauses);
-    !clauses.any(|it| matches!(it, Clause::Redirect { port: of, .. } if of == port))
+    !program.clauses().any(|it| matches!(it, Clause::Redirect { port: of, .. } if of == port))
 }
 
 /// Combines the variants of each request. A set has a seed for each request.

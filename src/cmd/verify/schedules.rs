@@ -103,7 +103,6 @@ impl Workload for Clients<'_> {
     }
 
     fn retries(&self) -> bool {
-        let mut clauses = self.0.program.workload.iter().flat_map(|workload| &workload.clauses);
-        clauses.any(|clause| matches!(clause, Clause::RetryAfter { .. }))
+        self.0.program.clauses().any(|clause| matches!(clause, Clause::RetryAfter { .. }))
     }
 }

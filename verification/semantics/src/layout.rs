@@ -449,8 +449,7 @@ impl<'p> Layout<'p> {
 ///
 /// An output that is ordered by key is seen as a sequence. The queue before it reorders the elements of different keys.
 fn view(program: &Program, bounds: &Bounds, port: &str, stream: &Stream, is_ordered_by_key: bool) -> View {
-    let clauses = program.workload.iter().flat_map(|workload| &workload.clauses);
-    let declared = clauses.filter_map(|clause| match clause {
+    let declared = program.clauses().filter_map(|clause| match clause {
         Clause::Observe { port, view } => Some((port.as_str(), *view)),
         _ => None,
     });
