@@ -152,7 +152,7 @@ impl Operator {
 impl Program {
     /// Returns the clauses of the workload, if there is one.
     #[doc(hidden)]
-    pub fn clauses(&self) -> impl Iterator<Item = &Clause> {
+    pub fn clauses(&self) -> impl DoubleEndedIterator<Item = &Clause> {
         self.workload.iter().flat_map(|workload| &workload.clauses)
     }
 
