@@ -203,18 +203,18 @@ impl FromStr for Emit {
             Some((kind, path)) => (kind, Some(PathBuf::from(path))),
             None => (word, None),
         };
-        let kinds = || Product::ALL.iter().map(|kind| kind.as_str());
-        let known = Product::ALL.iter().copied().find(|product| product.as_str() == kind);
-        let known = known.ok_or_else(|| match suki_ir::closest(kind, kinds()) {
+        let kinds = Vec::from_iter(Product::value_variants().iter().map(Product::to_string));
+        let nearest = || suki_ir::closest(kind, kinds.iter().map(String::as_str));
+        let known = Product::from_str(kind, false).map_err(|_| match nearest() {
             Some(near) => format!("unknown output `{kind}`: did you mean `{near}`?"),
-            None => format!("unknown output `{kind}`: expected one of {}", kinds().collect::<Vec<_>>().join(", ")),
+            None => format!("unknown output `{kind}`: expected one of {}", kinds.join(", ")),
         });
         Ok(Emit { kind: known?, path })
     }
 }
 
 /// What can be asked for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Product {
     /// What was found, in one screen for people; with `--message-format json` for tools.
     Plan,
@@ -244,47 +244,9 @@ pub enum Product {
     Terraform,
 }
 
-impl Product {
-    /// All of them.
-    pub const ALL: [Product; 13] = [
-        Product::Plan,
-        Product::Ir,
-        Product::Json,
-        Product::Certificate,
-        Product::Egraph,
-        Product::Cost,
-        Product::Machines,
-        Product::Dot,
-        Product::Mermaid,
-        Product::Svg,
-        Product::Html,
-        Product::Rust,
-        Product::Terraform,
-    ];
-
-    /// Its name on the command line.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Product::Plan => "plan",
-            Product::Ir => "ir",
-            Product::Json => "json",
-            Product::Certificate => "certificate",
-            Product::Egraph => "egraph",
-            Product::Cost => "cost",
-            Product::Machines => "machines",
-            Product::Dot => "dot",
-            Product::Mermaid => "mermaid",
-            Product::Svg => "svg",
-            Product::Html => "html",
-            Product::Rust => "rust",
-            Product::Terraform => "terraform",
-        }
-    }
-}
-
 impl fmt::Display for Product {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.as_str())
+        f.write_str(self.to_possible_value().expect("no variant is skipped").get_name())
     }
 }
 

@@ -31,11 +31,10 @@ pub fn counted(count: usize, what: &str) -> String {
 }
 
 /// Returns a help line that suggests the closest of the `known` names, if one is close, and lists them all after `what`.
-pub fn did_you_mean(name: &str, what: &str, known: &[&str]) -> String {
-    match closest(name, known.iter().copied()) {
-        Some(near) => format!("did you mean `{near}`? {what}: {}", known.join(", ")),
-        None => format!("{what}: {}", known.join(", ")),
-    }
+pub fn did_you_mean(name: &str, what: &str, known: &[impl AsRef<str>]) -> String {
+    let known: Vec<&str> = known.iter().map(AsRef::as_ref).collect();
+    let near = closest(name, known.iter().copied()).map(|near| format!("did you mean `{near}`? "));
+    format!("{}{what}: {}", near.unwrap_or_default(), known.join(", "))
 }
 
 /// Joins `lines`, each indented by two spaces.

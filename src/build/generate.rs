@@ -9,7 +9,6 @@ use crate::text::{Text, counted};
 use crate::ui::Ui;
 
 use serde_json::Value;
-use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::{Command, Output};
 use suki_codegen::{Files, Options, Source, TypeProbe, Types, served, simulation, type_probe};
@@ -53,46 +52,13 @@ pub fn no_clients(source: &Text) -> Problem {
     Problem::failed(format!("{} has no clients, so there are no requests to send and no replies to check", source.name))
 }
 
-/// Generates the workspace of the closure server, which runs closures for the interpreter.
-pub fn closures(program: &Program, source: &Text, cache: &Path, ui: &Ui) -> Result<Files, Problem> {
-    let types = types(program, source, cache, ui)?;
-    Ok(dependencies::placed(suki_codegen::closures(program, &types, named(source)), program, source))
-}
-
-/// Returns the names of each operator's closures in the closure server.
-pub fn closure_names(
-    program: &Program,
-    source: &Text,
-    cache: &Path,
-    ui: &Ui,
-) -> Result<Vec<(OperatorId, Vec<String>)>, Problem> {
-    let types = types(program, source, cache, ui)?;
-    Ok(suki_codegen::closure_names(program, &types, named(source)))
-}
-
-/// Returns the semantic hash of each named stream, which does not depend on its placement.
-pub fn meanings(program: &Program, source: &Text, cache: &Path, ui: &Ui) -> Result<BTreeMap<String, u64>, Problem> {
-    let types = types(program, source, cache, ui)?;
-    Ok(suki_codegen::meanings(program, &types, named(source)))
-}
-
-/// Returns two lists of operators in the order of their run-time numbers: channels followed by logs, and timers.
-pub fn numbers(
-    program: &Program,
-    source: &Text,
-    cache: &Path,
-    ui: &Ui,
-) -> Result<(Vec<OperatorId>, Vec<OperatorId>), Problem> {
-    let types = types(program, source, cache, ui)?;
-    Ok(suki_codegen::numbers(program, &types, named(source)))
-}
-
 /// Returns the name that generated processes use for the program in `source`.
 pub fn program_name(source: &Text) -> &str {
     named(source).stem()
 }
 
-fn named(source: &Text) -> Source<'_> {
+/// Returns `source` as the code generator takes it, with a name that has no directories.
+pub fn named(source: &Text) -> Source<'_> {
     Source { name: source.name.rsplit('/').next().unwrap_or(&source.name), text: &source.text }
 }
 
@@ -126,7 +92,7 @@ impl From<Problem> for Untyped {
 
 /// The types of a program. If a closure has an error of types, it is shown where the user has written it, not in a plan.
 pub fn types(program: &Program, source: &Text, cache: &Path, ui: &Ui) -> Result<Types, Problem> {
-    typed(program, source, cache, ui).or_else(|untyped| {
+    Types::inferred(program).map_or_else(|| mirrored(program, source, cache, ui), Ok).or_else(|untyped| {
         if let (Untyped::Wrong(_), Some(origin)) = (&untyped, &source.planned_from) {
             types(&read::program(origin).program, origin, cache, ui)?;
         }
@@ -166,13 +132,6 @@ pub fn confirm_types(
     );
     Err(Problem::failed(message)
         .help("annotate its `let` with the type, or use `--plan source`; this is a defect of suki-opt"))
-}
-
-fn typed(program: &Program, source: &Text, cache: &Path, ui: &Ui) -> Result<Types, Untyped> {
-    match Types::inferred(program) {
-        Some(types) => Ok(types),
-        None => mirrored(program, source, cache, ui),
-    }
 }
 
 /// The types as rustc infers them.

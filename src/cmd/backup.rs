@@ -6,7 +6,7 @@ use crate::service::backup::warn_of_omissions;
 use crate::service::cluster;
 use crate::service::target::{Hosts, Target};
 use crate::ui::number::{bytes, count};
-use crate::ui::{Paint, Render, Ui};
+use crate::ui::{Paint, Render, Ui, json};
 use serde_json::json;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -97,11 +97,10 @@ impl Render for Taken<'_> {
 
     fn json(&self) -> String {
         let BackupManifest { taken_at_ms, processes, absent, .. } = &self.manifest;
-        let object = json!({
+        json::object(&json!({
             "reason": "backup", "backup": self.out.to_string_lossy(), "taken_at_ms": taken_at_ms, "bytes": self.bytes(),
             "processes": processes, "without_state": absent.without_state, "omitted": absent.omitted,
             "paused_ms": self.paused.as_millis(),
-        });
-        format!("{object}\n")
+        }))
     }
 }

@@ -233,7 +233,7 @@ impl<'a> Bench<'a> {
             Output::RESULTS.write(out, &files.into_iter().collect(), self.ui)?;
         }
         let Some(path) = &self.args.plot else { return Ok(()) };
-        destination::put(path, &page::plot(report), self.ui).map_err(|error| Problem::cannot_write(path, &error))
+        destination::put(path, &page::plot(report), self.ui)
     }
 }
 

@@ -52,7 +52,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     let target = target(&args.name, cores, &measured);
     let toml = toml::to_string(&target).map_err(|error| Problem::could_not_run(error.to_string()))?;
     let text = format!("{HEADER}{toml}");
-    destination::put(out, &text, ui).map_err(|error| Problem::cannot_write(out, &error))
+    destination::put(out, &text, ui)
 }
 
 /// Returns the directory in which syncs are measured, after checking that it is on a disk.

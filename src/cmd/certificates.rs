@@ -1,9 +1,10 @@
 //! `suki-opt certificates`: issues the TLS certificates of a program.
 
 use crate::build::generate::program_name;
+use crate::build::workspace;
 use crate::input::read;
 use crate::output::Output;
-use crate::problem::{Problem, reason};
+use crate::problem::Problem;
 use crate::service::compiled::Compiled;
 use crate::text::counted;
 use crate::ui::{Paint, Render, Ui, json};
@@ -59,14 +60,8 @@ fn read_identities(path: &Path, ui: &Ui) -> Result<Vec<Identity>, Problem> {
         let name = program_name(&source);
         return Ok([identities(&program, name), vec![metrics_identity(name)]].concat());
     }
-    let path = path.join("manifest.json");
-    let problem = |why: String| {
-        Problem::could_not_run(format!("could not read {}: {why}", path.display()))
-            .help("pass a program, or a workspace written by `suki-opt FILE --emit rust=FOLDER`")
-    };
-    let text = std::fs::read_to_string(&path).map_err(|error| problem(reason(&error)))?;
-    let manifest: Manifest = serde_json::from_str(&text).map_err(|error| problem(error.to_string()))?;
-    Ok(of(&manifest))
+    let help = "pass a program, or a workspace written by `suki-opt FILE --emit rust=FOLDER`";
+    Ok(of(&workspace::manifest(path).map_err(|problem| problem.help(help))?))
 }
 
 /// The issued certificates. Keys are never shown.

@@ -1,7 +1,8 @@
 //! `suki-opt fmt`: programs in their canonical layout.
 
 use crate::input::read;
-use crate::problem::{Problem, reason};
+use crate::output::destination;
+use crate::problem::Problem;
 use crate::text::{Text, counted};
 use crate::ui::Ui;
 use clap::ValueEnum;
@@ -89,13 +90,9 @@ fn write(file: &Path, source: &Text, formatted: &str, ui: &Ui) -> Result<(), Pro
     if formatted == source.text {
         return Ok(());
     }
-    std::fs::write(file, formatted).map_err(|error| could_not_write(source, &error))
+    destination::write(file, formatted)
 }
 
 fn deliver(source: &Text, ui: &Ui, text: &str) -> Result<(), Problem> {
-    ui.product(text).map_err(|error| could_not_write(source, &error))
-}
-
-fn could_not_write(source: &Text, error: &std::io::Error) -> Problem {
-    Problem::could_not_run(format!("could not write {}: {}", source.name, reason(error)))
+    ui.product(text).map_err(|error| Problem::cannot_write(Path::new(&source.name), &error))
 }

@@ -321,7 +321,6 @@ fn refused(what: &str, target: &Target, refusal: Refusal) -> Problem {
     };
     match refusal {
         Refusal::UnknownCluster { name, known } => {
-            let known: Vec<&str> = known.iter().map(String::as_str).collect();
             Problem::could_not_run(message).help(did_you_mean(&name, "the program has", &known))
         }
         Refusal::Fixed { .. } => Problem::failed(message).help(ADOPT_REJOIN),

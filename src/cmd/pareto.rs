@@ -4,14 +4,14 @@ mod choice;
 
 use crate::args::{Goal, Search};
 use crate::input::read;
-use crate::output::Output;
+use crate::output::{Output, destination::write};
 use crate::planning::request::{FileRequest, goal};
 use crate::problem::Problem;
 use crate::report::Front;
 use crate::text::counted;
 use crate::ui::Ui;
 use crate::ui::front::chart;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use suki_driver::front::{self, Point};
 use suki_driver::{CheckedPlan, PlanError, known_price};
 
@@ -110,8 +110,4 @@ fn deliver(args: &Args, front: &Front, ui: &Ui) -> Result<(), Problem> {
         }
     }
     Output::RESULTS.write(folder, &files.into_iter().collect(), ui)
-}
-
-fn write(path: &Path, text: &str) -> Result<(), Problem> {
-    std::fs::write(path, text).map_err(|error| Problem::cannot_write(path, &error))
 }

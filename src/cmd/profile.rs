@@ -99,7 +99,7 @@ fn write(args: &Args, text: &str, ui: &Ui) -> Result<(), Problem> {
     if args.out.is_none() && path != Path::new("-") {
         Output::RESULTS.write_file(&path, text, ui)?;
     } else {
-        destination::put(&path, text, ui).map_err(|error| Problem::cannot_write(&path, &error))?;
+        destination::put(&path, text, ui)?;
     }
     if path != Path::new("-") {
         let (program, path) = (args.file.display(), path.display());

@@ -4,7 +4,7 @@ use crate::problem::Problem;
 use crate::service::backup::warn_of_restore;
 use crate::service::migration::NewProgram;
 use crate::ui::number::count;
-use crate::ui::{Paint, Render, Ui};
+use crate::ui::{Render, Ui};
 use serde_json::json;
 use std::path::{Path, PathBuf};
 use suki_supervisor::StopSignal;
@@ -77,10 +77,6 @@ fn migrate(new: &NewProgram, file: &Path, data: &Path, ui: &Ui) -> Result<bool, 
 }
 
 impl Render for Restored<'_> {
-    fn page(&self, _: Paint) -> String {
-        self.lines()
-    }
-
     fn lines(&self) -> String {
         let processes = count(self.backup.manifest.processes.len(), "process", "processes");
         format!("restored the state of {processes} to {}\n", self.data.display())

@@ -4,8 +4,8 @@ use crate::problem::Problem;
 use crate::service::cluster::{self, ClusterArgs};
 use crate::text::indented;
 use crate::ui::number::{bytes, percent};
-use crate::ui::table::{flush_left, right, section, table};
-use crate::ui::{Paint, Render, Ui};
+use crate::ui::table::{section, table};
+use crate::ui::{Paint, Render, Ui, json};
 use serde_json::json;
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -75,8 +75,7 @@ impl Render for Status {
             page.push_str(&format!("{}\n", paint.bad(&format!("a rollout is unfinished: {effect}"))));
             page.push_str("unless `deploy` is still running, run it again with either version\n");
         }
-        let mut all = table();
-        all.set_header(["location", "ready", "nodes", "restarts", "load", "queued", "missing peers"]);
+        let mut all = table(&["location", "ready", "nodes", "restarts", "load", "queued", "missing peers"], 1..=5);
         for instances in self.processes.chunk_by(|one, other| one.kind() == other.kind()) {
             let ready = instances.iter().filter(|one| one.state == "ready").count();
             let nodes: BTreeSet<_> = instances.iter().filter_map(|one| one.node.as_ref()).collect();
@@ -93,9 +92,7 @@ impl Render for Status {
                 missing.into_iter().collect::<Vec<_>>().join(", "),
             ]);
         }
-        flush_left(&mut all);
-        right(&mut all, &[1, 2, 3, 4, 5]);
-        section(&mut page, &all, |_, text| text.to_string());
+        section(&mut page, all, |_, text| text.to_string());
         let others = || self.processes.iter().filter(|one| one.state != "ready");
         if others().next().is_some() {
             page.push('\n');
@@ -115,10 +112,9 @@ impl Render for Status {
     }
 
     fn json(&self) -> String {
-        let object = json!({
+        json::object(&json!({
             "reason": "status", "name": self.name, "namespace": self.namespace, "processes": self.processes,
             "autoscale": self.autoscale, "rollout": self.rollout, "job": self.job,
-        });
-        format!("{object}\n")
+        }))
     }
 }

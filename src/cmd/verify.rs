@@ -328,7 +328,7 @@ fn refine(
             "note: the plan has no `UniqueIds`, so it is compared with a source that issues 1, 2, 3 and so on\n",
         );
     }
-    report.coverage = replayed.coverage.into();
+    report.coverage = replayed.coverage;
     Ok(replayed.violation)
 }
 

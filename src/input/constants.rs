@@ -10,9 +10,9 @@ pub fn set_all(mut sources: Vec<Text>, values: &[String]) -> Result<Vec<Text>, P
     for value in values {
         let mut wrong = Vec::new();
         for source in &mut sources {
-            match set(source, std::slice::from_ref(value)) {
+            match set(source, value) {
                 Ok(text) => source.text = text,
-                Err(problem) => match expanded(source).and_then(|text| set(&text, std::slice::from_ref(value)).ok()) {
+                Err(problem) => match expanded(source).and_then(|text| set(&text, value).ok()) {
                     Some(text) => source.text = text,
                     None => wrong.push(problem),
                 },
@@ -34,24 +34,19 @@ fn expanded(source: &Text) -> Option<Text> {
     is_sound.then(|| Text::new(&source.name, program.to_string()))
 }
 
-/// The text of `source` with each `NAME=VALUE` of `values` set.
-fn set(source: &Text, values: &[String]) -> Result<String, Problem> {
-    values.iter().try_fold(source.text.clone(), |text, given| {
-        let (name, value) = given.split_once('=').ok_or_else(|| {
-            Problem::could_not_run(format!("invalid value `{given}` for --set")).help("use `--set CONSTANT=VALUE`")
-        })?;
-        if value.is_empty() || !value.chars().all(|letter| letter.is_ascii_alphanumeric() || "_.-".contains(letter)) {
-            return Err(Problem::could_not_run(format!("--set {name}: `{value}` is not a number")));
-        }
-        let range = initializer(&text, name).ok_or_else(|| {
-            Problem::could_not_run(format!("--set: {} has no constant `{name}`", source.name)).help(did_you_mean(
-                name,
-                "the program has",
-                &names(&text),
-            ))
-        })?;
-        Ok(format!("{} {value}{}", &text[..range.start], &text[range.end..]))
-    })
+/// The text of `source` with the constant of `given`, which is `NAME=VALUE`, set.
+fn set(Text { name: file, text, .. }: &Text, given: &str) -> Result<String, Problem> {
+    let (name, value) = given.split_once('=').ok_or_else(|| {
+        Problem::could_not_run(format!("invalid value `{given}` for --set")).help("use `--set CONSTANT=VALUE`")
+    })?;
+    if value.is_empty() || !value.chars().all(|letter| letter.is_ascii_alphanumeric() || "_.-".contains(letter)) {
+        return Err(Problem::could_not_run(format!("--set {name}: `{value}` is not a number")));
+    }
+    let range = initializer(text, name).ok_or_else(|| {
+        let help = did_you_mean(name, "the program has", &names(text));
+        Problem::could_not_run(format!("--set: {file} has no constant `{name}`")).help(help)
+    })?;
+    Ok(format!("{} {value}{}", &text[..range.start], &text[range.end..]))
 }
 
 /// Where the value of a constant stands: behind `=`, before `;`.
@@ -86,7 +81,7 @@ mod tests {
         let source = Text::new("a.ir", text);
         let set = |values: &[&str]| {
             let values: Vec<String> = values.iter().map(ToString::to_string).collect();
-            set(&source, &values).map_err(|problem| problem.message)
+            set_all(vec![source.clone()], &values).map(|mut all| all.remove(0).text).map_err(|problem| problem.message)
         };
         assert_eq!(set(&[]), Ok(text.to_string()));
         let expect = "const N: usize = 5;\n// const M: u64 = 9;\nconst M: u64 = 4;   // often\n";

@@ -36,6 +36,15 @@ pub fn check_directory(flag: &str, path: &Path) -> Result<(), Problem> {
 }
 
 /// Writes a text to a file, or to standard output where the path is `-`.
-pub fn put(path: &Path, text: &str, ui: &Ui) -> std::io::Result<()> {
-    if path == Path::new("-") { ui.product(text) } else { std::fs::write(path, text) }
+pub fn put(path: &Path, text: &str, ui: &Ui) -> Result<(), Problem> {
+    if path == Path::new("-") {
+        ui.product(text).map_err(|error| Problem::cannot_write(path, &error))
+    } else {
+        write(path, text)
+    }
+}
+
+/// Writes a text file.
+pub fn write(path: &Path, text: &str) -> Result<(), Problem> {
+    std::fs::write(path, text).map_err(|error| Problem::cannot_write(path, &error))
 }

@@ -221,15 +221,14 @@ pub fn goal(search: &Search) -> Goal {
 /// Warns of a measured stream or operator that the program does not have.
 fn warn(unknown: &UnknownMeasurement, ui: &Ui) {
     let UnknownMeasurement { stream, operator, known } = unknown;
-    let known: Vec<&str> = known.iter().map(String::as_str).collect();
     match operator {
         None => ui.warning(
             &format!("the profile measures `{stream}`, which the program does not have"),
-            &did_you_mean(stream, "streams", &known),
+            &did_you_mean(stream, "streams", known),
         ),
         Some(name) => ui.warning(
             &format!("the profile measures `{name}` in `{stream}`, which has no such operator"),
-            &did_you_mean(name, "operators", &known),
+            &did_you_mean(name, "operators", known),
         ),
     }
 }
@@ -237,16 +236,13 @@ fn warn(unknown: &UnknownMeasurement, ui: &Ui) {
 /// Why there is no plan for `source`, in words of the command line.
 pub fn problem(error: PlanError, source: &Text, options: &Options) -> Problem {
     let words = error.to_string();
-    let listed = |known: &[String], name: &str, what: &str| {
-        did_you_mean(name, what, &known.iter().map(String::as_str).collect::<Vec<_>>())
-    };
     match error {
         PlanError::UnknownRegion { region, known, span, .. } => Problem::failed(words)
-            .help(listed(&known, &region, "regions"))
+            .help(did_you_mean(&region, "regions", &known))
             .at_span(&read::program(source).sources, span),
         PlanError::NoPrice { .. } => no_price(&words),
         PlanError::UnknownLocation { name, known } => {
-            Problem::could_not_run(format!("--colocate: {words}")).help(listed(&known, &name, "the program has"))
+            Problem::could_not_run(format!("--colocate: {words}")).help(did_you_mean(&name, "the program has", &known))
         }
         PlanError::Separated { .. } => Problem::could_not_run(format!("--colocate: {words}")),
         PlanError::NotFound(failure) => not_found(failure, &source.name, options),

@@ -1,6 +1,6 @@
 //! Why a plan is as it is.
 
-use super::{Limit, Suggestion};
+use super::{Limit, Suggestion, finite};
 use serde::Serialize;
 use suki_driver::CheckedPlan;
 use suki_driver::explain::{self, Placed, UnknownPlace, Unreadable};
@@ -78,7 +78,6 @@ impl Explanation {
         place: Option<&str>,
     ) -> Result<Self, UnknownPlace> {
         let operators = explain::placed(plan, place)?;
-        let finite = |value: f64| value.is_finite().then_some(value);
         let runner_up = explain::runner_up_estimate(plan).map(|other| RunnerUp {
             per_s: finite(other.throughput_per_s),
             machines: other.machines,

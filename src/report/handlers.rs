@@ -1,9 +1,11 @@
 //! The cases and fields that keep a handler from being split.
 
+use super::words::in_a_row;
 use std::collections::BTreeSet;
 use suki_driver::reliance::Reliance;
 use suki_driver::{CheckedPlan, CostedProgram};
 use suki_ir::handler_part::SplitRule;
+use suki_ir::reach::reached;
 use suki_ir::{OperatorId, Program};
 use suki_optimizer::handlers::CaseRates;
 use suki_rewrites::analyses::handlers::{StreamObstacle, check_streams, movable};
@@ -58,13 +60,8 @@ pub fn obstacle(plan: &CheckedPlan, scan: OperatorId) -> Option<(String, String)
 
 /// Returns whether the results of an operator lead to its own input, as in a protocol.
 pub fn is_on_cycle(program: &Program, id: OperatorId) -> bool {
-    let (mut upstream, mut open) = (BTreeSet::new(), program.operator(id).inputs.clone());
-    while let Some(next) = open.pop() {
-        if upstream.insert(next) {
-            open.extend(&program.operator(next).inputs);
-        }
-    }
-    upstream.contains(&id)
+    let inputs = |id| program.operator(id).inputs.iter().copied();
+    reached(inputs(id), inputs).contains(&id)
 }
 
 fn listed<'a>(names: impl Iterator<Item = &'a str>) -> String {
@@ -73,8 +70,5 @@ fn listed<'a>(names: impl Iterator<Item = &'a str>) -> String {
         let others = names.drain(NAMED_MAX..).count();
         names.push(format!("{others} more"));
     }
-    match names.split_last() {
-        Some((last, before @ [_, ..])) => format!("{} and {last}", before.join(", ")),
-        _ => names.concat(),
-    }
+    in_a_row(&names)
 }

@@ -24,5 +24,5 @@ pub use edits::Edit;
 pub use explanation::{Explanation, RunnerUp};
 pub use front::Front;
 pub use limit::Limit;
-pub use plan::{Figures, Kind, Location, Report};
+pub use plan::{Figures, Kind, Location, Report, finite};
 pub use suggestion::Suggestion;

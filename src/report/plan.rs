@@ -243,7 +243,7 @@ impl Figures {
 }
 
 /// JSON knows no infinity.
-fn finite(value: f64) -> Option<f64> {
+pub fn finite(value: f64) -> Option<f64> {
     value.is_finite().then_some(value)
 }
 

@@ -1,7 +1,7 @@
 //! Changes that would allow more, with what to write or to say for each.
 
 use super::edits::{Edit, Edited, EditedLine, edited_lines, try_edits, unified_diff};
-use super::words::{self, parts, statement, unordered_promise};
+use super::words::{self, in_a_row, parts, statement, unordered_promise};
 use super::{obstacles, restatement, shards};
 use serde::Serialize;
 use std::collections::BTreeSet;
@@ -208,12 +208,4 @@ fn test_command(sources: &Sources) -> String {
     // Standard input has no name to give to another command.
     let file = sources.files().first().filter(|file| !file.name.starts_with('<'));
     format!("suki-opt simulate {}", file.map_or("FILE".into(), |file| words::quoted(&file.name)))
-}
-
-/// Words with commas, and `and` before the last.
-fn in_a_row(words: &[String]) -> String {
-    match words {
-        [before @ .., last] if !before.is_empty() => format!("{} and {last}", before.join(", ")),
-        _ => words.concat(),
-    }
 }

@@ -1,7 +1,7 @@
 //! Rules, statements and changes in plain words.
 
 use suki_ir::connectors::written_name;
-use suki_ir::{Op, OperatorId, Program};
+use suki_ir::{Op, OperatorId, Order, Program, Retries, Stream};
 use suki_optimizer::RuleUse;
 use suki_optimizer::alternatives::Change;
 use suki_rewrites::language::condition::Condition;
@@ -166,6 +166,26 @@ pub fn uses(rules: &[RuleUse]) -> Vec<(&'static str, usize)> {
         uses.push((ORDINARY, together));
     }
     uses
+}
+
+/// Describes the order and the retries of a stream.
+pub fn order(stream: &Stream) -> &'static str {
+    match (stream.order, stream.retries) {
+        (Order::Total, Retries::ExactlyOnce) => "ordered, exactly once",
+        (Order::PerKey, Retries::ExactlyOnce) => "ordered per key, exactly once",
+        (Order::None, Retries::ExactlyOnce) => "unordered, exactly once",
+        (Order::Total, Retries::AtLeastOnce) => "ordered, at least once",
+        (Order::PerKey, Retries::AtLeastOnce) => "ordered per key, at least once",
+        (Order::None, Retries::AtLeastOnce) => "unordered, at least once",
+    }
+}
+
+/// Words with commas, and `and` before the last.
+pub fn in_a_row(words: &[String]) -> String {
+    match words {
+        [before @ .., last] if !before.is_empty() => format!("{} and {last}", before.join(", ")),
+        _ => words.concat(),
+    }
 }
 
 /// Quotes an argument for a shell.

@@ -70,8 +70,6 @@ impl From<Error> for Problem {
 
 /// Returns the exit code and the fix for an error.
 fn advice(error: &Error) -> (Exit, Option<String>) {
-    let suggest =
-        |name, what, known: &[String]| did_you_mean(name, what, &known.iter().map(String::as_str).collect::<Vec<_>>());
     let help: String = match error {
         Error::Supervisor(error) => return supervisor::advice(error),
         Error::Rollout { state: ServiceState::Unfinished(_) | ServiceState::Unknown, .. } => {
@@ -158,7 +156,7 @@ fn advice(error: &Error) -> (Exit, Option<String>) {
         Error::NoCluster(_) => "select one with `kubectl config use-context NAME`, or create a local one with `kind create \
                                 cluster` or `minikube start`; `suki-opt run` needs no cluster"
             .into(),
-        Error::UnknownContext { context, known } => suggest(context, "contexts", known),
+        Error::UnknownContext { context, known } => did_you_mean(context, "contexts", known),
         Error::Forbidden { .. } => "ask its administrator for the role `edit` there, or choose another --namespace".into(),
         Error::Unreachable { .. } => "check it with `kubectl cluster-info`, or choose another --context".into(),
         Error::NoPushTool(_) | Error::NoLoadTool { .. } | Error::Load { .. } => {
@@ -167,7 +165,7 @@ fn advice(error: &Error) -> (Exit, Option<String>) {
         Error::NoImageRoute(_) => "pass a registry that the cluster can pull from, as in `--image registry.example.com/team/NAME`; \
                                    or a command that imports an archive, as in `--load \"ctr --namespace k8s.io images import\"`"
             .into(),
-        Error::NotDeployed { name, known, .. } if !known.is_empty() => suggest(name, "deployments", known),
+        Error::NotDeployed { name, known, .. } if !known.is_empty() => did_you_mean(name, "deployments", known),
         Error::NotDeployed { .. } => "deploy it with `suki-opt deploy FILE`, or choose another --namespace".into(),
         Error::Undeployed(name) => {
             format!("`suki-opt deploy FILE` resumes it, and `suki-opt undeploy {name} --delete-data` deletes the data")

@@ -123,8 +123,7 @@ pub fn advice(error: &Error) -> (Exit, Option<String>) {
         Error::JobFailed { .. } => "fix the cause, then deploy the job again",
         Error::NotRunning(_) => "name a process of an occupied slot",
         Error::UnknownProcess { name, known } => {
-            let known: Vec<&str> = known.iter().map(String::as_str).collect();
-            return (Exit::CouldNotRun, Some(did_you_mean(name, "the program has", &known)));
+            return (Exit::CouldNotRun, Some(did_you_mean(name, "the program has", known)));
         }
         Error::NoClients(flag) => return (Exit::CouldNotRun, Some(format!("remove {flag}"))),
         Error::InvalidLoad(_) => "use counts and rates above 0, times from 0, and a share from 0 to 1",

@@ -2,7 +2,7 @@
 
 use super::number::{bytes, count, grouped, per_s, percent, time};
 use super::paint::Paint;
-use super::table::{Table, flush_left, right, section, table};
+use super::table::{Table, section, table};
 use super::{Render, json};
 use suki_driver::costed::Cost;
 
@@ -19,9 +19,9 @@ impl Render for [Cost; 2] {
             let title = format!("the {}: {rate}, bottleneck {bound}, {network} on the network", cost.of);
             page.push_str(&format!("{}\n", paint.bold(&title)));
             let titled = |row: usize, line: &str| if row == 0 { paint.bold(line) } else { line.to_string() };
-            section(&mut page, &locations(cost), titled);
-            section(&mut page, &outputs(cost), titled);
-            section(&mut page, &streams(cost), titled);
+            section(&mut page, locations(cost), titled);
+            section(&mut page, outputs(cost), titled);
+            section(&mut page, streams(cost), titled);
             if !cost.assumptions.is_empty() {
                 page.push('\n');
             }
@@ -48,8 +48,8 @@ impl Render for [Cost; 2] {
 }
 
 fn locations(cost: &Cost) -> Table {
-    let mut table = table();
-    table.set_header(["location", "instances", "load", "hottest", "work", "sending", "receiving", "sent", "kept"]);
+    let mut table =
+        table(&["location", "instances", "load", "hottest", "work", "sending", "receiving", "sent", "kept"], 1..=8);
     for location in &cost.locations {
         table.add_row([
             location.name.clone(),
@@ -63,25 +63,19 @@ fn locations(cost: &Cost) -> Table {
             bytes(location.kept_bytes),
         ]);
     }
-    right(&mut table, &[1, 2, 3, 4, 5, 6, 7, 8]);
-    flush_left(&mut table);
     table
 }
 
 fn outputs(cost: &Cost) -> Table {
-    let mut table = table();
-    table.set_header(["output", "median latency"]);
+    let mut table = table(&["output", "median latency"], [1]);
     for output in &cost.outputs {
         table.add_row([output.port.clone(), time(Some(output.latency_ns_p50))]);
     }
-    right(&mut table, &[1]);
-    flush_left(&mut table);
     table
 }
 
 fn streams(cost: &Cost) -> Table {
-    let mut table = table();
-    table.set_header(["stream", "at", "per unit", "rate", "element", "source"]);
+    let mut table = table(&["stream", "at", "per unit", "rate", "element", "source"], 2..=4);
     for stream in &cost.streams {
         let per_unit = format!("{:.4}", stream.rate);
         let per_unit = per_unit.trim_end_matches('0').trim_end_matches('.');
@@ -94,7 +88,5 @@ fn streams(cost: &Cost) -> Table {
             stream.says.as_str(),
         ]);
     }
-    right(&mut table, &[2, 3, 4]);
-    flush_left(&mut table);
     table
 }

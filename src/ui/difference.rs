@@ -3,7 +3,7 @@
 use super::paint::Paint;
 use crate::text::Text;
 use serde_json::json;
-use similar::{Algorithm, ChangeTag, capture_diff_slices_deadline};
+use similar::{Algorithm, Change, ChangeTag, capture_diff_slices_deadline};
 use std::time::{Duration, Instant};
 
 /// The time after which a longer difference than the shortest one is accepted.
@@ -11,21 +11,13 @@ const SEARCH_TIME_MAX: Duration = Duration::from_secs(2);
 /// Equal lines shown around what differs.
 const CONTEXT_LINES: usize = 2;
 
-/// One line of either text.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Edit<'a> {
-    Both(&'a str),
-    Old(&'a str),
-    New(&'a str),
-}
-
 /// For people: what differs, with the lines around it; empty when nothing does.
 pub fn lines(source: &Text, formatted: &str, paint: Paint) -> String {
     if source.text == formatted {
         return String::new();
     }
     let edits = edits(&source.text, formatted);
-    let changed: Vec<usize> = (0..edits.len()).filter(|at| !matches!(edits[*at], Edit::Both(_))).collect();
+    let changed: Vec<usize> = (0..edits.len()).filter(|at| edits[*at].tag() != ChangeTag::Equal).collect();
     let mut text = String::new();
     let mut shown_to = 0;
     let mut number = 1;
@@ -33,7 +25,7 @@ pub fn lines(source: &Text, formatted: &str, paint: Paint) -> String {
         .iter()
         .map(|edit| {
             let own = number;
-            number += usize::from(!matches!(edit, Edit::New(_)));
+            number += usize::from(edit.tag() != ChangeTag::Insert);
             own
         })
         .collect();
@@ -45,10 +37,10 @@ pub fn lines(source: &Text, formatted: &str, paint: Paint) -> String {
             text.push('\n');
         }
         for edit in edits.get(from..to).unwrap_or_default() {
-            text.push_str(&match edit {
-                Edit::Both(line) => format!(" {line}"),
-                Edit::Old(line) => paint.bad(&format!("-{line}")),
-                Edit::New(line) => paint.good(&format!("+{line}")),
+            text.push_str(&match edit.tag() {
+                ChangeTag::Equal => format!(" {}", edit.value()),
+                ChangeTag::Delete => paint.bad(&format!("-{}", edit.value())),
+                ChangeTag::Insert => paint.good(&format!("+{}", edit.value())),
             });
             text.push('\n');
         }
@@ -66,15 +58,10 @@ pub fn object(source: &Text, formatted: &str) -> String {
 }
 
 /// The shortest way from one text to the other, in lines.
-fn edits<'a>(old: &'a str, new: &'a str) -> Vec<Edit<'a>> {
+fn edits<'a>(old: &'a str, new: &'a str) -> Vec<Change<&'a str>> {
     let (old, new): (Vec<&str>, Vec<&str>) = (old.lines().collect(), new.lines().collect());
     let steps = capture_diff_slices_deadline(Algorithm::Myers, &old, &new, Some(Instant::now() + SEARCH_TIME_MAX));
-    let edits = steps.iter().flat_map(|step| step.iter_changes(&old, &new)).map(|change| match change.tag() {
-        ChangeTag::Equal => Edit::Both(change.value()),
-        ChangeTag::Delete => Edit::Old(change.value()),
-        ChangeTag::Insert => Edit::New(change.value()),
-    });
-    edits.collect()
+    steps.iter().flat_map(|step| step.iter_changes(&old, &new)).collect()
 }
 
 #[cfg(test)]

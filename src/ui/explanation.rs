@@ -1,7 +1,7 @@
 //! The page of an error code, for each reader.
 
 use super::paint::Paint;
-use super::{level, snippet};
+use super::{json, level, snippet};
 use serde_json::json;
 use suki_ir::{Diagnostic, Page, Sources};
 
@@ -31,11 +31,10 @@ pub fn line(page: &Page) -> String {
 
 /// For tools: one object.
 pub fn object(page: &Page) -> String {
-    let object = json!({
+    json::object(&json!({
         "reason": "explanation", "code": page.code.as_str(), "level": severity(page), "title": page.title,
         "cause": page.cause, "example": page.example, "mend": page.mend,
-    });
-    format!("{object}\n")
+    }))
 }
 
 fn severity(page: &Page) -> &'static str {

@@ -2,20 +2,16 @@
 
 use super::chart::{Chart, Line};
 use super::number::{per_hour, per_s, time};
+use super::table::{table, text};
 use super::{Paint, Render, json};
 use crate::report::Front;
-use comfy_table::{CellAlignment, Table, presets};
-use std::fmt::Write;
 use suki_driver::front::Point;
 
 impl Render for Front {
     fn page(&self, _: Paint) -> String {
         let Front { program, target, flush, points } = self;
-        let mut page =
-            format!("{program} on {target}, one write per {}\n\n", if *flush == "each" { "message" } else { "turn" });
-        let mut table = Table::new();
-        table.load_preset(presets::NOTHING);
-        table.set_header(["machines", "throughput", "median latency", "price", "bottleneck", ""]);
+        let write = if *flush == "each" { "message" } else { "turn" };
+        let mut table = table(&["machines", "throughput", "median latency", "price", "bottleneck", ""], 0..4);
         for point in points {
             let price = per_hour(point.price_per_hour);
             table.add_row([
@@ -27,14 +23,7 @@ impl Render for Front {
                 mark(point).to_string(),
             ]);
         }
-        for column in table.column_iter_mut().take(4) {
-            column.set_cell_alignment(CellAlignment::Right);
-        }
-        for line in table.lines() {
-            // Strings take all text.
-            let _ = writeln!(page, " {}", line.trim_end());
-        }
-        page
+        format!("{program} on {target}, one write per {write}\n\n{}", text(&table, " "))
     }
 
     /// One line for each plan.

@@ -39,8 +39,10 @@ use suki_rewrites::rules::Rule;
 
 /// Something that a command has found, for each kind of reader.
 pub trait Render {
-    /// For people.
-    fn page(&self, paint: Paint) -> String;
+    /// For people; by default, the same as [`Self::lines`].
+    fn page(&self, _paint: Paint) -> String {
+        self.lines()
+    }
     /// One line, or one for each part.
     fn lines(&self) -> String;
     /// For tools.

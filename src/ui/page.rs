@@ -2,7 +2,7 @@
 
 use super::number::{bytes, count, cpu, grouped, per_hour, per_s, percent, time};
 use super::paint::Paint;
-use super::table::{INDENT, Table, flush_left, right, section, table};
+use super::table::{INDENT, Table, section, table, untitled};
 use super::{Render, json};
 use crate::report::{Figures, Kind, Location, Report, why_uncountable, words};
 use comfy_table::{Cell, CellAlignment, ColumnConstraint, Width};
@@ -55,17 +55,17 @@ fn page(planned: &CheckedPlan, report: &Report, verbose: bool, paint: Paint) -> 
     let mut page = format!("{}\n{}", paint.bold(&opening(planned, report)), heading(planned, report));
     let plain = |_: usize, line: &str| line.to_string();
     let titled = |row: usize, line: &str| if row == 0 { paint.bold(line) } else { line.to_string() };
-    section(&mut page, &steps(planned, report), plain);
-    section(&mut page, &locations(planned, report), titled);
+    section(&mut page, steps(planned, report), plain);
+    section(&mut page, locations(planned, report), titled);
     if !report.assignment.is_empty() {
-        section(&mut page, &assignment(report), titled);
+        section(&mut page, assignment(report), titled);
     }
-    section(&mut page, &figures(planned, report), |row, line| {
+    section(&mut page, figures(planned, report), |row, line| {
         if row == 1 && pays(report) { paint.good(line) } else { titled(row, line) }
     });
     // The closing line, and the one before this section.
     let rows_max = LINES_MAX.saturating_sub(page.lines().count() + 2);
-    section(&mut page, &reasons(planned, report, verbose, rows_max), plain);
+    section(&mut page, reasons(planned, report, verbose, rows_max), plain);
     // On a full screen, an edit is a better next step than the commands in the closing line.
     if page.lines().count() < LINES_MAX || report.refused.as_ref().is_none_or(|step| step.lines.is_empty()) {
         let _ = writeln!(page, "{}", paint.faint(&closing(planned, report)));
@@ -167,7 +167,7 @@ fn steps(planned: &CheckedPlan, report: &Report) -> Table {
     let (program, proof) = (planned.source(), &report.certificate);
     let places = program.locations.iter().filter(|location| location.kind != LocationKind::External).count();
     let aside = if planned.request().is_replanned() { "; the input's placement is ignored" } else { "" };
-    let mut table = table();
+    let mut table = untitled();
     if report.guessed_rates > 0 {
         let can_count = why_uncountable(program, planned.goal().keeps_closures).is_none()
             && planned.options().profile.streams.is_empty();
@@ -206,7 +206,6 @@ fn steps(planned: &CheckedPlan, report: &Report) -> Table {
             report.plan_hash
         ),
     ]);
-    flush_left(&mut table);
     table
 }
 
@@ -236,10 +235,9 @@ fn placed(planned: &CheckedPlan, report: &Report) -> String {
 }
 
 fn locations(planned: &CheckedPlan, report: &Report) -> Table {
-    let mut table = table();
     let is_shared = !report.assignment.is_empty();
     let many = if is_shared { "processes" } else { instance(planned).1 };
-    table.set_header(["location", many, "load", "->", many, "load", ""]);
+    let mut table = table(&["location", many, "load", "->", many, "load", ""], [1, 2, 4, 5]);
     if let Some((before, after)) = report.before.gateway.zip(report.after.gateway) {
         let [before, after] = [before, after].map(|gateway| [instances(1, gateway.instances), percent(gateway.load)]);
         table.add_row([Gateway::NAME.to_string()].into_iter().chain(before).chain([String::new()]).chain(after));
@@ -262,20 +260,15 @@ fn locations(planned: &CheckedPlan, report: &Report) -> Table {
             table.add_row(row);
         }
     }
-    right(&mut table, &[1, 2, 4, 5]);
-    flush_left(&mut table);
     table
 }
 
 /// Lists the machines of a plan that uses several cores of some.
 fn assignment(report: &Report) -> Table {
-    let mut table = table();
-    table.set_header(["machines", "processes on each"]);
+    let mut table = table(&["machines", "processes on each"], [0]);
     for group in &report.assignment {
         table.add_row([grouped(group.machines), group.to_string()]);
     }
-    right(&mut table, &[0]);
-    flush_left(&mut table);
     table
 }
 
@@ -311,8 +304,7 @@ fn instances(members: u32, parts: u32) -> String {
 fn figures(planned: &CheckedPlan, report: &Report) -> Table {
     let (before, after) = (&report.before, &report.after);
     let (_, many) = instance(planned);
-    let mut table = table();
-    table.set_header(["predicted", "before", "after", ""]);
+    let mut table = table(&["predicted", "before", "after", ""], [1, 2]);
     let target = &planned.options().target;
     let machine = (target.isolation == Isolation::Machine).then(|| format!("with {} each", cpu(&target.machine)));
     let rows = [
@@ -328,8 +320,6 @@ fn figures(planned: &CheckedPlan, report: &Report) -> Table {
     for row in rows.into_iter().chain(price).chain([last]) {
         table.add_row(row);
     }
-    right(&mut table, &[1, 2]);
-    flush_left(&mut table);
     table
 }
 
@@ -349,7 +339,7 @@ fn network(figures: &Figures) -> String {
 /// Lists assumptions, regions and suggestions in at most `rows_max` rows, after all rule counts if `verbose` is set.
 /// The first assumption and the advice are never left out, and advice is never cut.
 fn reasons(planned: &CheckedPlan, report: &Report, verbose: bool, rows_max: usize) -> Table {
-    let mut table = table();
+    let mut table = untitled();
     for (name, times) in words::uses(&report.rules).into_iter().filter(|_| verbose) {
         let times = Cell::new(grouped(times as u64)).set_alignment(CellAlignment::Right);
         table.add_row([Cell::new(name), times, Cell::new(words::of(name).unwrap_or_default())]);
@@ -366,7 +356,6 @@ fn reasons(planned: &CheckedPlan, report: &Report, verbose: bool, rows_max: usiz
     for (name, line) in advice {
         table.add_row([name, "", &line]);
     }
-    flush_left(&mut table);
     if let Some(column) = table.column_mut(0) {
         column.set_constraint(ColumnConstraint::LowerBoundary(Width::Fixed(12)));
     }

@@ -2,7 +2,7 @@
 
 use super::number::{count, grouped, per_s, percent, time};
 use super::paint::Paint;
-use super::table::{flush_left, right, section, table};
+use super::table::{section, table};
 use super::{Render, json};
 use serde::Serialize;
 use suki_cost_model::{Estimate, Gateway};
@@ -54,8 +54,7 @@ impl Render for PlacedPage<'_> {
         let target = &self.placed.options().target.name;
         let mut page = format!("{} on {target}, as placed; not checked against a source\n", paint.bold(self.name));
         let titled = |row: usize, line: &str| if row == 0 { paint.bold(line) } else { line.to_string() };
-        let mut locations = table();
-        locations.set_header(["location", "machines", "load"]);
+        let mut locations = table(&["location", "machines", "load"], [1, 2]);
         for role in &after.roles {
             let machines = if role.machines == 0 { "shared".into() } else { grouped(role.machines) };
             locations.add_row([role.name.clone(), machines, percent(role.load)]);
@@ -63,18 +62,13 @@ impl Render for PlacedPage<'_> {
         if let Some(gateway) = after.gateway {
             locations.add_row([Gateway::NAME.into(), grouped(gateway.instances.into()), percent(gateway.load)]);
         }
-        right(&mut locations, &[1, 2]);
-        flush_left(&mut locations);
-        section(&mut page, &locations, titled);
-        let mut figures = table();
-        figures.set_header(["predicted", "without helpers", "as placed", ""]);
+        section(&mut page, locations, titled);
+        let mut figures = table(&["predicted", "without helpers", "as placed", ""], 1..=3);
         figures.add_row(["throughput".into(), throughput(before), throughput(after), gain(before, after)]);
         figures.add_row(["median latency".into(), time(Some(before.latency_ns_p50)), time(Some(after.latency_ns_p50))]);
         figures.add_row(["machines".into(), grouped(before.machines), grouped(after.machines)]);
         figures.add_row(["bottleneck", &before.bottleneck, &after.bottleneck]);
-        right(&mut figures, &[1, 2, 3]);
-        flush_left(&mut figures);
-        section(&mut page, &figures, titled);
+        section(&mut page, figures, titled);
         page
     }
 

@@ -8,31 +8,33 @@ use std::fmt::Write;
 /// What stands before each line.
 pub const INDENT: &str = "  ";
 
-/// An empty table.
-pub fn table() -> Table {
+/// An empty table without a header.
+pub fn untitled() -> Table {
     let mut table = Table::new();
     table.load_preset(NOTHING);
     table
 }
 
-/// Sets the paddings of all columns, so that tables are flush on the left.
-pub fn flush_left(table: &mut Table) {
+/// An empty table with a header. The columns in `numbers` are aligned to the right.
+pub fn table(header: &[&str], numbers: impl IntoIterator<Item = usize>) -> Table {
+    let mut table = untitled();
+    table.set_header(header);
+    for column in numbers {
+        table.column_mut(column).expect("the header has it").set_cell_alignment(CellAlignment::Right);
+    }
+    table
+}
+
+/// Returns the lines of a table, each after `indent`.
+pub fn text(table: &Table, indent: &str) -> String {
+    table.lines().map(|line| format!("{indent}{}\n", line.trim_end())).collect()
+}
+
+/// Puts a table into a page, flush on the left and after an empty line. `paint` colours a line of it.
+pub fn section(page: &mut String, mut table: Table, paint: impl Fn(usize, &str) -> String) {
     for column in table.column_iter_mut() {
         column.set_padding((0, 3));
     }
-}
-
-/// Columns of numbers.
-pub fn right(table: &mut Table, columns: &[usize]) {
-    for column in columns {
-        if let Some(column) = table.column_mut(*column) {
-            column.set_cell_alignment(CellAlignment::Right);
-        }
-    }
-}
-
-/// Puts a table into a page, after an empty line. `paint` colours a line of it.
-pub fn section(page: &mut String, table: &Table, paint: impl Fn(usize, &str) -> String) {
     page.push('\n');
     for (row, line) in table.lines().enumerate() {
         let _ = writeln!(page, "{INDENT}{}", paint(row, line.trim_end()));

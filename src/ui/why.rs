@@ -3,7 +3,7 @@
 use super::number::{count, per_s, percent};
 use super::page::wrapped;
 use super::paint::Paint;
-use super::table::{Table, flush_left, right, section, table};
+use super::table::{Table, section, table};
 use super::{Render, json};
 use crate::report::{Explanation, RunnerUp, Suggestion};
 use suki_driver::explain::{Placed, Unreadable};
@@ -86,7 +86,7 @@ fn limits(found: &Explanation, paint: Paint) -> String {
 fn placements(found: &Explanation, paint: Paint) -> String {
     let mut page = String::new();
     let titled = |row: usize, line: &str| if row == 0 { paint.bold(line) } else { line.to_string() };
-    section(&mut page, &operators(&found.operators), titled);
+    section(&mut page, operators(&found.operators), titled);
     let hidden = found.operators.len().saturating_sub(OPERATORS_SHOWN_MAX);
     if hidden > 0 {
         let hidden = count(hidden, "cheaper operator is", "cheaper operators are");
@@ -113,8 +113,7 @@ fn operators(operators: &[Placed]) -> Table {
     order.sort_by(|a, b| operators[*b].cpu_ns.total_cmp(&operators[*a].cpu_ns).then(a.cmp(b)));
     order.truncate(OPERATORS_SHOWN_MAX);
     order.sort_unstable();
-    let mut table = table();
-    table.set_header(["in", "operator", "CPU", "was at", "is at", "by rule"]);
+    let mut table = table(&["in", "operator", "CPU", "was at", "is at", "by rule"], [2]);
     for placed in order.into_iter().map(|at| &operators[at]) {
         table.add_row([
             in_short(&placed.statement, CALL_CHARACTERS_MAX / 2),
@@ -125,8 +124,6 @@ fn operators(operators: &[Placed]) -> Table {
             placed.rule.clone(),
         ]);
     }
-    right(&mut table, &[2]);
-    flush_left(&mut table);
     table
 }
 

@@ -36,7 +36,7 @@ pub(super) fn clock(graph: &Graph, places: &[Place], id: OperatorId) -> Option<D
 
 /// Reports a type of the program that has the name of one that `ask` needs.
 pub(super) fn names(program: &Program, vocabulary: &Vocabulary) -> Option<Diagnostic> {
-    let is_declared = |name: &&str| vocabulary.structs.contains_key(*name) || vocabulary.enums.contains_key(*name);
+    let is_declared = |name: &&str| vocabulary.declares(name);
     let name = [STATE, UNDECIDED].into_iter().find(is_declared)?;
     let ask = program.operators.iter().find(|operator| is_ask(&operator.op))?;
     let message = format!("the program declares `{name}`, which is the name of a type of `ask`");

@@ -127,12 +127,10 @@ fn shortest(waits: &Waits, cycles: &[Option<u32>], start: OperatorId) -> Vec<Ope
             if input == start {
                 let mut cycle = vec![start];
                 let mut here = id;
-                let mut forwards = Vec::new();
                 while here != start {
-                    forwards.push(here);
+                    cycle.push(here);
                     here = reader_of[&here];
                 }
-                cycle.extend(forwards);
                 return cycle;
             }
             if let std::collections::hash_map::Entry::Vacant(entry) = reader_of.entry(input) {

@@ -165,9 +165,7 @@ impl<'a> Data<'a> {
                 stack.push((name, true));
                 let mut inside = Vec::new();
                 self.fields(name).into_iter().for_each(|ty| mentioned(ty, &mut inside));
-                let declared = |name: &&str| {
-                    self.vocabulary.structs.contains_key(*name) || self.vocabulary.enums.contains_key(*name)
-                };
+                let declared = |name: &&str| self.vocabulary.declares(name);
                 stack.extend(inside.into_iter().filter(declared).map(|name| (name, false)));
             }
         }

@@ -63,7 +63,7 @@ impl Vocabulary {
     /// Returns whether the code of the program can name a type by `name` alone.
     pub(crate) fn is_type_in_scope(&self, name: &str) -> bool {
         let is_prelude = BASIC_TYPES.contains(&name) || name == "Box";
-        is_prelude || self.structs.contains_key(name) || self.enums.contains_key(name) || self.imported.contains(name)
+        is_prelude || self.declares(name) || self.imported.contains(name)
     }
 
     /// Returns the type of the field at `path`, if the types on the way are known.
@@ -90,8 +90,7 @@ impl Vocabulary {
             Ty::Unknown | Ty::Ref(_) => false,
             Ty::Tuple(_) | Ty::Array(..) => true,
             Ty::Path(name, _) => {
-                let declared = self.structs.contains_key(name) || self.enums.contains_key(name);
-                (declared && !self.transparent.contains(name))
+                (self.declares(name) && !self.transparent.contains(name))
                     || BASIC_TYPES.iter().chain(&FIELDLESS).any(|it| it == name)
             }
         }

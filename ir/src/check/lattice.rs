@@ -48,7 +48,8 @@ impl Vocabulary {
         }
     }
 
-    fn declares(&self, name: &str) -> bool {
+    /// Returns whether the program has a struct or an enum with this name.
+    pub(super) fn declares(&self, name: &str) -> bool {
         self.structs.contains_key(name) || self.enums.contains_key(name)
     }
 

@@ -52,7 +52,7 @@ const MACROS: [&str; 18] = [
 
 /// An error for each word in closures and items that reaches outside.
 pub(super) fn check(program: &Program, vocabulary: &Vocabulary) -> Vec<Diagnostic> {
-    let is_own = |word: &str| vocabulary.structs.contains_key(word) || vocabulary.enums.contains_key(word);
+    let is_own = |word: &str| vocabulary.declares(word);
     let mut diagnostics = Vec::new();
     let items = program.items.iter().map(|item| (item.text.as_str(), item.span));
     let closures = program.operators.iter().flat_map(|operator| operator.op.closures());

@@ -4,11 +4,11 @@ use super::graph::Graph;
 use super::place::Place;
 use crate::durability::{Durability, has_state};
 use crate::limits::MEMBERS_MAX;
+use crate::reach::reached;
 use crate::{
     AffinityKind, Clause, Code, Diagnostic, Kind, Location, LocationKind, Op, OperatorId, Program, Stream, Ty,
     connectors,
 };
-use std::collections::BTreeSet;
 
 /// Reports misplaced attributes, and the operators and clauses that assume fixed members.
 pub(super) fn check(graph: &Graph, places: &[Place], types: &[Ty]) -> Vec<Diagnostic> {
@@ -148,13 +148,10 @@ pub(super) fn lazy_state(graph: &Graph, streams: &[Stream]) -> Vec<Diagnostic> {
 fn lost_items(graph: &Graph, streams: &[Stream], durability: &Durability) -> Vec<Diagnostic> {
     let (program, op) = (graph.program, |id: OperatorId| &graph.op(id).op);
     let is_source = |id: &OperatorId| op(*id).name() == "source_iter" && program.is_lazy(streams[id.index()].at);
-    let (mut open, mut reached) = (Vec::from_iter(program.operator_ids().filter(is_source)), BTreeSet::new());
     let is_state = |id: &OperatorId| has_state(op(*id), &streams[id.index()]);
-    while let Some(id) = open.pop() {
-        if op(id).kind() != Kind::Hop && reached.insert(id) && !is_state(&id) {
-            open.extend(program.operator_ids().filter(|reader| graph.op(*reader).inputs.contains(&id)));
-        }
-    }
+    let reached = reached(program.operator_ids().filter(is_source), |id| {
+        graph.consumers(id).iter().copied().filter(move |reader| !is_state(&id) && op(*reader).kind() != Kind::Hop)
+    });
     let warning = |id: OperatorId| {
         let message = format!("this volatile `{}` loses the items of `source_iter` in a restart", op(id).name());
         Diagnostic::new(Code::LostItems, graph.span(id), message)

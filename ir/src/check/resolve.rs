@@ -140,11 +140,7 @@ impl Vocabulary {
     }
 
     fn has_type(&self, name: &str) -> bool {
-        BASIC_TYPES.contains(&name)
-            || TYPES.contains(&name)
-            || self.structs.contains_key(name)
-            || self.enums.contains_key(name)
-            || self.imported.contains(name)
+        BASIC_TYPES.contains(&name) || TYPES.contains(&name) || self.declares(name) || self.imported.contains(name)
     }
 }
 

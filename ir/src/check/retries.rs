@@ -9,7 +9,7 @@ use crate::op::ResultRetries;
 use crate::reach::reached;
 use crate::slots::is_in_order;
 use crate::{Code, Diagnostic, Fact, Op, OperatorId, Program, Retries, Shape};
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::BTreeSet;
 
 /// Operators that the search for the place where repetition begins looks at.
 const BLAME_STEPS_MAX: usize = 100;
@@ -17,14 +17,10 @@ const BLAME_STEPS_MAX: usize = 100;
 /// How often an element of every operator's result may come.
 pub(super) fn retries(graph: &Graph) -> Vec<Retries> {
     let mut retries = vec![Retries::ExactlyOnce; graph.program.operators.len()];
-    let mut queue: VecDeque<OperatorId> = graph.order.iter().copied().collect();
-    while let Some(id) = queue.pop_front() {
-        let found = derived(graph, &retries, id);
-        if found < retries[id.index()] {
-            retries[id.index()] = found;
-            queue.extend(graph.consumers(id));
-        }
-    }
+    graph.propagate(|id| {
+        let found = derived(graph, &retries, id).min(retries[id.index()]);
+        std::mem::replace(&mut retries[id.index()], found) != found
+    });
     retries
 }
 

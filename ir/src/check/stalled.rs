@@ -104,17 +104,10 @@ impl Tick<'_> {
     fn is_woken(&self) -> bool {
         let is_batch = |id: &OperatorId| matches!(self.op(*id), Op::Batch(_));
         let has_batch = self.entries.iter().any(is_batch);
-        let mut open: Vec<OperatorId> = self.entries.iter().copied().filter(|id| is_batch(id) == has_batch).collect();
-        let mut seen = BTreeSet::new();
-        while let Some(id) = open.pop() {
-            for input in self.graph.inputs(id).filter(|input| seen.insert(*input) && !drops_all(self.op(*input))) {
-                if self.contains(input) || matches!(self.op(input), Op::Interval { .. } | Op::Random { .. }) {
-                    return true;
-                }
-                open.push(input);
-            }
-        }
-        false
+        let entries = self.entries.iter().copied().filter(|id| is_batch(id) == has_batch);
+        let inputs = |id: OperatorId| self.graph.inputs(id).filter(|input| !drops_all(self.op(*input)));
+        let wakes = |id| self.contains(id) || matches!(self.op(id), Op::Interval { .. } | Op::Random { .. });
+        reached(entries.flat_map(inputs), inputs).into_iter().any(wakes)
     }
 
     /// Returns whether a tick without new elements could turn the contents of a `defer_tick` into results that no earlier tick has had.

@@ -75,14 +75,9 @@ fn guards(graph: &Graph, places: &[Place], timers: &[OperatorId]) -> Vec<Diagnos
     let timed = downstream(graph, timers, |op| op.kind() != Kind::Hop && op.kind() != Kind::Sink);
     // A redirect is advice: the client asks again elsewhere.
     let advice: HashSet<&str> = redirects(graph);
-    let mut outputs = Vec::new();
-    for id in graph.program.operator_ids() {
-        if let Op::Output { port, .. } = &graph.op(id).op
-            && !advice.contains(port.as_str())
-        {
-            outputs.push(id);
-        }
-    }
+    let tells =
+        |id: &OperatorId| matches!(&graph.op(*id).op, Op::Output { port, .. } if !advice.contains(port.as_str()));
+    let outputs: Vec<OperatorId> = graph.program.operator_ids().filter(tells).collect();
     let told = leading_to(graph, &outputs);
     let guard = |id: &OperatorId| {
         is_guard(&graph.op(*id).op)

@@ -44,7 +44,7 @@ const INERT: &str = "doc derive default was allow expect warn deny repr non_exha
 /// Arguments of `#[serde(..)]` that only concern names and missing fields, which messages do not have.
 const INERT_SERDE: &str = "rename rename_all rename_all_fields alias default deny_unknown_fields bound crate";
 
-fn has(list: &str, word: &str) -> bool {
+pub(super) fn has(list: &str, word: &str) -> bool {
     list.split_ascii_whitespace().any(|listed| listed == word)
 }
 

@@ -205,8 +205,7 @@ impl Vocabulary {
 
     /// Returns the name of the struct or enum that a segment of a path refers to, directly or by an alias.
     pub(super) fn owner_name(&self, segment: &syn::PathSegment) -> String {
-        let is_own =
-            |name: &String| !self.is_basic && (self.structs.contains_key(name) || self.enums.contains_key(name));
+        let is_own = |name: &String| !self.is_basic && self.declares(name);
         match self.aliases.get(&segment.ident.to_string()) {
             Some(Ty::Path(name, _)) if is_own(name) => name.clone(),
             _ => segment.ident.to_string(),

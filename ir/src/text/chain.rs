@@ -2,6 +2,7 @@
 
 use super::connectors::admitted;
 use super::cursor::{Cursor, Name};
+use super::declare::expected;
 use super::flow::Call;
 use super::fragment::{self, Expression, Parameters};
 use super::lex::Delimiter;
@@ -63,8 +64,7 @@ impl Reader {
     /// Reads a chain from the front of `cursor`. `None` when an error has been reported.
     pub(super) fn chain(&mut self, cursor: &mut Cursor) -> Option<Chain> {
         let Some(start) = cursor.name() else {
-            let message = format!("expected the name of a stream or location, found {}", cursor.found());
-            self.report(Diagnostic::new(Code::Syntax, cursor.span(), message));
+            self.report(expected("the name of a stream or location", cursor));
             return None;
         };
         // Most statements are of one operator.
@@ -78,8 +78,7 @@ impl Reader {
         let mut operators = 0usize;
         while cursor.punct(".") {
             let Some(name) = cursor.word() else {
-                let message = format!("expected an operator after `.`, found {}", cursor.found());
-                self.report(Diagnostic::new(Code::Syntax, cursor.span(), message));
+                self.report(expected("an operator after `.`", cursor));
                 return None;
             };
             operators += usize::from(name.text != "until");
@@ -107,8 +106,7 @@ impl Reader {
     fn step(&mut self, spec: Option<&'static Spec>, name: Name, cursor: &mut Cursor) -> Option<Option<Step>> {
         let turbofish = self.turbofish(cursor)?;
         let Some(group) = cursor.group(Delimiter::Parenthesis) else {
-            let message = format!("expected `(` after `{}`, found {}", name.text, cursor.found());
-            self.report(Diagnostic::new(Code::Syntax, cursor.span(), message));
+            self.report(expected(&format!("`(` after `{}`", name.text), cursor));
             return None;
         };
         let Some(spec) = spec else {

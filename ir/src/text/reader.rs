@@ -2,6 +2,7 @@
 
 use super::constants::Constants;
 use super::cursor::{Cursor, Name, shortened};
+use super::declare::expected;
 use super::flow::{Definition, Expander, Signature, refuse_cycles};
 use super::fragment::Fragments;
 use super::groups::Tokens;
@@ -271,10 +272,9 @@ impl Reader {
     }
 
     /// Reports what is left in `cursor`, which should be empty. Whether it is.
-    pub(super) fn expect_end(&mut self, cursor: &Cursor, expected: &str) -> bool {
+    pub(super) fn expect_end(&mut self, cursor: &Cursor, what: &str) -> bool {
         if !cursor.is_empty() {
-            let message = format!("expected {expected}, found {}", cursor.found());
-            self.report(Diagnostic::new(Code::Syntax, cursor.span(), message));
+            self.report(expected(what, cursor));
         }
         cursor.is_empty()
     }

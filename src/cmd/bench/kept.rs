@@ -4,7 +4,7 @@ use super::Args;
 use crate::args::When;
 use crate::build::{cache, workspace};
 use crate::input::read;
-use crate::output::{self, Contents, Output};
+use crate::output::{self, Contents, Output, destination::write};
 use crate::planning::recheck;
 use crate::problem::Problem;
 use crate::ui::Ui;
@@ -190,11 +190,6 @@ pub fn cache_directory(args: &Args, ui: &Ui) -> Result<PathBuf, Problem> {
 /// Writes a value as a TOML file.
 pub fn write_toml(path: &Path, value: &impl serde::Serialize) -> Result<(), Problem> {
     write(path, &toml::to_string(value).map_err(|error| Problem::could_not_run(error.to_string()))?)
-}
-
-/// Writes a text file.
-fn write(path: &Path, text: &str) -> Result<(), Problem> {
-    std::fs::write(path, text).map_err(|error| Problem::cannot_write(path, &error))
 }
 
 #[cfg(test)]

@@ -6,8 +6,8 @@ use crate::report::words::quoted;
 use crate::text::counted;
 use crate::ui::chart::{Chart, Line};
 use crate::ui::number::{bytes, grouped, per_s, percent, time};
-use crate::ui::{Paint, Render, json};
-use comfy_table::{CellAlignment, Table, presets};
+use crate::ui::{Paint, Render, json, table};
+use comfy_table::presets;
 use std::fmt::Write;
 use suki_benches::run::{Quotas, Role};
 use suki_cost_model::{Gateway, RoleUsage, role_includes};
@@ -388,17 +388,9 @@ fn excess_messages(measured: f64, predicted: f64) -> Option<String> {
 }
 
 fn table(header: &[&str], rows: &[Vec<String>], is_markdown: bool) -> String {
-    let mut table = Table::new();
-    table.load_preset(if is_markdown { presets::ASCII_MARKDOWN } else { presets::NOTHING });
-    table.set_header(header);
-    for row in rows {
-        table.add_row(row);
-    }
-    for column in table.column_iter_mut().skip(2) {
-        column.set_cell_alignment(CellAlignment::Right);
-    }
-    let indent = if is_markdown { "" } else { " " };
-    table.lines().map(|line| format!("{indent}{}\n", line.trim_end())).collect()
+    let mut table = table::table(header, 2..header.len());
+    table.add_rows(rows).load_preset(if is_markdown { presets::ASCII_MARKDOWN } else { presets::NOTHING });
+    table::text(&table, if is_markdown { "" } else { " " })
 }
 
 #[cfg(test)]

@@ -7,6 +7,7 @@ use super::measured::{Details, Measured};
 use super::{Args, Bench, cell};
 use crate::input::read;
 use crate::problem::Problem;
+use crate::report::finite;
 use crate::service::compiled::Compiled;
 use serde::Serialize;
 use std::path::Path;
@@ -207,19 +208,7 @@ impl Report {
 impl Cell {
     /// Summarizes the pairs of one comparison.
     pub(super) fn new(args: &Args, measured: &Measured<'_>) -> Self {
-        let Measured {
-            cell,
-            clients,
-            plan_clients,
-            rate_per_s,
-            quota,
-            comparison,
-            details,
-            unsound,
-            same_as,
-            load_drivers,
-            checked,
-        } = measured;
+        let Measured { cell, clients, plan_clients, rate_per_s, quota, comparison, details, .. } = measured;
         let ratio = comparison.ratio();
         let predicted = finite(cell.optimised.throughput_per_s / cell.source.throughput_per_s);
         // Where requests come at a pace of their own, no prediction of the most that is possible applies.
@@ -249,7 +238,7 @@ impl Cell {
             clients: *clients,
             plan_clients: *plan_clients,
             rate_per_s: *rate_per_s,
-            load_drivers: *load_drivers,
+            load_drivers: measured.load_drivers,
             cores: cell.cores,
             share: quota.map(|quota| quota.share()),
             quotas: comparison.pairs.first().map_or(Quotas::None, |pair| pair.base.kept_by),
@@ -269,9 +258,9 @@ impl Cell {
             source,
             optimised,
             rejected: comparison.rejected.clone(),
-            unsound: unsound.clone(),
-            undecided: runs.map(|run| &run.outcome).chain(checked).flat_map(Outcome::undecided).collect(),
-            same_as_budget: same_as.map(|cell| cell.budget),
+            unsound: measured.unsound.clone(),
+            undecided: runs.map(|run| &run.outcome).chain(&measured.checked).flat_map(Outcome::undecided).collect(),
+            same_as_budget: measured.same_as.map(|cell| cell.budget),
         }
     }
 }
@@ -298,8 +287,4 @@ impl Side {
             predicted_roles: usage.to_vec(),
         }
     }
-}
-
-fn finite(value: f64) -> Option<f64> {
-    value.is_finite().then_some(value)
 }

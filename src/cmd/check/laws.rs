@@ -30,7 +30,7 @@ fn cannot(why: &str) -> Problem {
 fn compile(laws: &Laws, folder: &Path) -> Result<(), Problem> {
     let file = folder.join("laws.rs");
     std::fs::write(&file, &laws.text).map_err(|error| cannot(&reason(&error)))?;
-    let mut rustc = Command::new(std::env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()));
+    let mut rustc = crate::build::cargo::rustc_command();
     // As generated code is compiled: numbers wrap.
     rustc.args(["--edition", "2024", "-Copt-level=1", "-Cdebuginfo=0", "-Coverflow-checks=off", "-Awarnings", "-o"]);
     let ended = rustc.arg(folder.join("laws")).arg(&file).output().map_err(|error| {

@@ -2,7 +2,7 @@
 
 use crate::text::indented;
 use crate::ui::number::count;
-use crate::ui::{Paint, Render};
+use crate::ui::{Paint, Render, json};
 use serde_json::json;
 use suki_codegen::Manifest;
 use suki_codegen::deploy::{Certificates, Deployment};
@@ -69,11 +69,10 @@ impl Render for Served {
 
     fn json(&self) -> String {
         let Served { name, namespace, processes, url, changed, image, plan, secret, .. } = self;
-        let object = json!({
+        json::object(&json!({
             "reason": "deployed", "name": name, "namespace": namespace, "processes": processes, "http": url,
             "changed": changed, "image": image, "plan": plan, "secret": secret,
-        });
-        format!("{object}\n")
+        }))
     }
 }
 
@@ -99,10 +98,9 @@ impl Render for Finished<'_> {
 
     fn json(&self) -> String {
         let Deployment { name, namespace, image, volume, .. } = self.deployment;
-        let object = json!({
+        json::object(&json!({
             "reason": "finished", "name": name, "namespace": namespace, "processes": self.manifest.names().len(),
             "image": image, "plan": self.manifest.hash, "volume": volume, "summary": self.summary,
-        });
-        format!("{object}\n")
+        }))
     }
 }

@@ -1,7 +1,7 @@
 //! What differs between two programs, for each reader.
 
 use crate::ui::number::count;
-use crate::ui::{Paint, Render};
+use crate::ui::{Paint, Render, json};
 use serde_json::json;
 use suki_ir::compare::{Change, Difference};
 
@@ -51,10 +51,9 @@ impl Render for Differences<'_> {
     fn json(&self) -> String {
         let object = |difference: &Difference| {
             let Difference { change, subject, before, after } = difference;
-            let object = json!({
+            json::object(&json!({
                 "reason": "difference", "change": change, "subject": subject, "before": before, "after": after,
-            });
-            format!("{object}\n")
+            }))
         };
         self.found.iter().map(object).collect()
     }

@@ -60,8 +60,7 @@ fn plan(args: &Args, ui: &Ui) -> Result<String, Problem> {
     let live = ui.live();
     live.say("evaluating alternatives");
     let explanation = Explanation::of(&plan, file.name(), &|| file.sources(), place).map_err(|unknown| {
-        let known: Vec<&str> = unknown.known.iter().map(String::as_str).collect();
-        Problem::could_not_run(unknown.to_string()).help(did_you_mean(&unknown.name, "available", &known))
+        Problem::could_not_run(unknown.to_string()).help(did_you_mean(&unknown.name, "available", &unknown.known))
     })?;
     Ok(ui.render(&Explanation { verbose: args.verbose, ..explanation }))
 }

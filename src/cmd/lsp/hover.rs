@@ -6,7 +6,7 @@ use suki_cost_model::{Profile, Rates, rate_source, rates};
 use suki_driver::CheckedPlan;
 use suki_ir::compare::twins;
 use suki_ir::view::in_short;
-use suki_ir::{LocationId, LocationKind, OperatorId, Order, Program, Retries, Stream};
+use suki_ir::{LocationId, LocationKind, OperatorId, Program};
 use suki_rewrites::rules::rules;
 
 /// Characters of a type.
@@ -52,24 +52,14 @@ fn operator(found: &Found, id: OperatorId, plan: Option<&CheckedPlan>) -> String
     let (operator, stream) = (program.operator(id), &streams[id.index()]);
     let rates = rates(program, streams, &Profile::default());
     let title = operator.name.as_ref().map_or(String::new(), |name| format!("**{name}** = .. "));
+    let order = crate::report::words::order(stream).trim_end_matches(", exactly once");
     let mut lines = vec![
         format!("{title}`{}` at `{}`", operator.op.name(), program.location(stream.at).name),
-        format!("type `{}`, {}", in_short(&stream.element.to_string(), TYPE_CHARACTERS_MAX), order(stream)),
+        format!("type `{}`, {order}", in_short(&stream.element.to_string(), TYPE_CHARACTERS_MAX)),
         flow(program, &rates, id),
     ];
     lines.extend(plan.and_then(|plan| planned(program, id, plan)));
     lines.join("\n\n")
-}
-
-fn order(stream: &Stream) -> &'static str {
-    match (stream.order, stream.retries) {
-        (Order::Total, Retries::ExactlyOnce) => "ordered",
-        (Order::PerKey, Retries::ExactlyOnce) => "ordered per key",
-        (Order::None, Retries::ExactlyOnce) => "unordered",
-        (Order::Total, Retries::AtLeastOnce) => "ordered, at least once",
-        (Order::PerKey, Retries::AtLeastOnce) => "ordered per key, at least once",
-        (Order::None, Retries::AtLeastOnce) => "unordered, at least once",
-    }
 }
 
 fn flow(program: &Program, rates: &Rates, id: OperatorId) -> String {

@@ -52,14 +52,11 @@ pub fn run(_: &Args, _: &Ui) -> Result<(), Problem> {
         .initialize(capabilities)
         .map_err(|error| broken("the editor sent an invalid LSP message", &error))?;
     escape_uris(&mut parameters);
-    let end = serve(&connection, Documents::new(workspace::folders(&parameters)));
+    let is_shut_down = serve(&connection, Documents::new(workspace::folders(&parameters)));
     // The writer ends when nobody can send any more.
     drop(connection);
     threads.join().map_err(|error| broken("standard input and output", &error))?;
-    match end {
-        End::Asked => Ok(()),
-        End::Abrupt => Err(Problem::failed("the editor exited without `shutdown`")),
-    }
+    if is_shut_down { Ok(()) } else { Err(Problem::failed("the editor exited without `shutdown`")) }
 }
 
 fn capabilities() -> ServerCapabilities {
@@ -78,16 +75,8 @@ fn capabilities() -> ServerCapabilities {
     }
 }
 
-/// How an editor ends the server.
-#[derive(Debug, PartialEq, Eq)]
-enum End {
-    /// It asked the server to shut down first.
-    Asked,
-    /// It did not, or it is gone.
-    Abrupt,
-}
-
-fn serve(connection: &Connection, mut documents: Documents) -> End {
+/// Handles messages until the editor exits or is gone. Returns whether it has asked the server to shut down first.
+fn serve(connection: &Connection, mut documents: Documents) -> bool {
     let plans = Plans::start();
     let mut waiting: VecDeque<Message> = VecDeque::new();
     let mut is_shut_down = false;
@@ -111,14 +100,14 @@ fn serve(connection: &Connection, mut documents: Documents) -> End {
             Message::Request(request) => send(answer(&mut documents, &plans, request).into()),
             Message::Notification(notification) if notification.method == Exit::METHOD => break,
             Message::Notification(notification) => {
-                for said in take_note(&mut documents, &plans, notification) {
+                for said in take_note(&mut documents, &plans, notification).unwrap_or_default() {
                     send(Notification::new(PublishDiagnostics::METHOD.to_string(), said).into());
                 }
             }
             Message::Response(_) => {}
         }
     }
-    if is_shut_down { End::Asked } else { End::Abrupt }
+    is_shut_down
 }
 
 /// Whether the editor has cancelled a request before its turn came.
@@ -135,35 +124,29 @@ fn take_note(
     documents: &mut Documents,
     plans: &Plans,
     notification: Notification,
-) -> Vec<lsp_types::PublishDiagnosticsParams> {
+) -> Option<Vec<lsp_types::PublishDiagnosticsParams>> {
     let mut params = notification.params;
     escape_uris(&mut params);
     match notification.method.as_str() {
         DidOpenTextDocument::METHOD => {
-            let Ok(opened) = serde_json::from_value::<lsp_types::DidOpenTextDocumentParams>(params) else {
-                return vec![];
-            };
+            let opened: lsp_types::DidOpenTextDocumentParams = serde_json::from_value(params).ok()?;
             documents.put(&opened.text_document.uri, opened.text_document.text);
-            documents.diagnostics(Some(&opened.text_document.uri), plans)
+            Some(documents.diagnostics(Some(&opened.text_document.uri), plans))
         }
         DidChangeTextDocument::METHOD => {
-            let Ok(changed) = serde_json::from_value::<lsp_types::DidChangeTextDocumentParams>(params) else {
-                return vec![];
-            };
+            let changed: lsp_types::DidChangeTextDocumentParams = serde_json::from_value(params).ok()?;
             // Whole texts only, as the capabilities say: the last one counts.
             if let Some(last) = changed.content_changes.into_iter().next_back() {
                 documents.put(&changed.text_document.uri, last.text);
             }
-            documents.diagnostics(Some(&changed.text_document.uri), plans)
+            Some(documents.diagnostics(Some(&changed.text_document.uri), plans))
         }
         DidCloseTextDocument::METHOD => {
-            let Ok(closed) = serde_json::from_value::<lsp_types::DidCloseTextDocumentParams>(params) else {
-                return vec![];
-            };
+            let closed: lsp_types::DidCloseTextDocumentParams = serde_json::from_value(params).ok()?;
             documents.remove(&closed.text_document.uri);
-            documents.diagnostics(None, plans)
+            Some(documents.diagnostics(None, plans))
         }
-        _ => vec![],
+        _ => None,
     }
 }
 

@@ -1,7 +1,7 @@
 //! Renders the members of a service.
 
 use crate::ui::number::count;
-use crate::ui::table::{flush_left, section, table};
+use crate::ui::table::{section, table};
 use crate::ui::{Paint, Render};
 use serde_json::json;
 use suki_supervisor::members::Member;
@@ -24,14 +24,12 @@ impl Render for Status {
             let slots = cluster.slots.map_or("fixed".into(), |slots| count(slots as usize, "slot", "slots"));
             page.push_str(&format!("{}: {members}, {slots}\n", paint.bold(&cluster.names.join(", "))));
         }
-        let mut all = table();
-        all.set_header(["member", "status", "storage"]);
+        let mut all = table(&["member", "status", "storage"], []);
         for member in &self.members {
             let storage = if member.id == Some(0) { Some("founder".into()) } else { id(member) };
             all.add_row([member.name(), member.status().into(), storage.unwrap_or_default()]);
         }
-        flush_left(&mut all);
-        section(&mut page, &all, |line, text| match line.checked_sub(1).and_then(|line| self.members.get(line)) {
+        section(&mut page, all, |line, text| match line.checked_sub(1).and_then(|line| self.members.get(line)) {
             Some(member) if member.health.is_down() => paint.bad(text),
             _ => text.to_string(),
         });

@@ -10,11 +10,7 @@ pub fn choose(search: &Search, points: &mut [Point]) {
     }
     let best = points.iter_mut().filter(|point| point.meets).min_by(|one, other| {
         let (one, other) = (rank(search.objective, one), rank(search.objective, other));
-        one.iter()
-            .zip(&other)
-            .map(|(one, other)| one.total_cmp(other))
-            .find(|order| order.is_ne())
-            .unwrap_or(std::cmp::Ordering::Equal)
+        one[0].total_cmp(&other[0]).then(one[1].total_cmp(&other[1]))
     });
     if let Some(best) = best {
         best.chosen = true;

@@ -60,10 +60,7 @@ fn placed(emit: &Emit, out: Option<&Path>) -> Emit {
 }
 
 fn same_file(one: &Path, other: &Path) -> bool {
-    match (one.canonicalize(), other.canonicalize()) {
-        (Ok(one), Ok(other)) => one == other,
-        _ => false,
-    }
+    one.canonicalize().is_ok_and(|one| other.canonicalize().is_ok_and(|other| one == other))
 }
 
 /// Puts a product of the program `source` where it belongs.

@@ -14,7 +14,7 @@ use crate::ui::Ui;
 use serde_json::Value;
 use std::path::Path;
 use suki_codegen::deploy::PLAN;
-use suki_codegen::{ChannelKind, Manifest, counting};
+use suki_codegen::{ChannelKind, Manifest, counting, meanings};
 use suki_supervisor::{Migration, RunDirectory, StopSignal, executables};
 
 /// Copies, builds, counts, writes.
@@ -57,8 +57,9 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     }
     let mut counted = Counted::new(&plan, &counters);
     // A plan may compute other streams than the program, also under the same names.
-    let [of_program, of_plan] = [(&program, &source), (&plan, &text)]
-        .map(|(program, text)| generate::meanings(program, text, &cache::root(), ui));
+    let [of_program, of_plan] = [(&program, &source), (&plan, &text)].map(|(program, text)| {
+        generate::types(program, text, &cache::root(), ui).map(|types| meanings(program, &types, generate::named(text)))
+    });
     let (of_program, of_plan) = (of_program?, of_plan?);
     counted.keep_streams_of(&program, |stream| of_program.get(stream) == of_plan.get(stream));
     let how = "from the logs of a service. CPU time excludes the network";

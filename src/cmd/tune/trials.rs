@@ -3,7 +3,7 @@
 use crate::cmd::bench::{Cell, report};
 use crate::problem::Problem;
 use crate::ui::number::per_s;
-use crate::ui::table::{flush_left, right, section, table};
+use crate::ui::table::{section, table};
 use crate::ui::{Paint, Render, json};
 use serde::Serialize;
 use std::path::PathBuf;
@@ -153,17 +153,15 @@ fn best(trials: &[(u64, f64)]) -> usize {
 
 impl Render for Trials {
     fn page(&self, paint: Paint) -> String {
-        let (mut page, mut table) = (String::new(), table());
-        table.set_header(["program", "machines", "gain", "measured", "predicted", "after fitting"]);
+        let mut page = String::new();
+        let mut table = table(&["program", "machines", "gain", "measured", "predicted", "after fitting"], 1..=5);
         for trial in &self.trials {
             let rates = [trial.measured_per_s, trial.predicted_per_s, trial.fitted_per_s].map(|rate| per_s(Some(rate)));
             table.add_row(
                 [[trial.name.clone(), trial.machines.to_string(), format!("{:.2}x", trial.gain)], rates].concat(),
             );
         }
-        right(&mut table, &[1, 2, 3, 4, 5]);
-        flush_left(&mut table);
-        section(&mut page, &table, |row, line| if row == self.best + 1 { paint.good(line) } else { line.into() });
+        section(&mut page, table, |row, line| if row == self.best + 1 { paint.good(line) } else { line.into() });
         page + "\n" + &self.lines()
     }
 

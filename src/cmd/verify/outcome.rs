@@ -1,6 +1,7 @@
 //! The verdict that follows from the results of all checks.
 
 use super::report::{Certificate, Report};
+use super::schedules;
 use serde::Serialize;
 
 /// The most unused channels that a verdict names.
@@ -35,7 +36,7 @@ impl Report {
         if replies == 0 && !simulated.is_some_and(|it| it.has_results()) {
             return Outcome::Inconclusive("the plan answered no request in any run".into());
         }
-        let unused = self.coverage.unused();
+        let unused = schedules::unused(&self.coverage);
         match (self.certificate, open) {
             (Certificate::Accepted { .. }, None) => {
                 Outcome::Passed("the certificate holds, and the source matched every run of the plan".into())
@@ -61,7 +62,7 @@ impl Report {
     pub fn remedy(&self) -> &'static str {
         if self.refinement.undecided > 0 {
             "raise --states to search longer, or name the members that may fail with --crash"
-        } else if self.coverage.outputs > 0 && !self.coverage.unused().is_empty() {
+        } else if self.coverage.outputs > 0 && !schedules::unused(&self.coverage).is_empty() {
             "lower a timeout or a limit with --set, raise --schedules, or let the workload send the requests that are missing"
         } else {
             "keep --requests, --schedules and --seeds above 0, and check that the workload's requests can be answered"

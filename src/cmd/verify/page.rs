@@ -2,13 +2,13 @@
 
 use super::clauses::Clauses;
 use super::outcome::Outcome;
-use super::schedules::Coverage;
-use super::{Certificate, Generated, Refinement, Report};
+use super::{Certificate, Generated, Refinement, Report, schedules};
 use crate::simulation::Violated;
 use crate::ui::number::{count, grouped};
 use crate::ui::{Paint, Render, json};
 use serde::Serialize;
 use std::fmt::Write;
+use suki_meaning::refine::Coverage;
 
 /// The note that keeps a reader from taking refinement for the correctness of the protocol.
 const SCOPE: &str = "\
@@ -123,7 +123,7 @@ fn coverage(found: &Coverage, expects_answers: bool, seed: u64) -> String {
         count(found.lost, "lost message", "lost messages"),
     ];
     lines.push(faults.join(", "));
-    let unused = found.unused();
+    let unused = schedules::unused(found);
     if unused.is_empty() {
         lines.push("every channel was used".into());
     }

@@ -2,11 +2,10 @@
 
 use super::clauses::Clauses;
 use super::processes::Generated;
-use super::schedules::Coverage;
 use crate::simulation;
 use serde::Serialize;
 use suki_meaning::Verdict;
-use suki_meaning::refine::{Replayed, Violation};
+use suki_meaning::refine::{Coverage, Replayed, Violation};
 
 /// What was shown.
 #[derive(Clone, Debug, Default, Serialize)]

@@ -4,61 +4,16 @@ use super::closures::Compiled;
 use super::server::Server;
 use super::{Args, STATES};
 use crate::input::read;
-use serde::Serialize;
-use std::collections::BTreeMap;
 use suki_ir::Clause;
-use suki_meaning::refine::{self, Attempt, Replayed, Reply, Workload};
+use suki_meaning::refine::{self, Attempt, Coverage, Replayed, Reply, Workload};
 use suki_meaning::{Bounds, Budget, EvalContext, InterpretError, Value};
 
 /// The most steps of the plan in one schedule.
 const STEPS_MAX: usize = 50_000;
 
-/// The parts of the plan that the schedules have reached; tools rely on its fields.
-#[derive(Clone, Debug, Default, Serialize)]
-pub struct Coverage {
-    /// The schedules that were run.
-    pub schedules: usize,
-    /// The requests, without their retries.
-    pub requests: usize,
-    /// The requests that were answered.
-    pub answered: usize,
-    /// The schedules in which a request was answered.
-    pub schedules_with_answer: usize,
-    /// The elements that clients have received.
-    pub outputs: usize,
-    /// The times that a request was sent again.
-    pub retries: usize,
-    /// The crashes.
-    pub crashes: usize,
-    /// The lost messages.
-    pub lost: usize,
-    /// For each channel and output, the schedules in which it has delivered an element.
-    pub channels: BTreeMap<String, usize>,
-}
-
-impl Coverage {
-    /// Returns the channels and outputs that no schedule has used.
-    pub fn unused(&self) -> Vec<&str> {
-        self.channels.iter().filter(|(_, uses)| **uses == 0).map(|(name, _)| name.as_str()).collect()
-    }
-}
-
-impl From<refine::Coverage> for Coverage {
-    fn from(found: refine::Coverage) -> Self {
-        let refine::Coverage {
-            schedules,
-            requests,
-            answered,
-            schedules_with_answer,
-            outputs,
-            retries,
-            crashes,
-            lost,
-            channels,
-            ..
-        } = found;
-        Coverage { schedules, requests, answered, schedules_with_answer, outputs, retries, crashes, lost, channels }
-    }
+/// Returns the channels and outputs that no schedule has used.
+pub fn unused(coverage: &Coverage) -> Vec<&str> {
+    coverage.channels.iter().filter(|(_, uses)| **uses == 0).map(|(name, _)| name.as_str()).collect()
 }
 
 /// Runs the schedules with the clients and crashes of `bounds`.

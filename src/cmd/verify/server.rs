@@ -64,8 +64,9 @@ impl Server {
         let folder = RunDirectory::new()?;
         let workspace = cache::folder(file, &format!("{role}-closures"), None);
         let building = Building::start(workspace.clone(), Place::Cache, &asked, ui, |cache| {
-            generate::closures(&program, source, cache, ui)
-                .map(|files| if role == "plan" { wrapping(files) } else { files })
+            let emit: generate::Emit = |program, types, options| suki_codegen::closures(program, types, options.source);
+            let files = generate::with(&program, source, cache, ui, emit)?;
+            Ok(if role == "plan" { wrapping(files) } else { files })
         })?;
         folder.install(
             &building.build(&[source], profile, "the closure server: ", &asked, ui)?,
@@ -81,7 +82,8 @@ impl Server {
         let (Some(requests), Some(answers)) = (process.child.stdin.take(), process.child.stdout.take()) else {
             return Err(failed("cannot open pipes to the process".into()));
         };
-        let (channels, timers) = generate::numbers(&program, source, &cache::root(), ui)?;
+        let (types, named) = (generate::types(&program, source, &cache::root(), ui)?, generate::named(source));
+        let (channels, timers) = suki_codegen::numbers(&program, &types, named);
         let server = Server {
             channels,
             timers,
@@ -90,7 +92,7 @@ impl Server {
             text: source.clone(),
             workspace,
             functions: HashMap::new(),
-            closures: generate::closure_names(&program, source, &cache::root(), ui)?.into_iter().collect(),
+            closures: suki_codegen::closure_names(&program, &types, named).into_iter().collect(),
             panics: RefCell::default(),
             pipes: RefCell::new((requests, BufReader::new(answers))),
             program,

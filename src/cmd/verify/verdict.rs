@@ -1,7 +1,7 @@
 //! A certificate that holds, for each reader.
 
 use crate::text::counted;
-use crate::ui::{Paint, Render};
+use crate::ui::Render;
 use serde_json::json;
 use suki_verification::Checked;
 
@@ -14,10 +14,6 @@ pub struct Accepted<'a> {
 }
 
 impl Render for Accepted<'_> {
-    fn page(&self, _: Paint) -> String {
-        self.lines()
-    }
-
     fn lines(&self) -> String {
         let Self { plan, checked } = self;
         let equalities = match checked.instances {

@@ -1,8 +1,8 @@
 //! Renders the effect of a migration on each stream or service.
 
 use crate::ui::number::count;
-use crate::ui::table::{flush_left, right, section, table};
-use crate::ui::{Paint, Render};
+use crate::ui::table::{section, table};
+use crate::ui::{Paint, Render, json};
 use serde_json::json;
 use suki_supervisor::MigrationReport;
 use suki_supervisor::migration::{Outcome, Row};
@@ -42,18 +42,16 @@ impl Render for MigrationReport {
             return format!("the state already belongs to {program}; nothing to migrate\n");
         }
         let mut page = format!("{}\n", paint.bold(&format!("state migration to {program}:")));
-        let mut all = table();
-        let numbers = if rows.iter().any(Row::is_service) {
-            all.set_header(["service", "state", "keys"]).add_rows(rows.iter().map(service_cells));
-            2
+        let mut all;
+        if rows.iter().any(Row::is_service) {
+            all = table(&["service", "state", "keys"], [2]);
+            all.add_rows(rows.iter().map(service_cells));
         } else {
-            all.set_header(["stream", "operator", "state", "entries", ""]).add_rows(rows.iter().map(stream_cells));
-            3
-        };
-        flush_left(&mut all);
-        right(&mut all, &[numbers]);
+            all = table(&["stream", "operator", "state", "entries", ""], [3]);
+            all.add_rows(rows.iter().map(stream_cells));
+        }
         if !rows.is_empty() {
-            section(&mut page, &all, |line, text| match line.checked_sub(1).and_then(|line| rows.get(line)) {
+            section(&mut page, all, |line, text| match line.checked_sub(1).and_then(|line| rows.get(line)) {
                 Some(row) if row.outcome == Outcome::Refused => paint.bad(text),
                 _ => text.to_string(),
             });
@@ -84,10 +82,9 @@ impl Render for MigrationReport {
     }
 
     fn json(&self) -> String {
-        let object = json!({
+        json::object(&json!({
             "reason": "state", "program": self.program, "is_own": self.is_own, "streams": self.rows, "clients": self.clients,
             "how": self.how,
-        });
-        format!("{object}\n")
+        }))
     }
 }

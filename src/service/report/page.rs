@@ -2,8 +2,8 @@
 
 use super::{Report, Role};
 use crate::ui::number::{grouped, per_s, time};
+use crate::ui::table::{table, text};
 use crate::ui::{Paint, Render, json};
-use comfy_table::{CellAlignment, Table, presets};
 use std::fmt::Write;
 
 impl Render for Report {
@@ -21,9 +21,7 @@ impl Render for Report {
             let _ = writeln!(page, "  {:13} {}", if number == 0 { "warnings" } else { "" }, warning.describe());
         }
         let _ = writeln!(page);
-        let mut table = Table::new();
-        table.load_preset(presets::NOTHING);
-        table.set_header(["location", "processes", "CPU time", "reads and writes", "bytes"]);
+        let mut table = table(&["location", "processes", "CPU time", "reads and writes", "bytes"], 1..5);
         for Role { name, instances, cpu_ns_per_command, syscalls_per_command, bytes_per_command } in &self.roles {
             table.add_row([
                 name.clone(),
@@ -33,12 +31,7 @@ impl Render for Report {
                 format!("{bytes_per_command:.0}"),
             ]);
         }
-        for column in table.column_iter_mut().skip(1) {
-            column.set_cell_alignment(CellAlignment::Right);
-        }
-        for line in table.lines() {
-            let _ = writeln!(page, " {}", line.trim_end());
-        }
+        page.push_str(&text(&table, " "));
         let _ = writeln!(page, "\n  per request, summed over the processes of each location");
         page
     }

@@ -1,10 +1,11 @@
 //! One side of the page: the picture of a program, laid out, with all that is shown of an operator.
 
+use crate::report::words;
 use serde::Serialize;
 use suki_cost_model::role_includes;
 use suki_driver::CostedProgram;
+use suki_ir::OperatorId;
 use suki_ir::view::{Layout, in_short};
-use suki_ir::{OperatorId, Order, Retries};
 use suki_rewrites::{Distribution, Placement};
 
 /// Characters of an operator's text.
@@ -113,7 +114,7 @@ impl Graph {
                 call: in_short(&picture.calls[at], CALL_CHARACTERS_MAX),
                 card: picture.card_of[at],
                 r#type: in_short(&stream.element.to_string(), TYPE_CHARACTERS_MAX),
-                order: order(stream.order, stream.retries),
+                order: words::order(stream),
                 rate: figure(side.rates.of(id).total),
                 says: side.says[at].as_str(),
                 bytes: figure(side.rates.bytes[at]),
@@ -143,17 +144,6 @@ fn figure(value: f64) -> f64 {
     }
     let scale = 10f64.powi(3 - value.abs().log10().floor() as i32);
     (value * scale).round() / scale
-}
-
-fn order(order: Order, retries: Retries) -> &'static str {
-    match (order, retries) {
-        (Order::Total, Retries::ExactlyOnce) => "ordered, exactly once",
-        (Order::PerKey, Retries::ExactlyOnce) => "ordered per key, exactly once",
-        (Order::None, Retries::ExactlyOnce) => "unordered, exactly once",
-        (Order::Total, Retries::AtLeastOnce) => "ordered, at least once",
-        (Order::PerKey, Retries::AtLeastOnce) => "ordered per key, at least once",
-        (Order::None, Retries::AtLeastOnce) => "unordered, at least once",
-    }
 }
 
 fn spread(distribution: &Distribution) -> String {

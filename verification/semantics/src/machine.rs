@@ -222,7 +222,7 @@ impl<'p> Machine<'p> {
     }
 
     /// The state before the first elements.
-    fn initial_state(&self, context: &mut EvalContext) -> Result<State, InterpretError> {
+    pub(crate) fn initial_state(&self, context: &mut EvalContext) -> Result<State, InterpretError> {
         let mut state = State(vec![Store::EMPTY; self.layout.len].into());
         self.initialize(&mut state, |_| true, context)?;
         for slot in &self.layout.sent {

@@ -194,15 +194,7 @@ impl Store {
 
     /// Adds an item to a set; none if the set contains it.
     pub fn set_with(&mut self, set: ValueId, item: ValueId) -> Option<ValueId> {
-        let items = self.items(set);
-        match items.binary_search(&item) {
-            Ok(_) => None,
-            Err(at) => {
-                let mut items = items.to_vec();
-                items.insert(at, item);
-                Some(self.list(&items))
-            }
-        }
+        self.items(set).binary_search(&item).is_err().then(|| self.bag_with(set, item))
     }
 
     /// The value of a key in a table of pairs.

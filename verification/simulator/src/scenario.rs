@@ -295,15 +295,11 @@ impl Scenario {
             think_us,
             clocks_drift,
             lag_us: topology.domain_of.iter().map(|domain| lags_us[*domain as usize]).collect(),
-            channel_lag_us: Vec::new(),
             number_bound: choices.pick(&[2, 3, 8, 1_000_000]),
-            has_extremes: false,
             workload_seed: choices.below(u32::MAX),
             faults_end_us: span_us.max(ends_us),
             faults,
-            lasting_partition: None,
-            storm: None,
-            has_visitors: false,
+            ..Scenario::default()
         }
     }
 }

@@ -109,8 +109,7 @@ impl Reader<'_> {
             (_, "new" | "default" | "with_capacity", Some((_, arity))) => {
                 Ty::Path(owner.into(), written.unwrap_or(vec![Ty::Unknown; *arity]))
             }
-            (_, "default", None) if self.vocabulary.structs.contains_key(owner) => self.vocabulary.declared(owner),
-            (_, "default", None) if self.vocabulary.enums.contains_key(owner) => self.vocabulary.declared(owner),
+            (_, "default", None) if self.vocabulary.declares(owner) => self.vocabulary.declared(owner),
             _ => Ty::Unknown,
         }
     }

@@ -66,9 +66,7 @@ pub(super) fn is_large(vocabulary: &Vocabulary, value: Option<&Expr>, ty: &Ty) -
         }
         (Some(Expr::Lit(_)), _) => false,
         _ => contains(vocabulary, ty, |ty| match ty {
-            Ty::Path(name, _) => {
-                name != "Option" && !vocabulary.structs.contains_key(name) && !vocabulary.enums.contains_key(name)
-            }
+            Ty::Path(name, _) => name != "Option" && !vocabulary.declares(name),
             Ty::Array(..) => true,
             Ty::Tuple(_) | Ty::Ref(_) | Ty::Unknown => false,
         }),

@@ -6,6 +6,7 @@ use crate::check::closure::Reader;
 use crate::check::closure::effects::{Change, branches, changes};
 use crate::check::closure::lineage::{Path, parameter_names};
 use crate::check::key::field_type;
+use crate::check::transparency::has;
 use quote::ToTokens;
 use std::collections::BTreeSet;
 use syn::{Expr, ExprClosure, Lit, Pat};
@@ -24,10 +25,6 @@ const FILLING: &str = "replace insert get_or_insert get_or_insert_with";
 const PRESERVING: &str = "clone to_vec to_string len is_empty contains contains_key get first last iter keys values range peek \
     get_mut last_mut iter_mut values_mut sort sort_unstable sort_by_key join is_some is_none is_some_and is_none_or as_ref \
     unwrap unwrap_or min max";
-
-fn has(list: &str, word: &str) -> bool {
-    list.split_whitespace().any(|listed| listed == word)
-}
 
 /// The way in which a part of a state moves away from its initial value.
 #[derive(Debug)]

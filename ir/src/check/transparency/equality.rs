@@ -61,7 +61,7 @@ impl Transparency {
             return false;
         }
         let is_alias = named.is_some_and(|it| !it.parts.is_empty());
-        if is_alias || vocabulary.structs.contains_key(name) || vocabulary.enums.contains_key(name) {
+        if is_alias || vocabulary.declares(name) {
             return true;
         }
         // A program in Rust gives a custom encoding to a type that only has the name of a standard one.

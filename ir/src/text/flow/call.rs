@@ -4,6 +4,7 @@ use super::earlier::complete_multi_paxos;
 use super::{Call, Given};
 use crate::suggest::closest;
 use crate::text::cursor::{Cursor, Name};
+use crate::text::declare::expected;
 use crate::text::fragment;
 use crate::text::lex::{Delimiter, Lexical, is_name};
 use crate::text::reader::Reader;
@@ -18,8 +19,7 @@ impl Reader {
             None => Vec::new(),
         };
         let Some(group) = cursor.group(Delimiter::Parenthesis) else {
-            let message = format!("expected `(` after `{}`, found {}", name.text, cursor.found());
-            self.report(Diagnostic::new(Code::Syntax, cursor.span(), message));
+            self.report(expected(&format!("`(` after `{}`", name.text), cursor));
             return None;
         };
         let Some(flow) = self.flow_names.get(&name.text).copied() else {
@@ -35,8 +35,7 @@ impl Reader {
         while !inner.is_empty() {
             arguments.push(self.given(&mut inner)?);
             if !inner.is_empty() && !inner.punct(",") {
-                let message = format!("expected `,` or `)`, found {}", inner.found());
-                self.report(Diagnostic::new(Code::Syntax, inner.span(), message));
+                self.report(expected("`,` or `)`", &inner));
                 return None;
             }
         }

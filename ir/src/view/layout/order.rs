@@ -64,14 +64,10 @@ fn sort(row: &mut [usize], boxes: &Boxes, place: &mut [f64], wish: impl Fn(usize
         let ((lane_a, wish_a), (lane_b, wish_b)) = (key(*a), key(*b));
         lane_a.cmp(&lane_b).then(wish_a.total_cmp(&wish_b)).then(a.cmp(b))
     });
-    let mut start = 0;
-    while start < row.len() {
-        let lane = boxes.lane[row[start]];
-        let end = start + row[start..].iter().take_while(|card| boxes.lane[**card] == lane).count();
-        for (at, card) in row[start..end].iter().enumerate() {
-            place[*card] = lane as f64 + (at as f64 + 0.5) / (end - start) as f64;
+    for cards in row.chunk_by(|a, b| boxes.lane[*a] == boxes.lane[*b]) {
+        for (at, card) in cards.iter().enumerate() {
+            place[*card] = boxes.lane[*card] as f64 + (at as f64 + 0.5) / cards.len() as f64;
         }
-        start = end;
     }
 }
 

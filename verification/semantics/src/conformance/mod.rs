@@ -127,7 +127,7 @@ fn side_by_side(
 ) -> Result<Comparison, InterpretError> {
     let program = machine.layout.program;
     let mut schedule = Schedule::new(machine, bounds, &|id| generated.has(id));
-    let mut state = machine.initial_turn_state(context)?;
+    let mut state = machine.initial_state(context)?;
     generated.start(u32::try_from(bounds.inputs.len().max(1)).unwrap_or(u32::MAX))?;
     let mut comparison = Comparison::default();
     let mut turns = Vec::new();

@@ -16,11 +16,6 @@ pub(crate) struct Arrived {
 }
 
 impl Machine<'_> {
-    /// The first state in the conformance check: no process has taken a turn.
-    pub(crate) fn initial_turn_state(&self, context: &mut EvalContext) -> Result<State, InterpretError> {
-        self.initial_state(context)
-    }
-
     /// Runs one turn of a process with these `instances` and all that has arrived. Returns the new state and the
     /// elements sent.
     pub(crate) fn take_turn(

@@ -23,29 +23,20 @@ struct Pair {
     from: Option<(usize, Step)>,
 }
 
-/// The result of following one step of the plan.
-pub(super) enum FollowResult {
-    To(SetId),
-    /// The source cannot follow.
-    Violated,
-    TooMany,
-}
-
 /// Follows the observable events of one step in the source.
 pub(super) fn follow_all(
     source_states: &mut SourceStates,
     mut set: SetId,
     events: &[Event],
     context: &mut EvalContext,
-) -> Result<FollowResult, InterpretError> {
+) -> Result<NextStates, InterpretError> {
     for event in events {
         match source_states.follow(set, event, context)? {
             NextStates::To(next) => set = next,
-            NextStates::None => return Ok(FollowResult::Violated),
-            NextStates::TooMany => return Ok(FollowResult::TooMany),
+            end @ (NextStates::None | NextStates::TooMany) => return Ok(end),
         }
     }
-    Ok(FollowResult::To(set))
+    Ok(NextStates::To(set))
 }
 
 /// Explores all pairs, as far as the budget allows.
@@ -58,9 +49,9 @@ pub(super) fn search(
     let NextStates::To(set) = source_states.start(context)? else { return Ok(SearchResult::TooMany { pairs: 0 }) };
     let (state, events) = plan.start(context)?;
     let set = match follow_all(source_states, set, &events, context)? {
-        FollowResult::To(set) => set,
-        FollowResult::Violated => return violated(plan, source_states, &[], context),
-        FollowResult::TooMany => return Ok(SearchResult::TooMany { pairs: 0 }),
+        NextStates::To(set) => set,
+        NextStates::None => return violated(plan, source_states, &[], context),
+        NextStates::TooMany => return Ok(SearchResult::TooMany { pairs: 0 }),
     };
     let mut pairs = vec![Pair { state: state.clone(), set, from: None }];
     let mut seen = FxHashMap::from_iter([((state, set), 0usize)]);
@@ -79,7 +70,7 @@ pub(super) fn search(
         for step in plan.steps(&state, context) {
             let (next, events) = plan.after(&state, &step, context)?;
             match follow_all(source_states, set, &events, context)? {
-                FollowResult::To(set) => {
+                NextStates::To(set) => {
                     let key = (next, set);
                     if seen.contains_key(&key) {
                         continue;
@@ -90,12 +81,12 @@ pub(super) fn search(
                     seen.insert(key.clone(), pairs.len());
                     pairs.push(Pair { state: key.0, set, from: Some((at, step)) });
                 }
-                FollowResult::Violated => {
+                NextStates::None => {
                     let mut steps = path(&pairs, at);
                     steps.push(step);
                     return violated(plan, source_states, &steps, context);
                 }
-                FollowResult::TooMany => return Ok(SearchResult::TooMany { pairs: pairs.len() }),
+                NextStates::TooMany => return Ok(SearchResult::TooMany { pairs: pairs.len() }),
             }
         }
         at += 1;
@@ -114,12 +105,8 @@ fn violated(
 
 /// The steps that lead to a pair.
 fn path(pairs: &[Pair], at: usize) -> Vec<Step> {
-    let mut steps = Vec::new();
-    let mut here = at;
-    while let Some((from, step)) = &pairs[here].from {
-        steps.push(step.clone());
-        here = *from;
-    }
+    let backwards = std::iter::successors(pairs[at].from.as_ref(), |(from, _)| pairs[*from].from.as_ref());
+    let mut steps: Vec<Step> = backwards.map(|(_, step)| step.clone()).collect();
     steps.reverse();
     steps
 }

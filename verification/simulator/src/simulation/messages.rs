@@ -36,10 +36,7 @@ where
             self.postpone(Event::Arrival(number), until_us);
             return Ok(());
         }
-        match self.network.take_unordered(number) {
-            Some(message) => self.deliver(message),
-            None => Ok(()),
-        }
+        self.network.take_unordered(number).map_or(Ok(()), |message| self.deliver(message))
     }
 
     pub(super) fn deliver_ordered(&mut self, number: u32) -> Result<(), Violation> {
@@ -48,10 +45,7 @@ where
             self.postpone(Event::OrderedArrival(number), until_us);
             return Ok(());
         }
-        match self.network.take_ordered(number) {
-            Some(message) => self.deliver(message),
-            None => Ok(()),
-        }
+        self.network.take_ordered(number).map_or(Ok(()), |message| self.deliver(message))
     }
 
     /// Holds back an arrival until its link works again.

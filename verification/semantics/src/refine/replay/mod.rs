@@ -59,8 +59,8 @@ pub struct Replayed {
     pub coverage: Coverage,
 }
 
-/// The totals of the runs of a plan.
-#[derive(Clone, Debug, Default)]
+/// The totals of the runs of a plan. `suki-opt verify` prints them as JSON, so tools rely on the field names.
+#[derive(Clone, Debug, Default, serde::Serialize)]
 #[non_exhaustive]
 pub struct Coverage {
     /// The number of schedules that were run.
