@@ -91,11 +91,7 @@ impl Costs<'_> {
             name: role.name.clone(),
             members: role.members,
             parts: role.parts,
-            fixed_ns: 0.0,
-            divisible_ns: 0.0,
-            total_ns: 0.0,
-            calls: 0.0,
-            total_calls: 0.0,
+            ..RoleLoad::default()
         };
         let mut loads: Vec<RoleLoad> = self.roles.roles.iter().map(idle).collect();
         for charge in self.charges() {

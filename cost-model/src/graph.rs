@@ -12,10 +12,8 @@ pub(crate) fn components(dependencies: &[Vec<usize>]) -> Vec<Vec<usize>> {
     let edges =
         || dependencies.iter().enumerate().flat_map(|(node, needs)| needs.iter().map(move |need| (node, *need)));
     let mut graph = Graph::<(), (), Directed, usize>::with_capacity(dependencies.len(), edges().count());
-    let nodes: Vec<_> = dependencies.iter().map(|_| graph.add_node(())).collect();
-    edges().for_each(|(node, need)| {
-        graph.add_edge(nodes[node], nodes[need], ());
-    });
+    dependencies.iter().for_each(|_| _ = graph.add_node(()));
+    graph.extend_with_edges(edges());
     // petgraph implements Tarjan's algorithm recursively, so a long chain of operators could overflow the stack.
     let mut found: Vec<Vec<usize>> =
         kosaraju_scc(&graph).into_iter().map(|nodes| nodes.into_iter().map(|node| node.index()).collect()).collect();

@@ -13,6 +13,9 @@ use crate::{Flush, LogCost, Target, op_ns};
 use branches::sibling_work_ns;
 use distance::delay_ns;
 use distribution::Distribution;
+use petgraph::algo::dijkstra;
+use petgraph::graph::{DiGraph, NodeIndex};
+use petgraph::visit::EdgeRef;
 use serde::Serialize;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -78,25 +81,16 @@ pub struct OutputLatency {
 pub(crate) fn around_ns(costs: &Costs, id: OperatorId) -> Option<f64> {
     let target = at_low_load(costs);
     let costs = Costs { flush: Flush::Each, target: &target, ..*costs };
-    let consumers = costs.program.consumers();
-    let mut reached = vec![false; consumers.len()];
-    let mut queue: BinaryHeap<Reverse<(Time, OperatorId)>> = BinaryHeap::new();
-    let (mut at, mut left) = (0.0, id);
-    loop {
-        for consumer in consumers[left.index()].iter().filter(|consumer| !reached[consumer.index()]) {
-            queue.push(Reverse((Time(at + service_ns(&costs, *consumer)), *consumer)));
-        }
-        // As in Dijkstra's algorithm, the first path that reaches an operator is the shortest.
-        loop {
-            Reverse((Time(at), left)) = queue.pop()?;
-            if left == id {
-                return Some(at);
-            }
-            if !std::mem::replace(&mut reached[left.index()], true) {
-                break;
-            }
-        }
-    }
+    let inputs = |reader: OperatorId| costs.program.operator(reader).inputs.iter();
+    let edges = costs.program.operator_ids().flat_map(|reader| inputs(reader).map(move |input| (input.0, reader.0)));
+    let mut graph = DiGraph::<(), ()>::new();
+    costs.program.operator_ids().for_each(|_| _ = graph.add_node(()));
+    graph.extend_with_edges(edges);
+    let start = NodeIndex::new(id.index());
+    let arrivals = dijkstra(&graph, start, None, |edge| service_ns(&costs, OperatorId::new(edge.target().index())));
+    let last_ns =
+        inputs(id).filter_map(|input| arrivals.get(&NodeIndex::new(input.index())).copied()).reduce(f64::min)?;
+    Some(last_ns + service_ns(&costs, id))
 }
 
 fn at_low_load(costs: &Costs) -> Target {

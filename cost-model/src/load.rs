@@ -4,7 +4,7 @@ use crate::{Isolation, Target};
 use serde::Serialize;
 
 /// The CPU load of one role per unit of workload.
-#[derive(Clone, Debug, PartialEq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub struct RoleLoad {
     /// The name of the role.
     pub name: String,

@@ -77,12 +77,6 @@ struct Best {
     multipliers: Multipliers,
 }
 
-impl Best {
-    fn of(multipliers: Multipliers) -> Self {
-        Self { period_ns: 0.0, multipliers }
-    }
-}
-
 /// A counter of the rounds that have not improved the bound.
 struct Progress {
     bound_ns: f64,
@@ -292,7 +286,7 @@ impl<'a> Resources<'a> {
         }
         let mut weights = vec![0.0; self.hosts() + 3];
         self.binding().into_iter().for_each(|resource| weights[resource] = 1.0);
-        let mut best = Best::of(Multipliers { prices: self.prices(&weights), shares: shares.clone() });
+        let mut best = Best { period_ns: 0.0, multipliers: Multipliers { prices: self.prices(&weights), shares } };
         let (mut now, mut plans) = (best.multipliers.clone(), Vec::new());
         let limit = self.relaxation.work() + BOUND_WORK_MAX / 2;
         let mut progress = Progress::of(effort.idle_rounds_max);
@@ -319,7 +313,7 @@ impl<'a> Resources<'a> {
                 break;
             }
             let mut now = Multipliers { prices: self.prices_of_one(resource), shares: now.shares.clone() };
-            let mut best_of_one = Best::of(now.clone());
+            let mut best_of_one = Best { period_ns: 0.0, multipliers: now.clone() };
             let mut progress = Progress::of(effort.idle_rounds_max / 4);
             for round in 0..effort.tightening_rounds {
                 if self.relaxation.work() > limit && round >= BOUND_ROUNDS_MIN {

@@ -7,7 +7,7 @@ use crate::bound::Multipliers;
 use crate::goal::Constraints;
 use crate::lists::Lists;
 use crate::problem::{
-    ConsumerId, Domains, Host, Id, IdVec, Implementation, Plan, Problem, SiteId, Slot, SlotId, StreamId, Waits, WayId,
+    ConsumerId, Domains, Id, IdVec, Implementation, Plan, Problem, SiteId, SlotId, StreamId, Waits, WayId,
 };
 use crate::relaxation::domain_loads::{OwnWorks, lower};
 use crate::relaxation::{Mask, Relaxation, SlotPrice, cost, is_less};
@@ -294,12 +294,8 @@ impl Checker<'_> {
 
     /// Returns whether the least priced work reaches the priced capacity of the claimed period.
     fn exceeds_capacity(&self, allowed: &Mask, Multipliers { prices, shares }: &Multipliers) -> bool {
-        let problem = self.problem;
-        let paid = self.least(allowed, shares, |host| {
-            let own = if host.is_split { prices.pool * f64::from(host.members) } else { prices.host[host.process] };
-            SlotPrice { hottest: own + prices.machine * f64::from(host.members), total: prices.cores }
-        });
-        let machines = problem.machines;
+        let paid = self.least(allowed, shares, &self.relaxation.of_one_part(prices));
+        let machines = self.problem.machines;
         let left = (self.claim.machines as f64 - self.certain).max(0.0);
         let there = prices.host.iter().sum::<f64>() + prices.pool * left + prices.machine * self.claim.machines as f64;
         paid >= (machines.share * there + prices.cores * machines.cores) * self.claim.period_ns * (1.0 - SAME)
@@ -326,18 +322,11 @@ impl Checker<'_> {
         domains.instances(&works_ns, limit_ns) > self.claim.machines as f64
     }
 
-    /// Returns a lower bound on the cost of every allowed plan, given the price of a nanosecond at each host.
-    fn least(&self, allowed: &Mask, shares: &IdVec<ConsumerId, f64>, price: impl Fn(&Host) -> SlotPrice) -> f64 {
+    /// Returns a lower bound on the cost of every allowed plan, given the price of a nanosecond in each slot.
+    fn least(&self, allowed: &Mask, shares: &IdVec<ConsumerId, f64>, slots: &IdVec<SlotId, SlotPrice>) -> f64 {
         let (problem, proof) = (self.problem, self.proof);
-        let ones = IdVec::filled(1.0, problem.hosts.len());
-        let of_slot = |(position, slot): (SlotId, &Slot)| {
-            let (SlotPrice { hottest, total }, times) =
-                (price(&problem.hosts[slot.host]), problem.times(position, &ones));
-            SlotPrice { hottest: times * hottest, total: times * total }
-        };
-        let slots: IdVec<SlotId, SlotPrice> = problem.slots.entries().map(of_slot).collect();
-        let own = |way: WayId| cost(problem.amounts(way), &slots);
-        let sending = |way: WayId| cost(problem.sending(way), &slots);
+        let own = |way: WayId| cost(problem.amounts(way), slots);
+        let sending = |way: WayId| cost(problem.sending(way), slots);
         let share = |payer: ConsumerId| if payer == ConsumerId::NONE { 1.0 } else { shares[payer] };
         // The cost that feedback variables pay for receiving their definition at each site.
         let mut arrival = IdVec::filled(0.0, problem.sites.len());
@@ -362,7 +351,7 @@ impl Checker<'_> {
                 .sum()
         };
         // Start from the values of the search, and lower any that are too high.
-        let mut cost = self.relaxation.solve(&slots, allowed, shares).cost;
+        let mut cost = self.relaxation.solve(slots, allowed, shares).cost;
         self.relax_ways(allowed, &mut cost, |cost, way| {
             own(way)
                 + if problem.means(way) == Implementation::Refer {

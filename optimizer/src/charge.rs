@@ -23,7 +23,7 @@ use suki_rewrites::language::Implementation;
 use suki_rewrites::{Distribution, Logical, Role};
 
 /// The CPU time that a choice costs one role, per unit of workload.
-#[derive(Clone, Copy, Debug, PartialEq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Charge {
     /// The index of the role in [`Charges::roles`].
     pub role: usize,
@@ -49,7 +49,7 @@ pub struct Charge {
 /// System calls that a connection makes once per turn, regardless of the number of messages.
 ///
 /// Their charge holds the cost that would arise if each message had its own call.
-#[derive(Clone, Copy, Debug, PartialEq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct SharedCalls {
     /// The index in [`Charges::roles`] of the other end. It is `None` if the calls do not depend on the partitions of that end,
     /// as with clients and with the syncs of a log.
@@ -308,18 +308,8 @@ impl Charges {
         // Only a barrier reads an input at another role, and it copies that input to all partitions.
         let every_part = input.place.distribution == Distribution::Replicated || input.place.role != role;
         let role = self.role(role)?;
-        let charge = Charge {
-            role,
-            hottest_ns: rate.hottest * each_ns,
-            total_ns: rate.total * each_ns,
-            kept_hottest_ns: 0.0,
-            kept_total_ns: 0.0,
-            every_part,
-            for_each_part_of: None,
-            sends: false,
-            shared: None,
-        };
-        (charge.total_ns > 0.0).then_some(charge)
+        let (hottest_ns, total_ns) = (rate.hottest * each_ns, rate.total * each_ns);
+        (total_ns > 0.0).then_some(Charge { role, hottest_ns, total_ns, every_part, ..Charge::default() })
     }
 }
 

@@ -328,7 +328,7 @@ impl Planner<'_> {
     /// Returns a throughput that no plan exceeds, without a search.
     fn rough_bound_per_s(&self, fusions: &[Vec<Vec<LocationId>>]) -> f64 {
         let bounds_ns = self.groupings(fusions).into_iter().map(|grouping| {
-            let problem = self.fusion(&grouping, NetworkWeights::default()).problem;
+            let problem = self.fusion(&grouping, NetworkWeights::default(), None).problem;
             Resources::of(&Relaxation::of(&problem)).bound_with(None, Effort::BRIEF).period_ns
         });
         1e9 / bounds_ns.fold(f64::INFINITY, f64::min)

@@ -27,6 +27,7 @@ pub use ids::{ConsumerId, HostId, Id, IdVec, Ids, SiteId, SlotId, StreamId, WayI
 pub use order::Order;
 
 use rustc_hash::FxHashMap;
+use std::collections::BTreeSet;
 use std::ops::Range;
 use suki_rewrites::analyses::space::{Selection, SiteIndex};
 
@@ -346,10 +347,7 @@ impl Problem {
 
     /// Returns the locations of all hosts, in ascending order and without duplicates.
     pub fn families(&self) -> Vec<u32> {
-        let mut fault_domains: Vec<u32> = self.hosts.iter().map(|host| host.family).collect();
-        fault_domains.sort_unstable();
-        fault_domains.dedup();
-        fault_domains
+        Vec::from_iter(BTreeSet::from_iter(self.hosts.iter().map(|host| host.family)))
     }
 
     /// Returns the sites of each stream.
@@ -383,37 +381,10 @@ impl Plan {
 
     /// Returns whether some site depends on itself other than through a feedback variable.
     pub fn is_cyclic(&self, problem: &Problem) -> bool {
-        const NEW: u8 = 0;
-        const OPEN: u8 = 1;
-        const DONE: u8 = 2;
-        let mut state = IdVec::filled(NEW, self.0.len());
-        let mut path: Vec<(SiteId, usize)> = Vec::new();
-        for (start, _) in self.used() {
-            if state[start] != NEW {
-                continue;
-            }
-            state[start] = OPEN;
-            path.push((start, 0));
-            while let Some((site, next)) = path.last_mut() {
-                let way = self.0[*site];
-                // An unfilled site has no dependencies.
-                let needs = if way == WayId::NONE { &[] } else { problem.strong_needs(way) };
-                let Some(need) = needs.get(*next) else {
-                    state[*site] = DONE;
-                    path.pop();
-                    continue;
-                };
-                *next += 1;
-                match state[*need] {
-                    NEW => {
-                        state[*need] = OPEN;
-                        path.push((*need, 0));
-                    }
-                    OPEN => return true,
-                    _ => {}
-                }
-            }
-        }
-        false
+        // An unfilled site has no dependencies.
+        let needs = |site: SiteId| if self.0[site] == WayId::NONE { &[] } else { problem.strong_needs(self.0[site]) };
+        let used = || self.used().map(|(site, _)| site);
+        let order = Order::near(used(), self.0.len(), |site, way| (way == 0).then(|| needs(site).iter().copied()));
+        used().any(|site| needs(site).iter().any(|need| order.group[*need] == order.group[site]))
     }
 }

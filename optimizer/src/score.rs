@@ -307,12 +307,7 @@ impl Tally {
 
     /// Returns the total number of instances, given the number of partitions of each host.
     pub fn instances(&self, problem: &Problem, parts: &IdVec<HostId, u32>) -> u64 {
-        if problem.hosts.entries().any(|(host, known)| known.process != host) {
-            return instances(parts, &self.members(problem));
-        }
-        // In the common case, no host shares its process.
-        let used = problem.hosts.iter().zip(parts).zip(&self.sites).filter(|(_, sites)| **sites > 0);
-        used.map(|((host, parts), _)| u64::from(host.members) * u64::from(*parts)).sum()
+        instances(parts, &self.members(problem))
     }
 
     /// Returns for each host the CPU time of the busiest instance of its process per unit of workload.

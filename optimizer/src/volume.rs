@@ -35,19 +35,13 @@ pub struct Volumes {
 impl Volumes {
     /// Computes the volumes from the `rates` of the source program. Those of streams that rules have added follow from their neighbors.
     pub fn of(encoded: &Encoded, rates: &Rates) -> Self {
-        let mut volumes = FxHashMap::default();
-        for (operator, class) in encoded.program().operator_ids().zip(&encoded.classes) {
-            let Some(class) = class else { continue };
-            let volume = Volume { rate: rates.of(operator), bytes: rates.bytes[operator.index()] };
-            volumes.entry(encoded.graph.find(*class)).or_insert(volume);
+        let mut volumes = Self { known: FxHashMap::default(), combiners: Vec::new(), work: FxHashMap::default() };
+        let written = encoded.program().operator_ids().filter_map(|id| Some((id, encoded.classes[id.index()]?)));
+        let scoped = encoded.scoped_classes().map(|(id, _, class)| (id, class));
+        for (id, class) in written.chain(encoded.definitions.iter().copied()).chain(scoped) {
+            let volume = Volume { rate: rates.of(id), bytes: rates.bytes[id.index()] };
+            volumes.known.entry(encoded.graph.find(class)).or_insert(volume);
         }
-        for (variable, definition) in
-            encoded.definitions.iter().copied().chain(encoded.scoped_classes().map(|(id, _, class)| (id, class)))
-        {
-            let volume = Volume { rate: rates.of(variable), bytes: rates.bytes[variable.index()] };
-            volumes.entry(encoded.graph.find(definition)).or_insert(volume);
-        }
-        let mut volumes = Self { known: volumes, combiners: Vec::new(), work: FxHashMap::default() };
         // Each round prefers derived volumes to guessed ones.
         let logical = encoded.graph.classes().filter(|class| matches!(class.data, Facts::Logical(_)));
         let logical: Vec<Id> = logical.map(|class| class.id).collect();
@@ -83,9 +77,9 @@ impl Volumes {
             for node in &class.nodes {
                 match encoded.logical(node) {
                     // The rate on one side of a channel determines that on the other.
-                    Some(Logical::Hop { kind: HopKind::Send | HopKind::Broadcast, from, to }) => {
-                        let fans = matches!(encoded.logical(node), Some(Logical::Hop { kind: HopKind::Broadcast, .. }));
-                        let copies = if fans { encoded.program().members(*to).max(1) } else { 1 };
+                    Some(Logical::Hop { kind: kind @ (HopKind::Send | HopKind::Broadcast), from, to }) => {
+                        let copies =
+                            if *kind == HopKind::Broadcast { encoded.program().members(*to).max(1) } else { 1 };
                         let senders = encoded.program().members(*from).max(1);
                         found.extend(self.sent(encoded, (class.id, node), copies, senders));
                         found.extend(self.arrived(encoded, (class.id, node), (*from, copies)));

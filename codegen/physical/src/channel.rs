@@ -97,16 +97,6 @@ pub struct Claim<'a> {
     pub dependent: Option<&'a [String]>,
 }
 
-impl PhysicalPlan {
-    /// Checks whether `id` is an output of events: one that no `answer` or `redirect` clause names. All gateways receive those.
-    pub fn is_event(&self, id: OperatorId) -> bool {
-        let Op::Output { port, .. } = self.op(id) else { return false };
-        !self.program.clauses().any(|clause| {
-            matches!(clause, Clause::Answer { output, .. } | Clause::Redirect { port: output, .. } if output == port)
-        })
-    }
-}
-
 impl Channel {
     pub(crate) fn of(
         plan: &PhysicalPlan,
@@ -156,6 +146,14 @@ impl Channel {
 }
 
 impl PhysicalPlan {
+    /// Checks whether `id` is an output of events: one that no `answer` or `redirect` clause names. All gateways receive those.
+    pub fn is_event(&self, id: OperatorId) -> bool {
+        let Op::Output { port, .. } = self.op(id) else { return false };
+        !self.program.clauses().any(|clause| {
+            matches!(clause, Clause::Answer { output, .. } | Clause::Redirect { port: output, .. } if output == port)
+        })
+    }
+
     /// Returns the identity that elements from a location carry into another fault domain.
     pub fn tag(&self, from: LocationId) -> Option<Tag> {
         if self.is_external(from) { Some(Tag::Client) } else { self.is_cluster(from).then_some(Tag::Member) }

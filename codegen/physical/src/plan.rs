@@ -1,6 +1,6 @@
 //! [`PhysicalPlan`], and queries of its dataflow graph.
 
-use crate::stages::Lowered;
+use crate::stages::{Lowered, lower};
 use crate::{BuildSideRule, Edge, Evaluation, Schedule, Stages, Storage, TickPlan, Topology, operators};
 use std::cell::LazyCell;
 use suki_ir::check::{Constraint, Transparency, Vocabulary, constraints};
@@ -41,8 +41,7 @@ impl PhysicalPlan {
         if !program.has_scopes() {
             return written;
         }
-        let Lowered { program, streams, dataflow, stages } =
-            Stages::lower(program, &written.streams, &written.dataflow);
+        let Lowered { program, streams, dataflow, stages } = lower(program, &written.streams, &written.dataflow);
         let mut plan = Self::new(program, streams, dataflow, Some(stages), rule);
         plan.schedule = plan.stages.as_ref().map(|it| Schedule::of(&plan, it, &written.streams)).unwrap_or_default();
         plan

@@ -13,6 +13,7 @@ mod schedule;
 #[cfg(test)]
 mod tests;
 
+pub(crate) use lower::lower;
 pub use schedule::{ControlChannel, ControlTimer, Schedule};
 
 use crate::PhysicalPlan;
@@ -74,11 +75,6 @@ pub(crate) struct Lowered {
 }
 
 impl Stages {
-    /// Lowers a checked program with scopes.
-    pub(crate) fn lower(program: &Program, streams: &[Stream], dataflow: &Dataflow) -> Lowered {
-        lower::lower(program, streams, dataflow)
-    }
-
     /// Returns the program before lowering.
     pub fn written(&self) -> &Program {
         &self.written

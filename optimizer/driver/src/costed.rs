@@ -94,7 +94,7 @@ pub struct Cost {
 }
 
 /// The costs of one location. Unless noted otherwise, figures are per unit of workload and summed over all instances.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Default, Serialize)]
 pub struct LocationCost {
     /// The name. Locations that share processes are joined with `+`.
     pub name: String,
@@ -174,11 +174,7 @@ fn locations(costed: &CostedProgram<'_>) -> Vec<LocationCost> {
             instances: u64::from(role.members) * u64::from(role.parts),
             load: role.load,
             hottest_ns: role.load_ns,
-            work_ns: 0.0,
-            send_ns: 0.0,
-            receive_ns: 0.0,
-            sent_bytes: 0.0,
-            kept_bytes: 0.0,
+            ..LocationCost::default()
         })
         .collect();
     let role = |at: suki_ir::LocationId| {
@@ -205,10 +201,7 @@ fn locations(costed: &CostedProgram<'_>) -> Vec<LocationCost> {
         load: gateway.load,
         hottest_ns: gateway.load_ns,
         work_ns: gateway.load_ns * f64::from(gateway.instances),
-        send_ns: 0.0,
-        receive_ns: 0.0,
-        sent_bytes: 0.0,
-        kept_bytes: 0.0,
+        ..LocationCost::default()
     }));
     locations
 }

@@ -3,7 +3,7 @@
 use super::{Charge, Charges, Prices, SharedCalls};
 use std::collections::BTreeSet;
 use std::rc::Rc;
-use suki_cost_model::{LogCost, MessageCost, Peer, Profile, Rate, element_bytes, op_ns, rates};
+use suki_cost_model::{Profile, Rate, element_bytes, op_ns, rates};
 use suki_ir::barrier::{Step, has_barrier};
 use suki_ir::{Fact, Kind, Op, OperatorId, Program, Stream, Ty};
 use suki_rewrites::analyses::barrier;
@@ -71,13 +71,8 @@ impl Charges {
         let rate = rates.fold(least, |sum, it| Rate { total: sum.total + it.total, hottest: sum.hottest + it.hottest });
 
         let bytes = element_bytes(&encoded.vocabulary, &Step::Begin.element(Ty::Unknown));
-        let calls = prices.calls(Peer::Process);
-        let cost = MessageCost { target, flush, calls, bytes, copies: 1.0, is_handed_over: false };
-        let log_ns = LogCost::at(program, target, self.logs_for(role)).map_or(0.0, |log| log.message_ns(bytes));
         let work_ns = op_ns(target, flush, &Op::Union) + op_ns(target, flush, &Op::Barrier(Step::Hold));
-        let [remote_ns, own_ns] =
-            [0.0, 1.0].map(|local| cost.send_ns(local) + cost.receive_ns(local) + (1.0 - local) * log_ns + work_ns);
-        let calls_ns = cost.send_calls_ns(0.0) + cost.receive_calls_ns(0.0);
+        let [remote_ns, own_ns, calls_ns] = self.among_partitions_ns(prices, role, bytes, work_ns);
 
         // The barriers of a helper share their calls, so all are priced with the slowest timers.
         let timers = encoded.rare_events().map(|rare| timer_events_per_s(program, encoded.streams(), rare));
@@ -85,12 +80,8 @@ impl Charges {
         let timed_turns = timed_per_s.min(target.link.turn.turns_per_s);
         let charge = |rate: Rate, each_ns: f64, ns_per_s: Option<f64>| {
             let charge = self.cpu(role, rate, each_ns, site)?;
-            let shared = ns_per_s.map(|ns_per_s| SharedCalls {
-                with: Some(charge.role),
-                ns_per_s,
-                aligned: false,
-                with_gateway: false,
-            });
+            let shared =
+                ns_per_s.map(|ns_per_s| SharedCalls { with: Some(charge.role), ns_per_s, ..SharedCalls::default() });
             Some(Charge { every_part: true, for_each_part_of: Some(charge.role), shared, ..charge })
         };
         let [kept_hottest_ns, kept_total_ns] = [rate.hottest, rate.total].map(|rate| rate * (remote_ns - own_ns));

@@ -3,7 +3,7 @@
 use super::{Charge, Charges, Prices, SharedCalls};
 use crate::volume::Volumes;
 use egg::Id;
-use suki_cost_model::{LogCost, MessageCost, Peer, Rate, lock_ns, op_ns, stated_ns};
+use suki_cost_model::{Rate, lock_ns, op_ns, stated_ns};
 use suki_ir::locks::Wiring;
 use suki_ir::{Fact, Op};
 use suki_rewrites::analyses::Encoded;
@@ -37,28 +37,13 @@ impl Charges {
             + 2.0 * stage_ns
             + lock_ns(target);
 
-        let cost = MessageCost {
-            target,
-            flush,
-            calls: prices.calls(Peer::Process),
-            bytes,
-            copies: 1.0,
-            is_handed_over: false,
-        };
-        let log_ns =
-            LogCost::at(encoded.program(), target, self.logs_for(role)).map_or(0.0, |log| log.message_ns(bytes));
-        let [remote_ns, own_ns] =
-            [0.0, 1.0].map(|local| cost.send_ns(local) + cost.receive_ns(local) + (1.0 - local) * log_ns + work_ns);
+        let [remote_ns, own_ns, calls_ns] = self.among_partitions_ns(prices, role, bytes, work_ns);
         let kept_ns = sent.total * (remote_ns - own_ns);
         let messages = self.cpu(role, sent, remote_ns, site);
         let messages = messages.map(|it| Charge { kept_hottest_ns: kept_ns, kept_total_ns: kept_ns, ..it });
-        let calls_ns = cost.send_calls_ns(0.0) + cost.receive_calls_ns(0.0);
         let calls = self.cpu(role, sent, calls_ns, site).map(|it| {
             let ns_per_s = calls_ns * target.link.turn.turns_per_s;
-            Charge {
-                shared: Some(SharedCalls { with: Some(it.role), ns_per_s, aligned: false, with_gateway: false }),
-                ..it
-            }
+            Charge { shared: Some(SharedCalls { with: Some(it.role), ns_per_s, ..SharedCalls::default() }), ..it }
         });
         let events =
             self.cpu(role, volumes.get(space.sites[choice.needs[0]].stream).rate, stage_ns + ns(&Op::Union), site);

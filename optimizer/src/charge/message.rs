@@ -6,14 +6,14 @@ use suki_cost_model::{
     Calls, Flush, LOOPBACK_DELAY_NS, LocalShare, LogCost, MessageCalls, MessageCost, Peer, Rate, Routing, connections,
     gateway_delay_ns, link_delay_ns, op_ns, turn_calls, usable_cores,
 };
-use suki_ir::{Closure, LocationId, Op, Program, Span};
+use suki_ir::{Closure, LocationId, Op, Span};
 use suki_rewrites::analyses::space::{Choice, Site, Space};
 use suki_rewrites::language::{FUSE, Implementation, SEND_BY_KEY};
 use suki_rewrites::{Distribution, HopKind, Key, Logical, Role};
 
 impl Prices<'_> {
     /// Returns the system calls of one message, if no other message shares them.
-    pub(super) fn calls(&self, with: Peer) -> MessageCalls {
+    fn calls(&self, with: Peer) -> MessageCalls {
         match self.flush {
             Flush::Each => MessageCalls { own: self.target.link.calls(), shared: Calls::default() },
             Flush::Turn => MessageCalls { own: Calls::default(), shared: turn_calls(self.target, with) },
@@ -22,6 +22,17 @@ impl Prices<'_> {
 }
 
 impl Charges {
+    /// Returns the time for a message among the partitions of `role`, including `work_ns` for handling it: if it goes to another
+    /// partition, if it stays, and of the calls that it shares with other messages.
+    pub(super) fn among_partitions_ns(&self, prices: &Prices, role: Role, bytes: f64, work_ns: f64) -> [f64; 3] {
+        let (&Prices { encoded, target, flush, .. }, calls) = (prices, prices.calls(Peer::Process));
+        let cost = MessageCost { target, flush, calls, bytes, copies: 1.0, is_handed_over: false };
+        let log_ns =
+            LogCost::at(encoded.program(), target, self.logs_for(role)).map_or(0.0, |log| log.message_ns(bytes));
+        let each_ns = |local| cost.send_ns(local) + cost.receive_ns(local) + (1.0 - local) * log_ns + work_ns;
+        [each_ns(0.0), each_ns(1.0), cost.send_calls_ns(0.0) + cost.receive_calls_ns(0.0)]
+    }
+
     /// Returns the charges for sending at the role of the input and receiving at the role of `site`. Within one process, the
     /// message only passes through a queue.
     pub(super) fn message(&self, space: &Space, prices: &Prices, site: &Site, choice: &Choice) -> Vec<Charge> {
@@ -87,12 +98,7 @@ impl Charges {
         Some(Charge {
             role: self.process[charge.role],
             hottest_ns: rate.hottest * hottest * log.sync_cpu_ns,
-            shared: Some(SharedCalls {
-                with: None,
-                ns_per_s: log.sync_cpu_ns * log.syncs_per_s,
-                aligned: false,
-                with_gateway: false,
-            }),
+            shared: Some(SharedCalls { ns_per_s: log.sync_cpu_ns * log.syncs_per_s, ..SharedCalls::default() }),
             ..charge
         })
     }
@@ -106,7 +112,10 @@ impl Charges {
         let arrives = prices.volumes.get(site.stream);
         let (hop, copies) = match &choice.means {
             Implementation::Enter(id) => match prices.encoded.graph.analysis.payloads.logical(*id) {
-                hop @ Logical::Hop { kind, .. } => (Some(*kind), copies(program, hop)),
+                Logical::Hop { kind: HopKind::Broadcast, to, .. } => {
+                    (Some(HopKind::Broadcast), f64::from(program.members(*to).max(1)))
+                }
+                Logical::Hop { kind, .. } => (Some(*kind), 1.0),
                 _ => (None, 1.0),
             },
             _ => (None, 1.0),
@@ -256,11 +265,4 @@ struct Ends {
 /// Returns an operator whose cost is that of hashing a key.
 fn key_op() -> Op {
     Op::Exchange { to: LocationId(0), key: Closure::from_canonical("|x| x", Span::NONE) }
-}
-
-fn copies(program: &Program, hop: &Logical) -> f64 {
-    match hop {
-        Logical::Hop { kind: HopKind::Broadcast, to, .. } => f64::from(program.members(*to).max(1)),
-        _ => 1.0,
-    }
 }

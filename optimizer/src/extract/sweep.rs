@@ -20,7 +20,7 @@ use super::staircase::{Bounds, LOOSE, Staircase, Step};
 use super::undivided::undivided;
 use crate::goal::{Interrupt, Objective};
 use crate::limits::{FORMS_MAX, GAIN_MIN, GAP_TOLERANCE, LARGE_STREAMS_MIN, MEDIUM_STREAMS_MIN, SWEPT_MACHINES_MAX};
-use crate::problem::{Channels, Form, IdVec, Plan, Problem, SiteId};
+use crate::problem::{Channels, Form, Host, IdVec, Plan, Problem, SiteId};
 use crate::relaxation::{Mask, NsPrices, Relaxation};
 use crate::score::{Processes, Score};
 use crate::stop::Stop;
@@ -188,28 +188,21 @@ pub(super) fn is_worth(problem: &Problem, task: &Task, plain: &Score, other: &Sc
 
 /// Returns a plan without helpers that does little work.
 fn without_helpers(relaxation: &Relaxation) -> Option<Plan> {
-    let problem = relaxation.problem;
-    let mut mask = relaxation.possible.clone();
-    let is_helper = |site: &SiteId| problem.hosts.find(problem.sites[*site].host).is_some_and(|host| !host.is_home);
-    mask.forbid(problem.sites.ids().filter(is_helper).flat_map(|site| problem.ways(site)));
-    let prices = NsPrices { host: IdVec::filled(1.0, problem.hosts.len()), pool: 1.0, machine: 0.0, cores: 1e-6 };
-    cheapest(relaxation, &prices, mask)
+    cheapest(relaxation, 1.0, |host| !host.is_home)
 }
 
 /// Returns a plan with little work that runs as many operators as possible at partitioned helpers.
 pub(super) fn at_partitions(relaxation: &Relaxation) -> Option<Plan> {
-    let problem = relaxation.problem;
-    let mut mask = relaxation.possible.clone();
-    let is_single_helper =
-        |site: &SiteId| problem.hosts.find(problem.sites[*site].host).is_some_and(|it| !it.is_home && !it.is_split);
-    mask.forbid(problem.sites.ids().filter(is_single_helper).flat_map(|site| problem.ways(site)));
-    let prices = NsPrices { host: IdVec::filled(1.0, problem.hosts.len()), pool: 1e-3, machine: 0.0, cores: 1e-6 };
-    cheapest(relaxation, &prices, mask)
+    cheapest(relaxation, 1e-3, |host| !host.is_home && !host.is_split)
 }
 
-/// Returns the plan that costs least at `prices`, with each operator in one place.
-fn cheapest(relaxation: &Relaxation, prices: &NsPrices, mut mask: Mask) -> Option<Plan> {
-    let problem = relaxation.problem;
+/// Returns the plan that costs least without the avoided hosts, with each operator in one place. `pool` is the price at partitions.
+fn cheapest(relaxation: &Relaxation, pool: f64, is_avoided: fn(&Host) -> bool) -> Option<Plan> {
+    let (problem, mut mask) = (relaxation.problem, relaxation.possible.clone());
+    let avoided =
+        problem.sites.ids().filter(|site| problem.hosts.find(problem.sites[*site].host).is_some_and(is_avoided));
+    mask.forbid(avoided.flat_map(|site| problem.ways(site)));
+    let prices = &NsPrices { host: IdVec::filled(1.0, problem.hosts.len()), pool, machine: 0.0, cores: 1e-6 };
     let (prices, equal) = (relaxation.of_one_part(prices), relaxation.sharing.equal());
     loop {
         let mut plan = relaxation.plan(&relaxation.solve(&prices, &mask, &equal).way)?;

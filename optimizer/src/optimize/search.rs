@@ -126,7 +126,7 @@ impl Planner<'_> {
             let mut tightest: Option<Bounds> = None;
             for (sends, receives) in weights.iter().copied() {
                 let network = NetworkWeights { sends, receives };
-                let fusion = Rc::new(self.fusion(&grouping, network));
+                let fusion = Rc::new(self.fusion(&grouping, network, None));
                 for constraints in unlimited.iter().chain([&constraints]) {
                     let search =
                         |relaxation: &Relaxation, task: &Task| Staircase::of(relaxation, task, labels_max, tightens);
@@ -174,7 +174,7 @@ impl Planner<'_> {
     ) -> Vec<(Step, Rc<Fusion>)> {
         let traffic = Rc::new(base.traffic.without(relays));
         let grouping = Grouping { fused: &base.fused, helpers: base.helpers.clone(), traffic };
-        let (fusion, labels_max) = (Rc::new(self.fusion(&grouping, base.network)), grouping.labels_max(fusions));
+        let (fusion, labels_max) = (Rc::new(self.fusion(&grouping, base.network, None)), grouping.labels_max(fusions));
         let search = |relaxation: &Relaxation, task: &Task| Staircase::of(relaxation, task, labels_max, false);
         let found = self.solve(&fusion, &Constraints::from(self.goal), search);
         found.into_iter().flat_map(|it| it.steps).map(|step| (step, fusion.clone())).collect()
@@ -203,7 +203,7 @@ impl Planner<'_> {
                 u64::from(fusion.problem.machines.instances_max).saturating_sub(base.machines),
             );
             for numbered in Numbering::new(&self.saturated, &selection).plans(&price, spare) {
-                let fusion = Rc::new(self.priced(grouping, network, Some(Rc::new(numbered))));
+                let fusion = Rc::new(self.fusion(grouping, network, Some(Rc::new(numbered))));
                 let faster = self
                     .solve(&fusion, constraints, |relaxation, task| found.faster_steps(relaxation, task, base.level));
                 steps.extend(faster.into_iter().map(|step| (step, fusion.clone())));
@@ -230,11 +230,6 @@ impl Planner<'_> {
         search(&relaxation, &Task { constraints: *constraints, latency_ns: &latency_ns, interrupt, exact_work_max })
     }
 
-    /// Builds the problem of one grouping.
-    pub(super) fn fusion(&self, grouping: &Grouping, network: NetworkWeights) -> Fusion {
-        self.priced(grouping, network, None)
-    }
-
     fn prices<'p>(&'p self, traffic: &'p Traffic, piggyback: &'p [Id], network: NetworkWeights) -> Prices<'p> {
         let (encoded, target, flush) = (&self.saturated.encoded, self.prices, self.goal.flush);
         let Traffic { volumes, rates, .. } = traffic;
@@ -242,7 +237,7 @@ impl Planner<'_> {
     }
 
     /// Builds the problem of one grouping for the sites of the e-graph, or for those of a `numbered` plan.
-    fn priced(&self, grouping: &Grouping, network: NetworkWeights, numbered: Option<Rc<Space>>) -> Fusion {
+    pub(super) fn fusion(&self, grouping: &Grouping, network: NetworkWeights, numbered: Option<Rc<Space>>) -> Fusion {
         let Grouping { fused, helpers, traffic } = grouping;
         let (encoded, space) = (&self.saturated.encoded, self.saturated.space_or(&numbered));
         let (piggyback, machines_max) = (self.piggyback(fused), self.machines_max);

@@ -18,16 +18,12 @@ impl Domains {
     /// Computes the domains of a problem.
     pub fn of(problem: &Problem) -> Self {
         let mut names: IdVec<HostId, u32> = problem.hosts.iter().map(|host| host.family).collect();
-        // Merge the domains of hosts that share a process, until a fixed point is reached.
-        let mut changed = true;
-        while std::mem::take(&mut changed) {
-            for (host, of_host) in problem.hosts.entries() {
-                let (own, other) = (names[host], names[of_host.process]);
-                if own != other {
-                    let (from, to) = (own.max(other), own.min(other));
-                    names.iter_mut().filter(|name| **name == from).for_each(|name| *name = to);
-                    changed = true;
-                }
+        // Merge the domains of hosts that share a process.
+        for (host, of_host) in problem.hosts.entries() {
+            let (own, other) = (names[host], names[of_host.process]);
+            if own != other {
+                let (from, to) = (own.max(other), own.min(other));
+                names.iter_mut().filter(|name| **name == from).for_each(|name| *name = to);
             }
         }
         let mut known = names.to_vec();

@@ -11,7 +11,6 @@ use crate::limits::{HELPERS_PER_DOMAIN, UNIONS_PASSED_MAX};
 use crate::{Distribution, Key, Place, Role};
 use egg::Id;
 use rustc_hash::{FxHashMap, FxHashSet};
-use smallvec::smallvec;
 use std::cell::RefCell;
 use suki_ir::{LocationId, LocationKind, Op};
 
@@ -150,8 +149,5 @@ pub(crate) fn moved(encoded: &Encoded, demand: &Demand, gives: impl Fn(Role) -> 
     let (is_sent_in_place, to) = (encoded.settled.gaps.is_sent_in_place(demand.stream), demand.place.role);
     let may_give = move |role: Role| !(stays || is_sent_in_place && (role.is_split() || to.is_split())) && gives(role);
     let roles = encoded.roles(to.domain()).iter().filter(move |(role, _)| may_give(*role));
-    roles.map(|(_, place)| Offer {
-        means: Implementation::Move,
-        needs: smallvec![Need { place: *place, stream: demand.stream }],
-    })
+    roles.map(|(_, place)| Offer::new(Implementation::Move, [Need { place: *place, stream: demand.stream }]))
 }

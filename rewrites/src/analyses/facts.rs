@@ -327,10 +327,7 @@ pub(crate) fn inferred(graph: &Graph, logical: &Logical, children: &[Id]) -> Rc<
 
 /// Returns the unique keys that an operator establishes, or preserves from its input.
 fn keys(graph: &Graph, logical: &Logical, children: &[Id]) -> Vec<Fields> {
-    let of_input = children.first().and_then(|child| match &graph[*child].data {
-        Facts::Logical(facts) => Some(facts.keys.clone()),
-        Facts::Located(..) => None,
-    });
+    let of_input = children.first().map(|child| graph[*child].data.stream().keys.clone());
     let kept = kept_keys(&graph.analysis, logical, of_input.unwrap_or_default());
     let unique = matches!(logical, Logical::Keyed(Op::Unique | Op::Quorum { .. }));
     kept.into_iter().chain(unique.then(|| vec![Vec::new()])).collect()

@@ -29,7 +29,7 @@ impl Logs {
         if recovers.is_empty() {
             return Self::default();
         }
-        let class = |id: OperatorId| view.classes[id.index()].map(|class| view.graph.find(class));
+        let class = |id| view.class(id);
         // A `recover` is placed after its `persist_to`, which therefore cannot wait for it.
         let graph = dependences(program, streams, &variables(program, streams), true);
         let behind = reached(recovers.iter().map(|id| NodeIndex::new(id.index())), |at| graph.neighbors(at).collect());

@@ -26,7 +26,7 @@ pub(crate) struct Merges {
 impl Merges {
     pub(super) fn of(view: View<'_>, types: Types<'_>, readers: &[Vec<OperatorId>]) -> Self {
         let (program, mut found) = (view.program(), Self::default());
-        let class = |id: OperatorId| view.classes[id.index()].map(|class| view.graph.find(class));
+        let class = |id| view.class(id);
         let is_merge = |id: &OperatorId| program.operator(*id).op == Op::Merge && view.is_needed(*id);
         let merges: Vec<OperatorId> = program.operator_ids().filter(is_merge).collect();
         if merges.is_empty() {

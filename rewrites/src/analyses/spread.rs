@@ -17,10 +17,7 @@ use suki_ir::{LocationKind, Op, Ty};
 
 /// A cache of the shared fields of each stream. The queries for different streams often reach the same upstream fields.
 #[derive(Clone, Debug, Default)]
-pub struct Shared(Known);
-
-#[derive(Clone, Debug, Default)]
-struct Known {
+pub struct Shared {
     /// The interned field paths. There are few, and many streams have the same ones.
     paths: IndexSet<Vec<String>, FxBuildHasher>,
     /// For each stream, the fields examined so far, and whether each is shared.
@@ -29,7 +26,7 @@ struct Known {
     before: FxHashMap<(LogicalId, u32), Rc<[u32]>>,
 }
 
-impl Known {
+impl Shared {
     fn number(&mut self, path: &[String]) -> u32 {
         let number = self.paths.get_index_of(path).unwrap_or_else(|| self.paths.insert_full(path.to_vec()).0);
         u32::try_from(number).expect("fewer than 2^32 fields")
@@ -39,13 +36,11 @@ impl Known {
     fn numbers(&mut self, key: &Key) -> Rc<[u32]> {
         lineage::fields(key).into_iter().flatten().map(|path| self.number(path)).collect()
     }
-}
 
-impl Shared {
     /// Returns whether the demand partitions a stream by a key that most of its elements share, and records a rejection if so.
     pub fn is_useless(&mut self, encoded: &Encoded, demand: &Demand) -> bool {
         let Distribution::Hash(key) = &demand.place.distribution else { return false };
-        let is_shared = Tracer { encoded, known: &mut self.0, depth: 0 }.key(demand.stream, key);
+        let is_shared = Tracer { encoded, known: self, depth: 0 }.key(demand.stream, key);
         if is_shared {
             encoded.reject(demand, Rejection::FewKeys);
         }
@@ -55,7 +50,7 @@ impl Shared {
 
 struct Tracer<'a> {
     encoded: &'a Encoded,
-    known: &'a mut Known,
+    known: &'a mut Shared,
     depth: usize,
 }
 
@@ -110,10 +105,8 @@ impl Tracer<'_> {
         });
         let Some((id, logical, node)) = first else { return false };
         let child = |index: usize| node.children[index];
-        if let Logical::Stateless(stages) = logical {
-            return self.through(child(0), number, id, stages);
-        }
         match logical {
+            Logical::Stateless(stages) => self.through(child(0), number, id, stages),
             Logical::Forget | Logical::Effect { .. } | Logical::ArrivalOrder { .. } | Logical::Keyed(Op::Unique) => {
                 self.path(child(0), path)
             }

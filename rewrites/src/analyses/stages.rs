@@ -227,14 +227,11 @@ impl Encoded {
 
 /// Returns the results of the network operators that the client library may route by key.
 fn routed(view: View<'_>) -> FxHashSet<Id> {
-    let graph = view.graph;
     let program = view.program();
     let is_input = |id: &OperatorId| program.hop_of(*id, &Fact::Routed) == Some(*id);
     // If equal network operators share a class, it is routed only if all of them are.
     let (routed, fixed): (Vec<_>, Vec<_>) =
         program.operator_ids().filter(is_input).partition(|id| program.is_routed(*id));
-    let classes = |hops: Vec<OperatorId>| -> FxHashSet<Id> {
-        hops.into_iter().filter_map(|id| view.classes[id.index()]).map(|class| graph.find(class)).collect()
-    };
+    let classes = |hops: Vec<OperatorId>| FxHashSet::from_iter(hops.into_iter().filter_map(|id| view.class(id)));
     &classes(routed) - &classes(fixed)
 }

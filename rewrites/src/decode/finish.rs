@@ -10,7 +10,7 @@ impl Decoder<'_> {
         match wire {
             Wire::Operator(id) => id,
             Wire::Variable(site, variable) => self.definitions[&(site, variable)].expect("all definitions are written"),
-            Wire::Deferred(site, defer) => self.resolve(self.regions[&site].deferred(defer)),
+            Wire::Deferred(site, defer) => self.resolve(self.regions[&site].deferred[&defer]),
         }
     }
 
@@ -73,7 +73,9 @@ impl Decoder<'_> {
             .collect();
         origins.sort_by_key(|origin| (origin.plan, origin.source));
         origins.dedup();
-        let decoded = Decoded { program, placements, origins, streams, helpers: self.helpers.0 };
-        omitted::recorded(decoded, self.encoded, &self.names)
+        let mut decoded = Decoded { program, placements, origins, streams, helpers: self.helpers.0 };
+        let lines = omitted::lines(&decoded, self.encoded, &self.names);
+        decoded.program.docs.extend(lines);
+        decoded
     }
 }

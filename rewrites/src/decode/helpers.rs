@@ -4,7 +4,7 @@ use crate::analyses::epochs;
 use crate::analyses::space::{Selection, Space};
 use crate::{Distribution, Key, Role};
 use std::collections::{BTreeMap, BTreeSet};
-use suki_ir::{Closure, Location, LocationId, LocationKind, Program, Span};
+use suki_ir::{Closure, Location, LocationId, LocationKind, Program};
 
 /// The location of each role.
 pub(super) struct Helpers(pub BTreeMap<Role, LocationId>);
@@ -44,8 +44,7 @@ fn fresh(plan: &Program, role: Role, replaces: bool) -> String {
     let taken = |name: &str| {
         plan.locations.iter().any(|location| location.name == name) || plan.ticks.iter().any(|tick| tick.name == name)
     };
-    let numbered = (2..).map(|number| format!("{stem}{number}"));
-    std::iter::once(stem.clone()).chain(numbered).find(|name| !taken(name)).unwrap_or(stem)
+    suki_ir::syntax::unused_name(&stem, "", taken)
 }
 
 /// Returns the key by which a network operator selects a helper's partition, or `None` for a root process.
@@ -60,7 +59,5 @@ pub(super) fn hop_key(role: Role, distribution: &Distribution) -> Option<Closure
 
 /// Writes a partitioning key as a closure.
 pub(super) fn closure(key: &Key) -> Closure {
-    let text = key.to_closure_text();
-    let tokens = text.parse().map_or_else(|_| text.clone(), suki_ir::text::tokens);
-    Closure::from_canonical(tokens, Span::NONE)
+    suki_ir::locks::closure(&key.to_closure_text())
 }

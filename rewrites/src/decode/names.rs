@@ -32,16 +32,8 @@ impl Names {
             by_class.entry(encoded.graph.find(*definition)).or_default().push(*variable);
         }
         // A stream without its order has the same elements.
-        let forgotten = |class: &Id| {
-            let is_without = |parent: &Id| {
-                let nodes = &encoded.graph[*parent].nodes;
-                nodes.iter().any(|node| {
-                    encoded.logical(node) == Some(&Logical::Forget) && encoded.graph.find(node.children[0]) == *class
-                })
-            };
-            encoded.view().readers(*class).find(is_without)
-        };
-        let without: Vec<_> = by_class.iter().filter_map(|(class, of)| Some((forgotten(class)?, of.clone()))).collect();
+        let without =
+            Vec::from_iter(by_class.iter().map(|(class, of)| (encoded.view().without_order(*class), of.clone())));
         for (class, of) in without {
             by_class.entry(class).or_insert(of);
         }
@@ -169,11 +161,6 @@ impl Names {
     pub fn stage_facts(&self, operator: &mut Operator) {
         operator.facts.extend(self.selectivities.get(&operator.op).cloned());
     }
-}
-
-/// Returns whether an operator of the source has state that outlasts a tick.
-pub(super) fn has_state(encoded: &Encoded, id: OperatorId) -> bool {
-    suki_ir::durability::has_state(&encoded.program().operator(id).op, &encoded.streams()[id.index()])
 }
 
 /// Returns `plan` in the canonical form that `sorted` produces, in which each state has its name from `wanted`.

@@ -1,33 +1,30 @@
 //! Finds the states of the source that have no operator of their own in a plan, and records each as an [`OmittedState`].
 
 use super::Decoded;
-use super::names::{Names, has_state};
+use super::names::Names;
 use crate::Logical;
 use crate::analyses::handlers::state_names;
 use crate::analyses::{Encoded, reached};
 use egg::Id;
 use std::cell::LazyCell;
+use suki_ir::durability::has_state;
 use suki_ir::omitted::{OmittedState, Premises, Substitute};
 use suki_ir::state::unmoved;
 use suki_ir::{Kind, Op, OperatorId};
 
-/// Adds the lines to a finished plan. All states that share an operator get one, because an edit may separate any of them.
+/// Returns the lines for a finished plan. All states that share an operator get one, because an edit may separate any of them.
 ///
 /// A state that nothing reads gets none, because it does not run in the source either.
-pub(super) fn recorded(mut decoded: Decoded, encoded: &Encoded, names: &Names) -> Decoded {
-    let lines = lines(&decoded, encoded, names);
-    decoded.program.docs.extend(lines);
-    decoded
-}
-
-fn lines(decoded: &Decoded, encoded: &Encoded, names: &Names) -> Vec<String> {
+pub(super) fn lines(decoded: &Decoded, encoded: &Encoded, names: &Names) -> Vec<String> {
     let (source, plan) = (encoded.program(), &decoded.program);
     let op = |id: OperatorId| &source.operator(id).op;
     let ends = source.operator_ids().filter(|id| matches!(op(*id).kind(), Kind::Sink | Kind::Effect));
     let read = reached(ends, |id| source.operator(id).inputs.clone());
-    let is_state = |id: &OperatorId| has_state(encoded, *id) && !encoded.is_inside[id.index()] && read.contains(id);
+    let is_state = |id: &OperatorId| {
+        has_state(op(*id), &encoded.streams()[id.index()]) && !encoded.is_inside[id.index()] && read.contains(id)
+    };
     let states = Vec::from_iter(source.operator_ids().filter(is_state));
-    let class = |id: OperatorId| encoded.classes[id.index()].map(|class| encoded.graph.find(class));
+    let class = |id| encoded.class(id);
     let are_equal =
         |one, other| class(one).is_some() && class(one) == class(other) && op(one).name() == op(other).name();
     let premises = LazyCell::new(|| Premises::of(source, encoded.streams()));

@@ -5,7 +5,7 @@ use crate::analyses::space::{Choice, SiteIndex};
 use crate::analyses::ticks;
 use crate::language::Node;
 use crate::rules::partitioning::split_by_key;
-use crate::{Distribution, Logical};
+use crate::{Distribution, Logical, Origin};
 use egg::Id;
 use rustc_hash::FxHashMap;
 use suki_ir::OperatorId;
@@ -15,14 +15,8 @@ pub(super) struct Bodies {
     /// The rule that places the group.
     rule: &'static str,
     inside: FxHashMap<Id, Wire>,
-    deferred: FxHashMap<OperatorId, Wire>,
-}
-
-impl Bodies {
-    /// Returns the operator that was written for a `defer_tick`.
-    pub fn deferred(&self, defer: OperatorId) -> Wire {
-        self.deferred[&defer]
-    }
+    /// The operator that was written for each `defer_tick`.
+    pub deferred: FxHashMap<OperatorId, Wire>,
 }
 
 impl Decoder<'_> {
@@ -73,8 +67,7 @@ impl Decoder<'_> {
             if let Wire::Operator(id) = wire {
                 self.origin(id, *defer);
                 // The operator gets the name under which the source reads the deferred value.
-                if let Some(class) = self.encoded.classes[defer.index()] {
-                    let class = self.encoded.graph.find(class);
+                if let Some(class) = self.encoded.class(*defer) {
                     self.placements[id.index()].distribution = self.held(site, class);
                     self.assign_name(id, class, false);
                 }
@@ -118,16 +111,9 @@ impl Decoder<'_> {
             }
             let wires = children.iter().map(|child| inside[child]).collect();
             let wire = match self.encoded.logical(&node) {
-                Some(Logical::InTick(op)) => {
-                    let op = op.clone();
-                    let id = self.push(rule, op, wires, self.held(site, class));
-                    self.assign_name(id, class, false);
-                    Wire::Operator(id)
-                }
-                Some(Logical::Effect { origin, op }) => {
-                    let (origin, op) = (*origin, op.clone());
-                    let id = self.push(rule, op, wires, self.held(site, class));
-                    self.origin(id, origin);
+                Some(logical @ (Logical::InTick(op) | Logical::Effect { op, .. })) => {
+                    let id = self.push(rule, op.clone(), wires, self.held(site, class));
+                    self.origins.extend(logical.origin().map(|source| Origin { plan: id, source }));
                     self.assign_name(id, class, false);
                     Wire::Operator(id)
                 }

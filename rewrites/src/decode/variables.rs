@@ -9,10 +9,8 @@ impl Decoder<'_> {
     /// Writes the definitions of all variables that are read, including those that these definitions read.
     pub(super) fn define(&mut self) {
         loop {
-            let mut open: Vec<(SiteIndex, OperatorId)> =
-                self.definitions.iter().filter(|(_, done)| done.is_none()).map(|(key, _)| *key).collect();
-            open.sort();
-            let Some((site, variable)) = open.first().copied() else { return };
+            let open = self.definitions.iter().filter(|(_, done)| done.is_none()).map(|(key, _)| *key);
+            let Some((site, variable)) = open.min() else { return };
             let id = self.definition(site, variable);
             self.definitions.insert((site, variable), Some(id));
         }

@@ -43,6 +43,10 @@ pub struct Offer {
 }
 
 impl Offer {
+    pub(crate) fn new(means: Implementation, needs: impl IntoIterator<Item = Need>) -> Self {
+        Self { means, needs: needs.into_iter().collect() }
+    }
+
     /// Returns the node that meets `demand` in this way, given the located class of each need.
     #[doc(hidden)]
     pub fn node(&self, demand: &Demand, needs: impl IntoIterator<Item = Id>) -> Node {

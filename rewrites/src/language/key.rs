@@ -51,13 +51,7 @@ impl fmt::Display for Key {
         match self {
             Key::Path(path) if path.is_empty() => f.write_str("the element"),
             Key::Path(path) => f.write_str(&path.join(".")),
-            Key::Tuple(items) => {
-                f.write_str("(")?;
-                for (i, item) in items.iter().enumerate() {
-                    write!(f, "{}{item}", if i > 0 { ", " } else { "" })?;
-                }
-                f.write_str(")")
-            }
+            Key::Tuple(items) => write!(f, "({})", Vec::from_iter(items.iter().map(Key::to_string)).join(", ")),
             Key::Closure(closure) => write!(f, "{closure}"),
         }
     }

@@ -2,7 +2,7 @@
 
 use crate::{Logical, Place};
 use egg::{Id, Language};
-use indexmap::{Equivalent, IndexSet};
+use indexmap::IndexSet;
 use rustc_hash::FxBuildHasher;
 use smallvec::SmallVec;
 use std::cell::RefCell;
@@ -57,9 +57,7 @@ impl Head {
             Head::Enter(_, to, _) | Head::Move(_, to) | Head::Widen(_, to) => Some(to),
         }
     }
-}
 
-impl Head {
     /// Returns whether the node reads a feedback variable, whose definition may depend on the node.
     pub fn is_reference(self) -> bool {
         matches!(self, Head::Refer(..))
@@ -100,57 +98,44 @@ impl Language for Node {
 }
 
 /// Hash-consed payloads. Equal payloads get equal IDs, in order of first appearance.
-#[derive(Clone, Debug)]
-struct Interner<T>(IndexSet<T, FxBuildHasher>);
+type Interner<T> = IndexSet<Rc<T>, FxBuildHasher>;
 
-impl<T: Hash + Eq> Interner<T> {
-    fn intern(&mut self, value: T) -> u32 {
-        u32::try_from(self.0.insert_full(value).0).expect("fewer than 2^32 payloads")
-    }
-
-    fn find<Q: Hash + Equivalent<T> + ?Sized>(&self, value: &Q) -> Option<u32> {
-        self.0.get_index_of(value).map(|index| index as u32)
-    }
+fn intern<T: Hash + Eq>(known: &mut Interner<T>, value: T) -> u32 {
+    let index = known.get_index_of(&value).unwrap_or_else(|| known.insert_full(Rc::new(value)).0);
+    u32::try_from(index).expect("fewer than 2^32 payloads")
 }
 
 /// All payloads of one e-graph.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Payloads {
-    logicals: Interner<Rc<Logical>>,
+    logicals: Interner<Logical>,
     /// The places. Rules intern new ones through a shared reference.
-    places: RefCell<Interner<Rc<Place>>>,
-}
-
-impl Default for Payloads {
-    fn default() -> Self {
-        Self { logicals: Interner(IndexSet::default()), places: RefCell::new(Interner(IndexSet::default())) }
-    }
+    places: RefCell<Interner<Place>>,
 }
 
 impl Payloads {
     /// Interns `logical`, and returns its ID.
     pub fn intern_logical(&mut self, logical: Logical) -> LogicalId {
-        LogicalId(self.logicals.find(&logical).unwrap_or_else(|| self.logicals.intern(Rc::new(logical))), 0)
+        LogicalId(intern(&mut self.logicals, logical), 0)
     }
 
     /// Interns `place`, and returns its ID.
     pub fn intern_place(&self, place: Place) -> PlaceId {
-        let mut places = self.places.borrow_mut();
-        PlaceId(places.find(&place).unwrap_or_else(|| places.intern(Rc::new(place))))
+        PlaceId(intern(&mut self.places.borrow_mut(), place))
     }
 
     /// Returns the logical head with this ID.
     pub fn logical(&self, id: LogicalId) -> &Logical {
-        &self.logicals.0[id.0 as usize]
+        &self.logicals[id.0 as usize]
     }
 
     /// Returns a shared handle to the logical head, which the caller can hold while it interns others.
     pub fn shared_logical(&self, id: LogicalId) -> Rc<Logical> {
-        self.logicals.0[id.0 as usize].clone()
+        self.logicals[id.0 as usize].clone()
     }
 
     /// Returns the place with this ID.
     pub fn place(&self, id: PlaceId) -> Rc<Place> {
-        self.places.borrow().0[id.0 as usize].clone()
+        self.places.borrow()[id.0 as usize].clone()
     }
 }

@@ -34,7 +34,7 @@ pub(crate) fn in_place(demand: &Demand, id: LogicalId, children: &[Id]) -> Offer
 
 /// Offers to run an operator at the demanded place, with the inputs `needs`.
 pub(crate) fn execute(id: LogicalId, needs: impl IntoIterator<Item = Need>) -> Offer {
-    Offer { means: Implementation::Execute(id), needs: needs.into_iter().collect() }
+    Offer::new(Implementation::Execute(id), needs)
 }
 
 /// Offers to run the effects that satisfy `is` at the demanded place. Replicas would repeat an effect, so they get no offer.

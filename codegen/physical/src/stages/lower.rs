@@ -12,7 +12,7 @@ use suki_ir::scope::{Gaps, split};
 use suki_ir::{Op, Operator, OperatorId, Program, Shape, Stream, Tick, TickId, TickKind};
 
 /// Lowers a checked program with scopes.
-pub(super) fn lower(written: &Program, streams: &[Stream], dataflow: &Dataflow) -> Lowered {
+pub(crate) fn lower(written: &Program, streams: &[Stream], dataflow: &Dataflow) -> Lowered {
     let (program, mut live) = (with_writes_aside(written), vec![false; streams.len()]);
     dataflow.order.iter().for_each(|id| live[id.index()] = true);
     let assignment = Assignment::of(&program, streams, &live);

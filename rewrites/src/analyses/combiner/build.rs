@@ -65,7 +65,7 @@ struct Builder<'a> {
     rewritten: Rewritten,
 }
 
-impl Builder<'_> {
+impl<'a> Builder<'a> {
     fn operator(&mut self, id: OperatorId) -> &mut Operator {
         &mut self.rewritten.program.operators[id.index()]
     }
@@ -270,9 +270,7 @@ impl Builder<'_> {
         let op = merging_operator(&self.source.operator(id).op, merge, key.is_some());
         (self.operator(id).op, self.operator(id).inputs) = (op, vec![input]);
     }
-}
 
-impl<'a> Builder<'a> {
     fn partial_type(&self, id: OperatorId, merge: &Merge) -> &'a Ty {
         match &self.streams[id.index()].element {
             Ty::Tuple(pair) if *merge == Merge::Same && self.key(id).is_some() => &pair[1],

@@ -85,6 +85,12 @@ pub(crate) enum Merge {
 }
 
 impl Combiner {
+    /// Returns a combiner that sends the results of one operator to `reader`: of a copy of `copied`, or else of `max`.
+    fn for_reader(root: OperatorId, reader: OperatorId, copied: Option<OperatorId>) -> Self {
+        let (tree, aggregates) = Default::default();
+        Self { root, readers: vec![reader], tree, aggregates, copied, is_packed: false, hoist: Hoist::None }
+    }
+
     /// Returns the stream that is combined.
     pub fn root(&self) -> OperatorId {
         self.root
@@ -347,16 +353,8 @@ impl<'a> Finder<'a> {
     fn watermark(&self, reader: OperatorId) -> Option<Combiner> {
         let root = *self.program.operator(reader).inputs.last().filter(|_| has_watermark(self.op(reader)))?;
         let is_compiled = !self.scope.keeps_closures || self.streams[root.index()].element == Ty::path("u64");
-        let (tree, aggregates) = Default::default();
-        (is_compiled && self.check_root(root).is_ok() && self.is_plain(root)).then(|| Combiner {
-            root,
-            readers: vec![reader],
-            tree,
-            aggregates,
-            copied: None,
-            is_packed: false,
-            hoist: Hoist::None,
-        })
+        (is_compiled && self.check_root(root).is_ok() && self.is_plain(root))
+            .then(|| Combiner::for_reader(root, reader, None))
     }
 
     /// Returns whether the combiner delays all paths of each bundle or none of them.

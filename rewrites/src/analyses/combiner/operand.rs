@@ -3,7 +3,7 @@
 //! A partial result of `max`, `min` or `reduce` is an element like any other. The tick therefore stays as it is, and `y` may be any
 //! stream, including what `defer_tick` carries over from the aggregate itself.
 
-use super::{Combiner, Finder, Hoist, Merge};
+use super::{Combiner, Finder, Merge};
 use crate::analyses::reached;
 use std::collections::BTreeMap;
 use suki_ir::{Kind, Op, OperatorId, Order};
@@ -35,15 +35,6 @@ impl Finder<'_> {
             && self.check_root(root).is_ok()
             && self.streams[root.index()].order == Order::None
             && enters_alone();
-        let (tree, aggregates) = Default::default();
-        fits.then(|| Combiner {
-            root,
-            readers: vec![batch],
-            tree,
-            aggregates,
-            copied: Some(id),
-            is_packed: false,
-            hoist: Hoist::None,
-        })
+        fits.then(|| Combiner::for_reader(root, batch, Some(id)))
     }
 }

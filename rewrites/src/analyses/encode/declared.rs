@@ -11,7 +11,6 @@ impl Encoder {
     pub(super) fn declared(&self, id: OperatorId, facts: &mut StreamFacts) {
         let element = facts.element.clone();
         let path = |name: &String| self.vocabulary.field_path(&element, name);
-        let mut found = Vec::new();
         for fact in &self.program.operator(id).facts {
             let (determinant, dependent) = match fact {
                 Fact::Fd { determinant, dependent } => (determinant, dependent.iter().map(path).collect()),
@@ -20,12 +19,10 @@ impl Encoder {
             };
             let Some(determinant) = determinant.iter().map(path).collect::<Option<Vec<_>>>() else { continue };
             for dependent in dependent.into_iter().flatten() {
-                found.push(Dependency { determinant: determinant.clone(), dependent });
-            }
-        }
-        for dependency in found {
-            if !facts.dependencies.contains(&dependency) {
-                facts.dependencies.push(dependency);
+                let dependency = Dependency { determinant: determinant.clone(), dependent };
+                if !facts.dependencies.contains(&dependency) {
+                    facts.dependencies.push(dependency);
+                }
             }
         }
         facts.dependencies.truncate(crate::limits::DEPENDENCIES_MAX);

@@ -16,7 +16,9 @@ pub(crate) fn first() -> Key {
 
 /// Returns whether elements of type `element` that agree on `key` certainly reach the same partition.
 pub(crate) fn is_hashable(subset: &Subset, element: &Ty, key: &Key) -> bool {
-    applied(key, &Value::Element).is_some_and(|value| subset.over(element).hashable(&value).is_ok())
+    let reader = subset.over(element);
+    lineage::fields(key).is_some()
+        && reader.hashable(&lineage::apply(&reader, key, &Value::Element)).is_ok()
         && subset.can_serialize_key(element, || key.to_closure_text())
 }
 
@@ -50,12 +52,4 @@ pub(crate) fn pulled_back(space: &Space<'_>, op: &Op, element: &Ty, key: &Key) -
     };
     // A constant is useless as a key, because all elements would go to one partition.
     (!lineage::fields(&before)?.is_empty() && is_usable(space, element, &before)).then_some(before)
-}
-
-fn applied(key: &Key, element: &Value) -> Option<Value> {
-    match key {
-        Key::Path(path) => Some(path.iter().fold(element.clone(), |value, name| value.field(name))),
-        Key::Tuple(items) => items.iter().map(|item| applied(item, element)).collect::<Option<_>>().map(Value::tuple),
-        Key::Closure(_) => None,
-    }
 }

@@ -22,18 +22,13 @@ pub(crate) enum Taking {
 }
 
 /// Lists the parts that a closure of one parameter reads. Returns `None` if some use of its argument cannot be analyzed.
-pub(crate) fn read(closure: &syn::ExprClosure) -> Option<Vec<Path>> {
+pub(crate) fn read_by(closure: &suki_ir::Closure) -> Option<Vec<Path>> {
     let mut found = Vec::new();
-    over(closure, Taking::Value, &mut |path| {
+    over(&*closure.parsed()?, Taking::Value, &mut |path| {
         found.push(path.to_vec());
         Some(Expr::PLACEHOLDER)
     })?;
     Some(found)
-}
-
-/// Applies [`read`] to a closure of the program.
-pub(crate) fn read_by(closure: &suki_ir::Closure) -> Option<Vec<Path>> {
-    closure.parsed().and_then(|closure| read(&closure))
 }
 
 /// Returns the result of a closure that only selects parts of its one argument, possibly in nested tuples.

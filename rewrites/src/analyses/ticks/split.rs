@@ -235,8 +235,7 @@ impl Group<'_> {
             }
         }
         let all = self.inside.iter().all(|id| found.contains_key(id) || self.edges.contains(*id));
-        let by_class =
-            found.into_iter().filter_map(|(id, key)| Some((self.view.graph.find(self.view.classes[id.index()]?), key)));
+        let by_class = found.into_iter().filter_map(|(id, key)| Some((self.view.class(id)?, key)));
         all.then(|| Split(by_class.collect()))
     }
 

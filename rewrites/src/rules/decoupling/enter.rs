@@ -19,7 +19,6 @@ use crate::rules::placement::{may_send, operators};
 use crate::rules::{Apply, Rule, Strength};
 use crate::{Distribution, Logical, Rejection, Role, Sort};
 use egg::Id;
-use smallvec::smallvec;
 use suki_ir::{LocationId, LocationKind, Order};
 
 pub(crate) const RULE: Rule = Rule {
@@ -93,7 +92,7 @@ pub(crate) fn arrivals(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
         let own = encoded.roles(demand.place.role.domain()).iter();
         let own = own.filter(|(role, _)| anywhere && *role == demand.place.role);
         let needs = senders.chain(own).map(|(_, place)| Need { place: *place, stream: children[0] });
-        offers.extend(needs.map(|need| Offer { means: Implementation::Enter(id), needs: smallvec![need] }));
+        offers.extend(needs.map(|need| Offer::new(Implementation::Enter(id), [need])));
     }
     offers
 }

@@ -17,7 +17,6 @@ use crate::language::{Demand, Implementation, Offer};
 use crate::rules::placement::operators;
 use crate::rules::{Apply, Rule, Strength};
 use crate::{Distribution, Logical, Sort};
-use smallvec::smallvec;
 
 pub(crate) const RULE: Rule = Rule {
     name: "refer",
@@ -45,7 +44,7 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
         offers.extend(
             encoded
                 .definition(*origin)
-                .map(|stream| Offer { means: Implementation::Refer(*origin), needs: smallvec![demand.beside(stream)] }),
+                .map(|stream| Offer::new(Implementation::Refer(*origin), [demand.beside(stream)])),
         );
     }
     offers

@@ -18,7 +18,6 @@ use crate::rules::partitioning::partition;
 use crate::rules::{Apply, Rule, Strength};
 use crate::{Distribution, HopKind, Key, Logical, Sort};
 use egg::Id;
-use smallvec::smallvec;
 use std::mem::discriminant;
 use suki_ir::{LocationId, LocationKind};
 
@@ -56,7 +55,7 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
             needs.push(encoded.need(from, demand.place.distribution.clone(), sent.stream));
         }
     }
-    needs.into_iter().map(|need: Need| Offer { means: Implementation::Move, needs: smallvec![need] }).collect()
+    needs.into_iter().map(|need: Need| Offer::new(Implementation::Move, [need])).collect()
 }
 
 /// Returns whether two different locations belong to one of the `groups`.

@@ -18,7 +18,6 @@ use crate::Distribution;
 use crate::analyses::Encoded;
 use crate::language::{Demand, GATHER_TOGETHER, Implementation, Need, Offer};
 use crate::rules::{Apply, Rule, Strength};
-use smallvec::smallvec;
 use suki_ir::Order;
 
 pub(crate) const RULE: Rule = Rule {
@@ -45,5 +44,5 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     let is_bag = encoded.graph[demand.stream].data.stream().order == Order::None;
     let senders = encoded.roles(demand.place.role.domain()).iter().filter(|(role, _)| is_bag && role.is_split());
     let needs = senders.map(|(_, place)| Need { place: *place, stream: demand.stream });
-    needs.map(|need| Offer { means: Implementation::Move, needs: smallvec![need] }).collect()
+    needs.map(|need| Offer::new(Implementation::Move, [need])).collect()
 }

@@ -13,7 +13,7 @@
 
 use crate::analyses::{Encoded, keys, lineage};
 use crate::language::condition::Condition;
-use crate::language::{Demand, Offer};
+use crate::language::{Demand, LogicalId, Offer};
 use crate::rules::partitioning::widen;
 use crate::rules::placement::{execute, in_place, is_by_group, operators};
 use crate::rules::{Apply, Rule, Strength};
@@ -54,10 +54,10 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
                 if is_by_group(encoded, demand, lineage::position_of(key).as_ref().unwrap_or(key))
                     || !encoded.conditions.hold(Condition::KeyDetermined) =>
             {
-                offers.push(split(encoded, demand, id, children, key, key));
+                offers.push(split(encoded, demand, id, children, &[key, key]));
                 if !encoded.conditions.hold(Condition::SameKeyBothSides) {
                     let others = keys::candidates(encoded.view(), element, &["0"]);
-                    offers.extend(others.iter().map(|other| split(encoded, demand, id, children, key, other)));
+                    offers.extend(others.iter().map(|other| split(encoded, demand, id, children, &[key, other])));
                 }
             }
             Distribution::Any => {
@@ -72,24 +72,10 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     offers
 }
 
-fn split(
-    encoded: &Encoded,
-    demand: &Demand,
-    id: crate::language::LogicalId,
-    inputs: &[Id],
-    left: &Key,
-    right: &Key,
-) -> Offer {
-    let role = demand.place.role;
-    let mut needs = vec![
-        encoded.need(role, Distribution::Hash(left.clone()), inputs[0]),
-        encoded.need(role, Distribution::Hash(right.clone()), inputs[1]),
-    ];
-    needs.extend(inputs.get(2).map(|watermark| encoded.need(role, watermark_distribution(encoded), *watermark)));
-    execute(id, needs)
-}
-
-/// Returns the distribution of the watermark of a partitioned operator.
-pub(crate) fn watermark_distribution(encoded: &Encoded) -> Distribution {
-    if encoded.conditions.hold(Condition::WatermarkEverywhere) { Distribution::Replicated } else { Distribution::Any }
+/// Partitions the first inputs by `keys`. A further input is a watermark, which every partition needs.
+pub(super) fn split(encoded: &Encoded, demand: &Demand, id: LogicalId, inputs: &[Id], keys: &[&Key]) -> Offer {
+    let is_everywhere = encoded.conditions.hold(Condition::WatermarkEverywhere);
+    let watermark = if is_everywhere { Distribution::Replicated } else { Distribution::Any };
+    let distributions = keys.iter().map(|key| Distribution::Hash(Key::clone(key))).chain([watermark]);
+    execute(id, distributions.zip(inputs).map(|(spread, input)| encoded.need(demand.place.role, spread, *input)))
 }

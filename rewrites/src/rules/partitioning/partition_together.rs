@@ -19,7 +19,6 @@ use crate::Distribution;
 use crate::analyses::Encoded;
 use crate::language::{Demand, Implementation, Need, Offer, PARTITION_TOGETHER};
 use crate::rules::{Apply, Rule, Strength};
-use smallvec::smallvec;
 use suki_ir::Order;
 use suki_ir::projection::ANY_KEY;
 
@@ -52,5 +51,5 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     }
     let senders = encoded.roles(demand.place.role.domain()).iter();
     let needs = senders.map(|(_, place)| Need { place: *place, stream: demand.stream });
-    needs.map(|need| Offer { means: Implementation::Move, needs: smallvec![need] }).collect()
+    needs.map(|need| Offer::new(Implementation::Move, [need])).collect()
 }

@@ -15,10 +15,10 @@ use crate::analyses::dependency::determines;
 use crate::analyses::facts::Dependency;
 use crate::analyses::{Encoded, keys, lineage};
 use crate::language::condition::Condition;
-use crate::language::{Demand, LogicalId, Offer};
-use crate::rules::partitioning::join::watermark_distribution;
+use crate::language::{Demand, Offer};
+use crate::rules::partitioning::join::split;
 use crate::rules::partitioning::widen;
-use crate::rules::placement::{execute, in_place, operators};
+use crate::rules::placement::{in_place, operators};
 use crate::rules::{Apply, Rule, Strength};
 use crate::{Distribution, Key, Logical, Sort};
 use egg::Id;
@@ -46,26 +46,19 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
             Distribution::One => offers.push(in_place(demand, id, children)),
             Distribution::Hash(key) if !keys::keeps_groups(encoded.view(), demand.stream, &[], key) => {}
             Distribution::Hash(key) => offers.extend(
-                vote_key(encoded, key, group, children[0]).map(|key| split(encoded, demand, id, children, key)),
+                vote_key(encoded, key, group, children[0]).map(|key| split(encoded, demand, id, children, &[&key])),
             ),
             Distribution::Any => {
                 offers.extend(widen::by_group(encoded, demand, &[]));
                 if keys::has_key_at(encoded.view(), demand.stream, &[]) {
                     let keys = determined(encoded, children[0], group);
-                    offers.extend(keys.into_iter().map(|key| split(encoded, demand, id, children, key)));
+                    offers.extend(keys.into_iter().map(|key| split(encoded, demand, id, children, &[&key])));
                 }
             }
             Distribution::Replicated => {}
         }
     }
     offers
-}
-
-fn split(encoded: &Encoded, demand: &Demand, id: LogicalId, inputs: &[Id], votes: Key) -> Offer {
-    let role = demand.place.role;
-    let mut needs = vec![encoded.need(role, Distribution::Hash(votes), inputs[0])];
-    needs.extend(inputs.get(1).map(|watermark| encoded.need(role, watermark_distribution(encoded), *watermark)));
-    execute(id, needs)
 }
 
 /// Translates `key`, a function of the quorum key, into a key of the vote `(MemberId, T)`. `group` computes the quorum key from `T`.

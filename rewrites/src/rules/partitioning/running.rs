@@ -42,9 +42,6 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
 
 /// Returns whether the demanded stream is a running value for each key.
 fn is_keyed(encoded: &Encoded, demand: &Demand) -> bool {
-    let is_demanded = |id: &suki_ir::OperatorId| {
-        encoded.classes[id.index()].is_some_and(|class| encoded.graph.find(class) == encoded.graph.find(demand.stream))
-    };
-    let mut operators = encoded.program().operator_ids().filter(is_demanded);
+    let mut operators = encoded.program().operator_ids().filter(|id| encoded.view().is_class_of(*id, demand.stream));
     operators.any(|id| encoded.streams()[id.index()].shape == Shape::RunningKeyed)
 }

@@ -23,7 +23,6 @@ use crate::rules::placement::operators;
 use crate::rules::{Apply, Rule, Strength};
 use crate::{Distribution, Logical, Sort};
 use egg::Id;
-use smallvec::smallvec;
 use suki_ir::{LocationKind, Order};
 
 pub(crate) const RULE: Rule = Rule {
@@ -76,7 +75,7 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
         let Some(key) = key.filter(|_| partition::can_route(encoded, demand)) else { continue };
         let senders = encoded.roles(*from).iter().filter(|(role, _)| role.is_split());
         let needs = senders.map(|(role, _)| encoded.need(*role, Distribution::Hash(key.clone()), sent));
-        offers.extend(needs.map(|need| Offer { means: Implementation::Enter(id), needs: smallvec![need] }));
+        offers.extend(needs.map(|need| Offer::new(Implementation::Enter(id), [need])));
     }
     offers
 }

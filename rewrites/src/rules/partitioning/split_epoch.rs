@@ -48,10 +48,6 @@ pub(crate) struct Request<'a> {
     form: Form,
 }
 
-fn offer(means: Implementation, needs: impl IntoIterator<Item = Need>) -> Offer {
-    Offer { means, needs: needs.into_iter().collect() }
-}
-
 impl<'a> Request<'a> {
     /// Returns `None` if the demand is not for the rules of scopes.
     pub fn of(encoded: &'a Encoded, demand: &'a Demand) -> Option<Self> {
@@ -78,14 +74,14 @@ impl<'a> Request<'a> {
                 .iter()
                 .map(|place| Need { place: *place, stream });
             let keyed = asked.chain(own.map(|key| self.need(Distribution::Hash(key), stream)));
-            offers.extend(keyed.map(|need| offer(Implementation::Widen, [need])));
+            offers.extend(keyed.map(|need| Offer::new(Implementation::Widen, [need])));
         }
         // A channel to partitions that need no key routes by the spreading key.
         let can_route = *distribution == Distribution::One || allowed.spreading_key.is_some();
         if can_route && allowed.is_crossable {
             offers.extend(self.arrivals(id, self.class(id, Form::Early)));
         } else if can_route && allowed.can_send {
-            offers.extend(self.anywhere(stream).map(|need| offer(Implementation::Move, [need])));
+            offers.extend(self.anywhere(stream).map(|need| Offer::new(Implementation::Move, [need])));
             let is_forwarded = self.scopes.readers[id.index()].iter().any(|it| space.allowed[it.index()].is_crossable);
             let arrives =
                 self.form == Form::Written && !is_forwarded && space.streams[id.index()].shape == Shape::Collection;
@@ -123,12 +119,12 @@ impl<'a> Request<'a> {
         };
         fits.then_some(())?;
         if let Some(carried) = self.scopes.classes.get(&(id, Form::Carried)).filter(|_| self.form == Form::Written) {
-            return Some(offer(Implementation::Refer(id), [self.demand.beside(*carried)]));
+            return Some(Offer::new(Implementation::Refer(id), [self.demand.beside(*carried)]));
         }
         if let Some(blocks) =
             self.scopes.classes.get(&(id, Form::Blocks)).filter(|_| *distribution != Distribution::One)
         {
-            return Some(offer(Implementation::Execute(self.head), [self.need(Distribution::One, *blocks)]));
+            return Some(Offer::new(Implementation::Execute(self.head), [self.need(Distribution::One, *blocks)]));
         }
         let need = |(position, input): (usize, &OperatorId)| {
             let stream = self.class(*input, if self.form == Form::Early { Form::Early } else { Form::Written });
@@ -150,11 +146,11 @@ impl<'a> Request<'a> {
 
     fn on_partitioned_input(&self) -> Offer {
         let input = self.class(self.space.inputs(self.id)[0], Form::Written);
-        offer(Implementation::Execute(self.head), [self.need(Distribution::Any, input)])
+        Offer::new(Implementation::Execute(self.head), [self.need(Distribution::Any, input)])
     }
 
     fn arrivals(&self, hop: OperatorId, sent: Id) -> [Offer; 2] {
-        self.anywhere(sent).map(|need| offer(Implementation::Enter(self.scopes.channels[&hop]), [need]))
+        self.anywhere(sent).map(|need| Offer::new(Implementation::Enter(self.scopes.channels[&hop]), [need]))
     }
 
     fn anywhere(&self, stream: Id) -> [Need; 2] {

@@ -18,7 +18,6 @@ use crate::language::{Demand, Implementation, Need, Offer};
 use crate::rules::placement::{operators, outside_ticks};
 use crate::rules::{Apply, Rule, Strength};
 use crate::{Distribution, Key, Logical};
-use smallvec::smallvec;
 use suki_ir::Order;
 
 pub(crate) const RULE: Rule = Rule {
@@ -44,7 +43,7 @@ pub(crate) fn by_group(encoded: &Encoded, demand: &Demand, path: &[&str]) -> Vec
 }
 
 fn offer(need: Need) -> Offer {
-    Offer { means: Implementation::Widen, needs: smallvec![need] }
+    Offer::new(Implementation::Widen, [need])
 }
 
 /// Offers to partition by the element, by its owner, so that a client uses one partition, by the block of its position, and by

@@ -329,16 +329,8 @@ fn parameters(signature: &syn::Signature) -> Vec<syn::Pat> {
 }
 
 fn derives_default(attributes: &[syn::Attribute]) -> bool {
-    let is_default = |attribute: &syn::Attribute| {
-        let mut found = false;
-        // A parse error only hides the remaining derives, which is conservative.
-        let _ = attribute.parse_nested_meta(|meta| {
-            found |= meta.path.is_ident("Default");
-            Ok(())
-        });
-        found
-    };
-    attributes.iter().any(|attribute| attribute.path().is_ident("derive") && is_default(attribute))
+    let derives = attributes.iter().filter(|attribute| attribute.path().is_ident("derive"));
+    derives.flat_map(|it| suki_ir::syntax::attribute_arguments(&it.meta)).any(|it| it.path().is_ident("Default"))
 }
 
 /// Returns whether some path in `body` satisfies the predicate `is`.

@@ -118,7 +118,7 @@ fn to_key(functions: &Functions, by_sort: &BTreeMap<&Sort, Name>) -> Option<Key>
         arms.push(name.arm(&format!("{declared}::{variant}"))?);
     }
     let is_whole = arms.len() == by_sort.len();
-    is_whole.then(|| closure(format!("|x| match &{} {{ {} }}", of.place("x")?, arms.join(", "))))?
+    is_whole.then(|| closure(format!("|x| match &{} {{ {} }}", of.leaf(&|_| None)?, arms.join(", "))))?
 }
 
 fn canonical(text: &str) -> Option<String> {

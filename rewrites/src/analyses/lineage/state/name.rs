@@ -108,15 +108,6 @@ impl Name {
         }
     }
 
-    /// Prints a field of the element `x`, such as `x.1.id`.
-    pub fn place(&self, x: &str) -> Option<String> {
-        match self {
-            Name::Element => Some(x.to_string()),
-            Name::Field(of, field) => Some(format!("{}.{field}", of.place(x)?)),
-            _ => None,
-        }
-    }
-
     /// Prints the name as an expression over the element `x`. `bound` returns the variable for each field of a variant.
     pub fn text(&self, bound: &dyn Fn(&str) -> Option<String>) -> Option<String> {
         let operand = |name: &Name| {
@@ -156,7 +147,8 @@ impl Name {
         }
     }
 
-    fn leaf(&self, bound: &dyn Fn(&str) -> Option<String>) -> Option<String> {
+    /// Prints a field of the element, such as `x.1.id`. The fields of a payload have the names that `bound` gives them.
+    pub fn leaf(&self, bound: &dyn Fn(&str) -> Option<String>) -> Option<String> {
         match self {
             Name::Element => Some("x".to_string()),
             Name::Field(of, field) => Some(format!("{}.{field}", of.leaf(bound)?)),
