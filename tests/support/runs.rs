@@ -16,6 +16,11 @@ pub fn cached(args: &[&str]) -> Command {
     command
 }
 
+/// Runs a [`cached`] command to its end.
+pub fn tool(args: &[&str]) -> Run {
+    harness::run(&mut cached(args))
+}
+
 /// Returns the command `suki-opt run` with a fixed seed, the quickest build and the shared cache.
 pub fn runner(args: &[&str]) -> Command {
     cached(&[&["run", "--build", "dev", "--seed", "1"], args].concat())

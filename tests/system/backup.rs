@@ -4,8 +4,8 @@ mod members;
 mod protocols;
 
 use crate::program::Compiled;
-use crate::support::runs::{cache, wait_until};
-use crate::support::{Run, command, run};
+use crate::support::runs::{tool, wait_until};
+use crate::support::{command, run};
 use harness::{Child, Folder, Service, Signal, under_load};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -16,10 +16,6 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 /// The number of items that callers order in turn.
 const ITEMS: u64 = 16;
-
-fn tool(args: &[&str]) -> Run {
-    run(command(args).env("SUKI_CACHE", cache()))
-}
 
 fn lines(text: &str) -> Vec<Value> {
     text.lines().map(|line| serde_json::from_str(line).expect("each line is JSON")).collect()

@@ -1,14 +1,10 @@
 //! `simulate` and `verify` find the bugs of a protocol, and show each on one screen.
 
-use crate::support::runs::cache;
-use crate::support::{Run, command, run, scratch};
+use crate::support::runs::tool;
+use crate::support::scratch;
 
 /// A read is answered without its write-back. The shortest violation is a write and two reads.
 const STALE_READ: &str = "tests/system/counterexamples/abd_stale_read.ir";
-
-fn suki_opt(args: &[&str]) -> Run {
-    run(command(args).env("SUKI_CACHE", cache()))
-}
 
 /// Returns the lines of `text` between two headings.
 fn section<'a>(text: &'a str, from: &str, to: &str) -> Vec<&'a str> {
@@ -19,7 +15,7 @@ fn section<'a>(text: &'a str, from: &str, to: &str) -> Vec<&'a str> {
 #[track_caller]
 fn check_stale_read(args: &[&str], heading: &str) -> String {
     let diagram = scratch(&format!("stale-{}.svg", args[0]), "").display().to_string();
-    let run = suki_opt(&[args, &["--diagram", &diagram, STALE_READ]].concat());
+    let run = tool(&[args, &["--diagram", &diagram, STALE_READ]].concat());
     assert!(run.code == 1 && run.stdout.lines().count() <= 60, "{}{}", run.stdout, run.stderr);
     let operations = section(&run.stdout, heading, "the run:");
     let count = |word: &str| operations.iter().filter(|line| line.contains(word)).count();
@@ -46,7 +42,7 @@ fn verify_finds_a_stale_read_with_three_requests() {
         "{printed}"
     );
     let proven = ["of the source\n               proven: all", "bounds: 1 request in 2 combinations"];
-    suki_opt(&["verify", "--requests", "1", "--compare", "0", "--seeds", "0", STALE_READ]).prints(0, &proven);
+    tool(&["verify", "--requests", "1", "--compare", "0", "--seeds", "0", STALE_READ]).prints(0, &proven);
 }
 
 /// The server numbers the requests, but its replies may overtake one another. Nine in ten requests are ignored.
@@ -64,8 +60,7 @@ fn verify_checks_an_invariant_under_every_order_of_replies() {
         }"#;
     let file = scratch("tickets.ir", program).display().to_string();
     let clauses = |requests| {
-        let run =
-            suki_opt(&["verify", "--message-format=json", "--compare=0", "--seeds=0", "--requests", requests, &file]);
+        let run = tool(&["verify", "--message-format=json", "--compare=0", "--seeds=0", "--requests", requests, &file]);
         (run.code, run.json()["clauses"].take())
     };
     let ((passed, one), (failed, two)) = (clauses("1"), clauses("2"));
@@ -89,5 +84,5 @@ fn every_type_error_is_reported_at_its_expression() {
         clients.output("b", requests.map(|(client, id)| (client, id.pow("2"))));
         workload { drive("requests", |i, _| i); }"#;
     let file = scratch("mistyped.ir", program).display().to_string();
-    suki_opt(&["verify", "--message-format", "short", &file]).reports(1, &["mistyped.ir:4:16:", "mistyped.ir:5:73:"]);
+    tool(&["verify", "--message-format", "short", &file]).reports(1, &["mistyped.ir:4:16:", "mistyped.ir:5:73:"]);
 }

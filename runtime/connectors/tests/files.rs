@@ -123,14 +123,7 @@ fn large_files_come_in_pieces_and_go_on_where_they_were() {
     assert!((1..20_000).contains(&first.len()), "{}", first.len());
     // As a durable process does that starts again.
     let mut again = table.clone();
-    let mut rest = Vec::new();
-    loop {
-        let piece = again.read::<(u64, u64)>();
-        if piece.is_empty() {
-            break;
-        }
-        rest.extend(piece);
-    }
+    let rest = std::iter::repeat_with(|| again.read::<(u64, u64)>()).take_while(|piece| !piece.is_empty()).flatten();
     let all: Vec<(u64, u64)> = first.into_iter().chain(rest).collect();
     assert!(all == (0..20_000).map(|id| (id, id * 2)).collect::<Vec<_>>());
 }

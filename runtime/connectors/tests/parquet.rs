@@ -8,9 +8,11 @@ use parquet::data_type::{
 };
 use parquet::file::writer::SerializedFileWriter;
 use parquet::schema::parser::parse_message_type;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use suki_connectors::ParquetConnector;
 
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
 struct Order {
@@ -48,14 +50,7 @@ fn rows_are_elements() {
     let mut orders: Vec<Order> = source.read();
     assert!(!orders.is_empty());
     // As a durable process does that starts again.
-    let mut again = source.clone();
-    loop {
-        let more: Vec<Order> = again.read();
-        if more.is_empty() {
-            break;
-        }
-        orders.extend(more);
-    }
+    orders.extend(rest::<Order>(source.clone()));
     let expected = (0..200).map(|id| Order { id, name: "Müller".into(), price: id as f64 / 2.0 });
     assert_eq!(orders, expected.collect::<Vec<_>>());
     let wrong = std::panic::catch_unwind(|| suki_connectors::parquet("/nowhere").read::<Order>());
@@ -68,7 +63,7 @@ struct Cell<T> {
 }
 
 /// What is read of a file with one value in a column that a schema describes.
-fn read<D: DataType, T: Serialize + serde::de::DeserializeOwned>(column: &str, value: D::T) -> T {
+fn read<D: DataType, T: Serialize + DeserializeOwned>(column: &str, value: D::T) -> T {
     // Concurrent tests use the same schemas, so each call needs its own file.
     static FILES: AtomicUsize = AtomicUsize::new(0);
     let path = format!("{}/cell-{}.parquet", env!("CARGO_TARGET_TMPDIR"), FILES.fetch_add(1, Ordering::Relaxed));
@@ -171,16 +166,20 @@ fn sale(id: u64) -> Sale {
     }
 }
 
+/// Returns the elements that `source` has not read yet.
+fn rest<T: Serialize + DeserializeOwned>(mut source: ParquetConnector) -> Vec<T> {
+    std::iter::repeat_with(|| source.read::<T>()).take_while(|piece| !piece.is_empty()).flatten().collect()
+}
+
 /// All elements of a table.
-fn all<T: Serialize + serde::de::DeserializeOwned>(path: &str) -> Vec<T> {
-    let (mut source, mut all) = (suki_connectors::parquet(path), Vec::new());
-    loop {
-        let more = source.read();
-        if more.is_empty() {
-            return all;
-        }
-        all.extend(more);
-    }
+fn all<T: Serialize + DeserializeOwned>(path: &str) -> Vec<T> {
+    rest(suki_connectors::parquet(path))
+}
+
+/// Writes `elements` on a new thread, which is a process as far as the table knows.
+fn write_all<T: Serialize + DeserializeOwned + Sync>(path: &str, elements: &[T]) {
+    let write = || elements.iter().for_each(|element| drop(suki_connectors::parquet(path).write(element)));
+    std::thread::scope(|scope| scope.spawn(write).join()).expect("they can be written");
 }
 
 fn folder(name: &str) -> String {
@@ -194,33 +193,21 @@ fn folder(name: &str) -> String {
 fn what_is_written_is_read_again() {
     let sales: Vec<Sale> = (0..300).map(sale).collect();
     let path = folder("sales.parquet");
-    for piece in sales.chunks(100) {
-        let (piece, path) = (piece.to_vec(), path.clone());
-        // A process for each, as far as the table knows.
-        let written =
-            std::thread::spawn(move || piece.iter().for_each(|sale| drop(suki_connectors::parquet(&path).write(sale))));
-        written.join().expect("they can be written");
-    }
+    sales.chunks(100).for_each(|piece| write_all(&path, piece));
     assert_eq!(std::fs::read_dir(&path).expect("it is there").count(), 4, "three parts and a lock");
     assert_eq!(all::<Sale>(&path), sales);
     let path = folder("maps.parquet");
     let mixed = (std::collections::BTreeMap::from([(1u64, 2.5)]), Shop::Web { page: 3 }, 7u128, Shop::Town);
-    let (copy, one) = (path.clone(), mixed.clone());
-    std::thread::spawn(move || drop(suki_connectors::parquet(&copy).write(&one))).join().expect("they can be written");
+    write_all(&path, std::slice::from_ref(&mixed));
     assert_eq!(all::<(std::collections::BTreeMap<u64, f64>, Shop, u128, Shop)>(&path), [mixed]);
     let large = || suki_connectors::parquet(&folder("large.parquet")).write(&(1, u128::MAX));
     assert!(refused(large).contains("or more than 64 bits"));
     let path = folder("numbers.parquet");
-    let copy = path.clone();
-    std::thread::spawn(move || drop(suki_connectors::parquet(&copy).write(&7u64))).join().expect("they can be written");
+    write_all(&path, &[7u64]);
     assert_eq!(all::<u64>(&path), [7]);
     let path = folder("pairs.parquet");
     let pairs = [(7u64, "a".to_string()), (8, "b".to_string())];
-    let written = pairs.clone();
-    let copy = path.clone();
-    std::thread::spawn(move || written.iter().for_each(|pair| drop(suki_connectors::parquet(&copy).write(pair))))
-        .join()
-        .expect("they can be written");
+    write_all(&path, &pairs);
     assert_eq!(all::<(u64, String)>(&path), pairs);
 }
 
@@ -245,12 +232,7 @@ fn partitioned_folders_are_read_with_their_columns() {
         city: String,
     }
     let path = folder("partitioned.parquet");
-    let write = |partition: &str, x: u64| {
-        let part = format!("{path}/{partition}");
-        std::thread::spawn(move || drop(suki_connectors::parquet(&part).write(&Cell { x })))
-            .join()
-            .expect("it is written");
-    };
+    let write = |partition: &str, x: u64| write_all(&format!("{path}/{partition}"), &[Cell { x }]);
     write("plain", 0);
     assert!(refused(|| all::<Row>(&path)).contains("plain is neither a .parquet file nor a partition folder"));
     write("year=2025/city=S%C3%A3o Paulo", 1);
@@ -292,8 +274,7 @@ fn a_writer_that_is_killed_loses_nothing() {
     writer.wait().expect("it is ours");
     assert_eq!(all::<Sale>(&path), [], "no part is complete");
     let last = sale(1_000_000);
-    let (copy, one) = (path.clone(), last.clone());
-    std::thread::spawn(move || suki_connectors::parquet(&copy).write(&one)).join().expect("it can be written");
+    write_all(&path, std::slice::from_ref(&last));
     let found = all::<Sale>(&path);
     assert!(found.len() as u64 >= told + 2, "{} of {told}", found.len());
     let before = found.len() - 1;

@@ -60,7 +60,7 @@ fn many_requests_are_under_way() {
 
 #[test]
 fn a_call_is_answered_once_whoever_is_killed() {
-    let mut pair = Pair::start("called");
+    let mut pair = Pair::start();
     block_on(async {
         let client = connect(&durable::PLAN, &pair.folder.join("at")).await.expect("it is there");
         let mut tasks = count_all(&client, 100, 30);
@@ -156,8 +156,7 @@ fn another_program_is_refused() {
 
 #[test]
 fn whoever_is_missing_is_named() {
-    let temporary = tempfile::tempdir().expect("a temporary directory");
-    let folder = temporary.path();
+    let folder = &*harness::Folder::new();
     let options = |path: &Path| Options { timeout: Duration::from_millis(100), ..Options::new(path) };
     let began = Instant::now();
     let error = |path: &Path| block_on(connect(&PLAN, options(path))).err().expect("nobody is there").to_string();

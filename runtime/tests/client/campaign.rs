@@ -106,7 +106,7 @@ fn no_write_is_lost_or_repeated_and_memory_returns() {
         true => Size { values: 60, bursts: 20, clients: 100_000 },
         false => Size { values: 6, bursts: 1, clients: 500 },
     };
-    let mut pair = start("campaign", &[]);
+    let mut pair = start(&[]);
     let membership = pair.folder.join("at");
     block_on(async { Notebook::connect(&pair).await.call(1, Op::Add).await });
     let before = [0, 1].map(|process| memory_mib(&pair, process, "VmRSS"));

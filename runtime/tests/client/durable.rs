@@ -3,13 +3,12 @@
 //! A server keeps registers in a store, which is another process. Both run in processes of their own: this program once
 //! more, with one test and a variable that says which of them it is.
 
+use crate::cluster::Socket;
 use crate::plans::{self, channel, role};
 use crate::register::{Clients, Reply, Request, spec};
-use harness::{Child, Signal, copy_folder, wait_within};
+use harness::{Child, Folder, Signal, copy_folder, wait_within};
 use std::collections::HashMap;
-use std::io::{Read, Write};
-use std::os::unix::net::UnixStream;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 use suki_runtime::client::drive;
@@ -17,13 +16,12 @@ use suki_runtime::client::load::Load;
 use suki_runtime::client::report::Report;
 use suki_runtime::client::rng::Rng;
 use suki_runtime::keep::{KeepError, Parts};
-use suki_runtime::wire::hello::{From, Hello, WELCOME_BYTES};
+use suki_runtime::wire::hello::{From, Hello};
 use suki_runtime::wire::{WireError, decode};
 use suki_runtime::{
     Address, Channel, ClientId, ExitReason, Instance, Log, Membership, Net, Node, Options, Place, Plan, Recovered,
     Sender, Timer, host, keep, run, settle,
 };
-use tempfile::TempDir;
 
 const SERVER: u16 = 0;
 const CLIENTS: u16 = 1;
@@ -202,30 +200,24 @@ pub fn serve_as(plan: &'static Plan, node: impl FnOnce(u16, &Path, &mut Options)
 
 /// Both processes, and their folder.
 pub struct Pair {
-    pub folder: PathBuf,
     /// The test that runs the processes.
     test: &'static str,
     children: [Child; 2],
-    _temporary: TempDir,
+    /// This field is the last, because the processes use the folder until they are dropped.
+    pub folder: Folder,
 }
 
 impl Pair {
-    pub fn start(name: &str) -> Pair {
-        Pair::start_test("durable::process", name, &[])
+    pub fn start() -> Pair {
+        Pair::start_test("durable::process", &[])
     }
 
     /// Starts the processes of another program, with `files` in their folder.
-    pub fn start_test(test: &'static str, name: &str, files: &[(&str, &str)]) -> Pair {
-        let temporary = TempDir::with_prefix(name).expect("a temporary directory");
-        let folder = temporary.path().to_path_buf();
+    pub fn start_test(test: &'static str, files: &[(&str, &str)]) -> Pair {
+        let folder = Folder::new();
         std::fs::create_dir_all(folder.join("at")).expect("it can be written");
         files.iter().for_each(|(name, text)| std::fs::write(folder.join(name), text).expect("it can be written"));
-        Pair {
-            children: [0, 1].map(|process| spawn(test, process, &folder, false)),
-            folder,
-            test,
-            _temporary: temporary,
-        }
+        Pair { test, children: [0, 1].map(|process| spawn(test, process, &folder, false)), folder }
     }
 
     pub fn id(&self, process: usize) -> u32 {
@@ -304,13 +296,13 @@ fn check(report: &Report) {
 
 #[test]
 fn a_closed_process_serves_clients_only_after_its_marker_is_removed() {
-    let mut pair = Pair::start("closed");
+    let mut pair = Pair::start();
     check(&load(&pair.folder, 10));
     pair.stop(0);
     let marker = pair.folder.join("data/server-0-0").join(suki_runtime::control::CLOSED_FILE);
     std::fs::write(&marker, "").expect("it can be written");
     pair.restart(0);
-    let folder = pair.folder.clone();
+    let folder = pair.folder.to_path_buf();
     let client = std::thread::spawn(move || load(&folder, 10));
     std::thread::sleep(Duration::from_secs(2));
     assert!(!client.is_finished(), "a client was served");
@@ -321,16 +313,15 @@ fn a_closed_process_serves_clients_only_after_its_marker_is_removed() {
 /// Replies to requests that enter elsewhere need the session, also after a crash. Without the server, the store has no other turns.
 #[test]
 fn a_session_is_in_the_log_before_its_welcome() {
-    let mut pair = Pair::start("welcome");
+    let mut pair = Pair::start();
     check(&load(&pair.folder, 10));
     pair.kill(0);
     std::thread::sleep(Duration::from_millis(200));
     let incarnation = 0x0123_4567_89ab_cdef_u64;
     let from = From::Session { role: CLIENTS, client: ClientId::new(77), incarnation, received: 0, acknowledged: 0 };
     let hello = Hello { plan: PLAN.hash, to: Place { process: 1, member: 0, part: 0 }, from };
-    let mut stream = UnixStream::connect(pair.folder.join("s1")).expect("it listens");
-    stream.write_all(&hello.encode()).expect("it reads");
-    stream.read_exact(&mut [0; WELCOME_BYTES]).expect("it answers");
+    let mut socket = Socket::new(&Address::Unix(pair.folder.join("s1"))).expect("it listens");
+    socket.hello(&hello).expect("it is welcome");
     pair.kill(1);
     let files = std::fs::read_dir(pair.folder.join("data/store-0-0")).expect("it is there").flatten();
     let bytes: Vec<u8> = files.flat_map(|file| std::fs::read(file.path()).unwrap_or_default()).collect();
@@ -339,8 +330,8 @@ fn a_session_is_in_the_log_before_its_welcome() {
 
 #[test]
 fn whoever_is_killed_nothing_is_lost_or_done_twice() {
-    let mut pair = Pair::start("killed");
-    let folder = pair.folder.clone();
+    let mut pair = Pair::start();
+    let folder = pair.folder.to_path_buf();
     let client = std::thread::spawn(move || load(&folder, 30_000));
     let mut rng = Rng::new(1, 0, 0);
     let mut rounds = 0;
@@ -365,8 +356,8 @@ fn whoever_is_killed_nothing_is_lost_or_done_twice() {
 #[test]
 #[ignore = "slow: sends 300,000 requests"]
 fn processes_are_upgraded_one_by_one() {
-    let mut pair = Pair::start("upgraded");
-    let folder = pair.folder.clone();
+    let mut pair = Pair::start();
+    let folder = pair.folder.to_path_buf();
     let client = std::thread::spawn(move || load(&folder, 300_000));
     pair.await_requests();
     for process in [0, 1] {
@@ -387,7 +378,7 @@ fn processes_are_upgraded_one_by_one() {
 /// An older copy would send again, under the same numbers, something else than it has sent.
 #[test]
 fn an_older_copy_of_a_folder_is_found_out() {
-    let mut pair = Pair::start("copied");
+    let mut pair = Pair::start();
     let (folder, copy) = (pair.folder.join("data/server-0-0"), pair.folder.join("copy"));
     check(&load(&pair.folder, 500));
     [0, 1].into_iter().for_each(|process| pair.stop(process));
@@ -404,7 +395,7 @@ fn an_older_copy_of_a_folder_is_found_out() {
 /// The maker of a snapshot has the lock and the sockets of its parent, from its fork until it has loaded its program.
 #[test]
 fn a_start_waits_for_what_a_killed_process_has_left() {
-    let mut pair = Pair::start("left");
+    let mut pair = Pair::start();
     check(&load(&pair.folder, 10));
     pair.kill(0);
     let lock = std::fs::File::open(pair.folder.join("data/server-0-0/lock")).expect("it is there");
@@ -417,7 +408,7 @@ fn a_start_waits_for_what_a_killed_process_has_left() {
 
 #[test]
 fn a_run_goes_on_where_the_last_one_has_ended() {
-    let mut pair = Pair::start("later");
+    let mut pair = Pair::start();
     check(&load(&pair.folder, 2_000));
     let log_bytes = pair.log_bytes();
     for (process, name) in [(0, "server-0-0"), (1, "store-0-0")] {

@@ -5,6 +5,9 @@ mod application;
 #[allow(dead_code, reason = "other tests use the rest")]
 mod authority;
 mod campaign;
+#[path = "../processes/cluster.rs"]
+#[allow(dead_code, reason = "other tests use the rest")]
+mod cluster;
 mod durable;
 #[path = "../processes/namespace.rs"]
 mod namespace;

@@ -183,8 +183,8 @@ fn process() {
 }
 
 /// Starts both processes, with these files in their folder.
-pub fn start(name: &str, files: &[(&str, &str)]) -> Pair {
-    Pair::start_test("notebook::process", name, files)
+pub fn start(files: &[(&str, &str)]) -> Pair {
+    Pair::start_test("notebook::process", files)
 }
 
 /// A connected client.

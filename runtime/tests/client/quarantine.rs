@@ -50,7 +50,7 @@ fn skip_held(pair: &Pair) {
 
 #[test]
 fn a_request_of_a_client_is_skipped_automatically() {
-    let mut pair = Pair::start("poisoned-server");
+    let mut pair = Pair::start();
     assert_eq!(survive(&mut pair, POISONS_SERVER, |_, _| {}), (vec![None, Some(6)], 0));
     let [skipped] = &records(&pair, "server-0-0", "skipped")[..] else { panic!("one request is skipped") };
     let text = std::fs::read_to_string(skipped).expect("it is there");
@@ -64,13 +64,13 @@ fn a_message_of_a_peer_is_held_until_the_operator_skips_it() {
             skip_held(pair);
         }
     };
-    let survived = survive(&mut Pair::start("poisoned-store"), POISONS_STORE, operate);
+    let survived = survive(&mut Pair::start(), POISONS_STORE, operate);
     assert_eq!(survived, (vec![None, Some(6), Some(6)], 0));
 }
 
 #[test]
 fn a_fixed_version_handles_a_held_message() {
-    let mut pair = Pair::start("fixed-store");
+    let mut pair = Pair::start();
     let fix = |pair: &Pair| std::fs::write(pair.folder.join(FIXED), "").expect("a file");
     let survived = survive(&mut pair, POISONS_STORE, |pair, codes| {
         if codes.len() == 2 {
@@ -89,5 +89,5 @@ fn a_message_that_aborts_without_a_panic_is_held() {
         3 => skip_held(pair),
         _ => {}
     };
-    assert_eq!(survive(&mut Pair::start("aborted-store"), ABORTS_STORE, operate), (vec![None; 3], 0));
+    assert_eq!(survive(&mut Pair::start(), ABORTS_STORE, operate), (vec![None; 3], 0));
 }

@@ -1,16 +1,17 @@
 //! An application's client with a program of which only one member answers: the other one redirects.
 
 use crate::application::block_on;
+use crate::cluster::{Cluster, handler, stop};
 use crate::plans::channel;
 use std::time::Duration;
-use suki_runtime::client::application::{Client, Options as ClientOptions};
+use suki_runtime::client::application::{Client, Options};
 use suki_runtime::client::check::View;
 use suki_runtime::client::json;
 use suki_runtime::client::program::{Outbox, Program};
 use suki_runtime::client::rng::Rng;
 use suki_runtime::client::workload::{Call, Meaning, Workload};
 use suki_runtime::wire::{WireError, decode};
-use suki_runtime::{Address, ClientId, Instance, Membership, Net, Node, Options, Plan, Process, Role, Sender, Stop};
+use suki_runtime::{ClientId, Instance, Node, Place, Plan, Process, Role};
 
 const LEADER: u32 = 1;
 
@@ -28,28 +29,15 @@ static PLAN: Plan = Plan {
 };
 
 /// Answers with how many requests it has had.
-struct Member {
-    me: u32,
-    count: u64,
-    asked: Vec<(ClientId, u64)>,
-}
-
-impl Node for Member {
-    fn receive(&mut self, _: u16, from: Sender, payload: &[u8]) -> Result<(), WireError> {
-        let Sender::Client(client) = from else { return Err(WireError::Control) };
-        self.asked.push((client, decode(payload)?));
-        Ok(())
-    }
-
-    fn turn(&mut self, net: &mut Net) {
-        for (client, number) in self.asked.drain(..) {
-            self.count += 1;
-            match self.me == LEADER {
-                true => net.reply(1, client, &(number, self.count)),
-                false => net.reply(2, client, &(number, u64::from(LEADER))),
-            }
+fn member(me: u32) -> impl Node {
+    let mut count = 0_u64;
+    handler(move |net, client, number: u64| {
+        count += 1;
+        match me == LEADER {
+            true => net.reply(1, client, &(number, count)),
+            false => net.reply(2, client, &(number, u64::from(LEADER))),
         }
-    }
+    })
 }
 
 /// A request is its number, and the member that it goes to.
@@ -116,21 +104,10 @@ impl Program for Clients {
 
 #[test]
 fn a_client_asks_the_member_that_answers() {
-    let temporary = tempfile::tempdir().expect("a temporary directory");
-    let folder = temporary.path();
-    let servers = [0, 1].map(|me| {
-        let (path, stop) = (folder.to_path_buf(), Stop::default());
-        let asked = stop.clone();
-        let server = std::thread::spawn(move || {
-            let mut options = Options::new(me, 0, Membership::read(&path).expect("it is a folder"));
-            (options.stop, options.listen) = (asked, Some(Address::Unix(path.join(format!("s{me}")))));
-            let member = Member { me, count: 0, asked: Vec::new() };
-            suki_runtime::run(&PLAN, 0, options, Box::new(member)).expect("it starts")
-        });
-        (stop, server)
-    });
+    let cluster = Cluster::new(&PLAN, false);
+    let servers = [0, 1].map(|me| cluster.start(Place { process: 0, member: me, part: 0 }, move || member(me)));
     block_on(async {
-        let options = ClientOptions { timeout: Duration::from_secs(20), ..ClientOptions::new(folder) };
+        let options = Options { timeout: Duration::from_secs(20), ..Options::new(cluster.folder.to_path_buf()) };
         let number = |_: &(u64, u32), call: &Call| (call.i, call.target);
         let client = Client::connect(Clients, number, options).await.expect("both are there");
         for count in 1..=10 {
@@ -139,8 +116,5 @@ fn a_client_asks_the_member_that_answers() {
             assert!(matches!(answer, Reply::Answer(_, found) if found == count), "{answer:?}");
         }
     });
-    for (stop, server) in servers {
-        stop.ask();
-        server.join().expect("no panic");
-    }
+    stop(servers);
 }

@@ -1,5 +1,6 @@
 //! Registers with a key each, on one process, and their clients: what generated code would be, by hand.
 
+use crate::cluster::{Cluster, handler};
 use crate::plans::{channel, process, role};
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
@@ -11,7 +12,7 @@ use suki_runtime::client::rng::Rng;
 use suki_runtime::client::workload::{Call, Meaning, Workload, key_of};
 use suki_runtime::client::{drive, json};
 use suki_runtime::wire::{WireError, decode};
-use suki_runtime::{Address, ClientId, Instance, Membership, Net, Node, Options, Plan, Role, Sender, Stop};
+use suki_runtime::{ClientId, Instance, Node, Place, Plan, Role};
 
 /// Number, key, and what to put there.
 pub type Request = (u64, u64, Option<u64>);
@@ -50,56 +51,43 @@ pub enum Fault {
     Stall,
 }
 
-struct Server {
-    fault: Fault,
-    values: HashMap<u64, u64>,
-    arrived: Vec<(ClientId, Request)>,
-    count: u64,
-}
-
-impl Node for Server {
-    fn receive(&mut self, _: u16, from: Sender, payload: &[u8]) -> Result<(), WireError> {
-        let Sender::Client(client) = from else { return Err(WireError::Control) };
-        self.arrived.push((client, decode(payload)?));
-        Ok(())
-    }
-
-    fn turn(&mut self, net: &mut Net) {
-        for (client, (seq, key, put)) in
-            self.arrived.drain(..).filter(|(_, request)| !IGNORED_KEYS.contains(&request.1))
-        {
-            self.count += 1;
-            if self.fault == Fault::Fail && put == Some(0) {
-                suki_runtime::poison::fail(client, seq);
-                continue;
-            }
-            let value = self.values.entry(key).or_insert(0);
-            let before = *value;
-            let is_odd = self.count.is_multiple_of(100);
-            match (put, is_odd && self.fault == Fault::Stale) {
-                // A write that is answered and has no effect.
-                (_, true) | (None, _) => {}
-                (Some(put), false) => *value = put,
-            }
-            let reply: Reply = (seq, before);
-            match self.fault {
-                Fault::Forget if is_odd => continue,
-                Fault::Repeat if is_odd => net.reply(1, client, &reply),
-                Fault::Invent if is_odd => net.reply(1, client, &(seq + 1_000_000_000, before)),
-                Fault::Garble if is_odd => net.reply(1, client, &7_u8),
-                Fault::Stall if self.count == 100 => std::thread::sleep(std::time::Duration::from_secs(2)),
-                Fault::None
-                | Fault::Stall
-                | Fault::Forget
-                | Fault::Repeat
-                | Fault::Invent
-                | Fault::Stale
-                | Fault::Garble
-                | Fault::Fail => {}
-            }
-            net.reply(1, client, &reply);
+fn server(fault: Fault) -> impl Node {
+    let (mut values, mut count) = (HashMap::new(), 0_u64);
+    handler(move |net, client, (seq, key, put): Request| {
+        if IGNORED_KEYS.contains(&key) {
+            return;
         }
-    }
+        count += 1;
+        if fault == Fault::Fail && put == Some(0) {
+            suki_runtime::poison::fail(client, seq);
+            return;
+        }
+        let value = values.entry(key).or_insert(0);
+        let before = *value;
+        let is_odd = count.is_multiple_of(100);
+        match (put, is_odd && fault == Fault::Stale) {
+            // A write that is answered and has no effect.
+            (_, true) | (None, _) => {}
+            (Some(put), false) => *value = put,
+        }
+        let reply: Reply = (seq, before);
+        match fault {
+            Fault::Forget if is_odd => return,
+            Fault::Repeat if is_odd => net.reply(1, client, &reply),
+            Fault::Invent if is_odd => net.reply(1, client, &(seq + 1_000_000_000, before)),
+            Fault::Garble if is_odd => net.reply(1, client, &7_u8),
+            Fault::Stall if count == 100 => std::thread::sleep(std::time::Duration::from_secs(2)),
+            Fault::None
+            | Fault::Stall
+            | Fault::Forget
+            | Fault::Repeat
+            | Fault::Invent
+            | Fault::Stale
+            | Fault::Garble
+            | Fault::Fail => {}
+        }
+        net.reply(1, client, &reply);
+    })
 }
 
 /// Those of a plan whose channels begin like these.
@@ -204,22 +192,11 @@ pub fn drive_all(registers: &Registers, changes: Vec<Change<'_>>) -> Vec<Report>
 
 /// Serves as long as `used` runs, which gets the membership.
 pub fn serve<T>(registers: &Registers, used: impl FnOnce(&Path) -> T) -> T {
-    let temporary = tempfile::tempdir().expect("a temporary directory");
-    let folder = temporary.path();
-    let stop = Stop::default();
-    let (asked, fault, path, tcp) = (stop.clone(), registers.fault, folder.to_path_buf(), registers.tcp);
-    let tls = registers.tls.clone();
-    let server = std::thread::spawn(move || {
-        let mut options = Options::new(0, 0, Membership::read(&path).expect("it is a folder"));
-        (options.stop, options.tls) = (asked, tls);
-        if !tcp {
-            options.listen = Some(Address::Unix(path.join("s")));
-        }
-        let server = Server { fault, values: HashMap::new(), arrived: Vec::new(), count: 0 };
-        suki_runtime::run(&PLAN, 0, options, Box::new(server)).expect("it starts")
-    });
-    let result = used(folder);
-    stop.ask();
-    server.join().expect("no panic");
+    let (cluster, fault, tls) = (Cluster::new(&PLAN, registers.tcp), registers.fault, registers.tls.clone());
+    let place = Place { process: 0, member: 0, part: 0 };
+    let running =
+        cluster.start_with(place, |options| (options.tls, options.admin) = (tls, None), move || server(fault));
+    let result = used(&cluster.folder);
+    running.stop();
     result
 }

@@ -1,33 +1,30 @@
 //! The end of sessions: by the client, by replacement, and by eviction.
 
 use crate::application::block_on;
+use crate::cluster::Socket;
 use crate::durable::Pair;
 use crate::notebook::{CLIENTS, Clients, Notebook, Op, PLAN, clients, eventually, start};
-use std::io::{Read, Write};
-use std::os::unix::net::UnixStream;
 use std::time::Duration;
 use suki_runtime::client::application::Options;
 use suki_runtime::client::check::NoSpec;
 use suki_runtime::client::drive::drive;
 use suki_runtime::client::load::Load;
 use suki_runtime::limits::SESSIONS_MAX;
-use suki_runtime::wire::hello::{From, Hello, WELCOME_BYTES, decode_answer};
-use suki_runtime::{ClientId, Place};
+use suki_runtime::wire::hello::{From, Hello};
+use suki_runtime::{Address, ClientId, Place};
 
 /// Begins a session and disappears, as a client does that is killed, or that is from an earlier release.
 fn abandon_session(pair: &Pair, client: u64) {
     let from =
         From::Session { role: CLIENTS, client: ClientId::new(client), incarnation: 1, received: 0, acknowledged: 0 };
     let hello = Hello { plan: PLAN.hash, to: Place { process: 0, member: 0, part: 0 }, from };
-    let mut socket = UnixStream::connect(pair.folder.join("s0")).expect("the server listens");
-    let mut answer = [0; WELCOME_BYTES];
-    socket.write_all(&hello.encode()).and_then(|()| socket.read_exact(&mut answer)).expect("it answers");
-    decode_answer(&answer).expect("there is room");
+    let mut socket = Socket::new(&Address::Unix(pair.folder.join("s0"))).expect("the server listens");
+    socket.hello(&hello).expect("there is room");
 }
 
 #[test]
 fn clients_end_their_sessions_for_good() {
-    let mut pair = start("closed", &[]);
+    let mut pair = start(&[]);
     block_on(async {
         let client = Notebook::connect(&pair).await;
         client.call(0, Op::Add).await;
@@ -48,7 +45,7 @@ fn clients_end_their_sessions_for_good() {
 #[test]
 fn requests_of_a_client_that_has_left_are_handled() {
     for files in [&[][..], &[("volatile", "")]] {
-        let pair = start(&format!("left-{}", files.len()), files);
+        let pair = start(files);
         block_on(async {
             let client = Notebook::connect(&pair).await;
             for _ in 0..100 {
@@ -64,7 +61,7 @@ fn requests_of_a_client_that_has_left_are_handled() {
 #[test]
 fn requests_of_an_ended_session_are_not_sent_again() {
     for is_killed in [false, true] {
-        let mut pair = start(&format!("ended-{is_killed}"), &[]);
+        let mut pair = start(&[]);
         block_on(async {
             let options = Options { client: Some(ClientId::new(7)), ..Options::new(pair.folder.join("at")) };
             let (client, other) = (Notebook::connect_with(options).await, Notebook::connect(&pair).await);
@@ -85,7 +82,7 @@ fn requests_of_an_ended_session_are_not_sent_again() {
 
 #[test]
 fn abandoned_sessions_give_way_to_live_clients() {
-    let pair = start("evicted", &[]);
+    let pair = start(&[]);
     block_on(async {
         let client = Notebook::connect(&pair).await;
         (0..SESSIONS_MAX as u64 + 100).for_each(|number| abandon_session(&pair, number));

@@ -14,7 +14,7 @@ const MODES: [(&str, &[(&str, &str)]); 2] = [("durable", &[]), ("volatile", &[("
 #[test]
 fn values_from_nothing_to_16_mb_come_back() {
     for (mode, files) in MODES {
-        let pair = start(&format!("sizes-{mode}"), files);
+        let pair = start(files);
         block_on(async {
             let client = Notebook::connect(&pair).await;
             // A request has 28 bytes beside its text, and a reply 24.
@@ -32,7 +32,7 @@ fn values_from_nothing_to_16_mb_come_back() {
 #[test]
 fn a_burst_of_long_replies_repeats_no_write() {
     for (mode, files) in MODES {
-        let pair = start(&format!("burst-{mode}"), files);
+        let pair = start(files);
         for key in [0, 1] {
             block_on(async {
                 Notebook::connect(&pair).await.call(key, Op::Swap(text(80_000, 0))).await;
@@ -52,7 +52,7 @@ fn a_burst_of_long_replies_repeats_no_write() {
 #[test]
 fn a_paused_client_delays_nobody_and_takes_little_memory() {
     for (mode, files) in MODES {
-        let pair = start(&format!("paused-{mode}"), files);
+        let pair = start(files);
         block_on(async {
             Notebook::connect(&pair).await.call(0, Op::Swap(text(1_000_000, 0))).await;
             let mut reads = Notebook::connect(&pair).await.burst(0, 300).into_iter();
@@ -76,7 +76,7 @@ fn a_paused_client_delays_nobody_and_takes_little_memory() {
 
 #[test]
 fn only_the_request_above_the_limit_fails() {
-    let mut pair = start("limit", &[("mib", "2")]);
+    let mut pair = start(&[("mib", "2")]);
     block_on(async {
         let client = Notebook::connect(&pair).await;
         for key in [0, 1] {
@@ -107,14 +107,14 @@ fn load(pair: &crate::durable::Pair, bytes: usize, requests: u64) -> Report {
 #[test]
 fn the_load_driver_sends_and_receives_long_values() {
     for (mode, files) in MODES {
-        let report = load(&start(&format!("driver-{mode}"), files), 5_000_000, 8);
+        let report = load(&start(files), 5_000_000, 8);
         assert!(report.is_right() && report.counts.replies == 8, "{mode}: {report:?}");
     }
 }
 
 #[test]
 fn the_load_driver_names_the_limit() {
-    let mut pair = start("driver-limit", &[("mib", "2")]);
+    let mut pair = start(&[("mib", "2")]);
     let report = load(&pair, 3_000_000, 4);
     assert_eq!((report.counts.wrong, report.counts.lost), (4, 0), "{report:?}");
     assert!(report.examples[0].contains("the request has 3000028 bytes, and the limit is 2097152"), "{report:?}");

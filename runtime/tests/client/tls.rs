@@ -33,8 +33,7 @@ fn is_refused(registers: &Path, tls: Option<&Path>, expect: &str) {
 
 #[test]
 fn clients_show_their_certificate() {
-    let temporary = tempfile::tempdir().expect("a temporary directory");
-    let all = temporary.path();
+    let all = &*harness::Folder::new();
     let authority = Authority::new("ours");
     let program = PLAN.program;
     let (server, client) = (

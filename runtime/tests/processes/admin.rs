@@ -1,7 +1,7 @@
 //! The admin address.
 
 use crate::cluster::Cluster;
-use crate::echo::{CLIENTS, ECHO_PLACE, Echo, LEADER_PLACE, Leader, PLAN, REQUESTS};
+use crate::echo::{CLIENTS, ECHO_PLACE, LEADER_PLACE, Leader, PLAN, REQUESTS, echoing};
 use suki_runtime::ExitReason;
 
 #[test]
@@ -13,7 +13,7 @@ fn everything_is_counted_and_told() {
     assert!(health.ends_with("{\"ready\":false,\"stopping\":false,\"missing\":[\"echo/0/0\"]}"), "{health}");
     let status = |path: &str| cluster.get(LEADER_PLACE, path).split(' ').nth(1).map(str::to_string);
     assert_eq!((status("/live").as_deref(), status("/ready").as_deref()), (Some("200"), Some("503")));
-    let echo = cluster.start(ECHO_PLACE, Echo::default);
+    let echo = cluster.start(ECHO_PLACE, echoing);
     cluster.wait_health(LEADER_PLACE, "\"ready\":true");
     let mut client = cluster.client(LEADER_PLACE, CLIENTS, 5);
     for value in 0..10u64 {

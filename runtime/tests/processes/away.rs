@@ -2,7 +2,7 @@
 
 use crate::cluster::{Cluster, accept_as_peer, stop};
 use crate::echo::{CLIENTS, ECHO, Frozen, LEADER, LEADER_PLACE, REPLIES, REQUESTS};
-use crate::overflow::{FAN, Fan, Measure, echo, pump};
+use crate::overflow::{FAN, Fan, echo, measuring, pump};
 use crate::plans::role;
 use std::io::Read;
 use std::os::unix::net::UnixListener;
@@ -18,14 +18,14 @@ const AWAY: Duration = Duration::from_millis(11_000);
 #[ignore = "slow: waits for timeouts"]
 fn what_was_sent_meanwhile_arrives() {
     let cluster = Cluster::new(&FAN, false);
-    let path = cluster.folder.path().join("away.sock");
-    std::fs::write(cluster.folder.path().join("echo-1-0"), format!("unix:{}", path.display())).expect("it is ours");
+    let path = cluster.folder.join("away.sock");
+    std::fs::write(cluster.folder.join("echo-1-0"), format!("unix:{}", path.display())).expect("it is ours");
     let meet = || {
         let _ = std::fs::remove_file(&path);
         accept_as_peer(&UnixListener::bind(&path).expect("the folder can be written"))
     };
     let leader = cluster.start(LEADER_PLACE, Fan::default);
-    let first = cluster.start(echo(0), Measure::default);
+    let first = cluster.start(echo(0), measuring);
     drop(meet());
     std::fs::remove_file(&path).expect("it is ours");
     let mut client = cluster.client(LEADER_PLACE, CLIENTS, 1);
@@ -55,13 +55,13 @@ static RESTARTABLE: Plan = Plan {
 fn who_was_given_up_takes_part_again_after_a_restart() {
     let cluster = Cluster::new(&RESTARTABLE, false);
     let leader = cluster.start(LEADER_PLACE, Fan::default);
-    let first = cluster.start(echo(0), Measure::default);
-    let second = cluster.start(echo(1), || Frozen(Measure::default(), Duration::from_secs(8)));
+    let first = cluster.start(echo(0), measuring);
+    let second = cluster.start(echo(1), || Frozen(measuring(), Duration::from_secs(8)));
     let count = 400;
     assert_eq!(pump(cluster.client(LEADER_PLACE, CLIENTS, 1), count).len(), count);
     assert_eq!(cluster.counter(LEADER_PLACE, "crashed"), 1);
     assert_eq!(second.ended(), ExitReason::Fenced("leader/0/0".into()));
-    let second = cluster.start(echo(1), Measure::default);
+    let second = cluster.start(echo(1), measuring);
     cluster.wait_health(LEADER_PLACE, "\"missing\":[]");
     let mut client = cluster.client(LEADER_PLACE, CLIENTS, 2);
     client.send(REQUESTS, &"x".repeat(7));

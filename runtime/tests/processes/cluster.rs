@@ -1,10 +1,11 @@
 //! Processes on threads, and a client that speaks bytes.
 
+use harness::Folder;
 use rustls::{ClientConnection, StreamOwned};
+use serde::de::DeserializeOwned;
 use std::io::{self, Read, Write};
 use std::net::TcpStream;
 use std::os::unix::net::{UnixListener, UnixStream};
-use std::path::Path;
 use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::Duration;
@@ -12,30 +13,38 @@ use suki_runtime::wire::frame::{self, HEADER_BYTES};
 use suki_runtime::wire::hello::{
     From, HELLO_BYTES, Hello, Refusal, WELCOME_BYTES, Welcome, decode_answer, encode_answer,
 };
-use suki_runtime::{Address, ClientId, ExitReason, Membership, Node, Options, Place, Plan, Stop, run};
-use tempfile::TempDir;
+use suki_runtime::wire::{WireError, decode};
+use suki_runtime::{Address, ClientId, ExitReason, Membership, Net, Node, Options, Place, Plan, Sender, Stop, run};
 
 /// Nothing in these tests takes so long unless it is broken.
 pub const PATIENCE: Duration = Duration::from_secs(30);
 
-/// A temporary directory, which is deleted with the last of its clones.
-#[derive(Clone)]
-pub struct Folder(Arc<TempDir>);
+/// Returns a node that calls `handle` for each request in its next turn. Peers pass a request on together with its client.
+pub fn handler<T: DeserializeOwned>(handle: impl FnMut(&mut Net, ClientId, T)) -> impl Node {
+    Handler(Vec::new(), handle)
+}
 
-impl Folder {
-    pub fn new() -> Folder {
-        Folder(tempfile::tempdir().expect("a temporary directory").into())
+struct Handler<T, F>(Vec<(ClientId, T)>, F);
+
+impl<T: DeserializeOwned, F: FnMut(&mut Net, ClientId, T)> Node for Handler<T, F> {
+    fn receive(&mut self, _: u16, from: Sender, payload: &[u8]) -> Result<(), WireError> {
+        self.0.push(if let Sender::Client(client) = from { (client, decode(payload)?) } else { decode(payload)? });
+        Ok(())
     }
 
-    pub fn path(&self) -> &Path {
-        self.0.path()
+    fn fire(&mut self, _: u16) {
+        unreachable!("a handler has no timers");
+    }
+
+    fn turn(&mut self, net: &mut Net) {
+        self.0.drain(..).for_each(|(client, request)| self.1(net, client, request));
     }
 }
 
 /// The processes of one plan that run.
 pub struct Cluster {
     pub plan: &'static Plan,
-    pub folder: Folder,
+    pub folder: Arc<Folder>,
     tcp: bool,
 }
 
@@ -87,16 +96,16 @@ pub fn accept_as_peer(listener: &UnixListener) -> (UnixStream, Hello) {
 
 impl Cluster {
     pub fn new(plan: &'static Plan, tcp: bool) -> Cluster {
-        Cluster { plan, folder: Folder::new(), tcp }
+        Cluster { plan, folder: Folder::new().into(), tcp }
     }
 
     pub fn options(&self, place: Place) -> Options {
-        let membership = Membership::read(self.folder.path()).expect("it is a folder");
+        let membership = Membership::read(&self.folder).expect("it is a folder");
         let mut options = Options::new(place.member, place.part, membership);
         let name = self.plan.name(place).replace('/', "-");
         let address = |end: &str| match self.tcp {
             true => Address::Tcp("127.0.0.1:0".into()),
-            false => Address::Unix(self.folder.path().join(name.clone() + end)),
+            false => Address::Unix(self.folder.join(name.clone() + end)),
         };
         options.listen = Some(address(".sock"));
         options.admin = Some(address(".admin.sock"));
@@ -128,7 +137,7 @@ impl Cluster {
 
     /// Listens in place of a process, which the test then plays.
     pub fn listen_as(&self, place: Place) -> UnixListener {
-        let file = self.folder.path().join(self.plan.name(place).replace('/', "-"));
+        let file = self.folder.join(self.plan.name(place).replace('/', "-"));
         let listener = UnixListener::bind(file.with_extension("sock")).expect("the name is free");
         std::fs::write(&file, Address::Unix(file.with_extension("sock")).to_string()).expect("it can be written");
         listener
@@ -142,7 +151,7 @@ impl Cluster {
     /// A connection to the address in a file of the folder, as soon as it is there and somebody listens.
     fn connect_file(&self, name: &str) -> Socket {
         eventually(name, || {
-            let text = std::fs::read_to_string(self.folder.path().join(name)).ok()?;
+            let text = std::fs::read_to_string(self.folder.join(name)).ok()?;
             Socket::new(&text.trim().parse().expect("it is an address")).ok()
         })
     }
@@ -288,12 +297,12 @@ impl Socket {
     }
 
     /// Receives one message.
-    pub fn receive<T: serde::de::DeserializeOwned>(&mut self) -> io::Result<(u16, T)> {
+    pub fn receive<T: DeserializeOwned>(&mut self) -> io::Result<(u16, T)> {
         let header: [u8; HEADER_BYTES] = self.read()?;
         let mut bytes = header.to_vec();
         bytes.resize(frame::length(&header).expect("the header is there"), 0);
         self.read_into(&mut bytes[HEADER_BYTES..])?;
         let frame = frame::first(&bytes).expect("it is a frame").expect("it is all there");
-        Ok((frame.channel, suki_runtime::wire::decode(frame.payload).expect("it is a message")))
+        Ok((frame.channel, decode(frame.payload).expect("it is a message")))
     }
 }

@@ -1,7 +1,7 @@
 //! Connections between two processes break all the time: every element arrives once, in order.
 
 use crate::cluster::{Cluster, stop};
-use crate::echo::{CLIENTS, ECHO_PLACE, Echo, LEADER_PLACE, Leader, PLAN, REPLIES, REQUESTS};
+use crate::echo::{CLIENTS, ECHO_PLACE, LEADER_PLACE, Leader, PLAN, REPLIES, REQUESTS, echoing};
 use crate::proxy::cutting;
 use std::rc::Rc;
 use std::sync::atomic::Ordering;
@@ -10,7 +10,7 @@ use suki_runtime::{Address, Flush, Membership};
 
 fn check(seed: u64, flush: Flush) {
     let cluster = Cluster::new(&PLAN, false);
-    let folder = cluster.folder.path().to_path_buf();
+    let folder = cluster.folder.to_path_buf();
     let cuts = cutting(&folder.join("proxy.sock"), folder.join("echo-0-0.sock"), Rng::new(seed, 0, 0));
     let list = folder.join("through-the-proxy.toml");
     let text = format!(
@@ -23,7 +23,7 @@ fn check(seed: u64, flush: Flush) {
         options.flush = flush;
     };
     let leader = cluster.start_with(LEADER_PLACE, change, Leader::default);
-    let echo = cluster.start(ECHO_PLACE, Echo::default);
+    let echo = cluster.start(ECHO_PLACE, echoing);
     let address = Address::Unix(folder.join("leader-0-0.sock"));
     let mut client = cluster.client_at(&address, LEADER_PLACE, CLIENTS, 1);
     let count = 20_000u64;

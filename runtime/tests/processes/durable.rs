@@ -1,30 +1,17 @@
 //! What a durable process goes on with, and what it refuses. That it loses nothing is shown in `tests/client`.
 
-use crate::cluster::{Cluster, eventually, stop};
-use crate::echo::{CLIENTS, ECHO, ECHO_PLACE, Echo, LEADER_PLACE, Leader, PLAN, QUESTIONS, REQUESTS};
+use crate::cluster::{Cluster, eventually, handler, stop};
+use crate::echo::{CLIENTS, ECHO, ECHO_PLACE, LEADER_PLACE, Leader, PLAN, QUESTIONS, REQUESTS, echoing};
 use std::path::{Path, PathBuf};
-use suki_runtime::wire::{WireError, decode};
-use suki_runtime::{ClientId, ExitReason, Instance, Net, Node, Options, Plan, Sender, run};
+use suki_runtime::{ExitReason, Instance, Node, Options, Plan, run};
 
 /// The same program with another comment.
 static CHANGED: Plan = Plan { hash: 70, ..PLAN };
 
 /// Asks the echo twice.
-#[derive(Default)]
-struct Insistent(Vec<(ClientId, u64)>);
-
-impl Node for Insistent {
-    fn receive(&mut self, _: u16, from: Sender, payload: &[u8]) -> Result<(), WireError> {
-        let Sender::Client(client) = from else { return Err(WireError::Control) };
-        self.0.push((client, decode(payload)?));
-        Ok(())
-    }
-
-    fn turn(&mut self, net: &mut Net) {
-        for request in self.0.drain(..) {
-            (0..2).for_each(|_| net.send(QUESTIONS, Instance::new(ECHO, 0, 0), &request));
-        }
-    }
+fn insistent() -> impl Node {
+    let echo = Instance::new(ECHO, 0, 0);
+    handler(move |net, client, value: u64| (0..2).for_each(|_| net.send(QUESTIONS, echo, &(client, value))))
 }
 
 fn durable(data: &Path) -> impl FnOnce(&mut Options) + Send + 'static {
@@ -45,7 +32,7 @@ fn questions(cluster: &Cluster, place: suki_runtime::Place, direction: &str, cou
 #[test]
 fn a_program_goes_on_if_it_does_the_same() {
     let cluster = Cluster::new(&PLAN, false);
-    let data = cluster.folder.path().join("data");
+    let data = cluster.folder.join("data");
     let leader = cluster.start_with(LEADER_PLACE, durable(&data), Leader::default);
     let mut client = cluster.client(LEADER_PLACE, CLIENTS, 1);
     (1..=3u64).for_each(|value| client.send(REQUESTS, &value));
@@ -57,7 +44,7 @@ fn a_program_goes_on_if_it_does_the_same() {
         durable(&data)(&mut options);
         run(plan, 0, options, node).expect_err("it cannot go on").to_string()
     };
-    let error = start(&PLAN, Box::<Insistent>::default());
+    let error = start(&PLAN, Box::new(insistent()));
     assert!(error.contains("leader-0-0/turns.0: turn ") && error.contains("produced different output"), "{error}");
     static SPLIT: Plan = Plan { channels: &[], ..PLAN };
     let error = start(&SPLIT, Box::<Leader>::default());
@@ -66,7 +53,7 @@ fn a_program_goes_on_if_it_does_the_same() {
     // Nobody has heard the questions yet, and they are still there.
     let changed = Cluster::new(&CHANGED, false);
     let leader = changed.start_with(LEADER_PLACE, durable(&data), Leader::default);
-    let echo = changed.start_with(ECHO_PLACE, durable(&data), Echo::default);
+    let echo = changed.start_with(ECHO_PLACE, durable(&data), echoing);
     questions(&changed, ECHO_PLACE, "in", 3);
     stop([leader, echo]);
 }
@@ -74,15 +61,15 @@ fn a_program_goes_on_if_it_does_the_same() {
 #[test]
 fn a_process_without_its_folder_is_refused() {
     let cluster = Cluster::new(&PLAN, false);
-    let data = cluster.folder.path().join("data");
+    let data = cluster.folder.join("data");
     let leader = cluster.start_with(LEADER_PLACE, durable(&data), Leader::default);
-    let echo = cluster.start_with(ECHO_PLACE, durable(&data), Echo::default);
+    let echo = cluster.start_with(ECHO_PLACE, durable(&data), echoing);
     let mut client = cluster.client(LEADER_PLACE, CLIENTS, 1);
     client.send(REQUESTS, &1u64);
     assert_eq!(client.receive::<u64>().expect("a reply").1, 2);
     assert_eq!(echo.stop(), ExitReason::Stopped);
     std::fs::remove_dir_all(data.join("echo-0-0")).expect("it is there");
-    let echo = cluster.start_with(ECHO_PLACE, durable(&data), Echo::default);
+    let echo = cluster.start_with(ECHO_PLACE, durable(&data), echoing);
     assert_eq!(echo.ended(), ExitReason::Fenced("leader/0/0".into()));
     assert_eq!(leader.stop(), ExitReason::Stopped);
 }

@@ -1,6 +1,6 @@
 //! A leader asks an echo, and answers the client.
 
-use crate::cluster::{Cluster, Running, Socket, stop};
+use crate::cluster::{Cluster, Running, Socket, handler, stop};
 use crate::plans::{channel, process, role};
 use std::time::Duration;
 use suki_runtime::wire::{WireError, decode};
@@ -63,22 +63,8 @@ impl Node for Leader {
     }
 }
 
-#[derive(Default)]
-pub struct Echo {
-    questions: Vec<(ClientId, u64)>,
-}
-
-impl Node for Echo {
-    fn receive(&mut self, _: u16, _: Sender, payload: &[u8]) -> Result<(), WireError> {
-        self.questions.push(decode(payload)?);
-        Ok(())
-    }
-
-    fn turn(&mut self, net: &mut Net) {
-        for (client, value) in self.questions.drain(..) {
-            net.send(ANSWERS, Instance::new(LEADER, 0, 0), &(client, value + 1));
-        }
-    }
+pub fn echoing() -> impl Node {
+    handler(|net, client, value: u64| net.send(ANSWERS, Instance::new(LEADER, 0, 0), &(client, value + 1)))
 }
 
 /// A node that freezes for some time at its first message.
@@ -98,7 +84,7 @@ impl<N: Node> Node for Frozen<N> {
 /// Starts the leader and the echo of `plan`, on Unix sockets.
 pub fn start(plan: &'static Plan) -> (Cluster, [Running; 2]) {
     let cluster = Cluster::new(plan, false);
-    let running = [cluster.start(LEADER_PLACE, Leader::default), cluster.start(ECHO_PLACE, Echo::default)];
+    let running = [cluster.start(LEADER_PLACE, Leader::default), cluster.start(ECHO_PLACE, echoing)];
     (cluster, running)
 }
 
@@ -118,7 +104,7 @@ fn check(tcp: bool, flush: Flush) {
         client.send(REQUESTS, &value);
     }
     other.send(REQUESTS, &7u64);
-    let echo = cluster.start_with(ECHO_PLACE, move |options| options.flush = flush, Echo::default);
+    let echo = cluster.start_with(ECHO_PLACE, move |options| options.flush = flush, echoing);
     for value in 0..1_000u64 {
         assert_eq!(client.receive::<u64>().expect("a reply"), (REPLIES, value + 1));
     }

@@ -1,6 +1,6 @@
 //! A home with two parts: they fail as one, and the home's timer is silent unless all are there.
 
-use crate::cluster::{Cluster, PATIENCE, accept_as_peer, eventually, stop};
+use crate::cluster::{Cluster, PATIENCE, accept_as_peer, eventually, handler, stop};
 use crate::plans::{process, role};
 use std::io::Write;
 use std::time::Duration;
@@ -82,30 +82,16 @@ impl Node for Home {
     }
 }
 
-pub struct Part(pub Place, pub Vec<ClientId>);
-
-impl Node for Part {
-    fn receive(&mut self, _: u16, _: Sender, payload: &[u8]) -> Result<(), WireError> {
-        self.1.push(decode(payload)?);
-        Ok(())
-    }
-
-    fn fire(&mut self, _: u16) {
-        unreachable!("parts have no timers");
-    }
-
-    fn turn(&mut self, net: &mut Net) {
-        for client in self.1.drain(..) {
-            net.send(DONE, Instance::new(HOME, 0, 0), &(client, u64::from(self.0.part)));
-        }
-    }
+/// Returns the node of a partition, which reports each piece of work as done.
+pub fn helper(place: Place) -> impl Node {
+    handler(move |net, client, ()| net.send(DONE, Instance::new(HOME, 0, 0), &(client, u64::from(place.part))))
 }
 
 #[test]
 fn the_timer_is_silent_until_all_are_there() {
     let cluster = Cluster::new(&PLAN, false);
     let home = cluster.start(HOME_PLACE, Home::default);
-    let first = cluster.start(part(0), || Part(part(0), Vec::new()));
+    let first = cluster.start(part(0), || helper(part(0)));
     let mut client = cluster.client(HOME_PLACE, CLIENTS, 1);
     for _ in 0..300 {
         client.send(ASKED, &true);
@@ -113,7 +99,7 @@ fn the_timer_is_silent_until_all_are_there() {
             assert_eq!(fired, u64::MAX, "one part answers, and the timer is silent");
         }
     }
-    let second = cluster.start(part(1), || Part(part(1), Vec::new()));
+    let second = cluster.start(part(1), || helper(part(1)));
     let end = std::time::Instant::now() + PATIENCE;
     loop {
         client.send(ASKED, &true);
@@ -129,8 +115,8 @@ fn the_timer_is_silent_until_all_are_there() {
 fn when_a_part_goes_all_go() {
     let cluster = Cluster::new(&PLAN, false);
     let home = cluster.start(HOME_PLACE, Home::default);
-    let first = cluster.start(part(0), || Part(part(0), Vec::new()));
-    let second = cluster.start(part(1), || Part(part(1), Vec::new()));
+    let first = cluster.start(part(0), || helper(part(0)));
+    let second = cluster.start(part(1), || helper(part(1)));
     let mut client = cluster.client(HOME_PLACE, CLIENTS, 1);
     client.send(ASKED, &true);
     crate::outage::expect_replies(&mut client);
@@ -145,7 +131,7 @@ fn when_a_part_goes_all_go() {
 fn a_silent_part_is_waited_for() {
     let cluster = Cluster::new(&PLAN, false);
     let listener = cluster.listen_as(part(1));
-    let first = cluster.start(part(0), || Part(part(0), Vec::new()));
+    let first = cluster.start(part(0), || helper(part(0)));
     let home = cluster.start(HOME_PLACE, Home::default);
     let (socket, _) = accept_as_peer(&listener);
     let stand = |stands| {

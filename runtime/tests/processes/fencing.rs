@@ -1,7 +1,7 @@
 //! A process that comes back is another one.
 
 use crate::cluster::{Cluster, Socket, stop};
-use crate::echo::{CLIENTS, ECHO, ECHO_PLACE, Echo, LEADER, LEADER_PLACE, Leader, PLAN, assert_served, start};
+use crate::echo::{CLIENTS, ECHO, ECHO_PLACE, LEADER, LEADER_PLACE, Leader, PLAN, assert_served, echoing, start};
 use crate::plans::role;
 use suki_runtime::wire::hello::{From, HELLO_BYTES, Hello, Refusal, Welcome, encode_answer};
 use suki_runtime::{ExitReason, Plan, Role};
@@ -21,7 +21,7 @@ fn a_returned_answerer_is_refused() {
     let mut client = cluster.client(LEADER_PLACE, CLIENTS, 1);
     assert_served(&mut client, 1);
     assert_eq!(echo.stop(), ExitReason::Stopped);
-    let returned = cluster.start(ECHO_PLACE, Echo::default);
+    let returned = cluster.start(ECHO_PLACE, echoing);
     assert_eq!(returned.ended(), ExitReason::Fenced("leader/0/0".into()));
     assert_eq!(leader.stop(), ExitReason::Stopped);
 }
@@ -44,7 +44,7 @@ fn a_restartable_process_may_return() {
     for value in 0..5u64 {
         assert_served(&mut client, value);
         assert_eq!(echo.stop(), ExitReason::Stopped);
-        echo = cluster.start(ECHO_PLACE, Echo::default);
+        echo = cluster.start(ECHO_PLACE, echoing);
         // What was sent to the old one may be lost with it: wait for the new one.
         cluster.wait_health(LEADER_PLACE, "\"missing\":[]");
     }

@@ -2,7 +2,7 @@
 
 use crate::cluster::{Cluster, Socket, stop};
 use crate::echo::{
-    ANSWERS, CLIENTS, ECHO_PLACE, Echo, LEADER_PLACE, Leader, PLAN, REPLIES, REQUESTS, assert_served, start,
+    ANSWERS, CLIENTS, ECHO_PLACE, LEADER_PLACE, Leader, PLAN, REPLIES, REQUESTS, assert_served, echoing, start,
 };
 use suki_runtime::client::rng::Rng;
 use suki_runtime::limits::{ADMIN_CONNECTIONS_MAX, FRAME_BYTES_MAX, HANDSHAKES_MAX};
@@ -67,7 +67,7 @@ fn the_memory_of_a_stranger_ends_nobody() {
     let from = From::Peer { place: ECHO_PLACE, incarnation: 5, met: 99, received: 0 };
     let hello = Hello { plan: PLAN.hash, to: LEADER_PLACE, from };
     assert_eq!(cluster.connect(LEADER_PLACE).hello(&hello), Err(Refusal::Resume));
-    let echo = cluster.start(ECHO_PLACE, Echo::default);
+    let echo = cluster.start(ECHO_PLACE, echoing);
     let mut good = cluster.client(LEADER_PLACE, CLIENTS, 1);
     assert_served(&mut good, 1);
     assert_eq!(cluster.connect(LEADER_PLACE).hello(&hello), Err(Refusal::Incarnation));

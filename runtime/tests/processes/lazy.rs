@@ -1,8 +1,8 @@
 //! Lazy durability: the contents of the log, synced channels, replay and snapshots.
 
-use crate::cluster::{Folder, eventually};
+use crate::cluster::eventually;
 use crate::relay::{DIRECT, FRONT, Service, worker};
-use harness::copy_folder;
+use harness::{Folder, copy_folder};
 use std::time::Duration;
 use suki_runtime::rejoin::Storage;
 use suki_runtime::{ExitReason, Plan};
@@ -29,9 +29,9 @@ fn a_synced_reply_survives_a_crash_and_replay_sends_nothing() {
             assert_eq!(client.ask(0, number), expected);
             assert!(log_bytes(&service) > before, "the reply has left before its request was on disk");
         }
-        copy_folder(&service.folder(0), crashed.path());
+        copy_folder(&service.folder(0), &crashed);
         assert_eq!(zero.stop(), ExitReason::Stopped);
-        copy_folder(crashed.path(), &service.folder(0));
+        copy_folder(&crashed, &service.folder(0));
     }
 }
 

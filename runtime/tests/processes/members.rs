@@ -1,8 +1,8 @@
 //! Members that come and go: sessions, changes, identities and fencing.
 
-use crate::cluster::{Folder, eventually};
+use crate::cluster::eventually;
 use crate::relay::{DIRECT, FRONT, HELPED, Service, worker};
-use harness::copy_folder;
+use harness::{Folder, copy_folder};
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 use suki_runtime::rejoin::{Identity, Storage};
@@ -85,9 +85,9 @@ fn a_durable_member_keeps_its_session_across_a_restart_and_its_state_across_a_lo
 
     // The front has logged its changes, and its replay checks that it sends the same bytes.
     let (folder, crashed) = (service.data().join("front-0-0"), Folder::new());
-    copy_folder(&folder, crashed.path());
+    copy_folder(&folder, &crashed);
     assert_eq!(front.stop(), ExitReason::Stopped);
-    copy_folder(crashed.path(), &folder);
+    copy_folder(&crashed, &folder);
     let front = service.start(FRONT);
     assert_eq!(service.client().ask(0, 1).1, 8);
     let of_zero =
@@ -113,8 +113,8 @@ fn a_replaced_member_that_still_runs_is_fenced() {
 
     // The replacement runs on another machine, with a list of addresses.
     let (other, identity) = (Folder::new(), Identity::draw(1));
-    identity.create(other.path(), "workers/0/0").expect("it is new");
-    let (data, front) = (other.path().to_path_buf(), service.cluster.folder.path().join("front-0-0.sock"));
+    identity.create(&other, "workers/0/0").expect("it is new");
+    let (data, front) = (other.to_path_buf(), service.cluster.folder.join("front-0-0.sock"));
     let _new = service.start_with(worker(0), move |options| {
         let list = format!("[addresses]\n\"front/0/0\" = \"unix:{}\"\n", front.display());
         std::fs::write(data.join("members.toml"), list).expect("it can be written");
@@ -134,14 +134,14 @@ fn an_old_copy_of_a_folder_is_fenced_for_good() {
         let (_front, zero) = (service.start(FRONT), service.start(worker(0)));
         service.joined(0);
         assert_eq!(zero.stop(), ExitReason::Stopped);
-        copy_folder(&service.folder(0), copy.path());
+        copy_folder(&service.folder(0), &copy);
         let zero = service.start(worker(0));
         if storage == Storage::Lazy {
             service.joined(0);
         }
         assert_eq!(service.client().ask(0, 1).1, 1);
         assert_eq!(zero.stop(), ExitReason::Stopped);
-        copy_folder(copy.path(), &service.folder(0));
+        copy_folder(&copy, &service.folder(0));
         assert_eq!(service.start(worker(0)).ended(), ExitReason::Fenced("front/0/0".into()));
         assert!(service.refusal(worker(0)).contains("the folder is an old copy"));
     }
@@ -158,11 +158,11 @@ fn a_member_with_a_disk_starts_only_on_its_state() {
     assert!(Identity::founder().create(&service.data(), "workers/0/0").is_err());
 
     let (file, kept) = (service.folder(0).join(Identity::FILE), Folder::new());
-    std::fs::rename(&file, kept.path().join(Identity::FILE)).expect("it exists");
+    std::fs::rename(&file, kept.join(Identity::FILE)).expect("it exists");
     assert_eq!(Identity::read(&service.data(), "workers/0/0").expect("it is readable"), Some(Identity::founder()));
     std::fs::write(&file, "{\"format\": 2}").expect("it can be written");
     assert!(service.refusal(worker(0)).contains("a later version of suki-opt"));
-    copy_folder(kept.path(), &service.folder(0));
+    copy_folder(&kept, &service.folder(0));
     assert!(service.refusal(worker(0)).contains("its log is missing"));
 }
 

@@ -1,7 +1,7 @@
 //! A fault domain pauses while its processes cannot connect, and exits when one of them has ended.
 
 use crate::cluster::{Cluster, Running, Socket, accept_as_peer, eventually};
-use crate::family::{ASKED, CLIENTS, HOME_PLACE, Home, PLAN, Part, part};
+use crate::family::{ASKED, CLIENTS, HOME_PLACE, Home, PLAN, helper, part};
 use std::net::Shutdown;
 use std::os::unix::net::{UnixListener, UnixStream};
 use std::path::PathBuf;
@@ -43,7 +43,7 @@ impl Proxied {
     }
 
     fn path(&self, place: Place, extension: &str) -> PathBuf {
-        self.cluster.folder.path().join(PLAN.name(place).replace('/', "-")).with_extension(extension)
+        self.cluster.folder.join(PLAN.name(place).replace('/', "-")).with_extension(extension)
     }
 
     fn run(&self, place: Place) -> Running {
@@ -52,7 +52,7 @@ impl Proxied {
             move |options: &mut Options| options.membership = Rc::new(Membership::read(&list).expect("it is valid"));
         match place == HOME_PLACE {
             true => self.cluster.start_with(place, change, Home::default),
-            false => self.cluster.start_with(place, change, move || Part(place, Vec::new())),
+            false => self.cluster.start_with(place, change, move || helper(place)),
         }
     }
 

@@ -1,6 +1,6 @@
 //! One of two members stops for ever: its queue ends, and the rest goes on.
 
-use crate::cluster::{Cluster, Socket, accept_as_peer, stop};
+use crate::cluster::{Cluster, Socket, accept_as_peer, handler, stop};
 use crate::echo::{ANSWERS, CLIENTS, ECHO, LEADER, LEADER_PLACE, PLAN, QUESTIONS, REPLIES, REQUESTS};
 use crate::plans::{channel, process, role};
 use std::os::unix::net::UnixStream;
@@ -54,21 +54,8 @@ impl Node for Fan {
 }
 
 /// Answers with lengths.
-#[derive(Default)]
-pub struct Measure(Vec<(ClientId, u64)>);
-
-impl Node for Measure {
-    fn receive(&mut self, _: u16, _: Sender, payload: &[u8]) -> Result<(), WireError> {
-        let (client, bytes): (ClientId, String) = decode(payload)?;
-        self.0.push((client, bytes.len() as u64));
-        Ok(())
-    }
-
-    fn turn(&mut self, net: &mut Net) {
-        for answer in self.0.drain(..) {
-            net.send(ANSWERS, Instance::new(LEADER, 0, 0), &answer);
-        }
-    }
+pub fn measuring() -> impl Node {
+    handler(|net, client, text: String| net.send(ANSWERS, Instance::new(LEADER, 0, 0), &(client, text.len() as u64)))
 }
 
 /// Stands for `echo/1/0`: is welcome, and leaves the rest to `then`.
@@ -104,7 +91,7 @@ fn a_member_that_has_stopped_is_given_up_and_the_rest_goes_on() {
     let cluster = Cluster::new(&FAN, false);
     let done = stopped_echo(&cluster);
     let leader = cluster.start(LEADER_PLACE, Fan::default);
-    let first = cluster.start(echo(0), Measure::default);
+    let first = cluster.start(echo(0), measuring);
     // More than is ever kept for one peer.
     let count = 300;
     let answers = pump(cluster.client(LEADER_PLACE, CLIENTS, 1), count);
@@ -119,7 +106,7 @@ fn a_member_that_has_stopped_is_given_up_and_the_rest_goes_on() {
 fn a_member_that_is_gone_takes_nobody_along() {
     let cluster = Cluster::new(&FAN, false);
     let leader = cluster.start(LEADER_PLACE, Fan::default);
-    let (first, second) = (cluster.start(echo(0), Measure::default), cluster.start(echo(1), Measure::default));
+    let (first, second) = (cluster.start(echo(0), measuring), cluster.start(echo(1), measuring));
     let mut client = cluster.client(LEADER_PLACE, CLIENTS, 1);
     client.send(REQUESTS, &"x".repeat(10));
     let mut both: Vec<(u32, u64)> = (0..2).map(|_| client.receive().expect("an answer").1).collect();
@@ -149,7 +136,7 @@ fn what_may_be_lost_is_dropped_and_nobody_is_given_up() {
     let cluster = Cluster::new(&LOSSY, false);
     let done = stopped_echo(&cluster);
     let leader = cluster.start(LEADER_PLACE, Fan::default);
-    let first = cluster.start(echo(0), Measure::default);
+    let first = cluster.start(echo(0), measuring);
     cluster.wait_health(LEADER_PLACE, "\"missing\":[]");
     let mut client = cluster.client(LEADER_PLACE, CLIENTS, 1);
     let request = "x".repeat(256 << 10);

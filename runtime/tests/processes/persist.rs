@@ -59,7 +59,7 @@ impl Node for Store {
 #[test]
 fn what_was_acknowledged_is_there_after_a_restart() {
     let cluster = Cluster::new(&PLAN, false);
-    let data = cluster.folder.path().join("data");
+    let data = cluster.folder.join("data");
     let mut sum = 0;
     for start in 0..3u64 {
         let data = data.clone();
@@ -82,11 +82,11 @@ fn a_port_that_another_program_has_taken_is_left_to_it() {
     let cluster = Cluster::new(&PLAN, true);
     let other = std::net::TcpListener::bind("127.0.0.1:0").expect("there is a free port");
     let taken = other.local_addr().expect("it is bound").to_string();
-    std::fs::write(cluster.folder.path().join("leader-0-0"), &taken).expect("it can be written");
-    let data = cluster.folder.path().join("data");
+    std::fs::write(cluster.folder.join("leader-0-0"), &taken).expect("it can be written");
+    let data = cluster.folder.join("data");
     let store =
         cluster.start_with(LEADER_PLACE, |options| (options.data, options.listen) = (Some(data), None), Store::default);
-    let file = cluster.folder.path().join("leader-0-0");
+    let file = cluster.folder.join("leader-0-0");
     let found = eventually("another address", || std::fs::read_to_string(&file).ok().filter(|found| *found != taken));
     assert!(found.starts_with("127.0.0.1:"), "{found}");
     let mut client = cluster.client(LEADER_PLACE, 1, 1);
@@ -98,7 +98,7 @@ fn a_port_that_another_program_has_taken_is_left_to_it() {
 #[test]
 fn a_second_start_by_mistake_does_no_harm() {
     let cluster = Cluster::new(&PLAN, false);
-    let data = cluster.folder.path().join("data");
+    let data = cluster.folder.join("data");
     let given = data.clone();
     let store = cluster.start_with(LEADER_PLACE, |options| options.data = Some(given), Store::default);
     let mut client = cluster.client(LEADER_PLACE, 1, 1);
@@ -115,7 +115,7 @@ fn a_second_start_by_mistake_does_no_harm() {
         let mut options = cluster.options(LEADER_PLACE);
         options.data = Some(data.clone());
         options.admin = None;
-        change(&mut options, cluster.folder.path());
+        change(&mut options, &cluster.folder);
         run(&PLAN, 0, options, Box::new(Store::default())).expect_err("one is running").to_string()
     };
     let error = second(|_, _| {});
@@ -126,7 +126,7 @@ fn a_second_start_by_mistake_does_no_harm() {
     // Another program has a process of the same name.
     let mut options = cluster.options(LEADER_PLACE);
     options.admin = None;
-    other(&mut options, cluster.folder.path());
+    other(&mut options, &cluster.folder);
     static OTHER: Plan = Plan { hash: 12, logs: &[], ..PLAN };
     let error = run(&OTHER, 0, options, Box::new(Store::default())).expect_err("its address is taken").to_string();
     assert!(error.starts_with("leader/0/0 is already running at unix:"), "{error}");

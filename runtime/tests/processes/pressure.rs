@@ -1,16 +1,15 @@
 //! Only clients wait, and nobody's queue grows without end.
 
-use crate::cluster::{Cluster, stop};
+use crate::cluster::{Cluster, handler, stop};
 use crate::echo::{CLIENTS, LEADER, LEADER_PLACE, REQUESTS};
-use crate::overflow::{FAN, Fan, Measure, false_echo, pump};
+use crate::overflow::{FAN, Fan, false_echo, measuring, pump};
 use crate::plans::{channel, process, role};
 use std::io::Read;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use suki_runtime::limits::QUEUE_BYTES_HIGH;
-use suki_runtime::wire::{WireError, decode};
-use suki_runtime::{ClientId, ExitReason, Net, Node, Place, Plan, Sender};
+use suki_runtime::{ExitReason, Node, Place, Plan};
 
 #[test]
 fn clients_wait_for_a_peer_that_reads_slowly() {
@@ -29,7 +28,7 @@ fn clients_wait_for_a_peer_that_reads_slowly() {
         }
     });
     let leader = cluster.start(LEADER_PLACE, Fan::default);
-    let first = cluster.start(Place { process: 1, member: 0, part: 0 }, Measure::default);
+    let first = cluster.start(Place { process: 1, member: 0, part: 0 }, measuring);
     let client = cluster.client(LEADER_PLACE, CLIENTS, 1);
     let pumping = std::thread::spawn(move || pump(client, 100));
     let mut longest = 0;
@@ -58,29 +57,14 @@ static GENEROUS: Plan = Plan {
 };
 
 /// Answers with so many replies of a megabyte, almost, as it is asked for.
-#[derive(Default)]
-struct Generous(Vec<(ClientId, u64)>);
-
-impl Node for Generous {
-    fn receive(&mut self, _: u16, from: Sender, payload: &[u8]) -> Result<(), WireError> {
-        let Sender::Client(client) = from else { return Err(WireError::Channel(0)) };
-        self.0.push((client, decode(payload)?));
-        Ok(())
-    }
-
-    fn turn(&mut self, net: &mut Net) {
-        for (client, count) in self.0.drain(..) {
-            for _ in 0..count {
-                net.reply(1, client, &"x".repeat(1_000_000));
-            }
-        }
-    }
+fn generous() -> impl Node {
+    handler(|net, client, count: u64| (0..count).for_each(|_| net.reply(1, client, &"x".repeat(1_000_000))))
 }
 
 #[test]
 fn a_client_that_reads_late_gets_all_replies() {
     let cluster = Cluster::new(&GENEROUS, false);
-    let leader = cluster.start(LEADER_PLACE, Generous::default);
+    let leader = cluster.start(LEADER_PLACE, generous);
     let mut other = cluster.client(LEADER_PLACE, 1, 1);
     let mut client = cluster.client(LEADER_PLACE, 1, 2);
     client.send(REQUESTS, &20u64);
@@ -95,7 +79,7 @@ fn a_client_that_reads_late_gets_all_replies() {
 #[test]
 fn a_client_that_goes_without_its_replies_is_forgotten() {
     let cluster = Cluster::new(&GENEROUS, false);
-    let leader = cluster.start(LEADER_PLACE, Generous::default);
+    let leader = cluster.start(LEADER_PLACE, generous);
     let mut client = cluster.client(LEADER_PLACE, 1, 2);
     client.send(REQUESTS, &6u64);
     assert_eq!(client.receive::<String>().expect("a reply").1.len(), 1_000_000);

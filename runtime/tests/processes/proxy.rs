@@ -1,6 +1,6 @@
 //! A proxy that cuts connections.
 
-use std::io::{Read, Write};
+use std::io::Read;
 use std::os::unix::net::{UnixListener, UnixStream};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -32,23 +32,8 @@ pub fn cutting(at: &Path, to: PathBuf, mut random: Rng) -> Arc<AtomicU64> {
 }
 
 /// Until so many bytes have gone through, or the connection ends. Whether it was cut.
-fn forward(mut from: &UnixStream, mut to: &UnixStream, mut allowed: u64) -> bool {
-    let mut buffer = [0; 4_096];
-    let cut = loop {
-        match from.read(&mut buffer) {
-            Ok(count) if count > 0 => {
-                let count = count.min(allowed as usize);
-                if to.write_all(&buffer[..count]).is_err() {
-                    break false;
-                }
-                allowed -= count as u64;
-                if allowed == 0 {
-                    break true;
-                }
-            }
-            Ok(_) | Err(_) => break false,
-        }
-    };
+fn forward(from: &UnixStream, mut to: &UnixStream, allowed: u64) -> bool {
+    let cut = std::io::copy(&mut from.take(allowed), &mut to).is_ok_and(|count| count == allowed);
     let _ = from.shutdown(std::net::Shutdown::Both);
     let _ = to.shutdown(std::net::Shutdown::Both);
     cut

@@ -171,7 +171,7 @@ impl Service {
     }
 
     pub fn data(&self) -> PathBuf {
-        self.cluster.folder.path().join("data")
+        self.cluster.folder.join("data")
     }
 
     /// Returns the folder of a worker's root process.
@@ -218,7 +218,7 @@ impl Service {
 
     pub fn want(&self, version: u64, slots: &[u32]) {
         let wanted = Wanted { version, clusters: [("workers".into(), slots.iter().copied().collect())].into() };
-        wanted.write(&Wanted::path(self.cluster.folder.path())).expect("it can be written");
+        wanted.write(&Wanted::path(&self.cluster.folder)).expect("it can be written");
     }
 
     pub fn status(&self, place: Place) -> MembersStatus {

@@ -1,8 +1,8 @@
 //! Real processes: this test program runs itself again as one of them.
 
-use crate::cluster::{Cluster, Folder};
-use crate::echo::{CLIENTS, ECHO_PLACE, Echo, LEADER_PLACE, Leader, PLAN, REPLIES, REQUESTS};
-use harness::{Child, Signal};
+use crate::cluster::Cluster;
+use crate::echo::{CLIENTS, ECHO_PLACE, LEADER_PLACE, Leader, PLAN, REPLIES, REQUESTS, echoing};
+use harness::{Child, Folder, Signal};
 use std::process::Command;
 use suki_runtime::{ExitReason, Membership, Options, run};
 use tokio::signal::unix::SignalKind;
@@ -33,7 +33,7 @@ fn spawn(folder: &Folder) -> Child {
 pub fn command(folder: &Folder) -> Command {
     let program = std::env::current_exe().expect("it has a name");
     let mut command = Command::new(program);
-    command.args(["--exact", "signals::child", "--nocapture"]).env(FOLDER, folder.path());
+    command.args(["--exact", "signals::child", "--nocapture"]).env(FOLDER, &**folder);
     command.stdout(std::process::Stdio::null());
     command
 }
@@ -42,7 +42,7 @@ pub fn command(folder: &Folder) -> Command {
 fn ends_when_its_work_is_done(signal: Signal) {
     let cluster = Cluster::new(&PLAN, true);
     let mut child = spawn(&cluster.folder);
-    let echo = cluster.start(ECHO_PLACE, Echo::default);
+    let echo = cluster.start(ECHO_PLACE, echoing);
     let mut client = cluster.client(LEADER_PLACE, CLIENTS, 1);
     for value in 0..1_000u64 {
         client.send(REQUESTS, &value);
@@ -79,7 +79,7 @@ fn ctrl_c_does_the_same() {
 fn a_killed_process_is_missed_and_not_waited_for() {
     let cluster = Cluster::new(&PLAN, true);
     let mut child = spawn(&cluster.folder);
-    let echo = cluster.start(ECHO_PLACE, Echo::default);
+    let echo = cluster.start(ECHO_PLACE, echoing);
     cluster.wait_health(ECHO_PLACE, "\"ready\":true");
     child.stop(Signal::KILL);
     cluster.wait_health(ECHO_PLACE, "\"missing\":[\"leader/0/0\"]");

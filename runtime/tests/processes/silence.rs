@@ -1,8 +1,8 @@
 //! A connection whose packets are dropped is replaced. One whose receiver only does not read is left open.
 
 use crate::cluster::{Cluster, Socket};
-use crate::echo::{self, ECHO_PLACE, Echo, Frozen, LEADER_PLACE, Leader, REPLIES, REQUESTS};
-use crate::family::{self, ASKED, HOME_PLACE, Home, Part, part};
+use crate::echo::{self, ECHO_PLACE, Frozen, LEADER_PLACE, Leader, REPLIES, REQUESTS, echoing};
+use crate::family::{self, ASKED, HOME_PLACE, Home, helper, part};
 use crate::namespace::{Network, OUTAGE, RECOVERY_MAX, in_namespace};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
@@ -37,7 +37,7 @@ fn dropped_packets_pause_a_fault_domain_only_while_they_last() {
     let log = in_namespace(|network| {
         let cluster = Cluster::new(&family::PLAN, true);
         let _root = cluster.start(HOME_PLACE, Home::default);
-        let _helpers = [part(0), part(1)].map(|place| cluster.start(place, move || Part(place, Vec::new())));
+        let _helpers = [part(0), part(1)].map(|place| cluster.start(place, move || helper(place)));
         let mut client = cluster.client(HOME_PLACE, family::CLIENTS, 1);
         client.send(ASKED, &true);
         crate::outage::expect_replies(&mut client);
@@ -54,7 +54,7 @@ fn dropped_packets_pause_a_fault_domain_only_while_they_last() {
 fn dropped_packets_delay_a_peer_only_while_they_last() {
     in_namespace(|network| {
         let cluster = Cluster::new(&echo::PLAN, true);
-        let _running = [cluster.start(LEADER_PLACE, Leader::default), cluster.start(ECHO_PLACE, Echo::default)];
+        let _running = [cluster.start(LEADER_PLACE, Leader::default), cluster.start(ECHO_PLACE, echoing)];
         let mut client = cluster.client(LEADER_PLACE, echo::CLIENTS, 1);
         let expect = |client: &mut Socket, value: u64| assert_eq!(client.receive().ok(), Some((REPLIES, value)));
         client.send(REQUESTS, &1_u64);
@@ -72,7 +72,7 @@ fn reconnects_to_frozen_peer(meanwhile: impl FnOnce(&Socket)) -> u64 {
     const COUNT: u64 = 50_000;
     let cluster = Cluster::new(&echo::PLAN, true);
     // The host of the frozen echo still answers the probes of the full window.
-    let frozen = || Frozen(Echo::default(), OUTAGE);
+    let frozen = || Frozen(echoing(), OUTAGE);
     let _running = [cluster.start(LEADER_PLACE, Leader::default), cluster.start(ECHO_PLACE, frozen)];
     let mut client = cluster.client(LEADER_PLACE, echo::CLIENTS, 1);
     cluster.wait_health(LEADER_PLACE, r#""missing":[]"#);

@@ -3,7 +3,7 @@
 use crate::authority::{Authority, Valid};
 use crate::certificates::connect;
 use crate::cluster::{Cluster, Running, Socket, eventually, stop};
-use crate::echo::{CLIENTS, ECHO_PLACE, Echo, LEADER_PLACE, Leader, PLAN, REPLIES, REQUESTS, assert_served};
+use crate::echo::{CLIENTS, ECHO_PLACE, LEADER_PLACE, Leader, PLAN, REPLIES, REQUESTS, assert_served, echoing};
 use crate::signals::{TLS, command};
 use harness::Child;
 use std::path::PathBuf;
@@ -36,26 +36,26 @@ impl Guarded {
     }
 
     fn folder(&self, name: &str) -> PathBuf {
-        self.cluster.folder.path().join("tls").join(name)
+        self.cluster.folder.join("tls").join(name)
     }
 
     fn start(&self) -> [Running; 2] {
         let [leader, echo] = ["leader", "echo"].map(|name| Some(self.folder(name)));
         [
             self.cluster.start_with(LEADER_PLACE, |options| options.tls = leader, Leader::default),
-            self.cluster.start_with(ECHO_PLACE, |options| options.tls = echo, Echo::default),
+            self.cluster.start_with(ECHO_PLACE, |options| options.tls = echo, echoing),
         ]
     }
 
     /// Starts the leader in a process of its own, and returns it with the path of its log.
     fn spawn_leader(&self) -> (Child, PathBuf) {
-        let log = self.cluster.folder.path().join("log");
+        let log = self.cluster.folder.join("log");
         let file = std::fs::File::create(&log).expect("the folder can be written");
         (Child::start(command(&self.cluster.folder).env(TLS, self.folder("leader")).stderr(file)), log)
     }
 
     fn address(&self, place: Place) -> String {
-        let file = self.cluster.folder.path().join(PLAN.name(place).replace('/', "-"));
+        let file = self.cluster.folder.join(PLAN.name(place).replace('/', "-"));
         eventually("its address", || std::fs::read_to_string(&file).ok()).trim().into()
     }
 
@@ -189,7 +189,7 @@ fn a_process_does_not_connect_to_another_deployment() {
     let guarded = Guarded::new();
     guarded.authority.write(&guarded.folder("leader"), &[LEADER_NAME, &scope_name("production", "echo")]);
     let tls = Some(guarded.folder("echo"));
-    let echo = guarded.cluster.start_with(ECHO_PLACE, |options| options.tls = tls, Echo::default);
+    let echo = guarded.cluster.start_with(ECHO_PLACE, |options| options.tls = tls, echoing);
     let (leader, log) = guarded.spawn_leader();
     let why = "it was issued for another deployment";
     eventually(why, || std::fs::read_to_string(&log).is_ok_and(|log| log.contains(why)).then_some(()));
@@ -237,7 +237,7 @@ fn new_certificates_are_used_without_a_restart() {
     let mounted = echo.clone();
     let running = [
         cluster.start_with(LEADER_PLACE, move |options| options.tls = Some(leader), Leader::default),
-        cluster.start_with(ECHO_PLACE, move |options| options.tls = Some(mounted), Echo::default),
+        cluster.start_with(ECHO_PLACE, move |options| options.tls = Some(mounted), echoing),
     ];
     // Neither accepts the other.
     cluster.wait_counter(LEADER_PLACE, Refusal::Handshake.label(), 1);
@@ -262,7 +262,7 @@ fn new_certificates_are_used_without_a_restart() {
 fn a_process_does_not_start_with_wrong_certificates() {
     let guarded = Guarded::new();
     let refused = |folder: &str| {
-        let membership = Membership::read(guarded.cluster.folder.path()).expect("it is a folder");
+        let membership = Membership::read(&guarded.cluster.folder).expect("it is a folder");
         let mut options = Options::new(0, 0, membership);
         options.tls = Some(guarded.folder(folder));
         match run(&PLAN, LEADER_PLACE.process, options, Box::new(Leader::default())) {
@@ -301,7 +301,7 @@ fn each_refusal_is_logged_once() {
     let (leader, log) = guarded.spawn_leader();
     // Where the echo should be is the leader itself: it is not taken for another.
     let address = guarded.address(LEADER_PLACE);
-    std::fs::write(guarded.cluster.folder.path().join("echo-0-0"), &address).expect("the folder can be written");
+    std::fs::write(guarded.cluster.folder.join("echo-0-0"), &address).expect("the folder can be written");
     for _ in 0..20 {
         assert_eq!(guarded.connect("stranger").hello(&hello(client_from(9))), Err(Refusal::Certificate));
         let plain = guarded.cluster.connect(LEADER_PLACE).hello(&hello(client_from(9)));

@@ -1,6 +1,6 @@
 //! A hand-written flow with serde attributes and events.
 
-use crate::{App, block_on, fresh, next_piece};
+use crate::{App, block_on, next_piece};
 use axum::response::Response;
 use serde_json::json;
 use std::time::Instant;
@@ -83,7 +83,7 @@ async fn events_until(stream: &mut Response, last: &str) -> Vec<String> {
 
 #[test]
 fn every_gateway_gets_the_events_of_all_gateways() {
-    for nodes in [Embedded::start(board), Embedded::start_durable(board, fresh("events"))] {
+    for nodes in [Embedded::start(board), Embedded::start_durable(board, &*harness::Folder::new())] {
         let nodes = nodes.expect("it starts");
         block_on(async {
             let apps = [App::connect(board, &nodes).await, App::connect(board, &nodes).await];

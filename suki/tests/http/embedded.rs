@@ -1,7 +1,7 @@
 //! All nodes of a replicated store in one process, with a data directory.
 
 use crate::store::store;
-use crate::{App, block_on, fresh};
+use crate::{App, block_on};
 use serde_json::{Value, json};
 use std::process::Command;
 use suki::Embedded;
@@ -18,30 +18,30 @@ fn apply(nodes: &Embedded, op: Value) -> Value {
 
 #[test]
 fn state_survives_a_stop_a_crash_and_a_lost_folder() {
-    let (data, crashed) = (fresh("durable"), fresh("crashed"));
-    let nodes = Embedded::start_durable(store, &data).expect("it starts");
+    let (data, crashed) = (harness::Folder::new(), harness::Folder::new());
+    let nodes = Embedded::start_durable(store, &*data).expect("it starts");
     apply(&nodes, json!({ "Write": "first" }));
     // The files of running nodes are what a crash would leave.
-    harness::run(Command::new("cp").arg("-R").arg(data.join(".")).arg(&crashed)).succeeds();
+    harness::run(Command::new("cp").arg("-R").arg(data.join(".")).arg(&*crashed)).succeeds();
     let addresses = nodes.addresses().to_path_buf();
     nodes.stop().expect("it writes its snapshots");
     assert!(!addresses.exists());
 
     std::fs::remove_dir_all(data.join("nodes-1-0")).expect("it is there");
     for data in [data, crashed] {
-        let nodes = Embedded::start_durable(store, &data).expect("it starts again");
+        let nodes = Embedded::start_durable(store, &*data).expect("it starts again");
         assert_eq!(apply(&nodes, json!("Read")), "first");
     }
 }
 
 #[test]
 fn a_directory_in_use_or_of_another_program_is_refused() {
-    let data = fresh("refused");
-    let nodes = Embedded::start_durable(store, &data).expect("it starts");
-    let error = Embedded::start_durable(store, &data).expect_err("it is in use").to_string();
+    let data = harness::Folder::new();
+    let nodes = Embedded::start_durable(store, &*data).expect("it starts");
+    let error = Embedded::start_durable(store, &*data).expect_err("it is in use").to_string();
     assert!(error.contains("nodes/0/0 could not start"), "{error}");
     assert_eq!(apply(&nodes, json!("Read")), Value::Null);
     drop(nodes);
-    let error = Embedded::start_durable(crate::board::board, &data).expect_err("it has other state").to_string();
+    let error = Embedded::start_durable(crate::board::board, &*data).expect_err("it has other state").to_string();
     assert!(error.contains("belongs to another program or plan"), "{error}");
 }

@@ -5,7 +5,7 @@
 use crate::checkout::{Cart, Inventory, Orders};
 use crate::gallery::Gallery;
 use crate::store::store;
-use crate::{App, block_on, fresh, jobq};
+use crate::{App, block_on, jobq};
 use axum::Router;
 use hyper_util::rt::TokioIo;
 use std::path::{Path, PathBuf};
@@ -34,14 +34,15 @@ fn check(program: &str, script: &str) {
     let tools = PathBuf::from(
         std::env::var_os("CLIENT_TOOLS").expect("CLIENT_TOOLS names the directory of `generated/install`"),
     );
-    let (folder, sources) = (fresh(program), Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/http/generated"));
+    let folder = harness::Folder::new();
+    let sources = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/http/generated");
     std::fs::copy(sources.join(program), folder.join(program)).expect("it exists");
     let services = jobq::services().with::<Cart>().with::<Inventory>().with::<Orders>().with::<Gallery>();
     let nodes = [Embedded::start(services).expect("it starts"), Embedded::start(store).expect("it starts")];
     block_on(async {
         let apps = [App::connect(services, &nodes[0]).await, App::connect(store, &nodes[1]).await];
         let mut shell = Command::new("sh");
-        shell.args(["-ec", script]).current_dir(&folder).env("CLIENT_TOOLS", &tools);
+        shell.args(["-ec", script]).current_dir(&*folder).env("CLIENT_TOOLS", &tools);
         for (name, app) in ["SERVICES", "STORE"].into_iter().zip(&apps) {
             shell.env(name, format!("{}/api", serve(app.0.clone()).await));
         }
@@ -55,7 +56,6 @@ fn check(program: &str, script: &str) {
         let (unused, used): (Vec<&str>, Vec<&str>) = successes.partition(|line| line.ends_with(" 0"));
         assert_eq!((unused, used.len()), (vec![], 13));
     });
-    std::fs::remove_dir_all(folder).expect("it is ours");
 }
 
 #[test]

@@ -14,7 +14,6 @@ use axum::response::Response;
 use hyper::Request;
 use hyper::body::Body;
 use serde_json::Value;
-use std::path::PathBuf;
 use std::pin::Pin;
 use std::time::{Duration, Instant};
 use suki::http::Gateway;
@@ -29,14 +28,6 @@ fn block_on<T>(test: impl Future<Output = T>) -> T {
     // `tracing` disables a call site permanently if its first use coincides with the installation of the subscriber.
     monitoring::recorder();
     tokio::runtime::Builder::new_current_thread().enable_all().build().expect("there is an event loop").block_on(test)
-}
-
-/// Returns an empty directory.
-fn fresh(name: &str) -> PathBuf {
-    let path = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(format!("http-{name}"));
-    let _ = std::fs::remove_dir_all(&path);
-    std::fs::create_dir_all(&path).expect("it can be created");
-    path
 }
 
 /// Returns the next piece of a response.

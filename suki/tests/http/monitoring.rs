@@ -2,7 +2,7 @@
 
 use crate::board::board;
 use crate::store::store;
-use crate::{App, block_on, fresh};
+use crate::{App, block_on};
 use serde_json::json;
 use std::fmt::{Debug, Write as _};
 use std::sync::{Arc, Mutex};
@@ -43,10 +43,10 @@ fn metrics_show_calls_the_leader_and_the_replicas() {
 
 #[test]
 fn a_minority_is_not_healthy() {
-    let data = fresh("minority");
-    drop(Embedded::start_durable(store, &data).expect("it starts"));
+    let data = harness::Folder::new();
+    drop(Embedded::start_durable(store, &*data).expect("it starts"));
     ["nodes-0-0", "nodes-1-0"].iter().for_each(|lost| std::fs::remove_dir_all(data.join(lost)).expect("it is there"));
-    let nodes = Embedded::start_durable(store, &data).expect("one member is left");
+    let nodes = Embedded::start_durable(store, &*data).expect("one member is left");
     block_on(async {
         assert_eq!(App::connect(store, &nodes).await.wait_for("GET /health", &["nodes has no leader"]).await, 503);
     });

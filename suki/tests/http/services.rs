@@ -4,7 +4,7 @@ use crate::board::board;
 use crate::gallery::Gallery;
 use crate::monitoring::recorder;
 use crate::store::store;
-use crate::{App, block_on, fresh, jobq};
+use crate::{App, block_on, jobq};
 use axum::extract::Request;
 use serde_json::{Value, json};
 use suki::Embedded;
@@ -29,8 +29,8 @@ fn a_retry_through_another_gateway_is_applied_once() {
 
 #[test]
 fn idempotency_keys_and_timers_survive_a_restart() {
-    let (data, claim) = (fresh("restart"), json!({ "worker": "ada", "lease_ms": 2_000 }));
-    let nodes = Embedded::start_durable(jobq::services(), &data).expect("it starts");
+    let (data, claim) = (harness::Folder::new(), json!({ "worker": "ada", "lease_ms": 2_000 }));
+    let nodes = Embedded::start_durable(jobq::services(), &*data).expect("it starts");
     let claimed = block_on(async {
         let app = App::connect(jobq::services(), &nodes).await;
         app.json("POST /Queue/q/enqueue", &[], json!({ "payload": "hello" })).await;
@@ -39,7 +39,7 @@ fn idempotency_keys_and_timers_survive_a_restart() {
     assert_eq!(claimed.1["lease"]["token"], 1);
     nodes.stop().expect("it writes its snapshots");
 
-    let nodes = Embedded::start_durable(jobq::services(), &data).expect("it starts again");
+    let nodes = Embedded::start_durable(jobq::services(), &*data).expect("it starts again");
     block_on(async {
         let app = App::connect(jobq::services(), &nodes).await;
         app.wait_for("POST /Queue/q/list", &[r#""payload":"hello","lease":null"#]).await;

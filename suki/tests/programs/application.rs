@@ -157,8 +157,7 @@ fn check<F: Future<Output = Result<Put, suki::Error>>>(name: &str, connect: impl
 
 #[test]
 fn another_program_is_told_by_its_difference() {
-    let temporary = tempfile::tempdir().expect("a temporary directory");
-    let folder = temporary.path();
+    let folder = &*harness::Folder::new();
     let program = build("kvs").program.to_string();
     let other = program.replace("register.replace(new)", "register.insert(new)");
     assert_ne!(program, other);

@@ -1,9 +1,10 @@
 //! Programs in Rust run behind barriers, and their state goes between plans with and without one.
 
-use crate::take_over::{Ask, executable, go_on_at, planned};
+use crate::take_over::{Ask, compare, planned};
+use crate::{Clients, Round, Shop};
 use std::collections::BTreeMap;
+use suki::Flow;
 use suki::prelude::*;
-use suki::{Flow, Rng};
 use suki_ir::barrier::has_barrier;
 
 #[suki::data]
@@ -18,13 +19,6 @@ struct Books {
     prices: BTreeMap<u16, u64>,
     paid: BTreeMap<u32, u64>,
 }
-
-#[suki::process]
-struct Shop;
-#[suki::external]
-struct Clients;
-#[suki::tick(Shop)]
-struct Round;
 
 #[suki::flow]
 fn books(shop: Shop, clients: Clients) {
@@ -106,15 +100,7 @@ fn check(flow: &Flow) {
     let (few, many) = (planned(flow, 4), planned(flow, 7));
     assert!(has_barrier(&few) && has_barrier(&many), "{few}\n{many}");
     let port = |ask: &Ask| if ask.id % 10 == 3 { "changes" } else { "asks" };
-    let (written, mut rng) = (executable(flow, &flow.program), Rng::new(7, 0, 0));
-    let (mut unchanged, mut changed) = (Vec::new(), Vec::new());
-    for (round, plan) in (0_u64..).zip([&flow.program, &few, &few, &many, &few, &flow.program]) {
-        let ask = |id: u64| Ask { id: round * 100 + id, item: rng.below(12) as u32, buyer: rng.below(4) as u16 };
-        let asks: Vec<Ask> = (0..60).map(ask).collect();
-        let expected = go_on_at(&written, &mut unchanged, &asks, port);
-        assert!(expected.len() > 50, "{}", expected.len());
-        assert!(go_on_at(&executable(flow, plan), &mut changed, &asks, port) == expected, "round {round}:\n{plan}");
-    }
+    compare(flow, &[few.clone(), few.clone(), many, few], port, 50);
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! The examples with epochs are the programs of their `.ir` files, and the cart is atomic.
 
+use crate::Clients;
 use suki::prelude::*;
 use suki_examples::epochs::cart::{self, Op, Reply, Request, STOCK};
 use suki_examples::epochs::{bfs, nexmark, word_count};
@@ -51,8 +52,6 @@ fn the_cart_answers_every_request() {
 struct Front;
 #[suki::process]
 struct Back;
-#[suki::external]
-struct Clients;
 #[suki::epoch(Front, windows(10ms).idle_after(4ms))]
 struct Pane;
 

@@ -1,13 +1,9 @@
 //! A key with a handwritten equality is not looked up by its position.
 
+use crate::{Clients, Server};
 use suki::prelude::*;
 use suki::serde::{Deserialize, Serialize};
 use suki_physical::PhysicalPlan;
-
-#[suki::process]
-struct Server;
-#[suki::external]
-struct Clients;
 
 /// Payments are equal if their IDs are.
 #[derive(Clone, Debug, Eq, Serialize, Deserialize)]

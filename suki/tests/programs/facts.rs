@@ -1,5 +1,6 @@
 //! A simulation checks declared facts where they are declared. `tests/simulation/facts.rs` does that for generated code.
 
+use crate::Clients;
 use std::panic::catch_unwind;
 use std::sync::atomic::{AtomicU64, Ordering};
 use suki::prelude::*;
@@ -9,8 +10,6 @@ static BUG: AtomicU64 = AtomicU64::new(0);
 
 #[suki::cluster(2)]
 struct Nodes;
-#[suki::external]
-struct Clients;
 #[suki::tick(Nodes)]
 struct Each;
 

@@ -1,13 +1,9 @@
 //! A keyed `scan` frees a key whose state is back at its initial value, and only then.
 
 use super::take_over::{Ask, executable, go_on};
+use super::{Clients, Shop};
 use suki::Flow;
 use suki::prelude::*;
-
-#[suki::process]
-struct Shop;
-#[suki::external]
-struct Clients;
 
 #[suki::data]
 struct Open {

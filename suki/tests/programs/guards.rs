@@ -1,16 +1,13 @@
 //! Wrong plans of programs in Rust stop at a guard, and repeated votes emit a key once.
 
 use super::take_over::{Ask, executable, go_on};
+use super::{Clients, Shop};
 use std::collections::{BTreeMap, BTreeSet};
 use suki::Flow;
 use suki::prelude::*;
 
-#[suki::process]
-struct Shop;
 #[suki::cluster(2)]
 struct Clerks;
-#[suki::external]
-struct Clients;
 
 #[suki::flow]
 fn counter(shop: Shop, clients: Clients) {

@@ -1,5 +1,6 @@
 //! The state of a handler migrates between the whole program and plans that split it.
 
+use crate::Clients;
 use crate::take_over::{executable, go_on_at, planned};
 use std::collections::BTreeMap;
 use suki::prelude::*;
@@ -8,8 +9,6 @@ use suki_ir::handler_part::splits;
 
 #[suki::process]
 struct Office;
-#[suki::external]
-struct Clients;
 
 #[suki::data]
 enum Visit {

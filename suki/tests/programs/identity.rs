@@ -1,13 +1,10 @@
 //! Closures with the same text are one function only if their identity is established. `tests/equivalence/names.rs` generates more cases.
 
+use crate::{Clients, Server};
 use suki::prelude::*;
 
-#[suki::process]
-pub struct Server;
 #[suki::cluster(2)]
 pub struct Workers;
-#[suki::external]
-pub struct Clients;
 
 type Numbers = Stream<(ClientId, u64), Server>;
 

@@ -48,6 +48,16 @@ use suki_examples::{
 };
 use suki_ir::{Operator, Program};
 
+// The locations that the flows of several modules use.
+#[suki::external]
+pub struct Clients;
+#[suki::process]
+pub struct Server;
+#[suki::process]
+pub struct Shop;
+#[suki::tick(Shop)]
+pub struct Round;
+
 type Build = fn() -> Result<Flow, Problems>;
 
 /// All programs.

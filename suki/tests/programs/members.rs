@@ -1,6 +1,6 @@
 //! Clusters whose members come and go, and one cluster in several roles.
 
-use crate::{bare, jobs};
+use crate::{Clients, bare, jobs};
 use suki::prelude::*;
 use suki::protocols::{Redirect, Reply, gossip, pool, replicated};
 
@@ -10,8 +10,6 @@ struct Front;
 struct Nodes;
 #[suki::cluster(3)]
 struct Fixed;
-#[suki::external]
-struct Clients;
 
 /// `Change` is qualified, because the example `shop` in this executable has a data type of that name.
 const STORE: &str = r#"

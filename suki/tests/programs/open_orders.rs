@@ -1,12 +1,9 @@
 //! The simulator varies the orders that are open within a process, and keeps those that are guaranteed, in native operators.
 
+use crate::{Clients, Server};
 use std::panic::catch_unwind;
 use suki::prelude::*;
 
-#[suki::process]
-struct Server;
-#[suki::external]
-struct Clients;
 #[suki::tick(Server)]
 struct Folded;
 #[suki::tick(Server)]

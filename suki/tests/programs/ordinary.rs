@@ -1,13 +1,10 @@
 //! Ordinary Rust in closures. Each flow must compile, give the right replies, and have a text that `suki-opt` plans.
 
+use crate::{Clients, Server};
 use suki::prelude::*;
 
-#[suki::process]
-pub struct Server;
 #[suki::cluster(3)]
 pub struct Members;
-#[suki::external]
-pub struct Clients;
 
 /// Checks the replies to the requests 1 to 4, in any order. Returns the text of the program.
 #[track_caller]

@@ -1,7 +1,7 @@
 //! Programs and files are operators as in the language, and run.
 
 use super::application::{PATIENCE, process_of};
-use super::bare;
+use super::{Clients, bare};
 use std::time::{Duration, Instant};
 use suki::prelude::*;
 
@@ -18,8 +18,6 @@ struct Label {
 pub struct Feeder;
 #[suki::process]
 pub struct Worker;
-#[suki::external]
-pub struct Clients;
 
 const RENAME: &str = "sed -u s/pixels/digits/";
 
@@ -104,8 +102,7 @@ pub fn copied(worker: Worker, clients: Clients) {
 
 #[test]
 fn files_are_read_and_written() {
-    let temporary = tempfile::tempdir().expect("a temporary directory");
-    let folder = temporary.path();
+    let folder = &*harness::Folder::new();
     let program = suki::build(copied).unwrap_or_else(|problems| panic!("{problems}")).program;
     super::take_over::write_plan(folder.join("at/copied.plan"), &program, &program);
     let pictures: String = (0..100).map(|n| format!("{{\"pixels\":[{n}]}}\n")).collect();

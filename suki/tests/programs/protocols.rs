@@ -1,6 +1,6 @@
 //! Protocols in programs of their own: with other types, and several in one program.
 
-use crate::{locks, who_leads};
+use crate::{Clients, locks, who_leads};
 use suki::prelude::*;
 use suki::protocols::{Redirect, Reply, replicated};
 
@@ -27,8 +27,6 @@ struct Proposers;
 struct Acceptors;
 #[suki::cluster(2)]
 struct Replicas;
-#[suki::external]
-struct Clients;
 
 #[suki::flow]
 fn two_machines(proposers: Proposers, acceptors: Acceptors, replicas: Replicas, clients: Clients) {

@@ -1,5 +1,6 @@
 //! The simulator finds state that grows with the number of departed clients.
 
+use crate::Clients;
 use std::collections::BTreeSet;
 use suki::prelude::*;
 
@@ -7,8 +8,6 @@ use suki::prelude::*;
 struct Forgetful;
 #[suki::process]
 struct Hoarder;
-#[suki::external]
-struct Clients;
 
 /// One process counts requests, and the next remembers every client.
 #[suki::flow]

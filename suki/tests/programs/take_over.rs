@@ -1,5 +1,6 @@
 //! A program whose state goes from plan to plan answers as one that has never stopped.
 
+use crate::{Clients, Round, Shop};
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt::Display;
@@ -26,11 +27,6 @@ struct Books {
     sold: BTreeMap<u32, u64>,
     buyers: BTreeSet<(u16, u32)>,
 }
-
-#[suki::process]
-struct Shop;
-#[suki::external]
-struct Clients;
 
 #[suki::flow]
 fn keyed(shop: Shop, clients: Clients) {
@@ -195,9 +191,6 @@ fn twins(shop: Shop, stock: Stock, clients: Clients) {
         );
     clients.output("told", told);
 }
-
-#[suki::tick(Shop)]
-struct Round;
 
 #[suki::flow]
 fn counted(shop: Shop, round: Round, clients: Clients) {
@@ -369,19 +362,26 @@ pub fn write_plan(path: impl AsRef<Path>, program: impl Display, plan: impl Disp
     harness::write(path, format!("// A plan.\n\n{program}\n// ---- The plan.\n\n{plan}"));
 }
 
-/// The program as written, then these plans, then as written again.
+/// Checks that all `plans` have partitions, and compares their replies.
 #[track_caller]
 fn check(flow: &Flow, plans: &[Program]) {
-    let written = executable(flow, &flow.program);
     let is_divided = |plan: &Program| plan.location_ids().any(|at| plan.parts(at) > 1);
     assert!(plans.iter().all(is_divided), "{}", plans[0]);
+    compare(flow, plans, |_| "asks", 30);
+}
+
+/// Runs the program as written, then these plans, then as written again. Each round must get the replies of a program that has
+/// never stopped, and more than `count` of them.
+#[track_caller]
+pub fn compare(flow: &Flow, plans: &[Program], port: fn(&Ask) -> &'static str, count: usize) {
+    let written = executable(flow, &flow.program);
     let (mut rng, mut unchanged, mut changed) = (Rng::new(7, 0, 0), Vec::new(), Vec::new());
     for (round, plan) in (0_u64..).zip([&flow.program].into_iter().chain(plans).chain([&flow.program])) {
         let ask = |id: u64| Ask { id: round * 100 + id, item: rng.below(12) as u32, buyer: rng.below(4) as u16 };
         let asks: Vec<Ask> = (0..60).map(ask).collect();
-        let expect = go_on(&written, &mut unchanged, &asks);
-        assert!(expect.len() > 30, "{}", expect.len());
-        assert!(go_on(&executable(flow, plan), &mut changed, &asks) == expect, "round {round}:\n{plan}");
+        let expect = go_on_at(&written, &mut unchanged, &asks, port);
+        assert!(expect.len() > count, "{}", expect.len());
+        assert!(go_on_at(&executable(flow, plan), &mut changed, &asks, port) == expect, "round {round}:\n{plan}");
     }
 }
 

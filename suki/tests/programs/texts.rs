@@ -1,13 +1,12 @@
 //! What becomes of closures, names and constants in the text of a program.
 
+use crate::Clients;
 use suki::prelude::*;
 
 #[suki::process]
 pub struct Leader;
 #[suki::cluster(3)]
 pub struct Members;
-#[suki::external]
-pub struct Clients;
 
 const LIMIT: u64 = 100;
 

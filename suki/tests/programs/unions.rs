@@ -1,16 +1,10 @@
 //! Plans of programs that unite or separate streams answer as the programs do.
 
 use crate::take_over::{executable, go_on_at, planned};
+use crate::{Clients, Round, Shop};
 use suki::prelude::*;
 use suki::{Flow, Rng};
 use suki_ir::{Op, Program};
-
-#[suki::process]
-struct Shop;
-#[suki::external]
-struct Clients;
-#[suki::tick(Shop)]
-struct Round;
 
 #[suki::flow]
 fn highest(shop: Shop, round: Round, clients: Clients) {
