@@ -201,7 +201,7 @@ fn follow(build: bool) -> usize {
 /// The folder of somebody who reads a page, and has saved what it says should be saved; with the examples.
 fn reader(name: &str, page: &str) -> PathBuf {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
-    // Files only: nothing that pages name is deeper.
+    // The pages name no file in a subfolder.
     for example in names_in("examples", "").iter().map(|name| format!("examples/{name}")) {
         if root().join(&example).is_file() {
             harness::write(folder.join(&example), read(&example));

@@ -221,7 +221,7 @@ fn offers(
     offers.collect()
 }
 
-/// What enters a part of a tick group is spread by who has sent it.
+/// Partitions the inputs of a tick group by their senders.
 fn by_client(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     offers(encoded, demand, |logical, children| {
         let enters = demand.place.role.is_split() && matches!(logical, Logical::Trigger { .. });
@@ -405,7 +405,7 @@ fn plans(mutant: &Mutant) -> (usize, Vec<String>) {
                 let Some(found) = plan_with(relaxation, &table.way, way) else { continue };
                 let score = Tally::of(problem, &found).score(problem, &Constraints::THROUGHPUT);
                 let found = found.selection(problem);
-                // With one part there is nothing to go wrong: each helper has two at least.
+                // A mistake cannot show with one partition, so each helper gets at least two.
                 let parts: BTreeMap<Role, u32> =
                     roles.iter().copied().zip(score.parts.iter().map(|parts| (*parts).max(2))).collect();
                 let layout = Layout { parts: &parts, fused: &[], rates: &|_| 1.0, piggyback: &[] };

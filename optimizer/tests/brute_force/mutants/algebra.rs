@@ -177,7 +177,7 @@ fn forgotten_before(encoded: &mut Encoded, node: &Node, is: fn(&Logical) -> bool
     below.map(|(below, _)| exchanged(encoded, node, below)).collect()
 }
 
-/// A scan yields the same of the bag.
+/// Discards the order of the input of a `scan`.
 pub(super) fn unordered(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
     forgotten_before(encoded, node, |logical| matches!(logical, Logical::Scan { .. }))
 }
@@ -207,12 +207,12 @@ pub(super) fn ungrouped(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
     vec![Derived { left: Side::over(node.clone(), Side::leaf(inner)), right }]
 }
 
-/// What yields two results for one element is applied before the tick.
+/// Moves a `flat_map`, which can yield several results for one element, before its tick.
 pub(super) fn flat_map_before(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
     before(encoded, node, |op| matches!(op, Op::FlatMap(_)))
 }
 
-/// A filter is applied before a tick that speaks also when nothing is left.
+/// Moves a filter before a tick that has an output even if no element passes.
 pub(super) fn filter_before(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
     before(encoded, node, |op| matches!(op, Op::Filter(_)))
 }
@@ -246,7 +246,7 @@ fn before(encoded: &mut Encoded, node: &Node, is: fn(&Op) -> bool) -> Vec<Derive
     derived
 }
 
-/// What sees where a tick ends is applied after it.
+/// Moves a `unique`, which observes where a tick ends, behind that tick.
 pub(super) fn unique_after(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
     if !matches!(encoded.logical(node), Some(Logical::Project { .. })) {
         return Vec::new();

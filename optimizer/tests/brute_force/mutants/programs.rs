@@ -145,7 +145,7 @@ pub const COUNTS: &str = r#"
     clients.output("out", counted.unique().all_ticks());
 "#;
 
-/// In each tick it is said how many large numbers there are: 0 is said as well.
+/// Each tick outputs its count of large numbers, even if that is 0.
 pub const SAYS: &str = r#"
     process a; external clients; tick t at a;
     let x = clients.input::<u64>("in").send(a);
@@ -153,7 +153,7 @@ pub const SAYS: &str = r#"
     clients.output("out", large.count().map(|n| (ClientId::new(0), n)).all_ticks());
 "#;
 
-/// What meets in a tick, or is kept for it, has the same key.
+/// Elements that meet in a tick, or are retained for a later one, have the same key.
 pub const PAIRS: &str = r#"
     process a; external clients; tick t at a;
     let x = clients.input::<(u64, u64)>("in").send(a);
