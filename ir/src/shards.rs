@@ -12,6 +12,10 @@ pub const ATTRIBUTE: &str = "shards";
 pub const SHARDS_MAX: u64 = 4_096;
 /// The start of all names that the expansion introduces.
 pub(crate) const PREFIX: &str = "suki_";
+/// The variable for the shard of an element, in the closures of an expansion.
+pub(crate) const SHARD: &str = "suki_shard";
+/// The start of each [`function_name`].
+const SHARD_OF: &str = "suki_shard_of_";
 
 /// The constant with the number of shards.
 pub(crate) const COUNT: &str = "SUKI_SHARDS";
@@ -38,8 +42,8 @@ pub fn for_simulation(program: &Program) -> Program {
 /// Returns the name of the function that computes the shard of a request to `port`. Stored plans contain it, so it never changes.
 pub(crate) fn function_name(port: &str) -> String {
     match port.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit()) {
-        true => format!("{PREFIX}shard_of_{port}"),
-        false => format!("{PREFIX}shard_of_port_{:016x}", hash_text(HASH_START, port)),
+        true => format!("{SHARD_OF}{port}"),
+        false => format!("{SHARD_OF}port_{:016x}", hash_text(HASH_START, port)),
     }
 }
 
@@ -53,7 +57,7 @@ pub fn shard_function(program: &Program, port: &str) -> Option<String> {
 
 /// Returns whether `expression` is the variable or the call by which an expansion refers to the shard of an element.
 pub fn is_shard(expression: &str) -> bool {
-    expression.strip_prefix(PREFIX).is_some_and(|rest| rest == "shard" || rest.starts_with("shard_of_"))
+    expression == SHARD || expression.starts_with(SHARD_OF)
 }
 
 /// Returns whether `program` is an expansion, or a plan of one.

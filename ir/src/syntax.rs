@@ -3,7 +3,7 @@
 use proc_macro2::{TokenStream, TokenTree};
 use syn::punctuated::Punctuated;
 use syn::visit::{self, Visit};
-use syn::{GenericArgument, Member, Meta, Pat, PathArguments, PathSegment, Token, Type};
+use syn::{BinOp, GenericArgument, Member, Meta, Pat, PathArguments, PathSegment, Token, Type};
 
 /// Returns the name or the position of a field.
 pub fn member_name(member: &Member) -> String {
@@ -21,6 +21,13 @@ pub fn plain_member_name(member: &Member) -> String {
 /// Returns a field or variant as Rust code, in which a keyword must be a raw identifier.
 pub fn spelled(name: &str) -> String {
     if syn::parse_str::<Member>(name).is_ok() { name.into() } else { format!("r#{name}") }
+}
+
+/// Returns whether an operator is a compound assignment, such as `+=`.
+pub fn is_assignment(sign: BinOp) -> bool {
+    use BinOp::*;
+    matches!(sign, AddAssign(_) | SubAssign(_) | MulAssign(_) | DivAssign(_) | RemAssign(_))
+        || matches!(sign, BitXorAssign(_) | BitAndAssign(_) | BitOrAssign(_) | ShlAssign(_) | ShrAssign(_))
 }
 
 /// Lists the variables that a pattern binds.

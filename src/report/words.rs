@@ -168,15 +168,20 @@ pub fn uses(rules: &[RuleUse]) -> Vec<(&'static str, usize)> {
     uses
 }
 
-/// Describes the order and the retries of a stream.
+/// Describes the order of a stream.
 pub fn order(stream: &Stream) -> &'static str {
-    match (stream.order, stream.retries) {
-        (Order::Total, Retries::ExactlyOnce) => "ordered, exactly once",
-        (Order::PerKey, Retries::ExactlyOnce) => "ordered per key, exactly once",
-        (Order::None, Retries::ExactlyOnce) => "unordered, exactly once",
-        (Order::Total, Retries::AtLeastOnce) => "ordered, at least once",
-        (Order::PerKey, Retries::AtLeastOnce) => "ordered per key, at least once",
-        (Order::None, Retries::AtLeastOnce) => "unordered, at least once",
+    match stream.order {
+        Order::Total => "ordered",
+        Order::PerKey => "ordered per key",
+        Order::None => "unordered",
+    }
+}
+
+/// Describes how often each element of a stream arrives.
+pub fn retries(stream: &Stream) -> &'static str {
+    match stream.retries {
+        Retries::ExactlyOnce => "exactly once",
+        Retries::AtLeastOnce => "at least once",
     }
 }
 

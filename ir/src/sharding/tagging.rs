@@ -13,7 +13,7 @@ use super::{Editor, unsupported};
 use crate::check::{Vocabulary, infer_whole};
 use crate::connectors::{self, written_name};
 use crate::key_order;
-use crate::shards::{COUNT, function_name};
+use crate::shards::{COUNT, SHARD, function_name};
 use crate::text::Fragment;
 use crate::{
     Closure, Diagnostic, Fact, Kind, LocationId, LocationKind, Op, OperatorId, Program, Shape, Span, Stream, Ty,
@@ -131,9 +131,9 @@ impl Tagger<'_> {
                 true => (parts.parameters[0].as_str(), parts.body.clone()),
                 false => ("suki_value", parts.applied("suki_value")),
             };
-            self.editor.closure(&format!("{}|(suki_shard, {parameter})| {}", parts.attributes, result(value)))
+            self.editor.closure(&format!("{}|({SHARD}, {parameter})| {}", parts.attributes, result(value)))
         };
-        let with_shard = |closure: &Closure| wrapped(closure, &|key| format!("(*suki_shard, {key})"));
+        let with_shard = |closure: &Closure| wrapped(closure, &|key| format!("(*{SHARD}, {key})"));
         let map = |text: &str| self.editor.map(text);
         let none = Vec::new;
         let (before, main, after): (Vec<Op>, Op, Vec<Op>) = match op {
@@ -146,19 +146,17 @@ impl Tagger<'_> {
                 let (before, after) = self.around_hop(id)?;
                 (before, op.clone(), after)
             }
-            Op::Map(f) => (none(), Op::Map(wrapped(f, &|it| format!("(suki_shard, {it})"))?), none()),
+            Op::Map(f) => (none(), Op::Map(wrapped(f, &|it| format!("({SHARD}, {it})"))?), none()),
             Op::Filter(f) => (none(), Op::Filter(wrapped(f, &|it| it)?), none()),
             Op::Inspect(f) => (none(), Op::Inspect(wrapped(f, &|it| it)?), none()),
-            Op::FilterMap(f) => {
-                (none(), Op::FilterMap(wrapped(f, &|it| format!("Some((suki_shard, ({it})?))"))?), none())
-            }
+            Op::FilterMap(f) => (none(), Op::FilterMap(wrapped(f, &|it| format!("Some(({SHARD}, ({it})?))"))?), none()),
             Op::FlatMap(f) => {
-                let each = |items| format!("({items}).into_iter().map(move |suki_item| (suki_shard, suki_item))");
+                let each = |items| format!("({items}).into_iter().map(move |suki_item| ({SHARD}, suki_item))");
                 (none(), Op::FlatMap(wrapped(f, &each)?), none())
             }
             Op::KeyBy(key) if key_order::key(op).is_some() => {
                 let key =
-                    if key_order::keeps_all(op) { wrapped(key, &|_| "*suki_shard".into()) } else { with_shard(key) };
+                    if key_order::keeps_all(op) { wrapped(key, &|_| format!("*{SHARD}")) } else { with_shard(key) };
                 (self.sequence(inputs[0]), Op::KeyBy(key?), none())
             }
             Op::KeyBy(key) => (none(), Op::KeyBy(with_shard(key)?), none()),
@@ -247,9 +245,8 @@ impl Tagger<'_> {
     /// Returns the operators that copy a timer event for each shard. The copies pass a channel, because a plan never partitions a state
     /// that reads a timer directly.
     fn timer(&self, at: LocationId) -> Result<Vec<Op>, Diagnostic> {
-        let copies = self
-            .editor
-            .closure(&format!("|suki_event| (0..{COUNT}).map(move |suki_shard| (suki_shard, suki_event))"))?;
+        let copies =
+            self.editor.closure(&format!("|suki_event| (0..{COUNT}).map(move |{SHARD}| ({SHARD}, suki_event))"))?;
         let channel = match self.source.location(at).kind {
             LocationKind::Process => vec![Op::Send { to: at, key: None }],
             _ => vec![
@@ -297,7 +294,7 @@ impl Tagger<'_> {
         let (init, state) = match is_keyed {
             true => (init.clone(), "suki_state".into()),
             false => {
-                let state = format!("suki_state.entry(suki_shard).or_insert_with(|| {})", Parts::of(init).body);
+                let state = format!("suki_state.entry({SHARD}).or_insert_with(|| {})", Parts::of(init).body);
                 (self.editor.closure("|| std::collections::BTreeMap::<u64, _>::new()")?, state)
             }
         };
@@ -305,10 +302,10 @@ impl Tagger<'_> {
         let bindings =
             String::from_iter(parameters.iter().zip(arguments).map(|(it, value)| format!("let {it} = {value}; ")));
         let step = self.editor.closure(&format!(
-            "{attributes}|suki_state, (suki_shard, suki_value), suki_out: &mut Vec<(u64, {result})>| {{
+            "{attributes}|suki_state, ({SHARD}, suki_value), suki_out: &mut Vec<(u64, {result})>| {{
                 let mut suki_results: Vec<{result}> = Vec::new();
                 {{ {bindings} {body}; }}
-                for suki_result in suki_results {{ suki_out.push((suki_shard, suki_result)); }}
+                for suki_result in suki_results {{ suki_out.push(({SHARD}, suki_result)); }}
             }}"
         ))?;
         Ok(Op::Scan { init, step })

@@ -6,6 +6,7 @@ use serde::de::DeserializeOwned;
 use std::io::{self, Read, Write};
 use std::net::TcpStream;
 use std::os::unix::net::{UnixListener, UnixStream};
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::Duration;
@@ -99,16 +100,20 @@ impl Cluster {
         Cluster { plan, folder: Folder::new().into(), tcp }
     }
 
+    /// Returns the path of the file with the address of a process. Its other files add an extension.
+    pub fn address_file(&self, place: Place) -> PathBuf {
+        self.folder.join(self.plan.name(place).replace('/', "-"))
+    }
+
     pub fn options(&self, place: Place) -> Options {
         let membership = Membership::read(&self.folder).expect("it is a folder");
         let mut options = Options::new(place.member, place.part, membership);
-        let name = self.plan.name(place).replace('/', "-");
-        let address = |end: &str| match self.tcp {
+        let address = |extension: &str| match self.tcp {
             true => Address::Tcp("127.0.0.1:0".into()),
-            false => Address::Unix(self.folder.join(name.clone() + end)),
+            false => Address::Unix(self.address_file(place).with_extension(extension)),
         };
-        options.listen = Some(address(".sock"));
-        options.admin = Some(address(".admin.sock"));
+        options.listen = Some(address("sock"));
+        options.admin = Some(address("admin.sock"));
         options
     }
 
@@ -137,7 +142,7 @@ impl Cluster {
 
     /// Listens in place of a process, which the test then plays.
     pub fn listen_as(&self, place: Place) -> UnixListener {
-        let file = self.folder.join(self.plan.name(place).replace('/', "-"));
+        let file = self.address_file(place);
         let listener = UnixListener::bind(file.with_extension("sock")).expect("the name is free");
         std::fs::write(&file, Address::Unix(file.with_extension("sock")).to_string()).expect("it can be written");
         listener
@@ -145,15 +150,7 @@ impl Cluster {
 
     /// A connection without a hello, as soon as the process listens.
     pub fn connect(&self, place: Place) -> Socket {
-        self.connect_file(&self.plan.name(place).replace('/', "-"))
-    }
-
-    /// A connection to the address in a file of the folder, as soon as it is there and somebody listens.
-    fn connect_file(&self, name: &str) -> Socket {
-        eventually(name, || {
-            let text = std::fs::read_to_string(self.folder.join(name)).ok()?;
-            Socket::new(&text.trim().parse().expect("it is an address")).ok()
-        })
+        connect_file(&self.address_file(place))
     }
 
     /// A client that is welcome.
@@ -175,7 +172,7 @@ impl Cluster {
 
     /// A connection to the admin address.
     pub fn admin(&self, place: Place) -> Socket {
-        self.connect_file(&(self.plan.name(place).replace('/', "-") + ".admin"))
+        connect_file(&self.address_file(place).with_extension("admin"))
     }
 
     /// What the admin address answers.
@@ -305,4 +302,12 @@ impl Socket {
         let frame = frame::first(&bytes).expect("it is a frame").expect("it is all there");
         Ok((frame.channel, decode(frame.payload).expect("it is a message")))
     }
+}
+
+/// Connects to the address in `file`, as soon as the file exists and a process listens.
+fn connect_file(file: &Path) -> Socket {
+    eventually(&file.to_string_lossy(), || {
+        let text = std::fs::read_to_string(file).ok()?;
+        Socket::new(&text.trim().parse().expect("it is an address")).ok()
+    })
 }

@@ -43,7 +43,7 @@ impl Proxied {
     }
 
     fn path(&self, place: Place, extension: &str) -> PathBuf {
-        self.cluster.folder.join(PLAN.name(place).replace('/', "-")).with_extension(extension)
+        self.cluster.address_file(place).with_extension(extension)
     }
 
     fn run(&self, place: Place) -> Running {

@@ -55,7 +55,7 @@ impl Guarded {
     }
 
     fn address(&self, place: Place) -> String {
-        let file = self.cluster.folder.join(PLAN.name(place).replace('/', "-"));
+        let file = self.cluster.address_file(place);
         eventually("its address", || std::fs::read_to_string(&file).ok()).trim().into()
     }
 

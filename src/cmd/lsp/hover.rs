@@ -2,11 +2,12 @@
 
 use super::found::Found;
 use super::names::Declared;
+use crate::report::words;
 use suki_cost_model::{Profile, Rates, rate_source, rates};
 use suki_driver::CheckedPlan;
 use suki_ir::compare::twins;
 use suki_ir::view::in_short;
-use suki_ir::{LocationId, LocationKind, OperatorId, Program};
+use suki_ir::{LocationId, LocationKind, OperatorId, Program, Retries};
 use suki_rewrites::rules::rules;
 
 /// Characters of a type.
@@ -52,7 +53,10 @@ fn operator(found: &Found, id: OperatorId, plan: Option<&CheckedPlan>) -> String
     let (operator, stream) = (program.operator(id), &streams[id.index()]);
     let rates = rates(program, streams, &Profile::default());
     let title = operator.name.as_ref().map_or(String::new(), |name| format!("**{name}** = .. "));
-    let order = crate::report::words::order(stream).trim_end_matches(", exactly once");
+    let mut order = words::order(stream).to_owned();
+    if stream.retries != Retries::ExactlyOnce {
+        order += &format!(", {}", words::retries(stream));
+    }
     let mut lines = vec![
         format!("{title}`{}` at `{}`", operator.op.name(), program.location(stream.at).name),
         format!("type `{}`, {order}", in_short(&stream.element.to_string(), TYPE_CHARACTERS_MAX)),

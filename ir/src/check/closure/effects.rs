@@ -3,7 +3,7 @@
 //! The analysis is syntactic, and does not enter functions. A use of the state that it does not recognize is [`Change::Unknown`].
 
 use super::lineage::{Path, parameter_names};
-use crate::syntax::member_name;
+use crate::syntax::{is_assignment, member_name};
 use syn::punctuated::Punctuated;
 use syn::visit::{self, Visit};
 use syn::{BinOp, Expr, Token, UnOp};
@@ -167,10 +167,4 @@ pub(in crate::check) fn branches(step: &syn::ExprClosure) -> bool {
 fn is_replace(function: &Expr) -> bool {
     let Expr::Path(path) = function else { return false };
     path.path.segments.iter().rev().map(|segment| &segment.ident).take(2).eq(["replace", "mem"].iter())
-}
-
-fn is_assignment(sign: BinOp) -> bool {
-    use BinOp::*;
-    matches!(sign, AddAssign(_) | SubAssign(_) | MulAssign(_) | DivAssign(_) | RemAssign(_))
-        || matches!(sign, BitXorAssign(_) | BitAndAssign(_) | BitOrAssign(_) | ShlAssign(_) | ShrAssign(_))
 }

@@ -126,6 +126,7 @@ fn side_by_side(
     context: &mut EvalContext,
 ) -> Result<Comparison, InterpretError> {
     let program = machine.layout.program;
+    let fixed = Vec::from_iter(program.operator_ids().map(|id| has_fixed_order(&machine.layout, id)));
     let mut schedule = Schedule::new(machine, bounds, &|id| generated.has(id));
     let mut state = machine.initial_state(context)?;
     generated.start(u32::try_from(bounds.inputs.len().max(1)).unwrap_or(u32::MAX))?;
@@ -159,23 +160,21 @@ fn side_by_side(
             let to = program.operator(message.operator).op.target();
             to.is_none_or(|to| !(program.members(to)..program.slots(to)).contains(&message.to.0))
         });
-        let (reference, generated_messages) =
-            (ordered(&machine.layout, reference), ordered(&machine.layout, generated_messages));
+        let (reference, generated_messages) = (ordered(&fixed, reference), ordered(&fixed, generated_messages));
         comparison.turns += 1;
         comparison.letters += reference.len();
         if reference != generated_messages {
+            let process = machine.process_name(place.location, place.member, place.part);
             if let Some(op) = next.instances.iter().find_map(|instance| open_order(&machine.layout, *instance)) {
                 return Err(InterpretError::needing_compiled_code(format!(
-                    "they differ at {}, which may take the results of a `{}` in any order",
-                    name(machine, place),
+                    "they differ at {process}, which may take the results of a `{}` in any order",
                     op.name()
                 )));
             }
             let locations = Vec::from_iter(next.instances.iter().map(|it| machine.layout.instances[*it].location));
             if let Some(table) = hash_table(program, &locations) {
                 return Err(InterpretError::needing_compiled_code(format!(
-                    "they differ at {}, where a stream has a `{table}`, whose order the interpreter does not preserve",
-                    name(machine, place)
+                    "they differ at {process}, where a stream has a `{table}`, whose order the interpreter does not preserve"
                 )));
             }
             let turn = described(machine, comparison.turns, place, arrivals);
@@ -234,7 +233,8 @@ fn hash_table(program: &Program, locations: &[LocationId]) -> Option<String> {
 fn described(machine: &Machine, number: usize, place: ProcessId, arrivals: &Arrivals) -> String {
     let beats = arrivals.beats.iter().map(|(id, number)| format!("  {} {number}\n", machine.layout.op(*id).name()));
     let inputs = beats.collect::<String>() + &written(machine, &arrivals.letters);
-    format!("turn {number} at {}, with the inputs:\n{inputs}", name(machine, place))
+    let process = machine.process_name(place.location, place.member, place.part);
+    format!("turn {number} at {process}, with the inputs:\n{inputs}")
 }
 
 /// Converts an element to the form that both sides use.
@@ -252,24 +252,19 @@ fn message(machine: &Machine, sent: &Sent, context: &EvalContext) -> Message {
     Message { operator: sent.id, from: who(sent.from), to: who(sent.to), element: context.store.value(element) }
 }
 
-/// Sorts messages whose order is not observable, or is left to the implementation.
-fn ordered(layout: &Layout, mut letters: Vec<Message>) -> Vec<Message> {
-    letters.sort_by_key(|message| (message.operator, message.from, message.to));
-    for line in letters.chunk_by_mut(|a, b| (a.operator, a.from, a.to) == (b.operator, b.from, b.to)) {
-        let channel = line[0].operator;
-        let is_open = || open_order_before(layout, layout.program.operator(channel).inputs.clone()).is_some();
-        if layout.streams[channel.index()].order == Order::None
-            && (!layout.delivery.is_fifo(&layout.streams, channel) || is_open())
-        {
-            line.sort();
-        }
-    }
-    letters
+/// Returns whether the order of the messages on `channel` is observable, and the same in every implementation.
+fn has_fixed_order(layout: &Layout, channel: OperatorId) -> bool {
+    let is_open = || open_order_before(layout, layout.program.operator(channel).inputs.clone()).is_some();
+    layout.streams[channel.index()].order != Order::None
+        || layout.delivery.is_fifo(&layout.streams, channel) && !is_open()
 }
 
-/// Names a process as the traces of the interpreter do.
-fn name(machine: &Machine, place: ProcessId) -> String {
-    machine.process_name(place.location, place.member, place.part)
+/// Sorts messages, but keeps those between two instances in their order if `fixed` is set for their operator.
+fn ordered(fixed: &[bool], mut letters: Vec<Message>) -> Vec<Message> {
+    letters.sort_by_key(|message| (message.operator, message.from, message.to));
+    let lines = letters.chunk_by_mut(|a, b| (a.operator, a.from, a.to) == (b.operator, b.from, b.to));
+    lines.filter(|line| !fixed[line[0].operator.index()]).for_each(<[Message]>::sort);
+    letters
 }
 
 /// Formats messages, one on each line.

@@ -4,12 +4,12 @@ use super::functions::{Function, Procedure};
 use super::library;
 use super::name::Name;
 use super::shape::Shape;
-use super::syntax::{assigns, cases, is_lent, rest_is_last};
+use super::syntax::{cases, is_lent, rest_is_last};
 use crate::analyses::lineage::{Functions, member_name};
 use crate::limits::{CALLS_DEPTH_MAX, ENTRY_NODES_MAX, STEP_EXPRESSIONS_MAX};
 use proc_macro2::{TokenStream, TokenTree};
 use quote::ToTokens;
-use suki_ir::syntax::bound_names;
+use suki_ir::syntax::{bound_names, is_assignment};
 use syn::{BinOp, Expr, Pat, Stmt};
 
 /// The methods of maps and sets that access only the entry of their first argument.
@@ -123,7 +123,7 @@ impl Reader<'_> {
                 self.visit(&closure.body, &inner)
             }
             Expr::Assign(assignment) => self.written([&assignment.left, &assignment.right], scope),
-            Expr::Binary(binary) if assigns(&binary.op) => self.written([&binary.left, &binary.right], scope),
+            Expr::Binary(binary) if is_assignment(binary.op) => self.written([&binary.left, &binary.right], scope),
             Expr::Binary(binary) => self.all([&*binary.left, &*binary.right], scope),
             Expr::Macro(call) => (!mentions(call.mac.tokens.clone(), scope)).then_some(()),
             Expr::Array(array) => self.all(&array.elems, scope),
@@ -318,7 +318,7 @@ impl Reader<'_> {
                 other => computed(other.to_token_stream().to_string(), &[&unary.expr]),
             },
             Expr::Cast(cast) => computed(format!("as {}", cast.ty.to_token_stream()), &[&cast.expr]),
-            Expr::Binary(binary) if !assigns(&binary.op) => {
+            Expr::Binary(binary) if !is_assignment(binary.op) => {
                 computed(binary.op.to_token_stream().to_string(), &[&binary.left, &binary.right])
             }
             Expr::Macro(call) => {

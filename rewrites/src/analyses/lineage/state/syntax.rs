@@ -1,24 +1,6 @@
 //! Syntactic properties of expressions and patterns.
 
-use syn::{BinOp, Expr, Pat};
-
-/// Returns whether an operator is a compound assignment.
-pub(super) fn assigns(op: &BinOp) -> bool {
-    use BinOp::*;
-    matches!(
-        op,
-        AddAssign(_)
-            | SubAssign(_)
-            | MulAssign(_)
-            | DivAssign(_)
-            | RemAssign(_)
-            | BitXorAssign(_)
-            | BitAndAssign(_)
-            | BitOrAssign(_)
-            | ShlAssign(_)
-            | ShrAssign(_)
-    )
-}
+use syn::{Expr, Pat};
 
 /// Returns whether an expression is a mutable borrow.
 pub(super) fn is_lent(expression: &Expr) -> bool {
