@@ -61,6 +61,16 @@ fn the_guarantee_ends_at_channels_disks_and_unordered() {
     }
 }
 
+#[test]
+fn the_order_of_a_channel_ends_where_its_stream_loses_it() {
+    let sent = "let sent = large.arrival_order().flat_map(|x| vec![x, x + 10]).send(a);";
+    assert_eq!(orders(&format!("{sent} let events = sent.map(|x| x);"), &[2]), BTreeSet::from([212]));
+    for end in ["unordered()", "union(other.send(a))", "map(|x| x).union(other.send(a))", "key_by(|x| *x).values()"] {
+        let found = orders(&format!("{sent} let events = sent.{end};"), &[2]);
+        assert_eq!(found, BTreeSet::from([212, 1202]), "{end}");
+    }
+}
+
 /// A process runs its ticks only after all messages of a turn.
 #[test]
 fn a_sibling_that_passes_a_tick_may_come_late() {

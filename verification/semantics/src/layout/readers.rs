@@ -3,7 +3,7 @@
 use super::{Reader, SchedulingMode};
 use suki_ir::barrier::{is_announcement, rank};
 use suki_ir::delivery::Delivery;
-use suki_ir::reach::marked;
+use suki_ir::reach::{marked, reached};
 use suki_ir::{Kind, Op, OperatorId, Order, Program, Shape, Stream};
 
 /// Whether an operator chooses when it takes elements.
@@ -43,6 +43,7 @@ pub(super) fn readers(
             direct[id.index()] = Some(false);
         }
     }
+    loses_channel_order(program, streams, &consumers).for_each(|id| direct[id.index()] = Some(false));
     let announced = announced(program, &consumers);
     let mut readers = Vec::new();
     for id in program.operator_ids() {
@@ -77,6 +78,20 @@ pub(super) fn readers(
         readers.push(own);
     }
     readers
+}
+
+/// Lists the operators, such as a `union`, whose results have less order than the channel from which they take their input.
+fn loses_channel_order(
+    program: &Program,
+    streams: &[Stream],
+    consumers: &[Vec<OperatorId>],
+) -> impl Iterator<Item = OperatorId> {
+    let (kind, order) = (|id| program.operator(id).op.kind(), |id: OperatorId| streams[id.index()].order);
+    let channels = program.operator_ids().filter(|id| matches!(kind(*id), Kind::Hop | Kind::Move));
+    let keeping = |id: OperatorId| consumers[id.index()].iter().copied().filter(move |it| order(*it) == order(id));
+    let ordered = reached(channels.filter(|id| order(*id) != Order::None), keeping);
+    let losing = move |id: OperatorId| consumers[id.index()].iter().copied().filter(move |it| order(*it) != order(id));
+    ordered.into_iter().flat_map(losing).filter(move |id| kind(*id) == Kind::Stateless)
 }
 
 /// Returns for each stream whether it carries the rare events of a barrier to the operator that applies them.
