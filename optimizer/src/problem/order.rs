@@ -24,7 +24,7 @@ impl Order {
         })
     }
 
-    /// Orders `count` sites, staying close to `preferred`, which must list all of them.
+    /// Orders the sites in `preferred` and those that they need, staying close to that list. The problem has `count` sites.
     ///
     /// This is Tarjan's algorithm over all ways, with an explicit stack. `needs(site, n)` returns the sites that the `n`th way of
     /// `site` reads, or `None` if there is no such way.

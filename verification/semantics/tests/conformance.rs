@@ -85,16 +85,25 @@ fn a_difference_behind_an_open_order_is_neither_a_match_nor_a_violation() {
 
 #[test]
 fn the_order_of_a_channel_matters_if_only_each_key_has_an_order() {
-    for (order, matters) in [("ordered_by(|x| *x % 2)", true), ("unordered()", false)] {
-        let sums = "arrival_order().scan(|| 0, |sum, x, out| { *sum += x; out.push(*sum); })";
-        let text =
-            TEXT.replace("y.map(|x| x + 1)", &format!("y.arrival_order().map(|x| x + 1).{order}.send(b).{sums}"));
+    let sums = "arrival_order().scan(|| 0, |sum, x, out| { *sum += x; out.push(*sum); })";
+    let by_key = "ordered_by(|x| *x % 2)";
+    for (items, end, matters) in [
+        ("", format!("{by_key}.send(b).{sums}"), true),
+        ("", by_key.into(), true),
+        ("", "map(|x| x)".into(), true),
+        ("", format!("unordered().send(b).{sums}"), false),
+        // The order of a tick's results and of a hash table's entries depends on the implementation.
+        ("tick t at a;", format!("{by_key}.union(y.filter(|x| *x < 2).filter(|x| *x > 1).batch(t).all_ticks()).send(b).{sums}"), false),
+        ("use std::collections::HashMap;", format!("{by_key}.send(b).{sums}"), false),
+    ] {
+        let text = TEXT.replace("y.map(|x| x + 1)", &format!("y.arrival_order().map(|x| x + 1).{end}"));
+        let text = text.replacen("process a;", &format!("process a; {items}"), 1);
         let (program, mut closures) = (program(&format!("process b; {text}")), native_closures());
         let (bounds, context) = (numbers("in", &[1, 3, 5, 7]), &mut EvalContext::new(&mut closures));
         let mut differs = |reverses| {
             let mut code = ByHand { reverses, ..ByHand::of(&program) };
             (0..20).any(|seed| compare(&program, &bounds, seed, 100, &mut code, context).unwrap().difference.is_some())
         };
-        assert_eq!([differs(false), differs(true)], [false, matters], "{order}");
+        assert_eq!([differs(false), differs(true)], [false, matters], "{items} {end}");
     }
 }

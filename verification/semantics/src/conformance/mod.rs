@@ -13,7 +13,7 @@ use schedule::Schedule;
 use std::fmt::Write;
 use suki_ir::check::Vocabulary;
 use suki_ir::check::transparency::{Cause, Transparency};
-use suki_ir::reach::reached;
+use suki_ir::reach::{marked, reached};
 use suki_ir::{Kind, LocationId, LocationKind, Op, OperatorId, Order, Program, Ty};
 
 /// A process.
@@ -126,7 +126,7 @@ fn side_by_side(
     context: &mut EvalContext,
 ) -> Result<Comparison, InterpretError> {
     let program = machine.layout.program;
-    let fixed = Vec::from_iter(program.operator_ids().map(|id| has_fixed_order(&machine.layout, id)));
+    let fixed = fixed_orders(&machine.layout);
     let mut schedule = Schedule::new(machine, bounds, &|id| generated.has(id));
     let mut state = machine.initial_state(context)?;
     generated.start(u32::try_from(bounds.inputs.len().max(1)).unwrap_or(u32::MAX))?;
@@ -192,19 +192,16 @@ fn open_order<'p>(layout: &Layout<'p>, instance: InstanceIx) -> Option<&'p Op> {
         observes_order(layout.op(*id), &layout.streams[id.index()].element)
             && layout.runs_at(*id) == layout.instances[instance].location
     };
-    open_order_before(layout, layout.program.operator_ids().filter(is_observer).collect())
-}
-
-/// Returns an operator that leads to one of `streams` within a process, and whose results have an order that each implementation may choose.
-fn open_order_before<'p>(layout: &Layout<'p>, streams: Vec<OperatorId>) -> Option<&'p Op> {
     let inputs =
         |id| if layout.op(id).target().is_some() { Vec::new() } else { layout.program.operator(id).inputs.clone() };
-    let is_open = |id: &OperatorId| {
-        let operator = &layout.operators[id.index()];
-        matches!(operator.op, Op::Join { .. } | Op::CrossProduct)
-            || operator.keyed && operator.op.kind() == Kind::Aggregate
-    };
-    reached(streams, inputs).into_iter().find(is_open).map(|id| layout.op(id))
+    let before = reached(layout.program.operator_ids().filter(is_observer), inputs);
+    before.into_iter().find(|id| has_open_order(layout, *id)).map(|id| layout.op(id))
+}
+
+/// Returns whether each implementation may choose the order of an operator's results.
+fn has_open_order(layout: &Layout, id: OperatorId) -> bool {
+    let operator = &layout.operators[id.index()];
+    matches!(operator.op, Op::Join { .. } | Op::CrossProduct) || operator.keyed && operator.op.kind() == Kind::Aggregate
 }
 
 /// Returns whether the results of `op`, which have the type `element`, show the order of an unordered input.
@@ -252,11 +249,20 @@ fn message(machine: &Machine, sent: &Sent, context: &EvalContext) -> Message {
     Message { operator: sent.id, from: who(sent.from), to: who(sent.to), element: context.store.value(element) }
 }
 
-/// Returns whether the order of the messages on `channel` is observable, and the same in every implementation.
-fn has_fixed_order(layout: &Layout, channel: OperatorId) -> bool {
-    let is_open = || open_order_before(layout, layout.program.operator(channel).inputs.clone()).is_some();
-    layout.streams[channel.index()].order != Order::None
-        || layout.delivery.is_fifo(&layout.streams, channel) && !is_open()
+/// Returns for each operator whether the order of its messages is observable, and the same in every implementation.
+///
+/// A message does not show its key, so an order by key is compared as a whole. That is right only if no operator upstream may
+/// arrange the keys differently, as a tick, a join or an iteration over a hash table may.
+fn fixed_orders(layout: &Layout) -> Vec<bool> {
+    let (program, consumers, has_hash_table) =
+        (layout.program, layout.program.consumers(), layout.may_have_hash_table());
+    let is_open = |id: &OperatorId| has_open_order(layout, *id) || layout.streams[id.index()].clock.is_some();
+    let after_open = marked(program, program.operator_ids().filter(is_open), |id| consumers[id.index()].clone());
+    let is_fixed = |id: OperatorId| {
+        let has_keys = program.operator(id).inputs.iter().any(|input| layout.keys_in_order[input.index()]);
+        layout.streams[id.index()].order != Order::None || has_keys && !after_open[id.index()] && !has_hash_table
+    };
+    program.operator_ids().map(is_fixed).collect()
 }
 
 /// Sorts messages, but keeps those between two instances in their order if `fixed` is set for their operator.

@@ -89,9 +89,14 @@ impl Layout<'_> {
                 self.observers.slots.entry(*instance).or_default().push(marked);
             }
         }
+        self.observers.compares_states = !self.may_have_hash_table();
+    }
+
+    /// Returns whether the code of the program mentions a hash table.
+    pub fn may_have_hash_table(&self) -> bool {
         let closures = self.program.operators.iter().flat_map(|operator| operator.op.closures());
         let mut texts = closures.map(|it| it.text()).chain(self.program.items.iter().map(|item| item.text.as_str()));
-        self.observers.compares_states = !texts.any(|text| text.contains("Hash"));
+        texts.any(|text| text.contains("Hash"))
     }
 
     /// Returns whether the results of an operator are siblings if its inputs are. [`Op::Unordered`] depends on the role.
