@@ -56,6 +56,11 @@ pub fn percent(fraction: f64) -> String {
     }
 }
 
+/// Formats a share of a core as a percentage. Shares are small, so a tenth of a percent matters.
+pub fn core_share(share: f64) -> String {
+    format!("{} %", (share * 1_000.0).round() / 10.0)
+}
+
 /// One thing, or several.
 pub fn count(number: usize, one: &str, many: &str) -> String {
     format!("{} {}", grouped(number as u64), if number == 1 { one } else { many })
@@ -65,8 +70,8 @@ pub fn count(number: usize, one: &str, many: &str) -> String {
 pub fn cpu(machine: &suki_cost_model::Machine) -> String {
     match (machine.cores as usize, machine.process_share()) {
         (cores, 1.0) => count(cores, "core", "cores"),
-        (..2, share) => format!("{} of a core", percent(share)),
-        (cores, share) => format!("{cores} cores at {}", percent(share)),
+        (..2, share) => format!("{} of a core", core_share(share)),
+        (cores, share) => format!("{cores} cores at {}", core_share(share)),
     }
 }
 
@@ -83,6 +88,7 @@ mod tests {
         let sizes = [12.4, 1_234.0, 45_600.0, 1_234_567.0, 530e6].map(bytes);
         assert_eq!(sizes, ["12 B", "1.23 kB", "46 kB", "1.23 MB", "530 MB"]);
         assert_eq!([0.0, 0.001, 0.5, 1.0].map(percent), ["0 %", "<1 %", "50 %", "100 %"]);
+        assert_eq!([0.001, 0.013_02, 0.05].map(core_share), ["0.1 %", "1.3 %", "5 %"]);
         assert_eq!((count(1, "rule", "rules"), count(2, "rule", "rules")), ("1 rule".into(), "2 rules".into()));
     }
 }

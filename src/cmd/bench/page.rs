@@ -5,7 +5,7 @@ use super::report::{Cell, Report, SPEED_UNKNOWN, Side};
 use crate::report::words::quoted;
 use crate::text::counted;
 use crate::ui::chart::{Chart, Line};
-use crate::ui::number::{bytes, grouped, per_s, percent, time};
+use crate::ui::number::{bytes, core_share, grouped, per_s, time};
 use crate::ui::{Paint, Render, json, table};
 use comfy_table::presets;
 use std::fmt::Write;
@@ -131,7 +131,8 @@ pub fn plot(report: &Report) -> String {
         Line::labeled(name, points)
     });
     let share = report.cells.iter().find_map(|cell| cell.share);
-    let emulated = share.map_or_else(String::new, |share| format!(", on emulated cores at {} speed", percent(share)));
+    let emulated =
+        share.map_or_else(String::new, |share| format!(", on emulated cores at {} speed", core_share(share)));
     let title = format!("{}: latency by throughput{emulated}", report.program);
     let x = "requests/s; each point is labeled with its requests in flight";
     Chart { title, x, y: "median latency, ms", lines: lines.collect() }.logarithmic_svg()
@@ -314,7 +315,7 @@ fn notes(report: &Report) -> Vec<String> {
         notes.push(format!(
             "each {}machine has {} of a core, {by}",
             if is_shared { "core of a " } else { "" },
-            percent(share)
+            core_share(share)
         ));
         notes.push("latencies under load include waiting for that quota; the single request ran without quotas".into());
     }
