@@ -13,7 +13,7 @@ use bundles::{Followers, share_queues};
 use instances::{instances, recover};
 use observers::Observers;
 pub(crate) use observers::{MarkedSlot, Observer, ObserverIx, Rule};
-use readers::{decides, is_recovered, readers};
+use readers::{decides, is_recovered, readers, sends_sequences};
 use role::Partitioned;
 pub(crate) use role::Role;
 use rustc_hash::FxHashMap;
@@ -306,16 +306,6 @@ impl<'p> Layout<'p> {
         }
     }
 
-    /// Returns whether `id` is a `send` by which each partition of a process sends a sequence. The stream has no order as a whole,
-    /// but each channel delivers in order.
-    fn sends_sequences(&self, id: OperatorId) -> bool {
-        matches!(self.op(id), Op::Send { .. }) && {
-            let sent = &self.streams[self.input(id, 0).index()];
-            let sender = self.program.location(self.program.family(sent.at));
-            sent.order == Order::Total && sender.kind == suki_ir::LocationKind::Process
-        }
-    }
-
     /// Allocates the slots and channels of one operator.
     fn place(&mut self, id: OperatorId, views: &[(OperatorId, View, bool)]) -> Result<(), InterpretError> {
         let (op, here) = (self.op(id), self.at[self.runs_at(id).index()].clone());
@@ -398,7 +388,7 @@ impl<'p> Layout<'p> {
         // Only a queue at the side of a bundle stands before an operator that ignores order and chooses nothing.
         let is_side = is_free && position.is_some() && !in_order && !self.decides(id);
         let order = match (has_lanes, is_side) {
-            _ if position.is_none() && self.sends_sequences(id) => Order::Total,
+            _ if position.is_none() && sends_sequences(self.program, &self.streams, id) => Order::Total,
             (true, _) => Order::PerKey,
             (false, true) => Order::None,
             // A running value passes its inputs on to its snapshots, so they have the order of these inputs.

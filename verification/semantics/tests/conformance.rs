@@ -93,7 +93,11 @@ fn the_order_of_a_channel_matters_if_only_each_key_has_an_order() {
         ("", "map(|x| x)".into(), true),
         ("", format!("unordered().send(b).{sums}"), false),
         // The order of a tick's results and of a hash table's entries depends on the implementation.
-        ("tick t at a;", format!("{by_key}.union(y.filter(|x| *x < 2).filter(|x| *x > 1).batch(t).all_ticks()).send(b).{sums}"), false),
+        (
+            "tick t at a;",
+            format!("{by_key}.union(y.filter(|x| *x < 2).filter(|x| *x > 1).batch(t).all_ticks()).send(b).{sums}"),
+            false,
+        ),
         ("use std::collections::HashMap;", format!("{by_key}.send(b).{sums}"), false),
     ] {
         let text = TEXT.replace("y.map(|x| x + 1)", &format!("y.arrival_order().map(|x| x + 1).{end}"));

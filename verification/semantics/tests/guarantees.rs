@@ -63,12 +63,27 @@ fn the_guarantee_ends_at_channels_disks_and_unordered() {
 
 #[test]
 fn the_order_of_a_channel_ends_where_its_stream_loses_it() {
-    let sent = "let sent = large.arrival_order().flat_map(|x| vec![x, x + 10]).send(a);";
-    assert_eq!(orders(&format!("{sent} let events = sent.map(|x| x);"), &[2]), BTreeSet::from([212]));
-    for end in ["unordered()", "union(other.send(a))", "map(|x| x).union(other.send(a))", "key_by(|x| *x).values()"] {
-        let found = orders(&format!("{sent} let events = sent.{end};"), &[2]);
-        assert_eq!(found, BTreeSet::from([212, 1202]), "{end}");
+    let pair = "large.arrival_order().flat_map(|x| vec![x, x + 10])";
+    let (by_key, by_value) = ("ordered_by(|x| *x % 2).send(a)", "key_by(|x| *x).values()");
+    let check = |path: &str, expected: &[u64]| {
+        assert_eq!(Vec::from_iter(orders(&format!("let events = {pair}.{path};"), &[2])), expected, "{path}");
+    };
+    for start in ["send(a)", "send(a).interleave(other.send(a).arrival_order())", &format!("{by_key}.arrival_order()")]
+    {
+        check(&format!("{start}.map(|x| x)"), &[212]);
+        for end in ["unordered()", "union(other.send(a))", "map(|x| x).union(other.send(a))", by_value] {
+            check(&format!("{start}.{end}"), &[212, 1202]);
+        }
     }
+    check(&format!("{by_key}.union(other.send(a))"), &[212]);
+    check(&format!("{by_key}.{by_value}"), &[212, 1202]);
+    // A log that is recovered has a queue of its own.
+    let logged = format!(
+        "let z = {pair}.persist_to(\"log\").union(other.send(a)).arrival_order().DIGITS;
+         clients.output(\"old\", a.recover::<u64>(\"log\").map(|x| (0, x)));"
+    );
+    let found = results(&logged, Bounds { crashes: vec![("a".into(), 0)], crashes_max: 1, ..numbers("in", &[2]) });
+    assert!(found.contains(&vec![12, 1202]), "{found:?}");
 }
 
 /// A process runs its ticks only after all messages of a turn.

@@ -4,7 +4,7 @@ use super::{Reader, SchedulingMode};
 use suki_ir::barrier::{is_announcement, rank};
 use suki_ir::delivery::Delivery;
 use suki_ir::reach::{marked, reached};
-use suki_ir::{Kind, Op, OperatorId, Order, Program, Shape, Stream};
+use suki_ir::{Kind, LocationKind, Op, OperatorId, Order, Program, Shape, Stream};
 
 /// Whether an operator chooses when it takes elements.
 pub(super) fn decides(op: &Op) -> bool {
@@ -43,7 +43,25 @@ pub(super) fn readers(
             direct[id.index()] = Some(false);
         }
     }
-    loses_channel_order(program, streams, &consumers).for_each(|id| direct[id.index()] = Some(false));
+    let has_order = |id: OperatorId| delivery.is_fifo(streams, id) || keys_in_order[id.index()];
+    let has_ordered_queue = |id: &OperatorId| match program.operator(*id) {
+        it if matches!(it.op.kind(), Kind::Hop | Kind::Move) => {
+            has_order(*id) || sends_sequences(program, streams, *id)
+        }
+        it => (it.op == Op::ArrivalOrder || waits_for_disk(program, decides, *id)) && has_order(it.inputs[0]),
+    };
+    // A queue with an order stands in for a later one only across operators that keep every order, and so not across a `union`.
+    let keeps_order = |id: &OperatorId| {
+        let op = &program.operator(*id).op;
+        matches!(op, Op::Map(_) | Op::Filter(_) | Op::FilterMap(_) | Op::Inspect(_) | Op::PersistTo { .. })
+    };
+    let next = |id: OperatorId| consumers[id.index()].iter().copied();
+    let ordered = reached(program.operator_ids().filter(has_ordered_queue), |id| next(id).filter(keeps_order));
+    for id in ordered.into_iter().flat_map(next).filter(|id| !keeps_order(id)) {
+        if program.operator(id).op.kind() == Kind::Stateless {
+            direct[id.index()] = Some(false);
+        }
+    }
     let announced = announced(program, &consumers);
     let mut readers = Vec::new();
     for id in program.operator_ids() {
@@ -80,18 +98,13 @@ pub(super) fn readers(
     readers
 }
 
-/// Lists the operators, such as a `union`, whose results have less order than the channel from which they take their input.
-fn loses_channel_order(
-    program: &Program,
-    streams: &[Stream],
-    consumers: &[Vec<OperatorId>],
-) -> impl Iterator<Item = OperatorId> {
-    let (kind, order) = (|id| program.operator(id).op.kind(), |id: OperatorId| streams[id.index()].order);
-    let channels = program.operator_ids().filter(|id| matches!(kind(*id), Kind::Hop | Kind::Move));
-    let keeping = |id: OperatorId| consumers[id.index()].iter().copied().filter(move |it| order(*it) == order(id));
-    let ordered = reached(channels.filter(|id| order(*id) != Order::None), keeping);
-    let losing = move |id: OperatorId| consumers[id.index()].iter().copied().filter(move |it| order(*it) != order(id));
-    ordered.into_iter().flat_map(losing).filter(move |id| kind(*id) == Kind::Stateless)
+/// Returns whether `id` is a `send` by which each partition of a process sends a sequence. The stream has no order as a whole,
+/// but each channel delivers in order.
+pub(super) fn sends_sequences(program: &Program, streams: &[Stream], id: OperatorId) -> bool {
+    matches!(program.operator(id).op, Op::Send { .. }) && {
+        let sent = &streams[program.operator(id).inputs[0].index()];
+        sent.order == Order::Total && program.location(program.family(sent.at)).kind == LocationKind::Process
+    }
 }
 
 /// Returns for each stream whether it carries the rare events of a barrier to the operator that applies them.
