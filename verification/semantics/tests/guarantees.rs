@@ -71,7 +71,7 @@ fn the_order_of_a_channel_ends_where_its_stream_loses_it() {
     for start in ["send(a)", "send(a).interleave(other.send(a).arrival_order())", &format!("{by_key}.arrival_order()")]
     {
         check(&format!("{start}.map(|x| x)"), &[212]);
-        for end in ["unordered()", "union(other.send(a))", "map(|x| x).union(other.send(a))", by_value] {
+        for end in ["unordered()", "union(other.send(a))", "map(|x| x).ready().union(other.send(a))", by_value] {
             check(&format!("{start}.{end}"), &[212, 1202]);
         }
     }

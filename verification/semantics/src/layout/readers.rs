@@ -3,7 +3,7 @@
 use super::{Reader, SchedulingMode};
 use suki_ir::barrier::{is_announcement, rank};
 use suki_ir::delivery::Delivery;
-use suki_ir::reach::{marked, reached};
+use suki_ir::reach::marked;
 use suki_ir::{Kind, LocationKind, Op, OperatorId, Order, Program, Shape, Stream};
 
 /// Whether an operator chooses when it takes elements.
@@ -32,35 +32,27 @@ pub(super) fn readers(
     decides: &[bool],
 ) -> Vec<Vec<Reader>> {
     let consumers = program.consumers();
-    let mut direct = vec![None; program.operators.len()];
-    for id in program.operator_ids().filter(|id| waits_for_disk(program, decides, *id)) {
-        direct[id.index()] = Some(consumers[id.index()].len() == 1);
-    }
-    // The queue before an `unordered()` may keep an order that its readers must not rely on.
-    for id in program.operator_ids().filter(|id| program.operator(*id).op == Op::Unordered) {
-        let input = program.operator(id).inputs[0].index();
-        if streams[input].order != Order::None || delivery.by_sender[input] || keys_in_order.contains(&true) {
-            direct[id.index()] = Some(false);
-        }
-    }
     let has_order = |id: OperatorId| delivery.is_fifo(streams, id) || keys_in_order[id.index()];
-    let has_ordered_queue = |id: &OperatorId| match program.operator(*id) {
-        it if matches!(it.op.kind(), Kind::Hop | Kind::Move) => {
-            has_order(*id) || sends_sequences(program, streams, *id)
-        }
-        it => (it.op == Op::ArrivalOrder || waits_for_disk(program, decides, *id)) && has_order(it.inputs[0]),
-    };
-    // A queue with an order stands in for a later one only across operators that keep every order, and so not across a `union`.
-    let keeps_order = |id: &OperatorId| {
-        let op = &program.operator(*id).op;
-        matches!(op, Op::Map(_) | Op::Filter(_) | Op::FilterMap(_) | Op::Inspect(_) | Op::PersistTo { .. })
-    };
-    let next = |id: OperatorId| consumers[id.index()].iter().copied();
-    let ordered = reached(program.operator_ids().filter(has_ordered_queue), |id| next(id).filter(keeps_order));
-    for id in ordered.into_iter().flat_map(next).filter(|id| !keeps_order(id)) {
-        if program.operator(id).op.kind() == Kind::Stateless {
-            direct[id.index()] = Some(false);
-        }
+    let mut feeds = vec![None; program.operators.len()];
+    for (id, operator) in program.operator_ids().zip(&program.operators) {
+        let queue = |is_ordered| Some(if is_ordered { Feed::OrderedQueue } else { Feed::UnorderedQueue });
+        feeds[id.index()] = match &operator.op {
+            _ if consumers[id.index()].len() != 1 => Some(Feed::Indirect),
+            // The keys of an `ordered_by` may overtake one another, which the queue before it does not allow.
+            _ if suki_ir::key_order::start(program, id).is_some() => Some(Feed::Indirect),
+            // The queue before an `unordered()` may keep an order that its readers must not rely on.
+            Op::Unordered if has_order(operator.inputs[0]) || keys_in_order.contains(&true) => Some(Feed::Indirect),
+            op if matches!(op.kind(), Kind::Hop | Kind::Move) => {
+                queue(has_order(id) || sends_sequences(program, streams, id))
+            }
+            // Every order of a timer's events is also a sequence in which it can fire.
+            Op::Interval { .. } | Op::Random { .. } => queue(false),
+            // An `arrival_order` has its own queue if there is no other.
+            op if *op == Op::ArrivalOrder || waits_for_disk(program, decides, id) => {
+                queue(has_order(operator.inputs[0]))
+            }
+            _ => None,
+        };
     }
     let announced = announced(program, &consumers);
     let mut readers = Vec::new();
@@ -86,7 +78,7 @@ pub(super) fn readers(
                                 && matches!(streams[id.index()].shape, Shape::Keyed | Shape::RunningKeyed);
                         decides[reader.index()]
                             && !atomic
-                            && (has_keys || !is_direct(program, &consumers, &mut direct, id))
+                            && (has_keys || feed(program, &mut feeds, id) == Feed::Indirect)
                     }
                 };
                 own.push(Reader { id: reader, position, waits });
@@ -120,29 +112,34 @@ fn waits_for_disk(program: &Program, decides: &[bool], id: OperatorId) -> bool {
     decides[id.index()] && matches!(program.operator(id).op, Op::PersistTo { .. })
 }
 
-/// Whether taking an element from the queue before a stream only produces at most one element of this stream, for its
-/// only reader.
-fn is_direct(program: &Program, consumers: &[Vec<OperatorId>], known: &mut [Option<bool>], id: OperatorId) -> bool {
+/// How a stream gets its elements. A stream with several inputs has the greatest of their values.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Feed {
+    /// Each element of a queue without any order yields at most one element of the stream, for its only reader.
+    UnorderedQueue,
+    /// The same holds for a queue that keeps some order, which the stream keeps too.
+    OrderedQueue,
+    /// No earlier queue can stand in for a queue of the reader.
+    Indirect,
+}
+
+/// Returns the feed of a stream. `known` has the feeds of the operators with queues, and receives the others.
+fn feed(program: &Program, known: &mut [Option<Feed>], id: OperatorId) -> Feed {
     if let Some(known) = known[id.index()] {
         return known;
     }
     // For a cycle without a queue, which no checked program has.
-    known[id.index()] = Some(false);
+    known[id.index()] = Some(Feed::Indirect);
     let operator = program.operator(id);
-    let all =
-        |known: &mut [Option<bool>]| operator.inputs.iter().all(|input| is_direct(program, consumers, known, *input));
-    // The keys of an `ordered_by` may overtake one another, which the queue before it does not allow.
-    let direct = consumers[id.index()].len() == 1
-        && suki_ir::key_order::start(program, id).is_none()
-        && match operator.op.kind() {
-            Kind::Hop | Kind::Move => true,
-            Kind::Source => matches!(operator.op, Op::Interval { .. } | Op::Random { .. }),
-            Kind::Stateless => !matches!(operator.op, Op::FlatMap(_)) && all(known),
-            Kind::Effect | Kind::Aggregate => all(known),
-            // It has its own queue if there is no other.
-            _ if matches!(operator.op, Op::ArrivalOrder) => true,
-            _ => matches!(operator.op, Op::PersistTo { .. }) && all(known),
-        };
-    known[id.index()] = Some(direct);
-    direct
+    let before = operator.inputs.iter().map(|input| feed(program, known, *input)).max().unwrap_or(Feed::Indirect);
+    let found = match (&operator.op, operator.op.kind()) {
+        (Op::Map(_) | Op::Filter(_) | Op::FilterMap(_) | Op::PersistTo { .. }, _) => before,
+        (_, Kind::Effect | Kind::Aggregate) => before,
+        (Op::FlatMap(_), _) => Feed::Indirect,
+        // The other stateless operators, such as `union`, may discard an order.
+        (_, Kind::Stateless) if before == Feed::UnorderedQueue => before,
+        _ => Feed::Indirect,
+    };
+    known[id.index()] = Some(found);
+    found
 }
