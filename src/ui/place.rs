@@ -15,7 +15,7 @@ pub struct Place {
 impl Place {
     /// The place of a byte of `text`.
     pub fn of(text: &str, byte: usize) -> Place {
-        let before = &text[..floor(text, byte)];
+        let before = &text[..text.floor_char_boundary(byte)];
         let line_start = before.rfind('\n').map_or(0, |newline| newline + 1);
         Place {
             line: before.bytes().filter(|byte| *byte == b'\n').count() + 1,
@@ -40,12 +40,8 @@ pub fn in_file(sources: &Sources, span: Span) -> (&str, Place) {
 
 /// The bytes of `span`, which may be anything, as a range that `text` can be cut at.
 pub fn range(text: &str, span: Span) -> Range<usize> {
-    let start = floor(text, span.start as usize);
-    start..floor(text, span.end as usize).max(start)
-}
-
-fn floor(text: &str, byte: usize) -> usize {
-    (0..=byte.min(text.len())).rev().find(|byte| text.is_char_boundary(*byte)).unwrap_or(0)
+    let start = text.floor_char_boundary(span.start as usize);
+    start..text.floor_char_boundary(span.end as usize).max(start)
 }
 
 #[cfg(test)]

@@ -11,7 +11,7 @@ pub const INDENT: &str = "  ";
 /// An empty table without a header.
 pub fn untitled() -> Table {
     let mut table = Table::new();
-    table.load_preset(NOTHING);
+    table.load_style(NOTHING);
     table
 }
 

@@ -205,7 +205,7 @@ fn quoted_gains_are_the_predicted_ones() {
     let mut count = 0;
     for page in documents() {
         let text = std::fs::read_to_string(&page).expect("pages are UTF-8");
-        let current = quoted.replace_all(&text, |found: &fancy_regex::Captures<'_>| {
+        let current = quoted.replace_all(&text, |found: &fancy_regex::Captures<'_, str>| {
             count += 1;
             format!("{:.2}x{}", predicted_gain(&found[2]), &found[1])
         });

@@ -106,11 +106,11 @@ impl Grammar {
     }
 }
 
-fn captures<'t>(regex: &Regex, line: &'t str, at: usize) -> Option<Captures<'t>> {
+fn captures<'t>(regex: &Regex, line: &'t str, at: usize) -> Option<Captures<'t, str>> {
     regex.captures_from_pos(line, at).expect("it needs few steps")
 }
 
-fn whole(found: &Captures<'_>) -> (usize, usize) {
+fn whole(found: &Captures<'_, str>) -> (usize, usize) {
     found.get(0).map_or((0, 0), |all| (all.start(), all.end()))
 }
 
@@ -119,7 +119,7 @@ fn scope(rule: &Value) -> &str {
 }
 
 /// What a rule has found, by the names of its groups.
-fn pieces(found: &Captures<'_>, names: &Value, scope: &str, tokens: &mut Vec<Token>) {
+fn pieces(found: &Captures<'_, str>, names: &Value, scope: &str, tokens: &mut Vec<Token>) {
     let all = found.get(0).expect("a match has a whole");
     let named = |group: usize| names[group.to_string()]["name"].as_str().map(|name| name.trim_end_matches(".ir"));
     let scope = named(0).unwrap_or(scope);

@@ -44,11 +44,6 @@ fn artifacts(arguments: &[&str]) -> Vec<Value> {
         Some(value) => cargo.env("RUSTC_BOOTSTRAP", value),
         None => cargo.env_remove("RUSTC_BOOTSTRAP"),
     };
-    // A test does not inherit `-Zbuild-dir-new-layout`, but only that layout puts it below `build`.
-    let own = std::env::current_exe().expect("the test has a path");
-    if own.strip_prefix(target).is_ok_and(|path| path.iter().any(|part| part == "build")) {
-        cargo.env("CARGO_UNSTABLE_BUILD_DIR_NEW_LAYOUT", "true");
-    }
     let ended = cargo.output().expect("cargo starts");
     assert!(ended.status.success(), "{cargo:?} failed:\n{}", String::from_utf8_lossy(&ended.stderr));
     let messages = serde_json::Deserializer::from_slice(&ended.stdout).into_iter::<Value>();

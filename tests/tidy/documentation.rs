@@ -140,7 +140,7 @@ fn the_readme_quotes_the_benchmark_report() {
     let quoted = Regex::new(r"(?m)/(\w+)\.ir\).*\| (\d+) and (\d+) \| (.+) \| (.+) \|$").expect("it is valid");
     let (readme, report) = (read(&root().join("README.md")), read(&root().join("benches/REPORT.md")));
     let mut count = 0;
-    for row in quoted.captures_iter(&readme) {
+    for row in quoted.captures_iter(readme.as_str()) {
         let row = row.expect("the search ends");
         let cells = [
             format!("| `{}", &row[1]),

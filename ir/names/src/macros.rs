@@ -168,7 +168,7 @@ fn placeholders(literal: &LitStr) -> BTreeSet<Ident> {
     }
     let ident = |name: &str| {
         let is_name = name.chars().all(is_part) && !name.starts_with(char::is_numeric);
-        let mut ident = Ident::parse_any.parse_str(Some(name).filter(|_| is_name)?).ok()?;
+        let mut ident = Ident::parse_any.parse_str(is_name.then_some(name)?).ok()?;
         ident.set_span(literal.span());
         Some(ident)
     };

@@ -52,7 +52,7 @@ impl Decoder<'_> {
                 Some(id) => self.encoded.state_names.get(&id).filter(|_| source.operator(id).op == operator.op),
                 None => self.names.state_name(self.encoded, &operator.op, stream(operator.span.start)?),
             };
-            Some((operator.span.start, name?)).filter(|_| HandlerPart::of(&operator.op).is_none())
+            HandlerPart::of(&operator.op).is_none().then_some((operator.span.start, name?))
         };
         let wanted = self.plan.operators.iter().filter_map(state_name).collect();
         let mut program = names::with_state_names(self.plan, wanted, |plan| {

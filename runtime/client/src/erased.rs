@@ -70,7 +70,8 @@ macro_rules! boxed {
 
 boxed!(
     /// An element of an input.
-    Request, RequestObject {}
+    Request,
+    RequestObject {}
 );
 boxed!(
     /// The result of an operation.

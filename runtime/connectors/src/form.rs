@@ -146,7 +146,7 @@ mod tests {
         let message = *b"\0\0\0\x02a\n";
         assert_eq!(Form::Bytes.element(&message), Ok(vec![b'a', b'\n']));
         assert_eq!(Form::Bytes.element(&message), Ok("a\n".to_string()));
-        assert_eq!(Form::Bytes.element(&message), Ok([b'a', b'\n']));
+        assert_eq!(Form::Bytes.element(&message), Ok(*b"a\n"));
         let no_text = Form::Bytes.element::<String>(&[0, 0, 0, 1, 255]);
         assert!(no_text.as_ref().is_err_and(|why| why.contains("which is not a valid String: ")), "{no_text:?}");
         assert!(Form::Bytes.element::<Vec<u32>>(&message).is_err());

@@ -252,7 +252,7 @@ fn partitioned_folders_are_read_with_their_columns() {
 #[test]
 fn writes() {
     let Ok(path) = std::env::var("SUKI_WRITES") else { return };
-    for id in 0.. {
+    for id in 0..u64::MAX {
         suki_connectors::parquet(&path).write(&sale(id));
         println!("written {id}");
     }

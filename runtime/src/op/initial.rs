@@ -5,7 +5,7 @@
 //! size of the initial value, however large the state is.
 
 use crate::limits::INITIAL_STATE_BYTES_MAX;
-use postcard::ser_flavors::Flavor;
+use postcard::ser_flavors::{BufferFull, Flavor};
 use serde::Serialize;
 
 /// The encoding of an initial value.
@@ -32,20 +32,22 @@ struct Expected<'a>(&'a [u8]);
 
 impl Flavor for Expected<'_> {
     type Output = bool;
+    type PushError = BufferFull;
+    type FinalizeError = BufferFull;
 
     #[inline]
-    fn try_push(&mut self, byte: u8) -> postcard::Result<()> {
+    fn try_push(&mut self, byte: u8) -> Result<(), BufferFull> {
         match self.0 {
             [first, rest @ ..] if *first == byte => {
                 self.0 = rest;
                 Ok(())
             }
-            _ => Err(postcard::Error::SerializeBufferFull),
+            _ => Err(BufferFull),
         }
     }
 
     #[inline]
-    fn finalize(self) -> postcard::Result<bool> {
+    fn finalize(self) -> Result<bool, BufferFull> {
         Ok(self.0.is_empty())
     }
 }

@@ -191,7 +191,8 @@ impl Process {
         let responds = || scope.machine.paused_until_ms.get() <= scope.machine.world.now_ms();
         let core = self.core.borrow().upgrade().filter(|_| responds())?;
         let _tasks = tasks.borrow().as_ref()?.1.enter();
-        Some(scope.enter(|| read(&core))).filter(|_| responds())
+        let value = scope.enter(|| read(&core));
+        responds().then_some(value)
     }
 }
 

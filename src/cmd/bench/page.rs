@@ -390,7 +390,7 @@ fn excess_messages(measured: f64, predicted: f64) -> Option<String> {
 
 fn table(header: &[&str], rows: &[Vec<String>], is_markdown: bool) -> String {
     let mut table = table::table(header, 2..header.len());
-    table.add_rows(rows).load_preset(if is_markdown { presets::ASCII_MARKDOWN } else { presets::NOTHING });
+    table.add_rows(rows).load_style(if is_markdown { presets::ASCII_MARKDOWN } else { presets::NOTHING });
     table::text(&table, if is_markdown { "" } else { " " })
 }
 

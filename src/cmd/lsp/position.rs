@@ -10,7 +10,7 @@ fn line_starts(text: &str) -> impl Iterator<Item = usize> {
 
 /// The position of a byte of `text`.
 pub fn position(text: &str, byte: usize) -> Position {
-    let byte = (0..=byte.min(text.len())).rev().find(|byte| text.is_char_boundary(*byte)).unwrap_or(0);
+    let byte = text.floor_char_boundary(byte);
     let before = &text[..byte];
     let (line, line_start) =
         line_starts(text).take_while(|start| *start <= byte).enumerate().last().unwrap_or_default();

@@ -104,7 +104,7 @@ impl Names {
         while let Some(Use { function, outer: Some(outer), result, .. }) = self.uses.get(at) {
             // What a function returns as it gets it is called as the function's own result.
             let is_inner = self.uses.get(*outer).is_some_and(|outer| outer.outer.is_some());
-            if let Some(name) = result.or(Some(*function).filter(|_| !is_inner)) {
+            if let Some(name) = result.or((!is_inner).then_some(*function)) {
                 text = format!("{name}_{text}");
             }
             at = *outer;

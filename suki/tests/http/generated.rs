@@ -81,7 +81,7 @@ fn a_generated_typescript_client_calls_every_method() {
         PATH=node_modules/.bin:$PATH
         openapi-typescript "$SERVICES/openapi.json" --output services.d.mts
         openapi-typescript "$STORE/openapi.json" --output store.d.mts
-        tsc --strict --noUnusedLocals --skipLibCheck --module nodenext --target es2022 calls.mts
-        node calls.mjs"#,
+        node_modules/typescript-7/bin/tsc --strict --noUnusedLocals --skipLibCheck --noEmit --module nodenext --types node calls.mts
+        node calls.mts"#,
     );
 }

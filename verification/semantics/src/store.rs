@@ -289,9 +289,9 @@ impl Store {
             Node::Marked(_, item) => self.value(*item),
             Node::Some(held) => Value::some(self.value(*held)),
             Node::List(items) => Value::Sequence(values(items)),
-            Node::Map(items) => {
-                Value::Map(items.chunks_exact(2).map(|row| (self.value(row[0]), self.value(row[1]))).collect())
-            }
+            Node::Map(items) => Value::Map(
+                items.as_chunks().0.iter().map(|&[key, value]| (self.value(key), self.value(value))).collect(),
+            ),
             Node::Record(names, items) => {
                 Value::Record(names.0.clone(), names.1.iter().cloned().zip(values(items)).collect())
             }

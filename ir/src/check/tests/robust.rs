@@ -203,8 +203,8 @@ fn large_programs_are_checked_in_linear_time() {
         &chain(n, |_| Op::Scan { init: quoted("|| 0"), step: quoted("|s, x, out| out.push(x)") }),
     );
     let mut backwards = chain(n, |_| Op::Union);
-    for i in 2..n {
-        backwards.operators[i].inputs = vec![OperatorId::new((i + 1) % n), OperatorId::new(1 + i / 2)];
+    for (i, operator) in backwards.operators.iter_mut().enumerate().take(n).skip(2) {
+        operator.inputs = vec![OperatorId::new((i + 1) % n), OperatorId::new(1 + i / 2)];
     }
     in_time("one great cycle", &backwards);
     let mut grows = chain(n, |_| Op::Map(quoted("|x| (x, x)")));

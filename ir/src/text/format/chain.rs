@@ -93,8 +93,7 @@ fn open_up(text: &Leaves, from: usize, to: usize, indent: usize, breaks: &mut [u
 pub(super) fn separators(text: &Leaves, open: usize, close: usize) -> Vec<usize> {
     let mut in_pipes = false;
     let mut found = Vec::new();
-    for at in open + 1..close {
-        let leaf = &text.leaves[at];
+    for (at, leaf) in text.leaves.iter().enumerate().take(close).skip(open + 1) {
         if leaf.parent != Some(open) {
             continue;
         }

@@ -40,12 +40,8 @@ impl<'a> Evaluator<'a> {
         // The type of an array fixes its length, and zero has one spelling.
         let value = found.ok()?.value.rewritten(&|value| match value {
             Value::Operation(name, ty @ Type::Std(Container::Array, item), operands) if name == REPEATED => {
-                Some(Value::operation(
-                    name,
-                    ty,
-                    vec![operands[0].clone().typed_as(&item[0].completed(&Type::Int(Some("u128"))))],
-                ))
-                .filter(|_| operands[0].parts().is_empty())
+                let repeated = operands[0].clone().typed_as(&item[0].completed(&Type::Int(Some("u128"))));
+                operands[0].parts().is_empty().then(|| Value::operation(name, ty, vec![repeated]))
             }
             Value::Operation(name, ty @ Type::Int(_), _) if name == EMPTY => {
                 Some(Value::operation("0", ty, Vec::new()))

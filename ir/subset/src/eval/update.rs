@@ -125,7 +125,7 @@ impl Evaluator<'_> {
                 (Some(name), left, true)
             }
             _ if operation.is_none() && matches!(value, Expr::Literal(text, Type::Bool) if text == "true") => {
-                (Some("|").filter(|_| !self.may_write_shared()), value, false)
+                ((!self.may_write_shared()).then_some("|"), value, false)
             }
             _ => (operation, value, false),
         };

@@ -108,7 +108,7 @@ impl Finder<'_> {
         let order = private_input(scan).filter(|it| *self.op(*it) == Op::ArrivalOrder).ok_or(Obstacle::NoUnion)?;
         let union = private_input(order).ok_or(Obstacle::NoUnion)?;
         let (node, operands) = self.union(union).ok_or(Obstacle::NoUnion)?;
-        let derived_union = Some(node).filter(|_| *self.op(union) != Op::Union);
+        let derived_union = (*self.op(union) != Op::Union).then_some(node);
         require(!self.view.restarts(stream.at), Obstacle::Restarts)?;
         // Nothing is rarer than an idle stream, and the analysis of a large step is slow.
         require((self.rate)(union) > 0.0, Obstacle::NotRare)?;

@@ -85,7 +85,8 @@ impl Encoder {
         let adjacent: FxHashSet<_> =
             inside.iter().flat_map(|id| adjacent_inputs(&program, &self.is_inside, *id)).collect();
         let all = inside.iter().flat_map(|id| program.operator(*id).inputs.iter().chain([id]));
-        all.filter_map(|id| Some(self.build(*id)).filter(|_| !adjacent.contains(id))).collect()
+        let built = all.map(|id| (id, self.build(*id)));
+        built.filter(|(id, _)| !adjacent.contains(id)).map(|(_, class)| class).collect()
     }
 
     fn crossing(&self, id: OperatorId) -> Option<Crossing> {

@@ -95,7 +95,7 @@ fn unescaped(text: &str) -> String {
         let code = piece.get(..2).filter(|code| code.bytes().all(|digit| digit.is_ascii_hexdigit()));
         match code.and_then(|code| u8::from_str_radix(code, 16).ok()) {
             Some(byte) => bytes.extend([byte].into_iter().chain(piece[2..].bytes())),
-            None => bytes.extend([b'%'].into_iter().chain(piece.bytes())),
+            None => bytes.extend("%".bytes().chain(piece.bytes())),
         }
     }
     String::from_utf8_lossy(&bytes).into_owned()

@@ -123,8 +123,8 @@ impl<'r> Value<'r> {
 
     fn nanoseconds(self) -> Option<times::Micros> {
         match self.logical()? {
-            LogicalType::Timestamp { unit: TimeUnit::NANOS, .. } => Some(Field::TimestampMicros),
-            LogicalType::Time { unit: TimeUnit::NANOS, .. } => Some(Field::TimeMicros),
+            LogicalType::Timestamp(time) if time.unit == TimeUnit::NANOS => Some(Field::TimestampMicros),
+            LogicalType::Time(time) if time.unit == TimeUnit::NANOS => Some(Field::TimeMicros),
             _ => None,
         }
     }

@@ -61,7 +61,7 @@ impl HostReport {
             let latest = statuses.values().filter(|status| status.wanted == record.version);
             let seen = latest.filter_map(|status| status.clusters.get(cluster.name())).flatten();
             let wanted: Vec<u32> = seen.filter(|it| it.is_wanted).map(|it| it.slot).collect();
-            let id = |at| Some(statuses.get(&cluster.root(at))?.incarnation?.id).filter(|_| cluster.has_disk);
+            let id = |at| cluster.has_disk.then_some(statuses.get(&cluster.root(at))?.incarnation?.id);
             if !wanted.is_empty() {
                 record.set(cluster, wanted.into_iter().map(|at| (at, Slot::active(id(at)))).collect());
             }

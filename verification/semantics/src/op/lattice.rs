@@ -21,7 +21,7 @@ pub(super) fn join(store: &mut Store, ty: &Ty, a: ValueId, b: ValueId) -> Result
         }
         ("MapUnion", [_, point]) => {
             let entries = [store.items(a), store.items(b)].concat();
-            let mut rows: Vec<[ValueId; 2]> = entries.chunks_exact(2).map(|row| [row[0], row[1]]).collect();
+            let mut rows = entries.as_chunks::<2>().0.to_vec();
             rows.sort_by(|a, b| store.compare(a[0], b[0]));
             let mut joined: Vec<[ValueId; 2]> = Vec::new();
             for row in rows {
