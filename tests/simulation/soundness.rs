@@ -23,9 +23,9 @@ fn check(name: &str) {
 cases!(programs => check: [
     array_key, barrier_order, borrow_counter, cfg_let, clearing, client_key, close_if_idle, combine_grows,
     combiner_type, const_generic, counter_helper, fifo_client, filter_div, filter_type, frozen_bank, hash_order,
-    join_leak, key_div, listing, mut_self, pair_assign, panic_moves, parse_error, ref_mut, same_key, secret_skip,
-    seeded, serde_skip, static_key, static_str, torn_join, torn_transfer, twin_collect, two_maps, typed_mask,
-    union_literal, unique_until, unsendable, watermark, wide_tuple,
+    infallible, join_leak, key_div, listing, mut_self, pair_assign, panic_moves, parse_error, ref_mut, same_key,
+    secret_skip, seeded, serde_skip, static_key, static_str, torn_join, torn_transfer, twin_collect, two_maps,
+    typed_mask, union_literal, unique_until, unsendable, watermark, wide_tuple,
 ]);
 
 /// Checks a program with a single lazy member, whose acknowledged writes cannot survive the loss of its disk.

@@ -59,7 +59,7 @@ mod tests {
             std::str::Utf8Error; std::str::ParseBoolError; std::string::FromUtf8Error; std::char::ParseCharError;
             std::net::IpAddr; std::net::SocketAddr; std::net::AddrParseError; std::io::ErrorKind; std::ffi::CString;
             std::ops::Bound |u8|; std::ops::ControlFlow |u8|; std::ops::RangeFrom |u8|; std::cmp::Ordering;
-            std::array::TryFromSliceError; std::convert::Infallible; std::cell::OnceCell |u8|; std::path::PathBuf;
+            std::array::TryFromSliceError; std::cell::OnceCell |u8|; std::path::PathBuf;
             std::sync::Mutex |u8|; std::sync::atomic::Ordering; std::sync::mpsc::RecvError; std::time::Duration;
             std::collections::BTreeMap |u8, u8|; std::collections::btree_map::IntoIter |u8, u8|;
             std::collections::vec_deque::IntoIter |u8|; std::vec::IntoIter |u8|; std::hash::DefaultHasher;
