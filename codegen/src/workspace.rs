@@ -182,11 +182,11 @@ pub(crate) fn connecting(name: &str, dependencies: &str) -> String {
     format!("{}\n[features]\n{TLS}", package(name, dependencies))
 }
 
-/// A manifest; every crate links the runtime.
+/// Returns a manifest. Every crate links the runtime, and has the dependencies that its code may use, whether it does or not.
 pub(crate) fn package(name: &str, dependencies: &str) -> String {
     format!(
         "[package]\nname = \"{name}\"\nversion = \"0.0.0\"\nedition = \"2024\"\npublish = false\n\n\
-         [dependencies]\n{dependencies}{}",
+         [lints.cargo]\nunused_dependencies = \"allow\"\n\n[dependencies]\n{dependencies}{}",
         runtime::NO_FEATURES
     )
 }
