@@ -161,7 +161,10 @@ pub fn unified_diff(sources: &Sources, edits: &[Edit]) -> String {
         // `patch` ends a name at the first space, unless a tab follows the name.
         let name = if file.name.contains(' ') { format!("{}\t", file.name) } else { file.name.clone() };
         let edited = apply(&file.name, &file.text, edits).0;
-        TextDiff::from_lines(&file.text, &edited).unified_diff().context_radius(1).header(&name, &name).to_string()
+        // `TextDiff::from_lines` would also end a line at a lone carriage return, which `patch` does not.
+        let [old, new] = [&file.text, &edited].map(|text| Vec::from_iter(text.split_inclusive('\n')));
+        let diff = TextDiff::configure().newline_terminated(true).diff_slices(&old, &new);
+        diff.unified_diff().context_radius(1).header(&name, &name).to_string()
     };
     sources.files().iter().map(of_file).collect()
 }
