@@ -87,11 +87,11 @@ fn origin(file: &SourceFile, byte: usize) -> Element<'_> {
     Origin::path(&file.name).line(place.line).char_column(place.column).into()
 }
 
-/// The bytes of all lines that `range` touches.
+/// Returns the bytes of all lines that `range` touches, without the last line ending.
 fn lines_around(text: &str, range: Range<usize>) -> Range<usize> {
     let start = text[..range.start].rfind('\n').map_or(0, |newline| newline + 1);
     let end = text[range.end..].find('\n').map_or(text.len(), |newline| range.end + newline);
-    start..end
+    start..end - usize::from(text[range.end..end].ends_with('\r'))
 }
 
 /// What ends a run.

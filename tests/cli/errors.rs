@@ -20,6 +20,14 @@ fn wrong_programs_are_explained() {
     }
 }
 
+#[test]
+fn excerpts_do_not_depend_on_line_endings() {
+    for text in ["process a;\nlet x = y.unique();\n", "process a;\n\nprocess a;\n", "process a\n"] {
+        let errors = |text: &str| with_stdin(&["check", "-"], text.as_bytes()).exits(1, "error[").stderr;
+        assert_eq!(errors(&text.replace('\n', "\r\n")), errors(text));
+    }
+}
+
 /// The least number of codes that the language has; each has a page and a failing example.
 const CODES_MIN: usize = 80;
 
