@@ -71,7 +71,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     let fits = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
     if !name.starts_with(|c: char| c.is_ascii_alphabetic()) || !name.chars().all(fits) {
         return Err(Problem::could_not_run(format!("a program cannot be called `{name}`"))
-            .help("begin with a letter; letters, digits, `-` and `_` may follow"));
+            .help("begin with an ASCII letter; ASCII letters, digits, `-` and `_` may follow"));
     }
     let text = args.example.as_deref().map_or(Ok(PROGRAM), example)?;
     let source = if args.rust || args.service { Some(dependency::source(args.suki.as_deref(), ui)?) } else { None };

@@ -152,6 +152,11 @@ fn bytes(path: &Path) -> std::io::Result<Vec<u8>> {
 fn missing(path: &Path, help: &str) -> String {
     let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
     let name = path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
+    // `suki-opt new NAME` writes NAME/NAME.ir.
+    let nested = path.with_extension("").join(&name);
+    if nested.is_file() {
+        return format!("did you mean {}?", nested.display());
+    }
     let example = examples::hint(&path.to_string_lossy());
     let Ok(entries) = std::fs::read_dir(folder) else {
         return example.unwrap_or_else(|| format!("directory {} does not exist", folder.display()));

@@ -45,6 +45,7 @@ fn a_search_for_an_example_leads_to_its_command() {
     check(&["new", "paxos", "--example", "paxo"], 2, "did you mean `paxos`? the examples are: cart, ");
     check(&["new", "paxos"], 0, "`--example paxos`");
     check(&["new", "paxos", "--example", "paxos"], 2, "nothing is written over");
+    check(&["plan", "paxos.ir"], 2, "did you mean paxos/paxos.ir?");
 }
 
 #[test]
@@ -62,6 +63,7 @@ fn a_new_crate_has_the_name_everywhere() {
             && manifest.contains("suki = { path = "),
         "{manifest}"
     );
+    assert!(manifest.contains(concat!("rust-version = \"", env!("CARGO_PKG_RUST_VERSION"), "\"")), "{manifest}");
     // `suki/tests/programs` compiles and runs the program itself.
     assert!(![program, manifest, read("README.md")].iter().any(|text| text.contains("PROGRAM_NAME")));
     let other = run(command(&["new", "--rust", "other", "--suki", "https://example.org/suki"]).current_dir(&folder));
