@@ -87,6 +87,7 @@ fn placements(found: &Explanation, paint: Paint) -> String {
     let mut page = String::new();
     let titled = |row: usize, line: &str| if row == 0 { paint.bold(line) } else { line.to_string() };
     section(&mut page, operators(&found.operators), titled);
+    page += "  CPU is an operator's share among these operators, and counts a message at its sender and its receiver\n";
     let hidden = found.operators.len().saturating_sub(OPERATORS_SHOWN_MAX);
     if hidden > 0 {
         let hidden = count(hidden, "cheaper operator is", "cheaper operators are");

@@ -120,6 +120,7 @@ fn obstacles_come_first_and_rules_only_on_request() {
         .map(|flags| suki_opt(&[&["explain", "examples/lock_service.ir"], flags].concat()).stdout);
     assert!(page.starts_with("examples/lock_service.ir: bottleneck `server`"), "{page}");
     assert!(page.split("\n\n").nth(1).is_some_and(|section| section.starts_with("obstacles")), "{page}");
+    assert!(page.contains("\n  CPU is an operator's share among these operators"), "{page}");
     assert_eq!([&page, &verbose].map(|text| text.contains("\n    because  ")), [false, true], "{page}{verbose}");
 }
 
