@@ -12,7 +12,7 @@ use suki_ir::text::format;
 
 /// Format programs in place, preserving all tokens and comments
 ///
-/// A program that does not parse is left unchanged.
+/// Line endings become LF, and a byte order mark is removed. A program that does not parse is left unchanged.
 #[derive(Debug, clap::Args)]
 pub struct Args {
     /// The programs (.ir); `-` reads standard input and writes standard output

@@ -34,7 +34,8 @@ fn check_prints_the_difference_and_writes_nothing() {
 #[test]
 fn the_examples_are_formatted() {
     let files = |folder| names_in(folder, ".ir").into_iter().map(move |name| format!("{folder}/{name}.ir"));
-    let programs: Vec<String> = ["examples", "examples/epochs"].into_iter().flat_map(files).collect();
+    let folders = ["examples", "examples/ask", "examples/consensus", "examples/epochs"];
+    let programs: Vec<String> = folders.into_iter().flat_map(files).collect();
     let args: Vec<&str> = ["fmt", "--check"].into_iter().chain(programs.iter().map(String::as_str)).collect();
     let run = suki_opt(&args);
     assert!(programs.len() >= 4 && run.code == 0, "{}", run.stdout);
