@@ -31,11 +31,10 @@ const MUTANTS: usize = 100;
 /// The slow tier checks this many of the first mutants, and the tier for releases checks all.
 const ROUTINE: usize = MUTANTS / 10;
 /// The mutants that `verify` does not refute. A change of the golden plans draws other mutants, and then changes this list.
-const SURVIVORS: [(&str, &str); 7] = [
+const SURVIVORS: [(&str, &str); 6] = [
     ("gossip_membership", "` > ` becomes ` <= ` in line 66"),
     ("gossip_membership", "double `demux` in line 112"),
     ("multipaxos", "` + 1` becomes ` + 2` in line 148"),
-    ("multipaxos", "` < ` becomes ` >= ` in line 201"),
     ("multipaxos", "double `demux` in line 367"),
     ("reliable_broadcast", "another key for `demux` in line 31"),
     ("two_pc", "lower `quorum` in line 90"),
