@@ -14,9 +14,6 @@ use serde_json::{Value, json};
 pub(super) const SUFFIX: &str = ".draft";
 /// The label that a draft selects, and that no pod has. In a budget, its value is the real `minAvailable`.
 const LABEL: &str = "suki-opt/draft";
-/// The `minAvailable` of a draft, because a budget that cannot be met may block the upgrade of a managed cluster. It is a
-/// percentage, so that an overlay can still set 0.
-const NO_PODS: &str = "0%";
 
 /// Returns whether a base contains only a draft of an object.
 pub(crate) fn is_deferred(object: &Value) -> bool {
@@ -39,8 +36,10 @@ pub(super) fn deactivate(object: &mut Value, scope: &str) {
         Some(secret) => spec["secretName"] = json!(format!("{secret}{SUFFIX}")),
         None => spec["selector"]["matchLabels"][LABEL] = json!("true"),
     }
+    // A budget that cannot be met may block the upgrade of a managed cluster, so a draft requires no pods. The value is null
+    // because an overlay may set 0 or remove the field, and because Kustomize quotes a number that replaces a quoted string.
     if let Some(pods) = spec["minAvailable"].as_u64() {
-        (spec["minAvailable"], spec["selector"]["matchLabels"][LABEL]) = (json!(NO_PODS), json!(pods.to_string()));
+        (spec["minAvailable"], spec["selector"]["matchLabels"][LABEL]) = (Value::Null, json!(pods.to_string()));
     }
     uris(spec).filter(|uri| **uri == scope).for_each(|uri| *uri = json!(format!("{scope}{SUFFIX}")));
 }
@@ -52,7 +51,7 @@ pub(crate) fn activate(draft: &Value, scope: &str) -> Option<Value> {
     let mut object = objects::copy(draft, &["apiVersion", "kind", "spec"]);
     let spec = &mut object["spec"];
     let pods = spec["selector"]["matchLabels"][LABEL].as_str().and_then(|pods| pods.parse::<u64>().ok());
-    if let Some(pods) = pods.filter(|_| spec["minAvailable"] == NO_PODS) {
+    if let Some(pods) = pods.filter(|_| spec["minAvailable"].is_null() && spec["maxUnavailable"].is_null()) {
         spec["minAvailable"] = json!(pods);
     }
     match spec["secretName"].as_str() {

@@ -44,12 +44,15 @@ fn activated(mut object: Value) -> Option<Value> {
 fn only_the_real_budget_requires_pods() {
     let manifest = manifest();
     let required = |budget: Value| budget["spec"]["minAvailable"].clone();
-    let mut draft = first(&patched(|_| {}), "PodDisruptionBudget").clone();
-    assert_eq!(required(draft.clone()), "0%");
+    let draft = first(&patched(|_| {}), "PodDisruptionBudget").clone();
+    assert_eq!(draft["spec"].get("minAvailable"), Some(&Value::Null));
     let generated = required(Deployment::new("v", "v:1").budgets(&manifest).remove(0));
     assert_eq!(activated(draft.clone()).map(required), Some(generated));
-    draft["spec"]["minAvailable"] = json!(0);
-    assert_eq!(activated(draft).map(required), Some(json!(0)), "an overlay has the last word");
+    for (field, expected) in [("minAvailable", json!(0)), ("maxUnavailable", Value::Null)] {
+        let mut draft = draft.clone();
+        draft["spec"][field] = json!(0);
+        assert_eq!(activated(draft).map(required), Some(expected), "an overlay has set {field}");
+    }
 }
 
 #[test]
