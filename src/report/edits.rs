@@ -161,8 +161,11 @@ pub fn unified_diff(sources: &Sources, edits: &[Edit]) -> String {
         // `patch` ends a name at the first space, unless a tab follows the name.
         let name = if file.name.contains(' ') { format!("{}\t", file.name) } else { file.name.clone() };
         let edited = apply(&file.name, &file.text, edits).0;
-        // `TextDiff::from_lines` would also end a line at a lone carriage return, which `patch` does not.
-        let [old, new] = [&file.text, &edited].map(|text| Vec::from_iter(text.split_inclusive('\n')));
+        // `similar` takes a lone carriage return for the end of a line, which `patch` does not.
+        let end = |line: &str| if line.ends_with('\n') { "" } else { "\n\\ No newline at end of file\n" };
+        let lines = |text: &str| Vec::from_iter(text.split_inclusive('\n').map(|line| format!("{line}{}", end(line))));
+        let texts = [lines(&file.text), lines(&edited)];
+        let [old, new] = texts.each_ref().map(|lines| Vec::from_iter(lines.iter().map(String::as_str)));
         let diff = TextDiff::configure().newline_terminated(true).diff_slices(&old, &new);
         diff.unified_diff().context_radius(1).header(&name, &name).to_string()
     };
