@@ -1,6 +1,6 @@
 //! `suki-opt fmt` from outside.
 
-use crate::support::{check_golden, names_in, scratch, suki_opt, with_stdin};
+use crate::support::{check_golden, scratch, suki_opt, with_stdin};
 
 const ROUGH: &str = "process leader;external clients;\nlet requests=clients.input::<u64>(\"requests\") // all\n  .send(leader);\nclients.output(\"replies\",requests);\n";
 const SMOOTH: &str = "process leader;\nexternal clients;\nlet requests = clients.input::<u64>(\"requests\") // all\n    .send(leader);\nclients.output(\"replies\", requests);\n";
@@ -29,16 +29,6 @@ fn check_prints_the_difference_and_writes_nothing() {
     assert_eq!((run.stdout.trim_end(), run.stderr.as_str()), (path, "error: 1 of 2 files would be formatted\n"));
     let object = with_stdin(&["fmt", "-", "--check", "--message-format", "json"], ROUGH.as_bytes()).json();
     assert_eq!((object["reason"].as_str(), object["formatted"].as_str()), (Some("unformatted"), Some(SMOOTH)));
-}
-
-#[test]
-fn the_examples_are_formatted() {
-    let files = |folder| names_in(folder, ".ir").into_iter().map(move |name| format!("{folder}/{name}.ir"));
-    let folders = ["examples", "examples/ask", "examples/consensus", "examples/epochs"];
-    let programs: Vec<String> = folders.into_iter().flat_map(files).collect();
-    let args: Vec<&str> = ["fmt", "--check"].into_iter().chain(programs.iter().map(String::as_str)).collect();
-    let run = suki_opt(&args);
-    assert!(programs.len() >= 4 && run.code == 0, "{}", run.stdout);
 }
 
 #[test]

@@ -27,7 +27,9 @@ fn the_executable_writes_every_example() {
             let example = format!("{group}{}", file.file_stem().expect("it has a name").display());
             let name = example.replace('/', "-");
             run(command(&["new", &name, "--example", &example]).current_dir(&folder)).succeeds();
-            assert_eq!(std::fs::read(folder.join(format!("{name}/{name}.ir"))).ok(), std::fs::read(file).ok());
+            let written = format!("{name}/{name}.ir");
+            assert_eq!(std::fs::read(folder.join(&written)).ok(), std::fs::read(file).ok());
+            run(command(&["fmt", "--check", &written]).current_dir(&folder)).succeeds();
         }
     }
 }
