@@ -7,15 +7,12 @@ fn report(args: &[&str]) -> Value {
     suki_opt(&[args, &["--message-format", "json"]].concat()).succeeds().report()
 }
 
-fn plan_of(example: &str, flags: &[&str]) -> String {
-    suki_opt(&[&[&format!("examples/{example}.ir"), "--emit", "ir"], flags].concat()).stdout
-}
-
 #[test]
 fn an_unedited_plan_has_the_figures_of_its_search() {
     for (example, flags) in [("paxos", &[][..]), ("kvs", &["--durable", "--tls"]), ("voting", &["--flush", "each"])] {
-        let plan = scratch(&format!("{example}.placed.ir"), plan_of(example, flags)).display().to_string();
-        let planned = report(&[&[format!("examples/{example}.ir").as_str()], flags].concat());
+        let plan = scratch(&format!("{example}.placed.ir"), "").display().to_string();
+        let (source, emit) = (format!("examples/{example}.ir"), format!("plan,ir={plan}"));
+        let planned = report(&[&[&source, "--emit", &emit], flags].concat());
         let placed = report(&[&[&plan, "--as-placed"], flags].concat());
         for figure in ["throughput_per_s", "latency_ns_p50", "machines"] {
             let [planned, placed] = [&planned, &placed].map(|it| it["after"][figure].as_f64().expect("it is a number"));
@@ -26,7 +23,7 @@ fn an_unedited_plan_has_the_figures_of_its_search() {
 
 #[test]
 fn an_edited_plan_is_priced_with_its_own_partitions() {
-    let text = plan_of("kvs", &["--max-machines", "4"]);
+    let text = suki_opt(&["examples/kvs.ir", "--emit", "ir", "--max-machines", "4"]).stdout;
     assert!(text.contains("[4];"), "{text}");
     let four = scratch("kvs.four.ir", &text).display().to_string();
     let two = scratch("kvs.two.ir", text.replace("[4];", "[2];")).display().to_string();

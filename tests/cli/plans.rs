@@ -3,7 +3,7 @@
 use crate::book::documents;
 use crate::support::{Run, check_golden, names_in, read, scratch, suki_opt};
 use serde_json::Value;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 use suki_ir::text::wrap_long_lines;
 use suki_ir::{Diagnostic, infer, parse};
@@ -36,6 +36,15 @@ static REPORTS: LazyLock<Vec<[Value; 2]>> = LazyLock::new(|| {
         ["each", "turn"].map(|flush| report_by(&format!("examples/{name}.ir"), machines, flush))
     };
     EXAMPLES.iter().map(of).collect()
+});
+
+/// The summary, the text and the picture of each example's plan, which are also made once for all tests.
+static OUTPUTS: LazyLock<BTreeMap<&str, [String; 3]>> = LazyLock::new(|| {
+    BTreeMap::from(EXAMPLES.map(|(name, machines, _)| {
+        let [text, picture] = ["ir", "svg"].map(|suffix| scratch(&format!("golden-{name}.{suffix}"), ""));
+        let emit = format!("plan,ir={},machines={}", text.display(), picture.display());
+        (name, [plan(&format!("examples/{name}.ir"), machines, &["--emit", &emit]).stdout, read(text), read(picture)])
+    }))
 });
 
 /// Examples that keep all they have seen, which is warned of.
@@ -74,18 +83,14 @@ fn throughput(report: &Value) -> f64 {
 
 #[test]
 fn plans_change_only_when_someone_means_it() {
-    for (name, machines, _) in EXAMPLES {
-        let text = scratch(&format!("golden-{name}.ir"), "");
-        let emit = format!("plan,ir={}", text.display());
-        let page = plan(&format!("examples/{name}.ir"), machines, &["--emit", &emit]).stdout;
-        check_golden(&format!("tests/golden/{name}.plan"), &page);
-        let text = std::fs::read_to_string(text).expect("it was written");
+    for (name, [page, text, _]) in &*OUTPUTS {
+        check_golden(&format!("tests/golden/{name}.plan"), page);
         // The golden file is the canonical text, which hashes and stored plans depend on.
-        check_golden(&format!("tests/golden/{name}.plan.ir"), &parse(&text).0.to_string());
+        check_golden(&format!("tests/golden/{name}.plan.ir"), &parse(text).0.to_string());
         let is_long_code = |line: &&str| line.len() > 140 && !line.trim_start().starts_with("//");
         assert_eq!(text.lines().find(is_long_code), None, "{name}");
         assert!(
-            suki_ir::text::format(&text).is_ok_and(|formatted| formatted == text),
+            suki_ir::text::format(text).is_ok_and(|formatted| formatted == *text),
             "`fmt` changes the plan of {name}"
         );
     }
@@ -183,15 +188,12 @@ fn the_pages_are_true() {
     let head = "| program | as written | planned | gain | with `--flush each` | command |\n\
                 | --- | --- | --- | --- | --- | --- |";
     check_block("book/src/measuring.md", "figures", &format!("{head}\n{rows}"));
-    let page = plan("examples/paxos.ir", "20", &[]).stdout;
-    check_block("book/src/plan.md", "page", &format!("```text\n{page}```\n"));
-    let page = plan("examples/lock_service.ir", "20", &[]).stdout;
-    let advice = page.lines().skip_while(|line| !line.starts_with("  obstacle"));
+    check_block("book/src/plan.md", "page", &format!("```text\n{}```\n", OUTPUTS["paxos"][0]));
+    let advice = OUTPUTS["lock_service"][0].lines().skip_while(|line| !line.starts_with("  obstacle"));
     let advice: Vec<&str> = advice.take_while(|line| !line.contains("diagram:")).collect();
     check_block("book/src/plan.md", "obstacle", &format!("```text\n{}\n```\n", advice.join("\n")));
     for name in ["paxos", "multipaxos"] {
-        let machines = plan(&format!("examples/{name}.ir"), "20", &["--emit", "machines"]).stdout;
-        check_golden(&format!("book/src/{name}.svg"), &machines);
+        check_golden(&format!("book/src/{name}.svg"), &OUTPUTS[name][2]);
     }
     let error = suki_opt(&["tests/errors/missing_send.ir"]).stderr;
     let excerpt = error.split("\n\n").next().unwrap_or_default();
@@ -333,9 +335,7 @@ fn certificates_are_json_of_the_size_that_the_plan_says() {
 
 #[test]
 fn json_has_what_tools_rely_on() {
-    for (name, machines, _) in EXAMPLES {
-        check_schema(&report(&format!("examples/{name}.ir"), machines));
-    }
+    REPORTS.iter().flatten().for_each(check_schema);
 }
 
 /// The fields that tools rely on, and the invariants between them.
