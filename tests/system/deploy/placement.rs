@@ -69,6 +69,8 @@ fn placed(cluster: &Cluster, args: &[&str], nodes: &[Value], is_fitted: bool) ->
         spec["affinity"]["nodeAffinity"]["requiredDuringSchedulingIgnoredDuringExecution"]["nodeSelectorTerms"] =
             among.clone();
         spec["tolerations"] = json!([{ "operator": "Exists" }]);
+        // No kubelet confirms that a deleted pod has ended, so it would otherwise keep its CPU forever.
+        spec["terminationGracePeriodSeconds"] = json!(0);
         // Placement needs no volumes, and provisioning them takes long.
         spec["volumes"].as_array_mut().expect("it has some").push(json!({ "name": "data", "emptyDir": {} }));
         set["spec"]["volumeClaimTemplates"] = json!([]);
@@ -143,7 +145,9 @@ fn check_drains(cluster: &Cluster, pods: &[Pod]) {
 #[test]
 #[ignore = "slow: needs a Kubernetes cluster"]
 fn each_process_gets_a_node_and_drains_stop_one_member_at_a_time_on_kubernetes() {
-    let cluster = Cluster::new("drained");
+    // Each case needs empty nodes. `Cluster::new` waits until the earlier namespace of that name is gone.
+    let empty = || Cluster::new("placed");
+    let cluster = empty();
     let nodes = Nodes::new(&cluster);
     let pods = placed(&cluster, &VOTING, &nodes.0, true);
     check_apart(&pods, |pod| &pod.node);
@@ -151,17 +155,17 @@ fn each_process_gets_a_node_and_drains_stop_one_member_at_a_time_on_kubernetes()
 
     // The root process of this plan is idle, and needs no node.
     let eight = [&["examples/echo.ir", "--max-machines", "8"][..], &GCP].concat();
-    for (name, is_fitted) in [("fitted", true), ("unfitted", false)] {
-        let pods = placed(&Cluster::new(name), &eight, &nodes.0, is_fitted);
+    for is_fitted in [true, false] {
+        let pods = placed(&empty(), &eight, &nodes.0, is_fitted);
         assert_eq!(nodes_used(&pods), 8, "{pods:#?}");
     }
 
-    let pods = placed(&Cluster::new("crowded"), &VOTING, &nodes.0[..3], true);
+    let pods = placed(&empty(), &VOTING, &nodes.0[..3], true);
     assert!(pods.len() > 9 && nodes_used(&pods) == 3, "{pods:#?}");
     check_apart(&pods, |pod| &pod.node);
 
     let args = [&VOTING[..], &["--fault-domain", "zone", "--apart"]].concat();
-    let pods = placed(&Cluster::new("zones"), &args, &nodes.0, false);
+    let pods = placed(&empty(), &args, &nodes.0, false);
     check_apart(&pods, |pod| &pod.node[..1]);
     assert!(
         pods.iter().all(|one| pods.iter().all(|other| one.member != other.member || one.node[..1] == other.node[..1]))
