@@ -45,7 +45,6 @@ mod fact;
 pub mod guarantees;
 #[doc(hidden)]
 pub mod handler_part;
-mod hash;
 mod hop_facts;
 mod id;
 mod idiom;
@@ -89,13 +88,13 @@ pub mod text;
 pub mod unique_ids;
 pub mod view;
 mod workload;
+pub mod written;
 
 pub use check::{Dependency, check, dependencies, infer};
 pub use closure::{Closure, Constant, ElementType, Quoted};
 pub use diagnostic::{Code, Diagnostic, Severity, Word};
 pub use explain::{Page, explain};
 pub use fact::Fact;
-pub use hash::{HASH_START, hash_text};
 pub use id::{LocationId, OperatorId, TickId};
 #[doc(hidden)]
 pub use idiom::Idiom;
@@ -109,5 +108,6 @@ pub use source::{SourceFile, Sources};
 pub use span::Span;
 pub use stream::{Order, Retries, Shape, Stream, Ty};
 pub use suggest::closest;
+pub use suki_names::{HASH_START, hash_text};
 pub use text::{canonicalize, parse};
 pub use workload::{Clause, View, Workload};

@@ -49,6 +49,7 @@ fn without_placement(plan: &Program) -> Program {
         affinities: Vec::new(),
         operators: kept.map(|operator| renumbered.operator(operator)).collect(),
         workload: plan.workload.clone(),
+        written: plan.written.clone(),
     };
     for affinity in affinities {
         if !logic.affinities.contains(&affinity) {

@@ -1,5 +1,6 @@
 //! One global dataflow program, or a plan for it: a program with helpers and moves.
 
+use crate::written::Written;
 use crate::{
     Affinity, AffinityKind, Clause, ElementType, Fact, Location, LocationId, LocationKind, Op, OperatorId, Span,
     TickId, View, Workload,
@@ -22,6 +23,8 @@ pub struct Program {
     pub operators: Vec<Operator>,
     /// How to drive it.
     pub workload: Option<Workload>,
+    /// The record of its source, from which its states get their identities.
+    pub written: Written,
 }
 
 /// A Rust item: `use`, `const`, `struct`, `enum`, `impl`, `fn`.
@@ -130,6 +133,8 @@ pub struct Operator {
     pub facts: Vec<Fact>,
     /// Where the operator's name and arguments stand.
     pub span: Span,
+    /// The number that the front end has given the operator which it stands for. See [`Written`].
+    pub written: Option<usize>,
 }
 
 impl PartialEq for Operator {
@@ -145,7 +150,7 @@ impl PartialEq for Operator {
 impl Operator {
     /// An operator without name, facts or text.
     pub fn new(op: Op, inputs: Vec<OperatorId>) -> Self {
-        Self { op, inputs, name: None, annotation: None, facts: Vec::new(), span: Span::NONE }
+        Self { op, inputs, name: None, annotation: None, facts: Vec::new(), span: Span::NONE, written: None }
     }
 }
 

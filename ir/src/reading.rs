@@ -49,7 +49,7 @@ pub fn read_with_earlier_flows(name: &str, text: &str, load: &mut Load) -> Readi
 }
 
 fn read_sources(mut sources: Sources, load: &mut Load) -> Reading {
-    let Read { program, mut diagnostics, lacks_names, shards } = text::parsed(&mut sources, load);
+    let Read { program, mut diagnostics, lacks_names, shards, notes } = text::parsed(&mut sources, load);
     let (streams, found) = infer_whole(&program);
     let is_partial = diagnostics.iter().any(Diagnostic::is_error);
     // Of a program with holes nothing can be said that depends on all of it.
@@ -65,6 +65,7 @@ fn read_sources(mut sources: Sources, load: &mut Load) -> Reading {
     if !shards.is_empty() && !diagnostics.iter().any(Diagnostic::is_error) {
         match sharding::expand(written_out(program.clone()), &shards) {
             Ok(expanded) => {
+                let expanded = expanded.with_record_of(written_out(program.clone()), notes);
                 let (streams, more) = infer_whole(&expanded);
                 diagnostics.extend(sharding::errors(&program, &found, more).into_iter().map(placed));
                 return Reading { program: expanded, streams, diagnostics, sources };
@@ -79,8 +80,8 @@ fn read_sources(mut sources: Sources, load: &mut Load) -> Reading {
         if is_partial { text::usable(program, &diagnostics) } else { written_out(program).with_facts_at_hops() };
     // Names are added last, so that no diagnostic uses one that the author did not write.
     if lacks_names && !is_partial {
-        let program = text::canonicalize(program);
+        let program = text::canonicalize(program).with_record(notes);
         return Reading { streams: infer_whole(&program).0, program, diagnostics, sources };
     }
-    Reading { program, streams, diagnostics, sources }
+    Reading { program: program.with_record(notes), streams, diagnostics, sources }
 }

@@ -44,7 +44,7 @@ pub(crate) use programs::keep_program;
 pub use settle::settle;
 pub(crate) use start::open;
 #[cfg(feature = "durable")]
-pub(crate) use take_over::{inspect, take_over};
+pub(crate) use take_over::{has_other_meanings, inspect, take_over};
 
 /// Turns that follow one another without anything coming in, and are written together.
 const TURNS_AT_ONCE_MAX: usize = 16;

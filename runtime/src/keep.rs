@@ -14,7 +14,7 @@ mod fields;
 #[cfg(feature = "durable")]
 pub(crate) mod handlers;
 #[cfg(feature = "durable")]
-mod identity;
+pub(crate) mod identity;
 #[cfg(feature = "durable")]
 mod image;
 #[cfg(feature = "durable")]
@@ -23,6 +23,8 @@ pub(crate) mod inexact;
 pub(crate) mod loading;
 #[cfg(feature = "durable")]
 mod merge;
+#[cfg(feature = "durable")]
+mod old_data;
 mod omission;
 #[cfg(feature = "durable")]
 mod pairing;
@@ -34,6 +36,8 @@ mod services;
 mod table;
 #[cfg(test)]
 pub(crate) mod tests;
+#[cfg(feature = "durable")]
+mod validity;
 
 pub use crate::stored::{KeepError, SectionHeader, Stream};
 #[cfg(feature = "durable")]
@@ -88,6 +92,9 @@ pub struct Parts<'a> {
     forms: u32,
     /// The results of [`Parts::omits`] with descriptions of their states, if they are wanted.
     omissions: Option<Vec<(String, Omission)>>,
+    /// The argument of [`Parts::states`], if the parts are only checked.
+    #[cfg(feature = "durable")]
+    pub(crate) list: Option<String>,
     /// See [`Parts::reads_hash_order`].
     pub(crate) hash_order: Option<&'static str>,
     /// See [`Parts::copies_outside`].
@@ -127,6 +134,8 @@ impl<'a> Parts<'a> {
             stream: None,
             forms: 0,
             omissions: None,
+            #[cfg(feature = "durable")]
+            list: None,
             hash_order: None,
             #[cfg(feature = "durable")]
             partitioned: None,
@@ -186,7 +195,7 @@ impl<'a> Parts<'a> {
             && from.is_take_over()
             && from.is_saved(&stream.into())
         {
-            from.drop_streams(&[stream.name.to_string()]);
+            from.discard(&stream.into());
         }
         self.stream = None;
     }
@@ -264,44 +273,7 @@ impl<'a> Parts<'a> {
                 table.save(&mut table::Entries(to))?;
                 to.end()?;
             }
-            Mode::Load(from) => {
-                // A join may store its bags in a map. Every other map has one value per key, which a merge could lose.
-                let (own, is_checked) = (from.part, title.op != "join" && from.was_split(&title));
-                // Only these operators copy one side of their state. Any other copy is whole, and is read from the first partition.
-                let has_sides = ["join", "cross_product"].contains(&title.op.as_str());
-                let own = own.filter(|_| has_sides || title.copied.is_none());
-                let restarted = from.restarted.filter(|_| title.copied.is_none() && title.op != "window");
-                let is_edited = title.is_stream() && title.part.is_empty() && !from.has_same_inputs(&title);
-                let (mut duplicates, mut has_surplus, mut has_foreign) = (merge::Duplicates::default(), false, false);
-                from.each(&title, false, &mut |entry: T::Entry, repeated| {
-                    let Some(entry) = T::without(entry, repeated).filter(|_| has_sides || repeated.is_none()) else {
-                        return true;
-                    };
-                    has_foreign |=
-                        restarted.is_some_and(|own| restart::may_move(share(T::key(&entry)), own, is_edited));
-                    let own = match own.map(|own| (own, share(T::key(&entry)))) {
-                        Some((own, Share::Part(part))) if part != own => {
-                            title.copied.and_then(|side| T::without(entry, Some(1 - side)))
-                        }
-                        Some((_, Share::Unknown)) => return false,
-                        Some(_) | None => Some(entry),
-                    };
-                    if let Some(entry) = own {
-                        if is_checked && let Some(key) = table.duplicate(&entry) {
-                            duplicates.add(key);
-                        }
-                        has_surplus |= T::has_surplus(&entry, is_edited);
-                        table.add(entry);
-                    }
-                    true
-                })?;
-                from.refuse_merge(&title, duplicates.conflict("").as_slice());
-                if has_surplus {
-                    from.refuse_surplus(&title);
-                } else if has_foreign {
-                    from.refuse_state(&title, restart::REDIVIDED.into());
-                }
-            }
+            Mode::Load(from) => table::load(from, &title, table, share)?,
             Mode::LoadFirst(_) => return Err(KeepError::new(NAMELESS)),
         }
         Ok(())
@@ -446,7 +418,11 @@ impl<'a> Parts<'a> {
         match &mut self.mode {
             Mode::Save(to) => to.value(identity::SECTION, &list),
             Mode::Load(from) if from.is_take_over() => from.pair_states(list),
-            Mode::Load(_) | Mode::Check(_) | Mode::LoadFirst(_) => Ok(()),
+            Mode::Check(_) => {
+                self.list = Some(list.into());
+                Ok(())
+            }
+            Mode::Load(_) | Mode::LoadFirst(_) => Ok(()),
         }
     }
 

@@ -58,16 +58,21 @@ pub fn serve_compiled(
     text: &str,
     node: &dyn Fn(Place) -> Box<dyn Node>,
 ) -> ExitCode {
-    serve_boxed(plan, process, Some(text), Box::new(node))
+    serve_boxed(plan, process, Some((text, node)), Box::new(node))
 }
 
-fn serve_boxed(plan: &'static Plan, process: u16, text: Option<&str>, node: Make<'_>) -> ExitCode {
+/// The plan file of a program in Rust, and a function that creates the node of any of its processes.
+type Compiled<'a> = (&'a str, &'a dyn Fn(Place) -> Box<dyn Node>);
+
+fn serve_boxed(plan: &'static Plan, process: u16, compiled: Option<Compiled<'_>>, node: Make<'_>) -> ExitCode {
+    #[cfg_attr(not(feature = "durable"), allow(unused_variables, reason = "only migrations need them"))]
+    let (text, any_node) = compiled.unzip();
     let mut arguments = std::env::args().skip(1).peekable();
     let settles = arguments.next_if(|first| first == SETTLE).is_some();
     #[cfg(feature = "durable")]
     if arguments.next_if(|first| first == taking_over::INSPECT).is_some() {
         let node = node(Place { process, member: 0, part: 0 });
-        return taking_over::inspect(plan, &*node, &taking_over::origin(&mut arguments, text));
+        return taking_over::inspect(plan, &*node, any_node, &taking_over::origin(&mut arguments, text));
     }
     #[cfg(feature = "durable")]
     let from =

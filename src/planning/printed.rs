@@ -21,7 +21,7 @@ pub fn as_text(plan: &CheckedPlan, source: Text, verb: &str, ui: &Ui) -> Result<
 /// Prints and parses a plan like [`as_text`], without comparing its types.
 pub fn plan_text(plan: &Program, source: Text, verb: &str, ui: &Ui) -> Result<(Program, Text), Problem> {
     let text = read::plan_of(source, plan.to_string());
-    Ok((read::usable(&text, verb, ui)?, text))
+    Ok((Program { written: plan.written.clone(), ..read::usable(&text, verb, ui)? }, text))
 }
 
 /// Reads a plan from `--plan`. It gets the workload of its `source`, so that it cannot weaken its own checks.

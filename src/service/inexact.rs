@@ -24,7 +24,7 @@ pub fn basis(text: &str, program: &Program) -> Option<String> {
 pub struct Findings {
     /// The joins that lack elements, which later versions must know too.
     pub narrowed: Vec<Narrowed>,
-    /// The inexact states that the user drops, and the mark of unlisted states if the program has run as written.
+    /// The inexact states that the user drops, and the marks that tell the processes what only the stored plan shows.
     pub drops: Vec<String>,
 }
 
@@ -33,12 +33,16 @@ pub fn check(text: &str, program: &Program, changes: &StreamChanges) -> Result<F
     let Some(origin) = Origin::of(text) else { return Ok(Findings::default()) };
     let mut findings = Findings::default();
     findings.drops.extend(is_as_written(text).then(|| SectionHeader::UNLISTED.into()));
+    let is_edited = origin.program != hash(program);
+    findings.drops.extend(is_edited.then(|| SectionHeader::EDITED.into()));
+    let labels = suki_physical::state_labels(program);
     let mut operators = unmarked_operators(origin.basis.as_deref().unwrap_or(text));
     operators.extend((!origin.narrowed.is_empty()).then_some("join"));
     let is_assigned =
         |name: &str| changes.rename.iter().any(|it| it.split_once('=').is_some_and(|(_, new)| new == name));
     for (op, name) in operators.into_iter().flat_map(|op| states(program, op).into_iter().map(move |name| (op, name))) {
-        if origin.program == hash(program) {
+        let name = labels.get(&name).cloned().unwrap_or(name);
+        if !is_edited {
             findings.narrowed.extend((op == "join").then_some(Narrowed { name }));
         } else if changes.drop.contains(&name) {
             findings.drops.push(name);

@@ -45,12 +45,11 @@ pub struct NewProgram {
 #[derive(Clone, Debug, Default, clap::Args)]
 #[group(id = "missing_streams")]
 pub struct MissingStreams {
-    /// Discard the state of this stream, which was removed from the program or written by an incorrect plan, or of this
-    /// cluster, which has no disk any more, or this data of a service, as a refused upgrade names it; may be repeated
+    /// Discard this state, field, cluster or data of a service, as a refused migration names it; may be repeated
     #[arg(long, value_name = "NAME")]
     pub drop: Vec<String>,
 
-    /// Move the state of stream OLD to stream NEW; the same name twice confirms a changed key; may be repeated
+    /// Move the state of stream OLD to stream NEW; the same name twice confirms that its entries stay valid; may be repeated
     #[arg(long, value_name = "OLD=NEW", value_parser = StreamChanges::parse_rename)]
     pub rename: Vec<String>,
 }

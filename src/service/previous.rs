@@ -15,9 +15,10 @@ use crate::problem::Problem;
 use crate::text::Text;
 use crate::ui::Ui;
 use std::path::Path;
-use suki_ir::OperatorId;
 use suki_ir::durability::has_state;
 use suki_ir::state::{Meanings, stem};
+use suki_ir::written::Written;
+use suki_ir::{OperatorId, Program};
 use suki_rewrites::analyses::handlers::state_names;
 use suki_supervisor::{Migration, stored_plan};
 
@@ -41,6 +42,7 @@ pub fn rebuild_if_needed(
         "the executables in {} cannot save all of their state, so its plan is built again",
         data.display()
     ));
+    let plan = Program { written: Written::Rebuilt, ..plan };
     let (plan, text) = plan_text(&plan, Text::new(file.display().to_string(), ""), "run", ui)?;
     let (folder, context) = (cache::folder(file, "previous", None), migration.context);
     let mut building = Building::start(folder.clone(), Place::Cache, &context.stop, ui, |cache| {

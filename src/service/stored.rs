@@ -91,6 +91,7 @@ impl Stored {
         let refused = || Replaced("the current checker refuses the plan that it was made from".into());
         let source = basis.as_ref().map(|basis| Self::source_in(basis, program).ok_or_else(refused)).transpose()?;
         let program = source.as_ref().unwrap_or(program);
+        let plan = Program { written: program.written.clone(), ..plan };
         if certificate.is_none() && plan.without_agreement() == program.without_agreement() {
             return Ok(Some(Stored { plan, flags, certificate, basis }));
         }

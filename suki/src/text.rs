@@ -10,6 +10,8 @@ pub use literal::Literal;
 use std::cell::RefCell;
 use std::mem::discriminant;
 use std::panic::Location;
+use suki_names::definitions;
+pub use suki_names::definitions::DefinitionKind;
 
 /// A call in a flow function.
 #[derive(Debug)]
@@ -35,6 +37,30 @@ pub struct Argument {
     pub parameter: Option<usize>,
     /// The position at which the argument starts.
     pub at: Place,
+}
+
+/// A function, constant or type of the author's crate that a flow may use. See [`definitions::Definition`].
+#[derive(Debug)]
+pub struct Reached {
+    /// The way in which it affects other code.
+    pub kind: DefinitionKind,
+    /// The spellings that refer to it.
+    pub names: &'static [&'static str],
+    /// The spellings that it uses.
+    pub mentions: &'static [&'static str],
+    /// The hash of its tokens.
+    pub hash: u64,
+}
+
+/// Records the definitions that the flow function which has just been entered may use.
+pub fn reaches(reached: &[Reached]) {
+    let owned = |words: &[&str]| words.iter().map(ToString::to_string).collect();
+    crate::lower::reaches(&mut reached.iter().map(|it| definitions::Definition {
+        kind: it.kind,
+        names: owned(it.names),
+        mentions: owned(it.mentions),
+        hash: it.hash,
+    }));
 }
 
 /// A type definition recorded by `#[suki::data]`.

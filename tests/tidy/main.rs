@@ -42,7 +42,7 @@ const ARROWS: [(&str, &[&str]); 26] = [
     ),
     ("verification/semantics", &["suki-ir"]),
     ("codegen/calls", &["suki-ir"]),
-    ("codegen/physical", &["suki-ir", "suki-calls"]),
+    ("codegen/physical", &["suki-ir", "suki-names", "suki-calls"]),
     ("codegen", &["suki-ir", "suki-rewrites", "suki-subset", "suki-calls", "suki-physical", "suki-runtime-base"]),
     ("runtime/base", &[]),
     ("runtime/client", &["suki-runtime-base"]),
@@ -219,6 +219,8 @@ fn only_the_binary_the_runtime_and_the_benches_do_io() {
         "benches/src",
         "benches/baselines/src",
         "suki/src/command",
+        // A macro gets only the tokens of its own function, so it reads the other modules of the crate itself.
+        "suki/macros/src/definitions.rs",
         // This file only lists the names of clocks.
         "suki/macros/src/service/nondeterminism.rs",
     ]

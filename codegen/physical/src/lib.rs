@@ -14,6 +14,7 @@ pub mod assignment;
 mod channel;
 pub mod fingerprint;
 mod history;
+mod identity;
 mod interface;
 pub mod manifest;
 mod meanings;
@@ -33,6 +34,7 @@ mod topology;
 
 pub use channel::{Channel, Claim, Members, Parts, Route, Tag};
 pub use history::histories;
+pub use identity::state_labels;
 pub use meanings::meanings;
 pub use membership::{Cluster, Membership};
 pub use open_orders::{OpenOrder, Siblings};

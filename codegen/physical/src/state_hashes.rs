@@ -1,4 +1,5 @@
-//! The hashes of the states of a program, by which a migration recognizes a renamed or edited state.
+//! The hashes by which a migration recognizes a state without its [identity](crate::identity): in the data of 0.1.7 and earlier, and in
+//! a printed plan that runs as a program of its own.
 //!
 //! A state has the hashes that it has in the source. Most rewrites do not change them, so they are computed from the plan. For any other
 //! state, the plan has a `//!` line with the hashes of the source. That line also has those of the plan, so an edit of the plan voids it:
@@ -62,8 +63,9 @@ pub(crate) fn source_hashes(program: &Program, streams: &[Stream], stages: Optio
     program.operator_ids().map(|id| recorded(id).or(is_whole(id).then_some(derived[id.index()]))).collect()
 }
 
-/// Adds a line to `plan` for each state whose hashes would otherwise differ from those in `source`.
+/// Gives `plan` the record of its `source`, and a line for each state whose hashes would otherwise differ from those in that source.
 pub fn record_source_hashes(source: &Program, plan: &mut Program) {
+    plan.written = source.written.clone();
     if plan.operators == source.operators {
         return;
     }

@@ -1,12 +1,14 @@
 //! The list of states that each process writes into its snapshots, and with which a later version pairs its own.
 
+use crate::identity::Identities;
 use crate::state_hashes::source_hashes;
 use crate::{PhysicalPlan, Process, State, StateLayout, Storage, fingerprint};
 use serde_json::{Value, json};
 use std::cell::LazyCell;
 use suki_ir::handler_part::{HandlerPart, PartRole};
 use suki_ir::omitted::{OmittedState, Premises, Substitute};
-use suki_ir::state::{Items, NARROWED_JOIN, identifier, names};
+use suki_ir::state::{NARROWED_JOIN, identifier, names};
+use suki_ir::written::Written;
 use suki_ir::{Op, OperatorId};
 
 impl StateLayout {
@@ -14,7 +16,7 @@ impl StateLayout {
     /// name of an operator's sections.
     #[doc(hidden)]
     pub fn lists<'a>(&self, plan: &PhysicalPlan, name: impl Fn(OperatorId) -> &'a str) -> Vec<String> {
-        let (written, items) = (plan.written(), Items::of(&plan.program));
+        let written = plan.written();
         let inferred = plan.stages.as_ref().map(|_| suki_ir::infer(written).0);
         let streams = inferred.as_ref().unwrap_or(&plan.streams);
         let hashes = source_hashes(written, streams, plan.stages.as_ref());
@@ -31,8 +33,13 @@ impl StateLayout {
                     && HandlerPart::of(op).is_none_or(|part| part.role == PartRole::Front)
             }
         };
+        let written_names = names(written, &[], identifier);
+        // The states of any other plan do not correspond to those of its source.
+        let is_exact = written.docs.iter().all(|line| OmittedState::parse(line).is_none())
+            && !written_names.iter().any(|name| name.starts_with(NARROWED_JOIN));
+        let identities = LazyCell::new(|| written.written.record().filter(|_| is_exact).map(Identities::of));
         let describe = |id: OperatorId| {
-            let State { op, location, meaning, key, .. } = self.state(plan, id, "");
+            let State { op, location, meaning, .. } = self.state(plan, id, "");
             let part = HandlerPart::of(plan.op(id));
             let own = part.as_ref().map_or(name(plan.saved_as(id)), |part| &part.split.name);
             let mut state = json!({ "name": own, "location": location, "op": op, "meaning": meaning });
@@ -40,8 +47,14 @@ impl StateLayout {
                 (state["hashes"], state["readers"]) =
                     (json!({ "own": it.own, "inputs": it.inputs }), json!(it.readers));
             }
-            if let Some(key) = key.parse().ok().filter(|_| part.is_none()) {
-                state["key_functions"] = json!(items.function_hashes(key));
+            let source_name = part.as_ref().map_or(&written_names[origin(id).index()], |part| &part.split.name);
+            match identities.as_ref().map(|all| all.get(source_name)) {
+                Some(Some(identity)) => state["identity"] = json!(identity),
+                Some(None) if *plan.op(id) == Op::Merge => state["is_added"] = json!(true),
+                Some(None) | None => {}
+            }
+            if matches!(written.written, Written::Rebuilt) {
+                state["is_rebuilt"] = json!(true);
             }
             (state["frees"], state["is_narrowed"]) = (json!(plan.frees(id)), json!(own.starts_with(NARROWED_JOIN)));
             if op == "unique"
@@ -54,7 +67,6 @@ impl StateLayout {
             state
         };
         let listed = Vec::from_iter(plan.order().filter(is_listed));
-        let written_names = LazyCell::new(|| names(written, &[], identifier));
         let describe_omitted = |line: &String| {
             let OmittedState { op, name: own, location, substitute } = OmittedState::parse(line)?;
             let mut state = json!({ "name": own, "op": op, "location": location, "is_omitted": true });

@@ -2,6 +2,7 @@
 //!
 //! **Scope**: [`walk`] reports each name in a fragment of code together with the [`Scope`] at that point, which says whether the fragment itself
 //! declares the name. Any other name is *free*. The expansion of flows, the checks of programs and `#[suki::flow]` all use this walk.
+//! [`definitions`] follows the free names to the items that they may refer to.
 //!
 //! ```
 //! use suki_names::{Code, free_names};
@@ -18,12 +19,15 @@
 //!
 //! This crate is an implementation detail of `suki-ir` and `suki`, and has no stable interface.
 
+pub mod definitions;
+mod hash;
 mod macros;
 mod scope;
 #[cfg(test)]
 mod tests;
 mod walk;
 
+pub use hash::{HASH_START, hash_text};
 use proc_macro2::{Span, TokenStream};
 pub use scope::{Kind, Namespace, Scope};
 use std::collections::BTreeSet;

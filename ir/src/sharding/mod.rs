@@ -94,11 +94,23 @@ struct Editor {
     program: Program,
     /// The place of the operator that is being replaced.
     span: Span,
+    /// Its [number](Operator::written).
+    written: Option<usize>,
 }
 
 impl Editor {
+    fn new(program: Program) -> Self {
+        Self { program, span: Span::NONE, written: None }
+    }
+
+    /// Makes the following operators stand for `operator`.
+    fn begin(&mut self, operator: &Operator) {
+        self.span = operator.span;
+        self.written = operator.written;
+    }
+
     fn push(&mut self, op: Op, inputs: Vec<OperatorId>) -> OperatorId {
-        self.program.operators.push(Operator { span: self.span, ..Operator::new(op, inputs) });
+        self.program.operators.push(Operator { span: self.span, written: self.written, ..Operator::new(op, inputs) });
         OperatorId::new(self.program.operators.len() - 1)
     }
 

@@ -15,9 +15,7 @@ use crate::connectors::{self, written_name};
 use crate::key_order;
 use crate::shards::{COUNT, SHARD, function_name};
 use crate::text::Fragment;
-use crate::{
-    Closure, Diagnostic, Fact, Kind, LocationId, LocationKind, Op, OperatorId, Program, Shape, Span, Stream, Ty,
-};
+use crate::{Closure, Diagnostic, Fact, Kind, LocationId, LocationKind, Op, OperatorId, Program, Shape, Stream, Ty};
 use std::collections::BTreeSet;
 use std::ops::Range;
 
@@ -36,14 +34,14 @@ struct Tagger<'a> {
 pub(super) fn tagged(mut source: Program, count: u32, distinct: &[OperatorId]) -> Result<Program, Diagnostic> {
     let unused = bypass_interleaves(&mut source);
     let (streams, vocabulary) = (infer_whole(&source).0, Vocabulary::of(&source));
-    let editor = Editor { program: source.clone(), span: Span::NONE };
+    let editor = Editor::new(source.clone());
     let (mut tagger, mut keyed_locations) =
         (Tagger { source: &source, streams, vocabulary, count, editor }, BTreeSet::new());
     for (id, operator) in source.operator_ids().zip(&source.operators) {
         if matches!(operator.op, Op::Input { .. }) || unused.contains(&id) {
             continue;
         }
-        tagger.editor.span = operator.span;
+        tagger.editor.begin(operator);
         let first = tagger.editor.program.operators.len();
         let main = tagger.translate(id)?;
         let mut facts = operator.facts.clone();
@@ -59,7 +57,7 @@ pub(super) fn tagged(mut source: Program, count: u32, distinct: &[OperatorId]) -
             facts.push(Fact::Keys(count.into()));
         }
         tagger.finish(id, main, facts)?;
-        // A stream needs a name for its facts. Stored state is found by these names, so they must not depend on other statements.
+        // A stream needs a name for its facts. Stored plans have these names, so they never change.
         let operators = &mut tagger.editor.program.operators;
         for at in (first..operators.len()).chain([id.index()]) {
             let it = &mut operators[at];

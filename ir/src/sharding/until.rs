@@ -5,7 +5,7 @@ use super::{Editor, unsupported, wrong};
 use crate::check::{Vocabulary, infer_whole, unordered_watermarks};
 use crate::reach::reached;
 use crate::text::Fragment;
-use crate::{Diagnostic, Fact, Kind, Op, OperatorId, Order, Program, Retries, Span, Stream};
+use crate::{Diagnostic, Fact, Kind, Op, OperatorId, Order, Program, Retries, Stream};
 
 /// The state of such a `scan`: the watermark, and an entry for each position and key.
 const STATE: &str = "&mut (Option<P>, std::collections::BTreeMap<(P, K), V>)";
@@ -32,7 +32,7 @@ fn functions() -> [String; 2] {
 /// Replaces the operators, and returns those whose results are all different.
 pub(super) fn replace(program: &mut Program) -> Result<Vec<OperatorId>, Diagnostic> {
     let (streams, vocabulary, mut distinct) = (infer_whole(program).0, Vocabulary::of(program), Vec::new());
-    let mut editor = Editor { program: program.clone(), span: Span::NONE };
+    let mut editor = Editor::new(program.clone());
     for (id, operator) in program.operator_ids().zip(&program.operators) {
         let (Op::Quorum { until: Some(position), .. } | Op::Join { until: Some(position) }) = &operator.op else {
             continue;
@@ -41,7 +41,7 @@ pub(super) fn replace(program: &mut Program) -> Result<Vec<OperatorId>, Diagnost
         if operator.inputs.iter().any(|input| streams[input.index()].retries == Retries::AtLeastOnce) {
             return Err(unsupported("`until` on a stream with retries", operator.span));
         }
-        editor.span = operator.span;
+        editor.begin(operator);
         let entry =
             format!("suki_entry(suki_state, {}, Clone::clone(&suki_key))", Parts::of(position).applied("&suki_key"));
         let step = match &operator.op {

@@ -1,6 +1,6 @@
 //! `let NAME = CHAIN;` and `clients.output("port", CHAIN);` as written.
 
-use super::chain::Chain;
+use super::chain::{Chain, Value};
 use super::cursor::{Cursor, Name};
 use super::declare::expected;
 use super::lex::Delimiter;
@@ -17,6 +17,20 @@ pub(super) struct Binding {
     pub(super) annotation: Option<ElementType>,
     pub(super) facts: Vec<Fact>,
     pub(super) chain: Chain,
+}
+
+impl Binding {
+    /// Returns the segment that stands for it in the path of a statement: its first name, or its port.
+    pub(super) fn written_name(&self) -> String {
+        let mut values = self.chain.steps.iter().take(1).flat_map(|step| &step.values);
+        match (
+            self.names.first(),
+            values.find_map(|value| if let Value::Text(port) = value { Some(port) } else { None }),
+        ) {
+            (Some(name), _) => name.text.clone(),
+            (None, port) => crate::written::Statement::output(port.map_or("", String::as_str)),
+        }
+    }
 }
 
 impl Reader {

@@ -3,7 +3,7 @@
 use super::connectors::admitted;
 use super::cursor::{Cursor, Name};
 use super::declare::expected;
-use super::flow::Call;
+use super::flow::{Call, Given};
 use super::fragment::{self, Expression, Parameters};
 use super::lex::Delimiter;
 use super::literal::{duration_ms, text};
@@ -30,6 +30,26 @@ impl Chain {
     pub(super) fn starts_with_call(&self) -> bool {
         self.calls.first().is_some_and(|call| !call.has_receiver)
     }
+
+    /// Assigns all operators and calls, also those in arguments, to a statement.
+    pub(super) fn assign(&mut self, statement: usize) {
+        for step in &mut self.steps {
+            step.statement = Some(statement);
+            for value in &mut step.values {
+                if let Value::Chain(inner) = value {
+                    inner.assign(statement);
+                }
+            }
+        }
+        for call in &mut self.calls {
+            call.statement = Some(statement);
+            for argument in &mut call.arguments {
+                if let Given::Chain(inner) = argument {
+                    inner.assign(statement);
+                }
+            }
+        }
+    }
 }
 
 /// One operator of a chain.
@@ -41,6 +61,8 @@ pub(super) struct Step {
     pub(super) name_span: Span,
     /// From the operator's name to the closing parenthesis.
     pub(super) span: Span,
+    /// The position of its statement in [`Reader::statements`], once flows are expanded.
+    pub(super) statement: Option<usize>,
 }
 
 /// One argument as written.
@@ -122,7 +144,7 @@ impl Reader {
         };
         let span = name.span.to(group.span);
         let values = self.arguments(spec, turbofish, group.inner);
-        Some(values.map(|values| Step { spec, values, name_span: name.span, span }))
+        Some(values.map(|values| Step { spec, values, name_span: name.span, span, statement: None }))
     }
 
     /// `::<T>`, when it is there.

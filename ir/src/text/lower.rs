@@ -180,12 +180,12 @@ impl<'a> Lowering<'a> {
             return None;
         }
         if count == 1 {
-            return Some(self.push(Op::Unordered, step.span, vec![source]));
+            return Some(self.push(Op::Unordered, step.span, step.statement, vec![source]));
         }
         let (mut all, mut oldest) = (source.clone(), source);
         for _ in 1..count {
-            oldest = self.push(Op::DeferTick { init: None }, step.span, vec![oldest]);
-            all = self.push(Op::Union, step.span, vec![all, oldest.clone()]);
+            oldest = self.push(Op::DeferTick { init: None }, step.span, step.statement, vec![oldest]);
+            all = self.push(Op::Union, step.span, step.statement, vec![all, oldest.clone()]);
         }
         Some(all)
     }
@@ -199,13 +199,18 @@ impl<'a> Lowering<'a> {
             return None;
         };
         let (span, [wrap, blank, keep]) = (step.span, ask::adapters(step.span));
-        let elements = self.push(wrap, span, vec![source]);
+        let elements = self.push(wrap, span, step.statement, vec![source]);
         self.numbers.push(OperatorId::new(self.operators.len()));
-        let timer = self.push(Op::Interval { period_ms: ask::POLL_MS, at: LocationId(0) }, span, Vec::new());
-        let polls = self.push(blank, span, vec![timer]);
-        let events = self.push(Op::Union, span, vec![elements, polls]);
+        let timer =
+            self.push(Op::Interval { period_ms: ask::POLL_MS, at: LocationId(0) }, span, step.statement, Vec::new());
+        let polls = self.push(blank, span, step.statement, vec![timer]);
+        let events = self.push(Op::Union, span, step.statement, vec![elements, polls]);
         let scan = ask::scan([request, reply], [callee, input, output].map(String::as_str), [build, id], span);
-        Some([Op::ArrivalOrder, scan, keep].into_iter().fold(events, |source, op| self.push(op, span, vec![source])))
+        Some(
+            [Op::ArrivalOrder, scan, keep]
+                .into_iter()
+                .fold(events, |source, op| self.push(op, span, step.statement, vec![source])),
+        )
     }
 
     fn start(&mut self, chain: &Chain) -> Start {
@@ -292,12 +297,14 @@ impl<'a> Lowering<'a> {
             self.reader.report(error);
         }
         self.port(&op, name_span);
-        self.push(op, span, sources)
+        self.push(op, span, step.statement, sources)
     }
 
-    fn push(&mut self, op: Op, span: Span, sources: Vec<Source>) -> Source {
+    fn push(&mut self, op: Op, span: Span, statement: Option<usize>, sources: Vec<Source>) -> Source {
         let id = OperatorId::new(self.operators.len());
-        self.operators.push(Operator { span, ..Operator::new(op, Vec::new()) });
+        self.operators.push(Operator { span, written: Some(id.index()), ..Operator::new(op, Vec::new()) });
+        let statement = self.reader.statements[statement.expect("each chain has been assigned")].clone();
+        self.reader.notes.statements.push(statement);
         self.sources.push(sources);
         Source::Operator(id)
     }

@@ -84,7 +84,7 @@ const STACK_BYTES: usize = 16 << 20;
 /// ```
 pub fn parse(text: &str) -> (Program, Vec<Diagnostic>) {
     let (mut sources, mut none) = (Sources::of("", text), |_: &str| Err("imports are not available here".to_string()));
-    let Read { program, diagnostics, lacks_names, shards } = parsed(&mut sources, &mut none);
+    let Read { program, diagnostics, lacks_names, shards, notes } = parsed(&mut sources, &mut none);
     // Shards are expanded only in a program that has passed the checks.
     if !shards.is_empty() {
         let Reading { program, mut diagnostics, .. } = read("", text, &mut none);
@@ -92,7 +92,7 @@ pub fn parse(text: &str) -> (Program, Vec<Diagnostic>) {
         return (usable(program, &diagnostics), diagnostics);
     }
     let program = usable(program, &diagnostics);
-    (if lacks_names { canonicalize(program) } else { program }, diagnostics)
+    (if lacks_names { canonicalize(program) } else { program }.with_record(notes), diagnostics)
 }
 
 /// Reads a text with the files that it uses, without asking what follows from it.

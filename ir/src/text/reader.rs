@@ -16,8 +16,10 @@ use crate::limits::DIAGNOSTICS_MAX;
 use crate::shards::Declaration;
 use crate::source::Sources;
 use crate::suggest::closest;
+use crate::written::Notes;
 use crate::{Code, Diagnostic, Program, Span};
 use std::collections::HashMap;
+use std::sync::Arc;
 
 /// What is known of a text while it is read.
 #[derive(Default)]
@@ -42,6 +44,9 @@ pub(super) struct Reader {
     /// The number of operators that `recent` has been expanded to.
     pub(super) recent_operators: usize,
     pub(super) shards: Vec<Declaration>,
+    /// The statements, with those of each use of a flow.
+    pub(super) statements: Vec<Arc<crate::written::Statement>>,
+    pub(super) notes: Notes,
     diagnostics: Vec<Diagnostic>,
     /// Diagnostics beyond the limit.
     left_out: usize,
@@ -55,6 +60,7 @@ pub(crate) struct Read {
     pub(crate) lacks_names: bool,
     /// The uses of `#[shards]`, which have not been expanded.
     pub(crate) shards: Vec<Declaration>,
+    pub(crate) notes: Notes,
 }
 
 impl Reader {
@@ -268,7 +274,13 @@ impl Reader {
             let message = format!("{} more errors are not shown", self.left_out);
             diagnostics.push(Diagnostic::new(Code::Limit, Span::NONE, message));
         }
-        Read { program: self.program, diagnostics, lacks_names: self.recent_operators > 0, shards: self.shards }
+        Read {
+            program: self.program,
+            diagnostics,
+            lacks_names: self.recent_operators > 0,
+            shards: self.shards,
+            notes: self.notes,
+        }
     }
 
     /// Reports what is left in `cursor`, which should be empty. Whether it is.

@@ -7,7 +7,9 @@ pub mod admin_address;
 pub use crate::stage::{FILE as STAGE_FILE, Stage};
 pub use crate::stored::SectionHeader;
 pub use crate::stored::origin::Origin;
-pub use crate::stored::report::{Inspection, Outcome, ProcessMigration, StateMigration, StoredLocation, StoredProcess};
+pub use crate::stored::report::{
+    Inspection, Outcome, ProcessMigration, StateMigration, StoredLocation, StoredProcess, within,
+};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::LazyLock;

@@ -8,9 +8,9 @@ use super::{callers, programs, snapshot};
 use crate::block_file::{self, BlockError, BlockFile};
 use crate::folder::Folder;
 use crate::journal::Journal;
-use crate::keep::Parts;
 use crate::keep::epochs::{BLOCKS_IN_FLIGHT, PER_EPOCH};
 use crate::keep::loading::{Loading, old_titles};
+use crate::keep::{Parts, identity};
 use crate::log::Logger;
 use crate::net::{Net, SavedDetour};
 use crate::rejoin::Layout;
@@ -78,6 +78,16 @@ pub fn inspect(plan: &Plan, layout: &Layout, is_opaque: bool, from: &Origin) -> 
     })
 }
 
+/// Returns whether the snapshot of a `stored` process of this plan has other keys or types than the states of its `node`.
+pub fn has_other_meanings(stored: &StoredProcess, node: &mut dyn Node) -> bool {
+    let mut streams = Vec::new();
+    let mut parts = Parts::check(&mut streams);
+    // A process reports whatever keeps it from reading its own state.
+    let list = node.keep(&mut parts).ok().and(parts.list);
+    let file = stored.snapshot.and_then(|number| snapshot::open_saved(&stored.folder.state(number)).ok());
+    file.zip(list).is_some_and(|(file, list)| identity::has_other_meanings(file, &list) == Ok(true))
+}
+
 /// Makes the first snapshot of a process in `options.data` from the states in `from`, which stay as they are.
 ///
 /// # Errors
@@ -120,6 +130,7 @@ pub fn take_over(
                     taken: Vec::new(),
                     before: Vec::new(),
                     clients: 0,
+                    applied: Vec::new(),
                 });
             }
         },
@@ -155,13 +166,13 @@ pub fn take_over(
         let entries = entries.map(|section| section.entries).sum();
         (title, entries)
     });
-    let before = before.collect();
+    let mut before = Vec::from_iter(before);
     let mut loading = match resumed {
         Some(own) => Loading::earlier(files.swap_remove(own), &streams),
         None => Loading::take_over(files, me.part, &streams),
     };
     (loading.is_same_plan, loading.renamed) = (is_same_plan, from.renamed.clone());
-    loading.drop_streams(&from.dropped);
+    loading.dropped.clone_from(&from.dropped);
     node.keep(&mut Parts::load(&mut loading)).map_err(|error| failed(error.into()))?;
     net.incomplete_states = loading.incomplete.take().unwrap_or_default();
     callers::take_over(&callers, loading.clients_form, &mut net).map_err(|why| failed(BlockError::Refused(why)))?;
@@ -178,7 +189,9 @@ pub fn take_over(
     };
     write().map_err(failed)?;
     let clients = net.clients.len();
-    Ok(ProcessMigration { process: plan.name(me), taken: loading.into_taken(), before, clients })
+    before.iter_mut().for_each(|(title, _)| title.name = loading.old_label(title));
+    let applied = Vec::from_iter(std::mem::take(&mut loading.applied));
+    Ok(ProcessMigration { process: plan.name(me), taken: loading.into_taken(), before, clients, applied })
 }
 
 /// Lets a process begin while families are apart: a home goes on with the sessions that it had with the others. Returns its head.

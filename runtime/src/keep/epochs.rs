@@ -61,14 +61,7 @@ impl Parts<'_> {
     }
 
     fn all_of<T: DeserializeOwned>(&mut self, title: &SectionHeader) -> Result<Vec<T>, KeepError> {
-        let mut all = Vec::new();
-        if let Mode::Load(from) = &mut self.mode {
-            from.each(title, false, &mut |value, _| {
-                all.push(value);
-                true
-            })?;
-        }
-        Ok(all)
+        if let Mode::Load(from) = &mut self.mode { from.all(title) } else { Ok(Vec::new()) }
     }
 
     /// Adds a refusal to the report of a migration.

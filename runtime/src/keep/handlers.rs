@@ -240,7 +240,7 @@ mod tests {
         assert_eq!(loaded(loading("m", &RENAMED), &RENAMED), Ok(leader(4, 7, &[1])));
         let mut dropping = loading("n", &BACK);
         assert_eq!(loading("n", &BACK).into_taken()[0].stream.name, "n");
-        dropping.drop_streams(&["n".into()]);
+        dropping.dropped.push("n".into());
         assert_eq!(loaded(dropping, &BACK), Ok(Leader::default()));
     }
 

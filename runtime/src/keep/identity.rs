@@ -1,4 +1,4 @@
-//! The identity of a state: its name in the source program, and hashes of what it is computed from.
+//! The identity of a state, and hashes of what it is computed from.
 //!
 //! Each process lists the states of its fault domains, so all processes of a domain find the same [pairs](super::pairing). The list is
 //! also a section of each snapshot.
@@ -6,7 +6,7 @@
 use super::sections::Saved;
 use super::{KeepError, SectionHeader};
 use serde::Deserialize;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The name of the section with the list, as JSON.
 pub(super) const SECTION: &str = "the states of the source, version 1";
@@ -15,6 +15,7 @@ pub(super) const SECTION: &str = "the states of the source, version 1";
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default)]
 pub(super) struct State {
+    /// The name of its sections, which expansions may have generated.
     pub name: String,
     pub location: String,
     pub op: String,
@@ -26,8 +27,13 @@ pub(super) struct State {
     pub readers: Option<u64>,
     /// Whether it is a join or quorum that frees its completed keys.
     pub frees: bool,
-    /// The hash of each function and constant that its key uses.
-    pub key_functions: BTreeMap<String, u64>,
+    /// `None` in the data of 0.1.7 and earlier, and for a section that holds no state of the source.
+    pub identity: Option<Identity>,
+    /// Whether it belongs to the plan of an earlier release, which has been built again.
+    pub is_rebuilt: bool,
+    /// Whether it is stored with the hashes of its source, which no change of plan or release affects.
+    #[serde(skip)]
+    pub has_source_hashes: bool,
     /// The hash of the number and the key of the shards, for each input that has shards. It is equal for all states of a program.
     pub shards: BTreeMap<String, u64>,
     /// Its differences from the state of the source, which no durable plan has.
@@ -39,6 +45,24 @@ pub(super) struct State {
     /// The number of saved entries.
     #[serde(skip)]
     pub entries: u64,
+}
+
+/// The description of a state in terms of the program as it was written. `suki_physical` computes it, and explains its fields.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Identity {
+    pub statement: Vec<String>,
+    pub op: String,
+    pub among: Option<(u64, usize, usize)>,
+    pub label: String,
+    pub content: u64,
+    pub meanings: BTreeMap<String, BTreeSet<u64>>,
+    pub ports: BTreeSet<String>,
+    pub votes: u32,
+    pub types: u64,
+    pub is_library: bool,
+    pub is_plan: bool,
+    pub has_unlisted_code: bool,
 }
 
 #[derive(Clone, Copy, Debug, Deserialize, PartialEq)]
@@ -92,7 +116,8 @@ impl State {
 
     /// Returns whether both apply the same operators to the same sources.
     pub fn has_content_of(&self, other: &Self) -> bool {
-        self.hashes.zip(other.hashes).map_or(self.meaning == other.meaning, |(own, other)| own == other)
+        self.identities(other).is_some_and(|(own, other)| own.content == other.content)
+            || self.hashes.zip(other.hashes).map_or(self.meaning == other.meaning, |(own, other)| own == other)
     }
 
     /// Returns whether both are known to have the same operators behind them.
@@ -105,13 +130,30 @@ impl State {
         self.hashes.zip(other.hashes).is_some_and(|(own, other)| hash(own) == hash(other))
     }
 
-    /// Returns its name without a number at the end.
-    pub fn stem(&self) -> &str {
-        self.name.rsplit_once('_').filter(|(_, last)| last.parse::<u32>().is_ok()).map_or(&self.name, |(stem, _)| stem)
+    /// Returns the identities of both, if both have one.
+    pub fn identities<'a>(&'a self, other: &'a Self) -> Option<(&'a Identity, &'a Identity)> {
+        self.identity.as_ref().zip(other.identity.as_ref())
     }
 
-    /// Returns whether it has no `let`, and is therefore named after its statement and operator.
-    pub fn is_unnamed(&self) -> bool {
-        self.stem().strip_suffix(&self.op).is_some_and(|rest| rest.is_empty() || rest.ends_with('_'))
+    /// Returns its name in reports and flags.
+    pub fn label(&self) -> &str {
+        self.identity.as_ref().map_or(&self.name, |it| &it.label)
     }
+
+    /// Returns its location and the name of its sections with its label, if it has an identity.
+    pub fn labeled(&self) -> Option<([String; 2], String)> {
+        Some(([self.location.clone(), self.section.clone()?], self.identity.as_ref()?.label.clone()))
+    }
+}
+
+/// Returns whether the states in a snapshot have other keys or types than those in the `list` of the same plan.
+///
+/// The plan of a program in Rust does not show the functions that its closures call.
+pub(crate) fn has_other_meanings(file: Saved, list: &str) -> Result<bool, KeepError> {
+    let listed = State::parse(list)?;
+    let differs = |old: &State| {
+        let namesakes = listed.iter().filter(|new| new.name == old.name).filter_map(|new| old.identities(new));
+        namesakes.into_iter().any(|(old, new)| old.meanings != new.meanings || old.types != new.types)
+    };
+    Ok(State::saved(&mut [file], SECTION)?.unwrap_or_default().iter().any(differs))
 }

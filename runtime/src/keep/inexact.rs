@@ -6,6 +6,7 @@
 
 use super::KeepError;
 use super::identity::{self, State};
+use super::old_data::is_unnamed;
 use super::pairing::{Predecessor, sole};
 use super::sections::Saved;
 use crate::control::SectionHeader;
@@ -30,6 +31,8 @@ pub(super) struct Marks {
     /// The operator that has its entries, and whether that is at another location.
     holder: Option<String>,
     is_moved: bool,
+    /// Whether the plan has added it to withhold elements that the receiver is known to have.
+    is_added: bool,
     /// Whether it is in the section [`INCOMPLETE`].
     #[serde(skip)]
     is_incomplete: bool,
@@ -39,6 +42,11 @@ impl State {
     /// Returns whether the plan has an operator for this state alone.
     pub fn has_operator(&self) -> bool {
         !self.inexact.is_omitted
+    }
+
+    /// Returns whether the plan stores something else than the source does.
+    pub fn is_rewritten(&self) -> bool {
+        self.inexact.is_omitted || self.inexact.is_narrowed || self.inexact.is_added
     }
 
     /// Returns whether this is the state `old`, which a plan has moved or removed, and is still moved or redundant in the same way.
@@ -99,12 +107,17 @@ pub(super) struct Stored {
     is_unlisted: bool,
     /// Whether unnamed states have the names of the plan's statements, as in 0.1.6 and earlier.
     has_plan_names: bool,
+    /// Whether the stored plan shows that the program has been edited.
+    pub is_edited: bool,
 }
 
 impl Stored {
-    /// Reads the states in `files`. If the old program is known to have run `as_written`, they are exact.
-    pub fn read(files: &mut [Saved], as_written: bool) -> Result<Self, KeepError> {
-        let current = State::saved(files, identity::SECTION)?;
+    /// Reads the states in `files`. `marks` has the findings of the command line, such as that the old program has run as written.
+    pub fn read(files: &mut [Saved], marks: &[String]) -> Result<Self, KeepError> {
+        let [as_written, is_edited] =
+            [SectionHeader::UNLISTED, SectionHeader::EDITED].map(|mark| marks.iter().any(|it| it == mark));
+        let mut current = State::saved(files, identity::SECTION)?;
+        current.iter_mut().flatten().for_each(|it| it.has_source_hashes = !it.is_rebuilt && it.hashes.is_some());
         let has_plan_names = current.is_none() && !as_written;
         let listed = if current.is_some() { current } else { State::saved(files, LINEAGES)? };
         let marked = files.iter_mut().map(incomplete_states).collect::<Result<Vec<_>, _>>()?.concat();
@@ -114,7 +127,7 @@ impl Stored {
         let mut operators = State::of_sections(sections, &listed);
         operators.iter_mut().for_each(|it| it.inexact.is_incomplete = marked.contains(&it.name));
         let (states, absent) = with_omitted(operators, &listed).into_iter().partition(|it| it.section.is_some());
-        Ok(Self { states, absent, is_unlisted, has_plan_names })
+        Ok(Self { states, absent, is_unlisted, has_plan_names, is_edited })
     }
 
     /// Adds the predecessors that an old plan has hidden.
@@ -126,8 +139,8 @@ impl Stored {
         let open = |old| (0..new.len()).filter(|at| found[*at] == Predecessor::None).map(move |at| (old, at));
         let fits = |(old, new): (&State, &State)| {
             old.has_kind_of(new)
-                && old.is_unnamed()
-                && new.is_unnamed()
+                && is_unnamed(old)
+                && is_unnamed(new)
                 && old.shares(new, |it| it.own)
                 && old.has_readers_of(new)
         };
@@ -143,29 +156,29 @@ impl Stored {
         }
     }
 
-    /// Returns a warning if the new state at position `at` is right only if a plan of 0.1.5 or earlier has not changed its predecessor.
-    pub fn warning(&self, new: &[State], found: &[Predecessor], at: usize) -> Option<String> {
-        let state = Some(&new[at]).filter(|it| self.is_unlisted && it.hashes.is_some())?;
-        let risk = match found[at] {
-            Predecessor::Found(old)
-                if state.name != self.states[old].name && found.iter().filter(|it| **it == found[at]).count() > 1 =>
-            {
-                format!("merged it with `{}`, so it starts with a copy", self.states[old].name)
-            }
-            Predecessor::Found(old) if state.op == "join" && !self.states[old].has_content_of(state) => {
-                "discarded elements before this join".into()
-            }
-            Predecessor::None if self.states.iter().any(|old| old.has_kind_of(state) && old.entries > 0) => {
-                "merged it with another state, but it starts empty".into()
-            }
-            _ => return None,
+    /// Returns whether a plan of 0.1.5 or earlier may have changed a state of the author, and an edit may now depend on that.
+    fn may_hide(&self, state: &State) -> bool {
+        self.is_unlisted && self.is_edited && state.identity.as_ref().is_some_and(|it| !it.is_library)
+    }
+
+    /// Returns a doubt if the new state at position `at` is right only if such a plan has not changed its predecessor.
+    pub fn doubt(&self, new: &[State], found: &[Predecessor], at: usize) -> Option<String> {
+        let state = Some(&new[at]).filter(|it| self.may_hide(it))?;
+        let Predecessor::Found(old) = found[at] else { return None };
+        let old = &self.states[old];
+        let risk = if state.name != old.name && found.iter().filter(|it| **it == found[at]).count() > 1 {
+            format!("merged it with `{}`, of which it would get a copy", old.name)
+        } else if state.op == "join" && !old.has_content_of(state) {
+            "discarded elements before this join".into()
+        } else {
+            return None;
         };
         Some(format!("the data is from 0.1.5 or earlier, whose plan may have {risk}"))
     }
 
     /// Returns the reason why the new state at position `at` would not get the entries that it has in the source.
     pub fn objection(&self, new: &[State], found: &[Predecessor], at: usize) -> Option<String> {
-        let (state, name) = (&new[at], &new[at].name);
+        let (state, name) = (&new[at], new[at].label());
         if !self.fits_new_plan(new, found, at) {
             return Some(
                 "this plan merges, moves or removes it, which is wrong for its stored entries: plan with `--durable`"
@@ -193,7 +206,17 @@ impl Stored {
                     (old.inexact.is_narrowed || sharing.peek().is_some()) && sharing.all(|it| it.name != old.name)
                 };
                 let absent = self.absent.iter().filter(|old| new.iter().all(|it| !it.is_absent_like(old)));
-                let old = self.states.iter().filter(is_hidden).chain(absent).find(|old| old.has_kind_of(state))?;
+                let Some(old) = self.states.iter().filter(is_hidden).chain(absent).find(|old| old.has_kind_of(state))
+                else {
+                    let old = self.states.iter().find(|old| old.has_kind_of(state) && old.entries > 0);
+                    return old.filter(|_| self.may_hide(state)).map(|old| {
+                        let why = format!(
+                            "the plan of 0.1.5 or earlier may have merged it with a state such as `{}`",
+                            old.name
+                        );
+                        format!("{why}: open the data with the unedited program first; `--drop {name}` starts it empty")
+                    });
+                };
                 let leftover = if old.inexact.is_narrowed { format!(" --drop {}", old.name) } else { String::new() };
                 Some(format!("{}; `--drop {name}{leftover}` starts it empty", old.advice(name)))
             }

@@ -4,14 +4,15 @@
 mod edits;
 
 use crate::keep::handlers::{self, PartKey};
+use crate::keep::old_data::{has_same_key, key_closure, votes};
 use crate::keep::sections::Saved;
 use crate::keep::{CLIENTS_FORM, FORM, GUARDED, KeepError, SectionHeader, Stream};
 use crate::msgpack;
-use crate::stored::closure_text::{is_same_closure, without_variable_names};
 use crate::stored::report::{Outcome, StateMigration};
 use crate::wire::named::Verbatim;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The snapshots that a process loads.
 #[derive(Debug, Default)]
@@ -37,12 +38,21 @@ pub struct Loading {
     pub(crate) incomplete: Option<Vec<String>>,
     /// The states before which no operator has changed.
     same_inputs: Vec<String>,
-    /// The states that are unchanged or whose keys the user has confirmed, so that these are not compared.
+    /// The states whose keys have been compared or confirmed, so that the texts in their headers do not matter.
     same_keys: Vec<String>,
+    /// The states of which a type may have changed.
+    other_types: Vec<String>,
+    /// Whether the snapshots are from before 0.1.7, and may have the types of an earlier library.
+    has_old_library: bool,
+    /// The names of states in reports and flags, by their location and the name of their sections.
+    old_labels: BTreeMap<[String; 2], String>,
+    new_labels: BTreeMap<[String; 2], String>,
+    /// The values of `--rename` that have decided something.
+    pub(crate) applied: BTreeSet<String>,
 }
 
-/// Takes the next entry from the input. See [`Loading::each`].
-type Add<'a> = &'a mut dyn FnMut(&mut msgpack::Input<'_>, Option<u8>) -> Result<bool, msgpack::Error>;
+/// Takes the next entry from the input, as in [`Loading::each`], and adds the entries of its tables to the count if there is one.
+type Add<'a> = &'a mut dyn FnMut(&mut msgpack::Input<'_>, Option<u8>, &mut Option<u64>) -> Result<bool, msgpack::Error>;
 
 impl Loading {
     /// Loads the snapshot of the same process.
@@ -144,13 +154,20 @@ impl Loading {
         self.taken.push(StateMigration { stream, before: None, outcome, why, entries, has_conflicts });
     }
 
-    /// Starts the streams with these names empty.
-    pub fn drop_streams(&mut self, names: &[String]) {
-        self.dropped.extend_from_slice(names);
-        // One part of a handler cannot start empty without the other.
-        let name = |it: &SectionHeader| PartKey::of(&it.key).and_then(PartKey::handler).unwrap_or(&it.name).to_string();
-        let named = self.taken.iter_mut().filter(|taken| names.contains(&name(&taken.stream)));
+    /// Discards the saved state that a section would continue.
+    pub fn discard(&mut self, title: &SectionHeader) {
+        let named = self.taken.iter_mut().filter(|taken| taken.stream.name == title.name);
         named.for_each(|taken| taken.outcome = Outcome::Dropped);
+    }
+
+    /// Returns the name of a new state in reports and flags.
+    fn label(&self, title: &SectionHeader) -> String {
+        label(&self.new_labels, title)
+    }
+
+    /// Returns the name of a saved state in reports and flags.
+    pub fn old_label(&self, title: &SectionHeader) -> String {
+        label(&self.old_labels, title)
     }
 
     fn taken(&self, title: &SectionHeader) -> Option<&StateMigration> {
@@ -228,15 +245,15 @@ impl Loading {
 
     /// Refuses a state if its parts have `conflicts`.
     pub fn refuse_merge(&mut self, title: &SectionHeader, conflicts: &[String]) {
+        let name = self.label(title);
         let found = self.taken.iter_mut().find(|taken| is_of(title, &taken.stream));
         if let Some(taken) = found.filter(|taken| !conflicts.is_empty() && taken.outcome != Outcome::Refused) {
             (taken.outcome, taken.has_conflicts) = (Outcome::Refused, true);
             taken.why = format!(
                 "a wrong plan partitioned it, and its partitions cannot be merged: {}. Nothing is lost. To keep the rest and \
                  choose the value of a shared field, rename that field and give it `#[default(VALUE)]`. `suki-opt upgrade` \
-                 with `--drop {}` starts the whole state empty",
-                conflicts.join("; "),
-                taken.stream.name
+                 with `--drop {name}` starts the whole state empty",
+                conflicts.join("; ")
             );
         }
     }
@@ -248,7 +265,7 @@ impl Loading {
         if stream.op == SectionHeader::SERVICE {
             return Some(refused().map(|taken| taken.why.as_str()).collect::<Vec<_>>().join("\n"));
         }
-        Some(format!("`{}` ({}, {}): {why}", stream.name, stream.op, stream.place))
+        Some(format!("`{}` ({}, {}): {why}", self.label(stream), stream.op, stream.place))
     }
 
     /// What does not fit, or would be lost.
@@ -267,27 +284,39 @@ impl Loading {
         let is_needed = |title: &SectionHeader| !title.is_obsolete(sections.clone().map(|one| &one.title));
         let filled = sections.clone().filter(|one| one.title.is_stream() && one.entries > 0);
         let mut lost = filled.filter(|one| !is_taken(&one.title) && is_needed(&one.title));
-        let name = &lost.next()?.title.name;
+        let name = self.old_label(&lost.next()?.title);
         Some(format!("the program no longer has `{name}`: `suki-opt upgrade --drop {name}` discards its state"))
     }
 
-    /// Returns what has become of each state. The parts of a split handler have its name, which the flags of a migration take.
+    /// Returns what has become of each state, under the names that the flags of a migration take.
     pub fn into_taken(mut self) -> Vec<StateMigration> {
-        for StateMigration { stream, .. } in &mut self.taken {
-            stream.name = PartKey::of(&stream.key).and_then(PartKey::handler).unwrap_or(&stream.name).into();
+        for StateMigration { stream, before, .. } in &mut self.taken {
+            stream.name = label(&self.new_labels, stream);
+            before.iter_mut().for_each(|before| before.name = label(&self.old_labels, before));
         }
         self.taken
     }
 
     /// Passes all entries of a part to `add`, which says whether it can tell to whom an entry belongs. With an entry of a join it gets the
     /// side that it has had already, as a copy from another snapshot.
-    pub fn each<T: DeserializeOwned>(
+    pub fn each<T: Serialize + DeserializeOwned>(
         &mut self,
         title: &SectionHeader,
         is_needed: bool,
         add: &mut dyn FnMut(T, Option<u8>) -> bool,
     ) -> Result<(), KeepError> {
-        self.read(title, is_needed, &mut |input, repeated| Ok(add(msgpack::decode(input)?, repeated)))
+        self.read(title, is_needed, &mut |input, repeated, kept| Ok(add(counted(input, kept)?, repeated)))
+    }
+
+    /// Returns all entries of a section whose type may ignore a part of them.
+    pub fn all<T: DeserializeOwned>(&mut self, title: &SectionHeader) -> Result<Vec<T>, KeepError> {
+        let mut all = Vec::new();
+        self.read(title, false, &mut |input, _, kept| {
+            *kept = None;
+            all.push(msgpack::decode(input)?);
+            Ok(true)
+        })?;
+        Ok(all)
     }
 
     /// Returns the encoding of an initial `state`, if it is that of a handler's part which is being migrated.
@@ -306,8 +335,8 @@ impl Loading {
         if PartKey::of(&title.key).is_some_and(|key| key.handler().is_none()) {
             self.omit_if_new(title);
         }
-        self.read(title, true, &mut |input, _| {
-            let saved = msgpack::decode(input)?;
+        self.read(title, true, &mut |input, _, kept| {
+            let saved = counted(input, kept)?;
             Ok(add(match PartKey::of(&title.key).zip(initial.as_ref()) {
                 Some((key, initial)) => handlers::restricted(key, &saved, initial)?,
                 None => saved,
@@ -316,6 +345,8 @@ impl Loading {
     }
 
     fn read(&mut self, title: &SectionHeader, is_needed: bool, add: Add<'_>) -> Result<(), KeepError> {
+        let name = self.label(title);
+        let mut kept = self.has_other_types(title).then_some(0);
         let taken = self.taken.iter_mut().find(|taken| title.is_stream() && is_of(title, &taken.stream));
         let old = match &taken {
             Some(taken) if taken.outcome == Outcome::Dropped => return Ok(()),
@@ -326,7 +357,8 @@ impl Loading {
             None => title.clone(),
         };
         let (mut entries, mut is_known, mut has_section, mut read) = (0, true, false, Ok(()));
-        let mut discarded = std::collections::BTreeSet::new();
+        let mut discarded = BTreeMap::<_, u64>::new();
+        let mut saved = 0;
         for file in &mut self.files {
             let Some(position) = file.find(|saved| is_same(saved, &old)) else { continue };
             // Each partition had a copy of an adopted state.
@@ -337,7 +369,7 @@ impl Loading {
             has_section = true;
             let mut read_section = || {
                 file.each(position, &mut |input| {
-                    is_known &= add(input, repeated)?;
+                    is_known &= add(input, repeated, &mut kept)?;
                     entries += 1;
                     Ok(())
                 })
@@ -347,10 +379,12 @@ impl Loading {
                 None => (read_section(), msgpack::Observations::default()),
             };
             read = read.and(result);
-            discarded.extend(seen.unknown_fields.into_keys().filter(|(owner, _)| !owner.is_empty()));
+            saved += seen.entries;
+            for (field, count) in seen.unknown_fields.into_iter().filter(|((owner, _), _)| !owner.is_empty()) {
+                *discarded.entry(field).or_default() += count;
+            }
         }
         let Some(taken) = taken else {
-            let name = &title.name;
             return match read {
                 Err(error) => Err(KeepError::new(format!("`{name}`: {error}"))),
                 Ok(()) if is_needed && !has_section && !self.is_take_over => {
@@ -360,12 +394,6 @@ impl Loading {
             };
         };
         taken.entries = entries;
-        for (owner, field) in discarded {
-            let warning = format!(
-                "the values of `{owner}::{field}` are discarded; `#[was({field})]` keeps those of a renamed field"
-            );
-            warn(taken, &warning);
-        }
         let is_confirmed = self.same_keys.contains(&title.name);
         let has_parts = [&old, &taken.stream].iter().any(|title| PartKey::of(&title.key).is_some());
         let refused = if let Err(error) = read {
@@ -374,35 +402,58 @@ impl Loading {
             } else {
                 format!("`{}` is now `{}`", old.entry, taken.stream.entry)
             };
-            format!("{types}: {error}")
+            taken.has_conflicts = true;
+            Some(format!("{types}: {error}"))
         } else if has_parts && old.key != taken.stream.key && !(self.part.is_some() && old.key.is_empty()) {
-            "its fields are now divided in another way: run `suki-opt upgrade`".into()
+            Some("its fields are now divided in another way: run `suki-opt upgrade`".into())
         } else if entries > 0 && old.op == "quorum" && votes(&old.key) != votes(&taken.stream.key) {
             taken.has_conflicts = true;
-            format!(
-                "it needed {} and now needs {}: `--drop {}` discards its open votes",
+            Some(format!(
+                "it needed {} and now needs {}: `--drop {name}` discards its open votes",
                 votes(&old.key),
-                votes(&taken.stream.key),
-                title.name
-            )
+                votes(&taken.stream.key)
+            ))
         } else if entries > 0 && !has_parts && !is_confirmed && !has_same_key(&old, &taken.stream) {
             taken.has_conflicts = true;
-            format!(
-                "its key was `{}` and is now `{}`: if the stored keys keep their meaning, confirm that with `--rename {2}={2}`; \
-                 `--drop {2}` starts it empty",
+            Some(format!(
+                "its key was `{}` and is now `{}`: if the stored keys keep their meaning, confirm that with \
+                 `--rename {name}={name}`; `--drop {name}` starts it empty",
                 key_closure(&old.key),
-                key_closure(&taken.stream.key),
-                title.name
-            )
-        } else if !is_known {
-            "it cannot be partitioned: its location's partitions receive elements by a different key than its own"
-                .into()
+                key_closure(&taken.stream.key)
+            ))
         } else {
-            return Ok(());
+            let why =
+                "it cannot be partitioned: its location's partitions receive elements by a different key than its own";
+            (!is_known).then(|| why.into())
         };
-        (taken.outcome, taken.why) = (Outcome::Refused, refused);
+        if let Some(why) = refused {
+            (taken.outcome, taken.why) = (Outcome::Refused, why);
+        }
+        if let Some(kept) = kept.filter(|kept| *kept < saved) {
+            self.refuse_lost_entries(title, saved - kept);
+        }
+        discarded.into_iter().for_each(|((owner, field), count)| self.report_field(title, (owner, &field), count));
         Ok(())
     }
+}
+
+/// Decodes an entry. If there is a count of `kept` entries, it adds those in the tables of the result.
+fn counted<T: Serialize + DeserializeOwned>(
+    input: &mut msgpack::Input<'_>,
+    kept: &mut Option<u64>,
+) -> Result<T, msgpack::Error> {
+    let entry = msgpack::decode(input)?;
+    if let Some(kept) = kept {
+        let encoded = handlers::encoded(&entry)?;
+        *kept += msgpack::observe(&[], || handlers::decoded::<T>(&encoded)).1.entries;
+    }
+    Ok(entry)
+}
+
+/// Returns the name of a section's state among `labels`. The parts of a split handler have the name of that handler.
+fn label(labels: &BTreeMap<[String; 2], String>, title: &SectionHeader) -> String {
+    let name = PartKey::of(&title.key).and_then(PartKey::handler).unwrap_or(&title.name);
+    labels.get(&[title.location.clone(), name.into()]).map_or(name, String::as_str).into()
 }
 
 /// The titles of all streams in `files`, each once.
@@ -420,36 +471,6 @@ pub fn old_titles(files: &[Saved]) -> Vec<SectionHeader> {
 pub fn is_same(one: &SectionHeader, other: &SectionHeader) -> bool {
     (&one.name, &one.part, &one.location) == (&other.name, &other.part, &other.location)
         && one.is_stream() == other.is_stream()
-}
-
-/// Adds a warning about a state that is new or kept. A kept one then counts as changed.
-fn warn(state: &mut StateMigration, warning: &str) {
-    if state.outcome <= Outcome::Changed {
-        state.outcome = if state.outcome == Outcome::New { Outcome::New } else { Outcome::Changed };
-        state.why = Vec::from_iter(state.why.lines().chain([warning])).join("\n");
-    }
-}
-
-/// Returns the closure in the `key` of a header, without the mark for an exchange behind it.
-fn key_closure(key: &str) -> &str {
-    key.strip_prefix("exchanged ").unwrap_or(key)
-}
-
-/// Returns the size in the `key` of a quorum, as in `2 votes`.
-fn votes(key: &str) -> &str {
-    key.rsplit_once(", ").map_or("", |(_, votes)| votes)
-}
-
-/// Returns whether a state keeps its key.
-///
-/// Releases up to 0.1.5 stored no text for a key before an exchange, but the semantic hash still covers it.
-fn has_same_key(old: &SectionHeader, new: &SectionHeader) -> bool {
-    let is_hidden = |key: &str| key.is_empty() || key_closure(key) != key;
-    let [saved, current] = [old, new].map(|title| key_closure(&title.key));
-    is_same_closure(saved, current)
-        || without_variable_names(saved) == without_variable_names(current)
-        || old.key.is_empty() && is_hidden(&new.key)
-        || old.meaning == new.meaning && (is_hidden(&old.key) || is_hidden(&new.key))
 }
 
 fn is_of(title: &SectionHeader, stream: &SectionHeader) -> bool {

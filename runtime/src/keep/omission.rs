@@ -28,7 +28,7 @@ impl Parts<'_> {
 /// releases before 0.1.4 stored such states.
 ///
 /// # Errors
-/// Fails if serde skips a part of the state, and the process has no data yet.
+/// Fails if the process has no data yet, and serde skips a part of the state or the plan has rewritten a state.
 pub(crate) fn check_complete(
     keep: impl FnOnce(&mut Parts<'_>) -> Result<(), KeepError>,
     has_data: impl Fn() -> bool,
@@ -38,6 +38,16 @@ pub(crate) fn check_complete(
     // A process that cannot take snapshots replays its whole log.
     if crate::environment::is_simulated() || keep(&mut parts).is_err() {
         return Ok(None);
+    }
+    #[cfg(feature = "durable")]
+    if let Some(list) = parts.list.as_deref().filter(|_| !has_data())
+        && let Some(state) = super::identity::State::parse(list)?.iter().find(|it| it.is_rewritten())
+    {
+        return Err(KeepError::new(format!(
+            "cannot store the state of this plan: it merges, moves or narrows `{}`, so a later version of the program could not \
+             continue that state. Plan again with `--durable`",
+            state.name
+        )));
     }
     let mut warning = None;
     for (state, omission) in parts.omissions.unwrap_or_default() {

@@ -20,11 +20,13 @@ pub trait Data: Serialize + DeserializeOwned {}
 impl<T: Serialize + DeserializeOwned> Data for T {}
 
 /// Implements [`Table`] for a collection, or for the one in its `field`. Each element is an entry and its own key.
+/// A set has `contains`, and reports an element that it already has as a duplicate.
 macro_rules! collection {
-    ([$($generics:tt)*] $ty:ty, $add:ident $(, $field:ident)?) => {
+    ([$($generics:tt)*] $ty:ty, $add:ident $(, $field:ident)? $(; $contains:expr)?) => {
         impl<$($generics)*> Table for $ty {
             type Key = T;
             type Entry = T;
+            const IS_SET: bool = true;
 
             fn save(&self, to: &mut Entries<'_>) -> Result<(), KeepError> {
                 self$(.$field)?.iter().try_for_each(|element| to.add(element))
@@ -37,14 +39,19 @@ macro_rules! collection {
             fn add(&mut self, entry: T) {
                 self$(.$field)?.$add(entry);
             }
+
+            $(fn duplicate(&self, entry: &T) -> Option<String> {
+                let contains: fn(&Self, &T) -> bool = $contains;
+                contains(self, entry).then(|| Shown::text(entry))
+            })?
         }
     };
 }
 
 collection!([T: Data] Vec<T>, push);
-collection!([T: Ord + Data] BTreeSet<T>, insert);
-collection!([T: Name, S: BuildHasher] HashSet<T, S>, insert);
-collection!([T: Name] Unique<T>, insert, seen);
+collection!([T: Ord + Data] BTreeSet<T>, insert; Self::contains);
+collection!([T: Name, S: BuildHasher] HashSet<T, S>, insert; Self::contains);
+collection!([T: Name] Unique<T>, insert, seen; Self::contains);
 
 /// Implements [`Table`] for a map from `K` to `value`, or for the one in its `field`. `add` adds a loaded entry. A map with
 /// `contains` cannot merge two entries of one key, and reports the second as a duplicate.
@@ -174,6 +181,7 @@ impl Members for Many {
 impl<K: Name, V: Members> Table for Quorum<K, V> {
     type Key = K;
     type Entry = (K, Vec<u32>);
+    const IS_SET: bool = true;
 
     fn save(&self, to: &mut Entries<'_>) -> Result<(), KeepError> {
         self.entries().try_for_each(|(key, voters)| to.add(&(key, voters.members())))
@@ -188,6 +196,10 @@ impl<K: Name, V: Members> Table for Quorum<K, V> {
         members.into_iter().for_each(|member| {
             voters.add(member);
         });
+    }
+
+    fn duplicate(&self, (key, _): &Self::Entry) -> Option<String> {
+        self.votes.contains_key(key).then(|| Shown::text(key))
     }
 }
 

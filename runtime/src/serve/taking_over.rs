@@ -2,15 +2,28 @@
 
 use crate::durable;
 pub use crate::stored::origin::{INSPECT, Origin, TAKE_OVER, origin};
-use crate::{Node, Options, Plan, ServeError};
+use crate::{Node, Options, Place, Plan, ServeError};
 use serde::Serialize;
 use std::process::ExitCode;
 
-/// Says what is in a folder.
-pub fn inspect(plan: &Plan, node: &dyn Node, from: &Origin) -> ExitCode {
-    answer(
-        durable::inspect(plan, &node.layout(), node.is_opaque(), from).map(|found| found.compared_with(node.forms())),
-    )
+/// Prints what is in a folder. A program in Rust also passes a function that creates the node of any process.
+pub fn inspect(
+    plan: &Plan,
+    node: &dyn Node,
+    any_node: Option<&dyn Fn(Place) -> Box<dyn Node>>,
+    from: &Origin,
+) -> ExitCode {
+    answer(durable::inspect(plan, &node.layout(), node.is_opaque(), from).map(|found| {
+        let mut found = found.compared_with(node.forms());
+        // Only a program in Rust can change the code of a key without changing its plan.
+        if let Some(node) = any_node.filter(|_| found.is_own && found.has_other_writer) {
+            let stored = |place: Place| found.processes.iter().find(|it| it.name == plan.name(place));
+            let differs =
+                |place: Place| stored(place).is_some_and(|it| durable::has_other_meanings(it, &mut *node(place)));
+            found.is_own = !plan.places().any(differs);
+        }
+        found
+    }))
 }
 
 /// Takes over what is in a folder, and says what that was.

@@ -7,6 +7,7 @@ mod catch_up;
 pub mod commit;
 mod drain;
 pub mod files;
+mod flags;
 mod foreign_log;
 mod members;
 pub mod provisional;
@@ -19,8 +20,10 @@ pub mod upgrade;
 use crate::directory::{entry, lock_file, process_directories};
 use crate::members::{Cluster, folders};
 use crate::{Context, Error, IoContext, Manifest, Progress, Result, admin, child, in_parallel};
+use flags::Results;
+pub use flags::StreamChanges;
 pub use foreign_log::snapshot_foreign_log;
-pub use report::{MigrationReport, Row, StreamChanges};
+pub use report::{MigrationReport, Row};
 use serde::de::DeserializeOwned;
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -53,7 +56,7 @@ impl Migration<'_> {
         if found.processes.is_empty() {
             return Err(Error::NoState(data.into()));
         }
-        if !self.must_migrate(data, &found)? {
+        if !self.must_migrate(data, &found, changes)? {
             return Ok(MigrationReport::new(program, true));
         }
         self.check_record(data)?;
@@ -102,10 +105,11 @@ impl Migration<'_> {
     }
 
     /// Combines the `results` of all processes, which have migrated the state that was `found`.
-    fn report(&self, results: &[ProcessMigration], found: &Inspection, changes: &StreamChanges) -> MigrationReport {
-        let mut report = MigrationReport::of(&self.manifest.program, results, changes);
+    fn report(&self, results: &Results, found: &Inspection, changes: &StreamChanges) -> MigrationReport {
+        let mut report = MigrationReport::of(&self.manifest.program, &results.processes, changes);
         members::report_diskless(self.manifest, found, changes, &mut report);
         report.rows.extend(members::changed_durability(self.manifest, found, changes));
+        flags::refuse_idle(changes, results, &mut report.rows);
         report
     }
 
@@ -114,10 +118,13 @@ impl Migration<'_> {
     /// Nothing changes if a stream is incompatible. Unreadable state is left alone: its process reports the cause when it starts.
     pub fn migrate_in_place(&self, data: &Path, changes: &StreamChanges) -> Result<MigrationReport> {
         commit::recover(data)?;
-        let is_needed =
-            |found: Inspection| !found.processes.is_empty() && self.must_migrate(data, &found).unwrap_or(false);
+        let is_needed = |found: Inspection| {
+            !found.processes.is_empty() && self.must_migrate(data, &found, changes).unwrap_or(false)
+        };
         if !data.exists() || !self.inspect(data).is_ok_and(is_needed) {
-            return Ok(MigrationReport::new(&self.manifest.program, true));
+            let mut report = MigrationReport::new(&self.manifest.program, changes.is_empty());
+            flags::refuse_idle(changes, &Results::default(), &mut report.rows);
+            return Ok(report);
         }
         let report = self.migrate(data, &commit::staging(data), changes)?;
         if report.is_possible() { commit::commit_at_start(data) } else { commit::discard(data) }?;
@@ -133,7 +140,7 @@ impl Migration<'_> {
             let changes = StreamChanges::default();
             commit::discard(data)?;
             let results = self.migrate_processes(data, &commit::staging(data), &changes, &[root.into()].into(), old)?;
-            MigrationReport::of(root, &results, &changes).check()?;
+            MigrationReport::of(root, &results.processes, &changes).check()?;
         }
         Ok(in_flight)
     }
@@ -143,14 +150,14 @@ impl Migration<'_> {
     /// Elements that wait for a later turn are ignored, because they will be gone when the processes have been drained.
     pub fn dry_run(&self, copy: &Path, out: &Path, changes: &StreamChanges) -> Result<MigrationReport> {
         let (program, found) = (&self.manifest.program, self.inspect(copy)?);
-        if !self.must_migrate(copy, &found)? {
+        if !self.must_migrate(copy, &found, changes)? {
             return Ok(MigrationReport::new(program, true));
         }
         self.check_record(copy)?;
         self.snapshot_each(&found.processes, copy, |_, _| {})?;
         let found = self.inspect(copy)?;
         let mut results = self.migrate_processes(copy, out, changes, &self.select_members(&found)?, &[])?;
-        for result in &mut results {
+        for result in &mut results.processes {
             result.taken.retain(|state| state.stream.part != report::WAITING);
             result.before.retain(|(header, _)| header.part != report::WAITING);
         }
@@ -176,8 +183,12 @@ impl Migration<'_> {
     /// Decides whether the state in `data` needs a migration.
     ///
     /// Any executable of the same plan can load a snapshot. Log tails and messages in flight are bytes that only their writer is
-    /// certain to interpret correctly, so they need a migration if the executable differs.
-    fn must_migrate(&self, data: &Path, found: &Inspection) -> Result<bool> {
+    /// certain to interpret correctly, so they need a migration if the executable differs. Only a migration can decide
+    /// whether `changes` apply.
+    fn must_migrate(&self, data: &Path, found: &Inspection, changes: &StreamChanges) -> Result<bool> {
+        if !changes.is_empty() {
+            return Ok(true);
+        }
         if !found.is_own || found.restless.is_empty() {
             return Ok(!found.is_own);
         }
@@ -225,7 +236,7 @@ impl Migration<'_> {
         changes: &StreamChanges,
         roots: &BTreeSet<String>,
         old: &[String],
-    ) -> Result<Vec<ProcessMigration>> {
+    ) -> Result<Results> {
         let (manifest, bin) = (self.manifest, self.context.dir.bin());
         let instances: Vec<_> = manifest.instances().filter(|it| roots.contains(&manifest.home_of(it))).collect();
         let args = ProcessArgs { membership: bin.clone(), data: Some(out.into()), durable: true, ..Default::default() };
@@ -237,17 +248,11 @@ impl Migration<'_> {
                 query::<ProcessMigration>(&bin.join(&it.kind.name), &it.kind.name, &args)
             })
         };
-        let mut dropped = self.context.dir.forced_drops();
-        // Dropping applies to a stream that the new program still has only if its state has conflicts, and to what a service cannot keep.
-        // It can cause a conflict for another stream.
+        let mut results = Results { dropped: self.context.dir.forced_drops(), ..Results::default() };
+        // Dropping a state can cause a conflict for another one.
         loop {
-            let (results, known) = (run(dropped.clone())?, dropped.len());
-            for state in results.iter().flat_map(|result| &result.taken).filter(|state| state.has_conflicts) {
-                if changes.drop.contains(&state.stream.name) && !dropped.contains(&state.stream.name) {
-                    dropped.push(state.stream.name.clone());
-                }
-            }
-            if dropped.len() == known {
+            results.processes = run(results.dropped.clone())?;
+            if !results.drop_conflicts(changes) {
                 return Ok(results);
             }
             std::fs::remove_dir_all(out).context("remove", out)?;

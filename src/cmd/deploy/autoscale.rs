@@ -51,12 +51,15 @@ pub fn run(args: &Args, limits: Limits, stop: &StopSignal, ui: &Ui) -> Result<()
     let settings = args.settings();
     let sizes = stop.interruptible(|| sizes(args, limits, ui))?;
     ui.say(&table(&sizes, args.cpu_percent));
+    // `--drop` and `--rename` decide only the first migration.
+    let missing = std::cell::Cell::new(args.missing.clone());
     let deploy_size = |at: usize| {
         if let Some((path, _)) = args.settings().symmetric_difference(&settings).next() {
             let problem = Problem::failed(format!("{} has changed since autoscaling began", path.display()));
             return Err(problem.help("undo that edit, or start the command again to deploy it"));
         }
         let mut sized = args.clone();
+        sized.missing = missing.take();
         sized.search.max_machines = Some(sizes[at].budget);
         deploy(&sized, stop, ui)
     };

@@ -45,6 +45,7 @@ impl Args {
         let (program, source) = self.read(ui)?;
         if self.keep_plan {
             let (plan, certificate) = self.deployed_plan(&program)?;
+            let plan = Program { written: program.written.clone(), ..plan };
             let origin = certificate.map_or(String::new(), |it| origin(&program, &plan, it));
             let (program, source) =
                 if plan == program { (program, source) } else { plan_text(&plan, source, "deploy", ui)? };

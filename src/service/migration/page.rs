@@ -56,12 +56,6 @@ impl Render for MigrationReport {
                 _ => text.to_string(),
             });
         }
-        for row in rows.iter().filter(|row| row.outcome <= Outcome::Changed && !row.is_service()) {
-            page.extend(row.why.lines().map(|warning| format!("\n  warning: `{}`: {warning}\n", row.name)));
-        }
-        if rows.iter().any(|row| row.op == "scan" && row.outcome == Outcome::Changed) {
-            page.push_str("\n  if a keyed `scan` has a new initial value, it also applies to keys that were back at the old one\n");
-        }
         if *clients > 0 {
             page.push_str(&format!("\n  {} retained\n", count(*clients, "client session", "client sessions")));
         }

@@ -2,7 +2,7 @@
 
 use crate::calls;
 use crate::closure::{self, Scopes};
-use crate::{connector, self_id, words};
+use crate::{connector, definitions, self_id, words};
 use proc_macro2::{Span, TokenStream};
 use quote::{ToTokens, quote, quote_spanned};
 use suki_names::{Kind, Namespace};
@@ -38,6 +38,7 @@ pub fn expand(arguments: &TokenStream, item: TokenStream) -> syn::Result<TokenSt
         return words::error(word.span, "a flow cannot be an `async fn`: it only describes a dataflow");
     }
     let calls = calls::expand(&function);
+    let reached = definitions::expand(&function);
     let (scopes, parameters) = (Scopes::of(&function), parameters(&function));
     let mut reader = Reader { scopes, parameters, sites: Vec::new(), calls: 0, facts: Vec::new(), errors: None };
     reader.visit_block_mut(&mut function.block);
@@ -51,6 +52,8 @@ pub fn expand(arguments: &TokenStream, item: TokenStream) -> syn::Result<TokenSt
             let _flow = {
                 static SITES: &[::suki::text::Site] = &[#(#sites),*];
                 let entered = ::suki::text::enter(::core::concat!(::core::module_path!(), "::", #name), ::core::module_path!(), &[#(#docs),*], SITES);
+                static REACHED: &[::suki::text::Reached] = &[#(#reached),*];
+                ::suki::text::reaches(REACHED);
                 ::suki::text::instance(::core::any::type_name_of_val(&|| ()));
                 entered
             };

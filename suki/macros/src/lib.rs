@@ -9,6 +9,7 @@ mod calls;
 mod closure;
 mod connector;
 mod data;
+mod definitions;
 mod equality;
 mod flow;
 mod form;

@@ -4,6 +4,7 @@ use super::closure::{Naming, Texts};
 use super::instances::LIBRARY;
 use super::names::Names;
 use super::places::Places;
+use super::statements::Statements;
 use super::{annotate, complete, items, names};
 use crate::clients::{Port, Workload};
 use crate::native::Make;
@@ -12,10 +13,12 @@ use crate::stream::Typed;
 use crate::text::{self, Missing, Written};
 use crate::{Handle, Kind, Location, Protocol, Services};
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use suki_ir::written::Notes;
 use suki_ir::{
     Affinity, AffinityKind, Clause, LocationId, Op, Operator, OperatorId, Program, Quoted, Span, TickId, TickKind,
 };
+use suki_names::definitions::Definition;
 
 /// A valid program with its compiled operators, created by [`build`].
 #[derive(Clone)]
@@ -64,6 +67,9 @@ pub(super) struct Building {
     pub places: Places,
     pub naming: Naming,
     pub names: Names,
+    statements: Statements,
+    /// The definitions outside the flows that these may use.
+    definitions: BTreeSet<Definition>,
     /// What has been promised, with what it is; until then itself.
     later: BTreeMap<OperatorId, OperatorId>,
     workload: Workload,
@@ -161,7 +167,9 @@ fn push(
         let made = op(&mut texts).unwrap_or(Op::Union);
         let mut operator = Operator::new(made, inputs.to_vec());
         operator.span = building.places.of_operator(id);
+        operator.written = Some(id.index());
         building.program.operators.push(operator);
+        building.statements.created(&building.program, text::current());
         let facts = site.map(|site| site.facts.to_vec()).unwrap_or_default();
         building.parts.push(Part { make, in_epoch: None, element, facts, module });
         id
@@ -334,9 +342,15 @@ pub(crate) fn entered(function: &'static str, docs: &[&'static str], outer: Opti
         if outer.is_none() {
             building.program.docs = docs.iter().map(ToString::to_string).collect();
         }
+        building.statements.entered(function, outer, path.starts_with(LIBRARY));
         building.names.entered(function, outer, path.starts_with(LIBRARY))
     });
     number.unwrap_or(0)
+}
+
+/// Adds definitions that a flow function may use.
+pub(crate) fn reaches(definitions: &mut dyn Iterator<Item = Definition>) {
+    with(|building| building.definitions.extend(definitions));
 }
 
 /// A `let` calls a stream `name` and states `facts`.
@@ -345,6 +359,7 @@ pub(crate) fn named(stream: OperatorId, name: &'static str, facts: &[&'static st
     with(|building| {
         building.naming.note(&taken);
         building.names.named(stream, name, function);
+        building.statements.bound(&building.program, stream, name, function);
         if let Some(part) = building.parts.get_mut(stream.index()) {
             part.facts.extend(facts);
         }
@@ -359,6 +374,11 @@ impl Building {
         if self.problems.iter().any(Problem::is_error) {
             return Err(Problems(self.problems));
         }
+        let notes = Notes {
+            statements: std::mem::take(&mut self.statements).finish(&self.program, &self.later),
+            definitions: Vec::from_iter(std::mem::take(&mut self.definitions)),
+            ..Notes::default()
+        };
         suki_ir::text::connectors::bind_to_epochs(&mut self.program);
         let mut elements: Vec<Option<String>> = Vec::new();
         for operator in &self.program.operators {
@@ -390,7 +410,7 @@ impl Building {
             return Err(Problems(errors));
         }
         // Operators may have other numbers in the text: their places tell which they were.
-        let program = suki_ir::canonicalize(self.program);
+        let program = suki_ir::canonicalize(self.program).with_record(notes);
         let before: Vec<usize> = program.operators.iter().map(|operator| Places::operator_of(operator.span)).collect();
         let makes = before.iter().filter_map(|at| Some(self.parts.get(*at)?.make.clone())).collect();
         let Building { workload, places, services, naming, .. } = self;

@@ -12,12 +12,13 @@ mod items;
 mod names;
 mod namesakes;
 mod places;
+mod statements;
 pub(crate) mod tables;
 mod types;
 
 pub use build::{Flow, build};
 pub(crate) use build::{
-    affinity, amend, clause, declare, define, entered, later, location, named, operator, or_in_epoch, port, report,
-    services, tick, workload,
+    affinity, amend, clause, declare, define, entered, later, location, named, operator, or_in_epoch, port, reaches,
+    report, services, tick, workload,
 };
 pub(crate) use closure::{Signature, Texts};

@@ -36,6 +36,7 @@ impl Executable {
     pub fn planned(name: &str, plan: &Program, source: &Program, makes: &[Make]) -> Result<Self, Vec<Unbound>> {
         let services = makes.iter().find_map(|make| make.services);
         let of = |program| PhysicalPlan::without_stages(program, BuildSideRule::EntriesOnly);
+        let plan = &Program { written: source.written.clone(), ..plan.clone() };
         let written = of(plan);
         let makes = if plan == source { bind(&written, &written, makes) } else { bind(&written, &of(source), makes) }?;
         let plan = if plan.has_scopes() { PhysicalPlan::with_rule(plan, BuildSideRule::EntriesOnly) } else { written };

@@ -19,6 +19,7 @@ mod artifacts;
 mod barriers;
 mod campaign;
 mod command;
+mod edits;
 mod epochs;
 mod equality;
 mod errors;
@@ -123,6 +124,14 @@ fn each_program_is_that_of_its_text() {
             assert!(found.element.agrees(&expect.element), "{name}: {} and {}", found.element, expect.element);
             assert_eq!((found.at, found.shape, found.order), (expect.at, expect.shape, expect.order), "{name}: {at}");
         }
+    }
+}
+
+#[test]
+fn each_state_has_the_name_that_it_has_in_the_text() {
+    for (name, build) in PROGRAMS {
+        let program = build().unwrap_or_else(|problems| panic!("{name}:\n{problems}")).program;
+        assert_eq!(suki_physical::state_labels(&program), suki_physical::state_labels(&written(name)), "{name}");
     }
 }
 

@@ -39,7 +39,8 @@ impl Reader {
                 return None;
             }
         }
-        let mut call = Call { flow, at, has_receiver: method, types, arguments, span: name.span.to(group.span) };
+        let mut call =
+            Call { flow, at, has_receiver: method, types, arguments, span: name.span.to(group.span), statement: None };
         let signature = &self.flows[flow];
         complete_multi_paxos(&mut call, signature);
         let found = call.arguments.len() + usize::from(method);

@@ -19,8 +19,10 @@ use crate::text::items::item_key;
 use crate::text::literal::check_units;
 use crate::text::names::Entity;
 use crate::text::reader::Reader;
+use crate::written::Statement;
 use crate::{Code, Diagnostic, Span, Tick, TickId};
 use std::collections::HashMap;
+use std::sync::Arc;
 
 /// What a name of a flow stands for at one use.
 #[derive(Clone)]
@@ -68,7 +70,11 @@ impl<'a, 't> Expander<'a, 't> {
     }
 
     /// The bindings without uses of flows.
-    pub(in crate::text) fn run(mut self, bindings: Vec<Binding>) -> Vec<Binding> {
+    pub(in crate::text) fn run(mut self, mut bindings: Vec<Binding>) -> Vec<Binding> {
+        for binding in &mut bindings {
+            let statement = self.statement(vec![binding.written_name()], false);
+            binding.chain.assign(statement);
+        }
         if self.definitions.is_empty() && bindings.iter().all(|binding| binding.names.len() <= 1) {
             return bindings;
         }
@@ -76,6 +82,13 @@ impl<'a, 't> Expander<'a, 't> {
             self.binding(binding, 0);
         }
         self.expanded
+    }
+
+    /// Declares a statement, and returns its position.
+    fn statement(&mut self, path: Vec<String>, is_library: bool) -> usize {
+        let instance = self.reader.statements.len();
+        self.reader.statements.push(Arc::new(Statement { path, instance, is_library }));
+        instance
     }
 
     /// Expands one binding. What it would have named is broken when an error has been reported.
@@ -223,9 +236,16 @@ impl<'a, 't> Expander<'a, 't> {
         self.substitute_types(&mut one, &call.types);
         self.take_items(&one)?;
         self.inner_names(&mut one, base, targets);
+        let Substitution { values, type_names, .. } = &one.substitution;
+        self.reader
+            .notes
+            .item_names
+            .extend(values.iter().chain(type_names).map(|(written, new)| (new.clone(), written.clone())));
+        let path = [&self.reader.statements[call.statement?].path[..], std::slice::from_ref(name)].concat();
         for part in &definition.body {
             if let Part::Let { binding, attributes } = part {
                 let mut copy = self.copy_binding(&one, binding)?;
+                copy.chain.assign(self.statement([path.clone(), vec![binding.written_name()]].concat(), keeps_names));
                 if !attributes.is_empty() {
                     self.reader.constants.bind(&one.substitution.constants, &one.substitution.values);
                     copy.facts = self.reader.facts(*attributes);
@@ -234,13 +254,16 @@ impl<'a, 't> Expander<'a, 't> {
                 self.binding(copy, depth + 1);
             }
         }
+        let statement = self.statement(path, keeps_names);
         if let [result] = definition.results.as_slice() {
-            let result = self.copy_chain(&one, result)?;
+            let mut result = self.copy_chain(&one, result)?;
+            result.assign(statement);
             return self.chain(result, base, depth + 1, targets);
         }
         let mut results = Vec::new();
         for (number, result) in definition.results.iter().enumerate() {
-            let copy = self.copy_chain(&one, result)?;
+            let mut copy = self.copy_chain(&one, result)?;
+            copy.assign(statement);
             let span = copy.start.span;
             let base = targets.get(number).map_or(base, |target| &target.text);
             let inner = self.chain(copy, base, depth + 1, targets.get(number).map_or(&[], std::slice::from_ref))?;

@@ -73,6 +73,8 @@ pub(super) struct Call {
     pub(super) types: Vec<ElementType>,
     pub(super) arguments: Vec<Given>,
     pub(super) span: Span,
+    /// See [`Step::statement`](super::chain::Step::statement).
+    pub(super) statement: Option<usize>,
 }
 
 /// An argument as written; what it is depends on what is declared.

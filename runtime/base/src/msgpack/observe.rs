@@ -19,6 +19,8 @@ pub struct Observations {
     pub declared: BTreeSet<&'static str>,
     /// The innermost field whose value does not fit.
     pub failed: Option<Field>,
+    /// The number of entries in all maps, sets and lists.
+    pub entries: u64,
     pub(super) hidden: Vec<Field>,
 }
 

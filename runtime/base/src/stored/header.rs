@@ -81,6 +81,13 @@ impl SectionHeader {
     #[doc(hidden)]
     pub const UNLISTED: &str = "(unlisted)";
 
+    /// The mark that the command line passes like [`Self::UNLISTED`] if the stored plan shows that the program has been edited.
+    #[doc(hidden)]
+    pub const EDITED: &str = "(edited)";
+
+    /// The `op` of a discarded field in the report of a migration.
+    pub const FIELD: &str = "field";
+
     /// That of something that is no stream.
     #[doc(hidden)]
     pub fn plain(name: &str) -> Self {

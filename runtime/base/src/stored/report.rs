@@ -110,6 +110,15 @@ pub struct ProcessMigration {
     pub before: Vec<(SectionHeader, u64)>,
     /// The number of client sessions that are retained.
     pub clients: usize,
+    /// The values of `--rename` that have decided something, each as `OLD=NEW`.
+    #[serde(default)]
+    pub applied: Vec<String>,
+}
+
+/// Returns the rest of the `name` of a state, if a `flag` names that state or a statement around it.
+pub fn within<'a>(name: &'a str, flag: &str) -> Option<&'a str> {
+    // A field is written as `Type::field`.
+    name.strip_prefix(flag).filter(|rest| rest.is_empty() || rest.starts_with(['.', ':']) && !rest.starts_with("::"))
 }
 
 /// The migration of one state of the new program.
@@ -121,11 +130,11 @@ pub struct StateMigration {
     pub before: Option<SectionHeader>,
     /// The effect on the state.
     pub outcome: Outcome,
-    /// The reason for a refusal, or else warnings that are separated by line breaks.
+    /// The reason for a refusal, or `converted` for such a service.
     pub why: String,
     /// The number of entries that this process has loaded.
     pub entries: u64,
-    /// Whether it is refused although `--drop` would let it pass: a wrong plan wrote it, or a service cannot keep it.
+    /// Whether `--drop` applies to it, because it is refused or is not known to continue its old state.
     #[serde(default)]
     pub has_conflicts: bool,
 }

@@ -27,6 +27,19 @@ impl Node for Cached {
 }
 
 #[test]
+fn a_plan_that_has_rewritten_a_state_starts_only_on_its_own_data() {
+    let check = |mark: &str, has_data| {
+        let list = format!(r#"[{{"name": "seen", "{mark}": true}}]"#);
+        crate::keep::check_complete(|parts| parts.states(&list), || has_data).map_err(|error| error.to_string())
+    };
+    for mark in ["is_omitted", "is_narrowed", "is_added"] {
+        assert!(check(mark, false).is_err_and(|why| why.contains("`seen`") && why.contains("`--durable`")));
+        assert_eq!(check(mark, true), Ok(None));
+    }
+    assert_eq!(check("frees", false), Ok(None));
+}
+
+#[test]
 fn a_skipped_field_is_refused_only_for_new_data() {
     let folder = Folder::roomy("skipped-field");
     let start = || Running::<Cached>::with(&PLAN, &folder.options());

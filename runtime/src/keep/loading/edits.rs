@@ -1,18 +1,28 @@
 //! Applies an edit of the program to the states that a process loads.
 
-use super::{Loading, is_of, old_titles, warn};
+use super::{Loading, is_of, old_titles};
 use crate::keep::handlers::PartKey;
 use crate::keep::identity::{self, State};
 use crate::keep::inexact::{Stored, with_omitted};
-use crate::keep::pairing::{Predecessor, pair};
-use crate::keep::{KeepError, SectionHeader};
-use crate::stored::report::{Outcome, StateMigration};
+use crate::keep::pairing::{Predecessor, moves, pair};
+use crate::keep::{KeepError, SectionHeader, old_data, validity};
+use crate::stored::report::{Outcome, StateMigration, within};
+
+/// The decision about one new state.
+#[derive(Default)]
+struct Verdict {
+    refusal: Option<String>,
+    /// Whether `--drop` applies to it, even if it is not refused.
+    may_drop: bool,
+    /// Whether `--rename` with its name twice has confirmed that its entries are valid.
+    is_confirmed: bool,
+}
 
 impl Loading {
     /// Finds the saved sections that each section of this process continues. `list` describes the states of its fault domains.
     pub(in crate::keep) fn pair_states(&mut self, list: &str) -> Result<(), KeepError> {
         let (listed, is_restart) = (State::parse(list)?, self.part.is_none());
-        let stored = Stored::read(&mut self.files, self.dropped.iter().any(|it| it == SectionHeader::UNLISTED))?;
+        let stored = Stored::read(&mut self.files, &self.dropped)?;
         // A migration has assembled each split handler, and a restart compares its parts.
         let whole = |title: &SectionHeader| {
             let handler = PartKey::of(&title.key).and_then(PartKey::handler).filter(|_| !is_restart);
@@ -24,70 +34,119 @@ impl Loading {
         let titles = Vec::from_iter(others.chain(own.iter().cloned()));
         let new = with_omitted(State::of_sections(titles.iter().map(|it| (it, 0)), &listed), &listed);
 
-        let mut found = pair(&stored.states, &new, (&self.renamed, &self.dropped), self.is_same_plan);
+        let mut found = pair(&stored.states, &new, &self.renamed, self.is_same_plan);
         stored.complete(&new, &mut found);
+        self.applied.clear();
+        let mut verdicts = Vec::from_iter((0..new.len()).map(|at| self.verdict(&stored, &new, &mut found, at)));
+        for (at, verdict) in verdicts.iter_mut().enumerate().filter(|_| !self.is_same_plan) {
+            verdict.refusal = verdict.refusal.take().or_else(|| stored.objection(&new, &found, at));
+        }
         self.incomplete = Some(stored.incomplete(&new, &found, self.is_same_plan));
-        let refusal = |at: usize| {
-            let old = found[at].position().map(|old| &stored.states[old]);
-            let why = match (found[at], old) {
-                (Predecessor::Ambiguous(_), Some(old)) if old.entries > 0 && new[at].op != "deal" => {
-                    Some(ambiguity(old, &new[at], &stored.states, &new))
-                }
-                (Predecessor::Found(_), Some(old)) => freed_keys(old, &new[at]),
-                _ => None,
-            };
-            let is_decided = self.is_same_plan || self.dropped.contains(&new[at].name);
-            why.or_else(|| stored.objection(&new, &found, at)).filter(|_| !is_decided)
-        };
-        let refusals = Vec::from_iter((0..new.len()).map(refusal));
 
         let saved = old_titles(&self.files);
-        (self.same_inputs, self.same_keys) = Default::default();
+        (self.same_inputs, self.same_keys, self.other_types) = Default::default();
+        self.has_old_library = stored.states.iter().all(|it| !it.has_source_hashes);
+        self.old_labels = stored.states.iter().filter_map(State::labeled).collect();
+        self.new_labels = new.iter().filter_map(State::labeled).collect();
         for (taken, title) in self.taken.iter_mut().zip(&own) {
             let held = Vec::from_iter((0..new.len()).filter(|at| new[*at].is_stored_in(title)));
             let Some((&at, state)) = held.first().map(|at| (at, &new[*at])) else { continue };
             let old = found[at].position().map(|old| &stored.states[old]);
             let section = |old: &State| saved.iter().find(|it| old.is_stored_in(it) && it.part == title.part).cloned();
             (taken.before, taken.why) = (old.and_then(section), String::new());
-            taken.outcome = Outcome::New;
+            (taken.outcome, taken.has_conflicts) = (Outcome::New, verdicts[at].may_drop);
             if let Some(old) = old.filter(|_| taken.before.is_some()) {
-                let (is_assigned, is_equal) =
-                    (matches!(found[at], Predecessor::Assigned(_)), old.has_content_of(state));
-                taken.outcome = if is_equal || old.meaning == state.meaning { Outcome::Same } else { Outcome::Changed };
+                let is_equal = old.has_content_of(state);
+                let is_same = match old.identities(state).filter(|_| !old_data::lack_identities(old, state)) {
+                    Some((old, new)) => old.content == new.content,
+                    None => is_equal || old.meaning == state.meaning,
+                };
+                taken.outcome = if is_same { Outcome::Same } else { Outcome::Changed };
                 let name = || taken.stream.name.clone();
+                let is_assigned = matches!(found[at], Predecessor::Assigned(_));
                 self.same_inputs.extend((is_assigned || old.shares(state, |it| it.inputs)).then(name));
-                // Another flag may be needed to move the state, so only one with the new name twice confirms its key.
-                let is_confirmed = self.renamed.contains(&(state.name.clone(), state.name.clone()));
-                self.same_keys.extend((is_confirmed || is_equal && old.hashes.is_some()).then(name));
-                changed_key_functions(old, state).iter().for_each(|warning| warn(taken, warning));
+                let is_compared = old.identities(state).is_some() || is_equal && old.hashes.is_some();
+                self.same_keys.extend((verdicts[at].is_confirmed || is_compared).then(name));
+                let has_other_types = old
+                    .identities(state)
+                    .map_or(old.has_source_hashes && !is_equal, |(old, new)| old.types != new.types);
+                self.other_types.extend(has_other_types.then(name));
             }
-            stored
-                .warning(&new, &found, at)
-                .iter()
-                .filter(|_| title.part.is_empty())
-                .for_each(|warning| warn(taken, warning));
-            if self.dropped.contains(&title.name) {
-                (taken.outcome, taken.why) = (Outcome::Dropped, String::new());
-            } else if let Some(why) = held.iter().find_map(|at| refusals[*at].clone()) {
+            if self.dropped.iter().any(|it| it == state.label()) {
+                taken.outcome = Outcome::Dropped;
+            } else if let Some(why) = held.iter().find_map(|at| verdicts[*at].refusal.clone()) {
                 (taken.outcome, taken.why, taken.has_conflicts) = (Outcome::Refused, why, true);
             }
         }
         // The supervisor passes `--drop` on only for a conflict.
-        let without_sections = new.iter().zip(refusals).filter(|(state, _)| state.section.is_none());
-        self.taken.extend(without_sections.filter_map(|(state, why)| {
+        let is_open = |state: &State| state.section.is_none() && self.dropped.iter().all(|it| it != state.label());
+        let without_sections = new.iter().zip(verdicts).filter(|(state, _)| is_open(state));
+        let refused = Vec::from_iter(without_sections.filter_map(|(state, verdict)| {
             let (stream, outcome) = (header(state), Outcome::Refused);
-            Some(StateMigration { stream, before: None, outcome, why: why?, entries: 0, has_conflicts: true })
+            Some(StateMigration {
+                stream,
+                before: None,
+                outcome,
+                why: verdict.refusal?,
+                entries: 0,
+                has_conflicts: true,
+            })
         }));
+        self.taken.extend(refused);
         // Releases that wrote no list had no shards.
         let unlisted = || Vec::from_iter(stored.states.first().cloned());
         let old = State::saved(&mut self.files, identity::SECTION)?.unwrap_or_else(unlisted);
-        if let Some(why) = old.first().zip(listed.first()).and_then(|(old, new)| changed_shards(old, new)) {
+        if let Some(why) = old.first().zip(listed.first()).and_then(|(old, new)| validity::changed_shards(old, new)) {
             let [name, op, place] = ["#[shards]", "attribute", "the inputs"].map(String::from);
             self.refuse(SectionHeader { name, op, place, ..SectionHeader::default() }, why);
             // It is the cause of any other refusal, so it is reported first.
             self.taken.rotate_right(1);
         }
         Ok(())
+    }
+
+    /// Decides whether the new state at position `at` may get the entries of its predecessor, and records the flags that decide it.
+    fn verdict(&mut self, stored: &Stored, new: &[State], found: &mut [Predecessor], at: usize) -> Verdict {
+        let Some(position) = found[at].position() else { return Verdict::default() };
+        let (old, state) = (&stored.states[position], &new[at]);
+        let is_assigned = matches!(found[at], Predecessor::Assigned(_));
+        let mut doubts = Vec::new();
+        if matches!(found[at], Predecessor::Ambiguous(_)) && state.op != "deal" {
+            doubts.push(ambiguity(old, state, &stored.states, new));
+        }
+        doubts.extend(validity::doubts(old, state, stored.is_edited, self.is_same_plan));
+        let freed = validity::freed_keys(old, state).filter(|_| !is_assigned);
+        // A state that has freed its keys lacks them, even if it is empty.
+        let has_entries = old.entries > 0 || old.frees && freed.is_some();
+        doubts.extend(freed);
+        doubts.extend(stored.doubt(new, found, at));
+
+        // Other refusals that the flag prevents arise while the entries are read, or from the stored plan.
+        let may_be_refused = !doubts.is_empty()
+            || is_assigned && old.label() == state.label()
+            || state.frees && !old.shares(state, |it| it.inputs)
+            || old.identities(state).is_none() && (!old.has_content_of(state) || stored.is_edited)
+            || stored.objection(new, found, at).is_some();
+        let confirms = |(from, to): &(String, String)| from == to && within(state.label(), to).is_some();
+        let is_confirmed = self.renamed.iter().any(confirms);
+        let applied =
+            self.renamed.iter().filter(|it| confirms(it) && may_be_refused || is_assigned && moves(it, old, state));
+        self.applied.extend(applied.map(|(from, to)| format!("{from}={to}")));
+        if is_confirmed {
+            found[at] = Predecessor::Assigned(position);
+        }
+
+        let name = state.label();
+        let obstacle = validity::obstacle(old, state);
+        let may_drop = !doubts.is_empty()
+            || obstacle.is_some()
+            || !is_assigned && old.label() != name && old.label() != state.name;
+        let doubt = (!is_confirmed && !doubts.is_empty()).then(|| {
+            let doubts = doubts.join("; ");
+            format!("{doubts}: if its entries keep their meaning, confirm that with `--rename {name}={name}`; `--drop {name}` starts it empty")
+        });
+        let obstacle = obstacle.map(|why| format!("{why}: `--drop {name}` discards its open votes"));
+        Verdict { refusal: obstacle.or(doubt).filter(|_| has_entries), may_drop, is_confirmed }
     }
 
     /// Returns whether the operators before a state are known to be those that have filled it.
@@ -100,18 +159,53 @@ impl Loading {
         self.has_same_inputs(title) && self.taken(title).is_some_and(|it| it.outcome == Outcome::Same)
     }
 
+    /// Returns whether the types of a state may have changed, so that two stored keys may now be equal.
+    pub(in crate::keep) fn has_other_types(&self, title: &SectionHeader) -> bool {
+        let before = self.taken(title).and_then(|it| it.before.as_ref());
+        self.other_types.contains(&title.name)
+            || !self.has_old_library && before.is_some_and(|it| it.entry != title.entry)
+    }
+
     /// Refuses a join that now frees its pairs, and would discard stored elements that may still match.
     pub(in crate::keep) fn refuse_surplus(&mut self, title: &SectionHeader) {
+        let name = self.label(title);
+        self.refuse_unless_dropped(title, format!(
+            "its keys are now unique, but several stored elements have the same key: once they have matched, and if no old key \
+             returns, use `--rename {name}={name}`; `--drop {name}` starts it empty"
+        ));
+    }
+
+    /// Refuses a state whose tables would have fewer entries than were saved.
+    pub(in crate::keep) fn refuse_lost_entries(&mut self, title: &SectionHeader, count: u64) {
+        let name = self.label(title);
+        self.refuse_unless_dropped(title, format!(
+            "its new types make different keys equal, so it would lose entries ({count} in one process): keep the old types; \
+             `--drop {name}` starts it empty"
+        ));
+    }
+
+    fn refuse_unless_dropped(&mut self, title: &SectionHeader, why: String) {
         let found = self.taken.iter_mut().find(|taken| is_of(title, &taken.stream));
         if let Some(taken) = found.filter(|taken| taken.outcome != Outcome::Refused) {
-            (taken.outcome, taken.has_conflicts) = (Outcome::Refused, true);
-            taken.why = format!(
-                "its keys are now unique, but several stored elements have the same key: once they have matched, and if no old \
-                 key returns, use `--rename {}={1}`; `--drop {1}` starts it empty",
-                taken.before.as_ref().unwrap_or(title).name,
-                title.name
-            );
+            (taken.outcome, taken.why, taken.has_conflicts) = (Outcome::Refused, why, true);
         }
+    }
+
+    /// Reports the `count` values of a stored field that the type `owner` no longer has.
+    pub(super) fn report_field(&mut self, title: &SectionHeader, (owner, field): (&str, &str), count: u64) {
+        if self.has_old_library && old_data::is_removed_field(owner, field) {
+            return;
+        }
+        let name = format!("{owner}::{field}");
+        let why = format!(
+            "`{}` has values for it, which would be lost: mark a renamed field with `#[was({field})]`; `--drop {name}` discards them",
+            self.label(title)
+        );
+        let is_dropped = self.dropped.contains(&name);
+        let (outcome, why) = if is_dropped { (Outcome::Dropped, String::new()) } else { (Outcome::Refused, why) };
+        let (op, location, place) = (SectionHeader::FIELD.into(), title.location.clone(), title.place.clone());
+        let stream = SectionHeader { name, op, location, place, ..SectionHeader::default() };
+        self.taken.push(StateMigration { stream, before: None, outcome, why, entries: count, has_conflicts: true });
     }
 }
 
@@ -121,64 +215,24 @@ fn header(state: &State) -> SectionHeader {
     SectionHeader { name, location, op, meaning, place: "the plan".into(), ..SectionHeader::default() }
 }
 
-/// Describes why `state` may not continue its namesake `old`, and how the user can decide.
+/// Describes why `state` may not continue its namesake `old`.
 fn ambiguity(old: &State, state: &State, olds: &[State], news: &[State]) -> String {
-    let (was, name) = (&old.name, &state.name);
-    let heir = news.iter().find(|it| it.name != *name && it.has_kind_of(old) && it.has_content_of(old));
-    let origin = olds.iter().find(|it| it.name != *was && it.has_kind_of(state) && it.has_content_of(state));
-    let (cause, other) = match (heir, origin) {
-        (Some(State { name: heir, .. }), _) => {
-            (format!("`{heir}` has the operators that `{was}` had"), format!("{was}={heir}"))
+    let (was, name) = (old.label(), state.label());
+    let heir = news.iter().find(|it| it.name != state.name && it.has_kind_of(old) && it.has_content_of(old));
+    let origin = olds.iter().find(|it| it.name != old.name && it.has_kind_of(state) && it.has_content_of(state));
+    match (heir.map(State::label), origin.map(State::label), &old.identity) {
+        (Some(heir), ..) => {
+            format!("`{heir}` has the operators that `{was}` had, and `--rename {was}={heir}` moves the entries there")
         }
-        (_, Some(State { name: origin, .. })) => {
-            (format!("it has the operators that `{origin}` had"), format!("{origin}={name}"))
+        (_, Some(origin), _) => {
+            format!("it has the operators that `{origin}` had, and `--rename {origin}={name}` moves those entries here")
         }
-        (None, None) => ("only a number distinguishes it from another changed state".into(), format!("OLD={name}")),
-    };
-    format!(
-        "{cause}: keep the entries under this name with `--rename {was}={name}`, or move them with `--rename {other}`"
-    )
-}
-
-/// Returns the reason for a refusal if an edit of its inputs changes whether a state frees its keys.
-///
-/// Keys are freed because they are unique within one version, which says nothing about the keys of another.
-fn freed_keys(old: &State, new: &State) -> Option<String> {
-    let is_edited = old.hashes.and(new.hashes).is_some() && !old.shares(new, |it| it.inputs);
-    (is_edited && old.frees != new.frees && (old.frees || old.entries > 0)).then(|| {
-        format!(
-            "only one of the two versions frees its completed keys, and the edit may let an old key return: if none does, use \
-             `--rename {}={1}`; `--drop {1}` starts it empty",
-            old.name, new.name
-        )
-    })
-}
-
-/// Returns the reason for a refusal if the programs of two states may assign a key to different shards.
-fn changed_shards(old: &State, new: &State) -> Option<String> {
-    let (old, new) = (&old.shards, &new.shards);
-    let changed = new.iter().find(|(port, hash)| old.get(*port).is_some_and(|it| it != *hash));
-    let change = match (old.is_empty(), new.is_empty(), changed) {
-        (true, true, _) => return None,
-        (true, false, _) => "the new version adds shards".to_string(),
-        (false, true, _) => "the new version removes the shards".to_string(),
-        (_, _, Some((port, _))) => {
-            format!(
-                "the number of shards, the key of the input `{port}`, or a function or constant that it uses has changed"
-            )
+        (None, None, Some(identity)) if identity.among.is_some() => {
+            "its statement has changed, and has several such states without a `let` of their own".into()
         }
-        // An unchanged input fixes the shard of each key, also for the inputs that are new.
-        _ if new.keys().any(|port| old.contains_key(port)) => return None,
-        _ => "no input has kept its name, so the shards may have changed".to_string(),
-    };
-    Some(format!("{change}, and stored state cannot move between shards: undo that edit, or start with empty state"))
-}
-
-/// Returns a warning if the key of a state uses a function or constant that has changed.
-fn changed_key_functions(old: &State, new: &State) -> Option<String> {
-    let changed =
-        new.key_functions.iter().filter(|(name, hash)| old.key_functions.get(*name).is_some_and(|it| it != *hash));
-    let names = Vec::from_iter(changed.map(|(name, _)| format!("`{name}`")));
-    (!names.is_empty())
-        .then(|| format!("its key uses the changed {}, but stored entries keep their old keys", names.join(" and ")))
+        (None, None, Some(_)) => "it has changed, and has moved to another statement with the same name".into(),
+        (None, None, None) => {
+            format!("it has changed, and the stored `{was}` has a generated name that may be another state's")
+        }
+    }
 }

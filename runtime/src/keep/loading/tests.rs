@@ -1,3 +1,5 @@
+mod edits;
+
 use super::*;
 use crate::disk::File;
 use crate::keep::sections::{self, Writer};
@@ -163,113 +165,6 @@ fn a_stream_that_is_renamed_and_changed_goes_on() {
     assert_eq!(renamed(&[]), (Outcome::New, String::new()));
     assert_eq!(renamed(&[("values", "amounts")]), (Outcome::Changed, "x".into()));
     assert_eq!(renamed(&[("sums", "values"), ("values", "amounts")]), (Outcome::Changed, "x".into()));
-}
-
-/// Migrates the entry `(7, 3)` from `old` to `new`, which the lists describe. Returns the outcome with its reason or warnings.
-fn edited([old, new]: [(&'static Stream, &str); 2], is_confirmed: bool) -> (Outcome, String) {
-    let keep = |parts: &mut Parts<'_>, (stream, list), entries: &mut Vec<(u64, u64)>| {
-        parts.states(list)?;
-        parts.of(stream);
-        parts.table("", entries, |_| Share::All)
-    };
-    let mut loading = Loading::take_over(vec![written(|parts| keep(parts, old, &mut vec![(7, 3)]))], 0, &[new.0]);
-    loading.renamed.extend(is_confirmed.then(|| (old.0.name.into(), new.0.name.into())));
-    keep(&mut Parts::load(&mut loading), new, &mut Vec::new()).expect("the lists are valid");
-    let taken = loading.into_taken().remove(0);
-    (taken.outcome, taken.why)
-}
-
-#[test]
-fn a_flag_confirms_a_changed_key_but_not_another_quorum() {
-    const OLD: Stream = described("votes", "quorum", "|x| x.slot, 2 votes", "");
-    static VARIABLE: Stream = Stream { key: "|vote| vote.slot, 2 votes", meaning: 2, ..OLD };
-    static FIELD: Stream = Stream { key: "|x| x.index, 2 votes", meaning: 2, ..OLD };
-    static SIZE: Stream = Stream { key: "|x| x.slot, 3 votes", meaning: 2, ..OLD };
-    let is_kept = |new| [false, true].map(|flag| edited([(&OLD, "[]"), (new, "[]")], flag).0 == Outcome::Changed);
-    static RENAMED: Stream = Stream { name: "ballots", ..FIELD };
-    assert_eq!(edited([(&OLD, "[]"), (&RENAMED, "[]")], true).0, Outcome::Refused, "the flag only moves the state");
-    assert_eq!([&VARIABLE, &FIELD, &SIZE].map(is_kept), [[true, true], [false, true], [false, false]]);
-}
-
-#[test]
-fn an_edited_state_is_found_under_the_name_that_a_plan_of_a_release_gave_it() {
-    static OLD: Stream = described("all_ticks_1_max", "max", "", "");
-    static NEW: Stream = Stream { name: "replies_max", ..OLD };
-    let list = |name: &str, inputs| {
-        let hashes = serde_json::json!({ "own": 1, "inputs": inputs, "shape": 0 });
-        serde_json::json!([{ "name": name, "location": "server", "op": "max", "meaning": inputs, "hashes": hashes, "readers": 5 }])
-            .to_string()
-    };
-    let outcome = |section: &str| {
-        let mut writer = Writer::in_memory();
-        writer.value(section, &list(OLD.name, 1)).and_then(|()| writer.begin(&(&OLD).into())).expect("it is in memory");
-        writer.entry(&7_u64).and_then(|()| writer.end()).expect("it is in memory");
-        let saved = Saved::of(std::io::Cursor::new(writer.into_bytes())).expect("it has sections");
-        let mut loading = Loading::take_over(vec![saved], 0, &[&NEW]);
-        loading.pair_states(&list(NEW.name, 2)).expect("it is a list");
-        loading.into_taken()[0].outcome
-    };
-    assert_eq!(
-        ["the lineage of states, version 1", crate::keep::identity::SECTION].map(outcome),
-        [Outcome::Changed, Outcome::New]
-    );
-}
-
-#[test]
-fn a_changed_function_of_a_key_gets_a_warning() {
-    static SUMS: Stream = described("sums", "scan", "|x| shard(x)", "");
-    let list = |hash| {
-        format!(r#"[{{"name": "sums", "location": "server", "op": "scan", "key_functions": {{"shard": {hash}}}}}]"#)
-    };
-    assert_eq!(edited([(&SUMS, &list(1)), (&SUMS, &list(1))], false), (Outcome::Same, String::new()));
-    let (outcome, warning) = edited([(&SUMS, &list(1)), (&SUMS, &list(2))], false);
-    assert!(outcome == Outcome::Changed && warning.contains("the changed `shard`"), "{warning}");
-}
-
-#[test]
-fn a_change_of_the_shards_is_refused_with_its_reason() {
-    static SUMS: Stream = described("sums", "scan", "", "");
-    let list =
-        |shards: &str| format!(r#"[{{"name": "sums", "location": "server", "op": "scan", "shards": {{{shards}}}}}]"#);
-    for (old, new, reason) in [
-        (r#""get": 1"#, r#""get": 1"#, None),
-        (r#""get": 1"#, r#""get": 1, "put": 2"#, None),
-        (r#""get": 1, "put": 2"#, r#""get": 1, "put": 3"#, Some("the key of the input `put`")),
-        (r#""get": 1"#, r#""read": 2"#, Some("no input has kept its name")),
-        ("", r#""get": 1"#, Some("adds shards")),
-        (r#""get": 1"#, "", Some("removes the shards")),
-    ] {
-        // The flag that confirms a changed key does not apply to shards.
-        let (outcome, why) = edited([(&SUMS, &list(old)), (&SUMS, &list(new))], true);
-        assert_eq!(outcome == Outcome::Refused, reason.is_some(), "{old} to {new}: {why}");
-        assert!(why.contains(reason.unwrap_or_default()), "{why}");
-    }
-}
-
-#[test]
-fn each_field_whose_values_are_discarded_is_named() {
-    #[derive(Default, Serialize, serde::Deserialize)]
-    struct Old {
-        phone: Option<u8>,
-        fax: Option<u8>,
-        count: u8,
-    }
-    #[derive(Default, Serialize, serde::Deserialize)]
-    struct New {
-        #[serde(alias = "count")]
-        total: u8,
-    }
-    static USER: Stream = described("user", "scan", "", "");
-    let old = written(|parts| {
-        parts.of(&USER);
-        parts.part("", &mut Old { phone: Some(5), fax: None, count: 1 })
-    });
-    let mut loading = Loading::take_over(vec![old], 0, &[&USER]);
-    let mut parts = Parts::load(&mut loading);
-    parts.of(&USER);
-    parts.part("", &mut New::default()).expect("the types fit");
-    let warnings = loading.into_taken().remove(0).why;
-    assert!(warnings.lines().count() == 1 && warnings.contains("`New::phone` are discarded"), "{warnings}");
 }
 
 #[test]

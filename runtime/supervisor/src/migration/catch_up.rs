@@ -16,7 +16,7 @@ use suki_runtime_base::control::Inspection;
 use suki_runtime_base::wire::named::may_save_unreadable;
 
 /// The value of `--drop` with which the user lets the new version apply these calls.
-const PREVIOUS_VERSION: &str = "previous-version";
+pub(super) const PREVIOUS_VERSION: &str = "previous-version";
 const ATTEMPTS: u32 = 4;
 /// The time that the nodes get in the first attempt. It doubles with each further one.
 const TIMEOUT: Duration = Duration::from_secs(20);

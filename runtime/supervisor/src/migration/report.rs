@@ -1,46 +1,14 @@
 //! The effect of a migration on each stream, combined from the results of all new processes.
 
+use super::StreamChanges;
 use crate::{Error, Result};
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use suki_runtime_base::control::{Outcome, ProcessMigration, SectionHeader, StateMigration};
 use suki_runtime_base::file_lock::FileLock;
 
 /// The section of a stream that holds elements for a later turn.
 pub(super) const WAITING: &str = "waiting";
-
-/// The user's decisions about streams that the new program does not have under their old names.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct StreamChanges {
-    /// The streams whose state is discarded.
-    #[serde(rename = "drops")]
-    pub drop: Vec<String>,
-    /// The renamed streams, each as `OLD=NEW`.
-    #[serde(rename = "renames", default)]
-    pub rename: Vec<String>,
-}
-
-impl StreamChanges {
-    /// Returns whether no stream is dropped or renamed.
-    pub fn is_empty(&self) -> bool {
-        self.drop.is_empty() && self.rename.is_empty()
-    }
-
-    /// Validates a value of `--rename`.
-    ///
-    /// # Errors
-    /// Fails unless it has the form `OLD=NEW`.
-    pub fn parse_rename(text: &str) -> std::result::Result<String, String> {
-        match text.split_once('=') {
-            Some((old, new)) if !old.is_empty() && !new.is_empty() => Ok(text.into()),
-            _ => Err("expected OLD=NEW: the names of a stream in the old program and in the new one".into()),
-        }
-    }
-
-    pub(super) fn renamed(&self) -> impl Iterator<Item = (&str, &str)> {
-        self.rename.iter().filter_map(|names| names.split_once('='))
-    }
-}
 
 /// The result of a migration or a dry run.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -75,7 +43,7 @@ pub struct Row {
     pub place: String,
     /// The most severe outcome among its states in all processes.
     pub outcome: Outcome,
-    /// The reason for a refusal, a line for each warning about a stream, or `converted` for such a service.
+    /// The reason for a refusal, or `converted` for such a service.
     pub why: String,
     /// The number of entries in the old state, or of the keys of a service.
     pub entries: u64,
@@ -191,15 +159,12 @@ fn rows(results: &[ProcessMigration], changes: &StreamChanges) -> Vec<Row> {
             row.entries = entries(before);
             row.was = Some(before.name.clone()).filter(|was| *was != stream.name);
         }
-        if row.is_service() {
-            // Each partition of a replica reads all keys of its member.
+        if row.is_service() || row.op == SectionHeader::FIELD {
+            // Each partition of a replica reads all entries of its member.
             row.entries = row.entries.max(*loaded);
         }
         if *outcome > row.outcome {
             (row.outcome, row.why) = (*outcome, why.clone());
-        } else if *outcome == row.outcome && *outcome <= Outcome::Changed {
-            // Each process warns only of the entries that it has read.
-            row.why = Vec::from_iter(BTreeSet::from_iter(row.why.lines().chain(why.lines()))).join("\n");
         }
     }
     let is_migrated = |header: &SectionHeader| {
@@ -210,7 +175,7 @@ fn rows(results: &[ProcessMigration], changes: &StreamChanges) -> Vec<Row> {
         |header: &SectionHeader| !["deal", "first_tick"].contains(&header.op.as_str()) && !is_migrated(header);
     for (header, _) in old.values().filter(|(header, _)| is_lost(header) && entries(header) > 0) {
         let name = &header.name;
-        let is_dropped = changes.drop.contains(name) || header.is_obsolete(old.values().map(|(header, _)| *header));
+        let is_dropped = changes.drops(name) || header.is_obsolete(old.values().map(|(header, _)| *header));
         let (outcome, why) = match is_dropped {
             true => (Outcome::Dropped, String::new()),
             false => (Outcome::Refused, lack_of_successor(header, &rows, changes)),
@@ -239,16 +204,6 @@ fn rows(results: &[ProcessMigration], changes: &StreamChanges) -> Vec<Row> {
                     _ => why,
                 };
             }
-        }
-    }
-    for (was, new) in changes.renamed() {
-        let is_within =
-            |name: &str| name.strip_prefix(was).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'));
-        // A state that the old plan has merged is stored under the name of another.
-        let is_continued = rows.iter().any(|row| row.name == new && row.was.is_some());
-        if !is_continued && !old.values().any(|(header, _)| is_within(&header.name)) {
-            let (place, why) = ("--rename".into(), "the old program has no state for a stream with this name".into());
-            rows.push(Row { name: was.into(), place, outcome: Outcome::Refused, why, ..Row::default() });
         }
     }
     rows
@@ -286,7 +241,10 @@ mod tests {
             vec![StateMigration { stream, before, outcome: Outcome::Same, why, entries: 1, has_conflicts: false }];
         let before = old.iter().map(|name| (header(name), 1)).collect();
         let changes = StreamChanges { drop: Vec::new(), rename: rename.iter().map(ToString::to_string).collect() };
-        let found = rows(&[ProcessMigration { process: "a/0/0".into(), taken, before, clients: 0 }], &changes);
+        let found = rows(
+            &[ProcessMigration { process: "a/0/0".into(), taken, before, clients: 0, applied: Vec::new() }],
+            &changes,
+        );
         found.into_iter().filter(|row| row.outcome == Outcome::Refused).map(|row| row.why).collect()
     }
 
@@ -297,13 +255,5 @@ mod tests {
             let expected = format!("the new `all` continues the old `{was}` instead");
             assert!(found.len() == 1 && found[0].starts_with(&expected), "{found:?}");
         }
-    }
-
-    #[test]
-    fn a_misspelled_rename_is_refused_although_its_target_keeps_its_own_state() {
-        assert_eq!(
-            reasons(&["all"], "all", &["lal=all"]),
-            ["the old program has no state for a stream with this name"]
-        );
     }
 }

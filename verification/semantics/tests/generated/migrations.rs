@@ -6,6 +6,7 @@
 mod edits;
 mod execution;
 mod forged;
+mod tagged;
 
 use crate::pipelines::for_each_seed;
 use crate::place::Plans;
@@ -58,6 +59,20 @@ struct Process {
     shares: BTreeMap<(&'static str, String), Share>,
 }
 
+impl Process {
+    /// Returns the name in reports and flags of one of its states.
+    fn label(&self, stream: &Stream) -> String {
+        label(self.list.as_deref().unwrap_or("[]"), stream)
+    }
+}
+
+/// Returns the name in reports and flags that a `list` has for a state.
+fn label(list: &str, stream: &Stream) -> String {
+    let all: Vec<serde_json::Value> = serde_json::from_str(list).expect("it is a list");
+    let own = all.iter().find(|it| it["name"] == stream.name);
+    own.and_then(|it| it["identity"]["label"].as_str()).unwrap_or(stream.name).into()
+}
+
 impl Node for Process {
     fn receive(&mut self, channel: u16, _: Sender, _: &[u8]) -> Result<(), WireError> {
         Err(WireError::Channel(channel))
@@ -75,9 +90,9 @@ impl Node for Process {
 }
 
 fn header(plan: &PhysicalPlan, layout: &StateLayout, id: OperatorId, names: &[String]) -> &'static Stream {
-    let State { op, location, meaning, .. } = layout.state(plan, id, "");
+    let State { op, location, meaning, key, .. } = layout.state(plan, id, "");
     let (name, location) = (names[id.index()].clone().leak(), location.to_string().leak());
-    Box::leak(Box::new(Stream { name, op, location, meaning, ..Stream::default() }))
+    Box::leak(Box::new(Stream { name, op, location, meaning, key: key.leak(), ..Stream::default() }))
 }
 
 fn processes(program: &Program, label: impl Fn(OperatorId) -> String) -> Vec<Process> {
@@ -111,13 +126,10 @@ fn migrated(mut old: Vec<Process>, new: Vec<Process>) -> Result<BTreeSet<[String
         found.extend(own.into_iter().zip(process.states).map(|(own, (_, loaded))| [own, loaded.concat()]));
     }
     // The supervisor refuses a state that no operator has loaded.
-    let mut saved = old.iter().flat_map(|process| &process.states);
-    match saved.find(|(stream, labels)| {
-        !labels.is_empty() && !continued.contains(&(stream.location.into(), stream.name.into()))
-    }) {
-        Some((stream, _)) => Err(format!("--drop {}", stream.name)),
-        None => Ok(found),
-    }
+    let saved = old.iter().flat_map(|process| process.states.iter().map(move |state| (process, state)));
+    let filled = saved.filter(|(_, (_, labels))| !labels.is_empty());
+    let mut names = filled.map(|(process, (stream, _))| (stream.location.to_string(), process.label(stream)));
+    names.find(|name| !continued.contains(name)).map_or(Ok(found), |(_, name)| Err(format!("--drop {name}")))
 }
 
 fn without_lists(all: Vec<Process>) -> Vec<Process> {
@@ -181,7 +193,7 @@ const PATHS_IN_EPOCHS: [&str; 4] = [
 
 /// A version is the union of some branches, which end in the same state. The label is the number in the `filter` behind that state.
 #[test]
-fn versions_may_add_remove_and_reorder_similar_states() {
+fn similar_states_of_one_statement_are_not_added_removed_or_reordered_silently() {
     for_each_seed(20, |random, _| {
         let epoch = "epoch e at a: batches(2ms); let u = x.batch(e); let v = y.batch(e);";
         let flow = format!(
@@ -217,20 +229,15 @@ fn versions_may_add_remove_and_reorder_similar_states() {
             let all = migrated(version(old), version(new))?;
             Ok::<_, String>(Vec::from_iter(all.iter().filter(|it| !it[0].is_empty()).map(|it| it.join("<"))).join(" "))
         };
-        let found = [labels(&[0, 1], &[1, 0]), labels(&[0], &[0, 1]), labels(&[0, 1], &[0])];
-        let asks_for = |at: usize, flag: &str| found[at].as_ref().is_err_and(|why| why.contains(flag));
-        // The `let` of a flow passes to the use that is added or remains, so its name and its content point to different states.
+        let found = [labels(&[0, 1], &[0, 1]), labels(&[0, 1], &[1, 0]), labels(&[0], &[0, 1]), labels(&[0, 1], &[0])];
         let is_right = found[0].as_deref() == Ok("0<0 1<1")
-            && match state {
-                ".tally()" => asks_for(1, "--rename") && asks_for(2, "--rename"),
-                _ => found[1].as_deref() == Ok("0<0 1<") && asks_for(2, "--drop"),
-            };
+            && found[1..].iter().all(|it| it.as_ref().is_err_and(|why| why.contains("--drop")));
         Some(if is_right { Ok(()) } else { Err(format!("{found:?} for {} + {step}{far}{state}", paths[first])) })
     });
 }
 
-/// A version reorders or replaces the uses of a flow, and may edit the operators before them. No use may get the state of another,
-/// unless it is the only changed one and takes its place.
+/// A version reorders or replaces the uses of a flow, and may edit the operators before them. Each use has its own `let`, so it keeps
+/// its state.
 #[test]
 fn an_edited_version_gives_no_state_to_another_use() {
     const INPUTS: [&str; 4] = ["x.filter(|x| x.0 > 1)", "x.filter(|x| x.0 < 2)", "y.unordered()", "z.unordered()"];
@@ -241,7 +248,7 @@ fn an_edited_version_gives_no_state_to_another_use() {
             let (first, second) = (INPUTS[one], INPUTS[other]);
             let program = program(&format!(
                 "{flow} let in{one} = {first}; let in{other} = {second};
-                let all = in{one}{edit}{state}.union(in{other}{edit}{state});"
+                let of{one} = in{one}{edit}{state}; let of{other} = in{other}{edit}{state}; let all = of{one}.union(of{other});"
             ));
             processes(&program, |id| {
                 let path = std::iter::successors(Some(id), |id| program.operator(*id).inputs.first().copied());
@@ -250,9 +257,10 @@ fn an_edited_version_gives_no_state_to_another_use() {
         };
         let [old, new] = [[[0, 1], [1, 0]], [[0, 2], [2, 0]], [[0, 2], [0, 3]], [[0, 2], [3, 0]]][random.choose(4)];
         let found = migrated(version(old, ""), version(new, edit));
-        let may_refuse = new.contains(&3) || !edit.is_empty();
-        let is_own = |[own, loaded]: &[String; 2]| own == loaded || own == "in3" && loaded == "in2" && new[1] == 3;
-        let is_right = found.as_ref().map_or(may_refuse, |all| all.iter().all(is_own));
+        let is_right = match &found {
+            Ok(all) => !new.contains(&3) && all.iter().all(|[own, loaded]| own == loaded),
+            Err(why) => new.contains(&3) && why.starts_with("--drop of2"),
+        };
         Some(if is_right { Ok(()) } else { Err(format!("{found:?} from {old:?} to {new:?}{edit}{state}")) })
     });
 }
@@ -398,12 +406,12 @@ fn another_use_of_a_flow_starts_empty() {
     let [old, new] = ["let all = x.T;", "let added = y.T; let all = x.T.union(added);"];
     check(version(old), new, "x<x y<");
     check(without_lists(version(old)), new, "x<x y<");
-    check(version(old), "let all = x.T.union(y.T);", "x<x y<");
+    check(version(old), "let all = x.T.union(y.T);", "--drop all");
 }
 
 #[test]
 fn a_removed_use_of_a_flow_must_be_dropped() {
-    check(version("let other = y.T; let all = x.T.union(other);"), "let all = x.T;", "--drop other_scan");
+    check(version("let other = y.T; let all = x.T.union(other);"), "let all = x.T;", "--drop other");
 }
 
 #[test]
@@ -411,18 +419,20 @@ fn a_new_use_of_a_flow_does_not_inherit_a_removed_one() {
     check(
         version("let likes = x.T; let all = likes.union(z);"),
         "let views = y.T; let all = views.union(z);",
-        "--drop likes_scan",
+        "--drop likes",
     );
 }
 
 #[test]
-fn uses_of_a_flow_may_change_their_closures_and_their_places() {
+fn uses_of_a_flow_in_one_statement_continue_only_while_it_is_unchanged() {
     let (old, changed) = ("let all = x.T.union(y.T);", format!("{}{}", STAGES[0], TALLY.replace("+= 1", "+= 2")));
-    check(version(old), "let all = y.T.union(x.T);", "x<x y<y");
-    check(version(old), &format!("let all = x{changed}.union(y{changed});"), "x<x y<y");
-    check(version(old), &format!("let all = y{changed}.union(x{changed});"), "x<x y<y");
+    check(version(old), &format!("let added = z.T; {old}"), "x<x y<y");
+    check(version(old), "let one = y.T; let two = x.T; let all = one.union(two);", "x<x y<y");
+    check(version(old), "let all = y.T.union(x.T);", "--rename all:scan:1=all:scan:2");
+    check(version(old), &format!("let all = x{changed}.union(y{changed});"), "without a `let` of their own");
+    check(version(old), &format!("let all = y{changed}.union(x{changed});"), "without a `let` of their own");
     let other = format!("let all = x{}.T.union(x{changed});", STAGES[1]);
-    check(version("let all = x.T;"), &other, "only a number distinguishes");
+    check(version("let all = x.T;"), &other, "--drop all");
 }
 
 #[test]

@@ -51,7 +51,7 @@ impl Expander<'_, '_> {
             });
         }
         let (name_span, span) = (shifted(step.name_span, one.shift), shifted(step.span, one.shift));
-        Some(Step { spec: step.spec, values, name_span, span })
+        Some(Step { spec: step.spec, values, name_span, span, statement: None })
     }
 
     /// What a parameter stands for where an operator needs a closure, a name in quotes or a duration.

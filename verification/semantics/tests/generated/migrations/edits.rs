@@ -156,7 +156,9 @@ fn history(random: &mut Seeded, planner: Planner, is_exact: bool) -> Result<Vec<
                     continue;
                 };
                 written.copy_state(old_written, id, *successor);
-                renamed.push((old_written.name(id), written.name(*successor)));
+                // One flag moves the state, and the other confirms its keys.
+                renamed
+                    .extend([old_written.name(id), written.name(*successor)].map(|it| (it, written.name(*successor))));
             }
             let is_restart = planned.can_restart_from(old_planned) && dropped.is_empty() && random.choose(2) == 0;
             if let Err(why) = planned.load(old_planned, is_restart, &[], &dropped) {

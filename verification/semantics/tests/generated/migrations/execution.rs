@@ -2,7 +2,7 @@
 //!
 //! Each member and partition has its own state, and each request is handled completely before the next.
 
-use super::{Process, header};
+use super::{Process, header, label};
 use crate::expression;
 use std::collections::{BTreeMap, BTreeSet};
 use suki_ir::{HASH_START, Kind, Op, OperatorId, Program, hash_text};
@@ -56,9 +56,10 @@ impl Execution {
         Self { plan, headers, states: BTreeMap::new(), lists, records: BTreeMap::new(), frees: true }
     }
 
-    /// Returns the name of a state.
+    /// Returns the name of a state in reports and flags.
     pub fn name(&self, id: OperatorId) -> String {
-        self.headers[&id].name.into()
+        let list = self.plan.topology.processes.iter().position(|it| it.locations.contains(&self.plan.at(id)));
+        label(&self.lists[list.expect("a state has a process")], self.headers[&id])
     }
 
     /// Returns whether a state has entries at several partitions.

@@ -1,0 +1,92 @@
+use super::*;
+
+const HEAD: &str = r#"struct Pay { account: u64, customer: u64, cents: u64 }
+    process till; process bank; cluster board[3]; external clients;
+    let pays = clients.input::<Pay>("pays").send(till).map(|(_, pay)| pay);
+    let bills = clients.input::<Pay>("bills").send(till).map(|(_, bill)| bill);"#;
+const SUM: &str = ".arrival_order().scan(|| 0u64, |sum, _, out| { *sum += 1; out.push(*sum); })";
+
+fn identities(statements: &str) -> Vec<Identity> {
+    let (program, errors) = suki_ir::parse(&format!("{HEAD} {}", statements.replace(".SUM", SUM)));
+    assert_eq!(errors, []);
+    let record = program.written.record().expect("it has been read");
+    let all = Identities::of(record);
+    all.operators.keys().filter_map(|name| all.get(name)).collect()
+}
+
+#[track_caller]
+fn check_labels(statements: &str, expected: &str) {
+    let labels = BTreeSet::from_iter(identities(statements).into_iter().map(|it| it.label));
+    assert_eq!(Vec::from_iter(labels).join(" "), expected);
+}
+
+/// Checks whether the last state of `chain` keeps its meaning if `from` becomes `to`.
+#[track_caller]
+fn check_edit(items: &str, chain: &str, [from, to]: [&str; 2], is_kept: bool) {
+    let old = format!("{items} let state = {chain}; clients.output(\"out\", state.map(|_| (ClientId::new(0), 0)));");
+    assert!(old.contains(from));
+    let [old, new] = [old.clone(), old.replace(from, to)].map(|text| {
+        identities(&text).into_iter().find(|it| it.statement == ["state"]).expect("it has a state").meanings
+    });
+    assert_eq!(old.iter().all(|(part, origins)| new[part].is_superset(origins)), is_kept);
+}
+
+#[test]
+fn a_state_is_named_after_its_statement_and_the_flows_around_it() {
+    let output = |port: &str, chain: &str| format!("clients.output({port:?}, {chain}.map(|_| (ClientId::new(0), 0)));");
+    let flows = "flow sum(x) { let sums = x.SUM; sums } flow both(x) { let first = x.sum(); first.unique() }";
+    check_labels(&format!("let total = pays.SUM.map(|n| n); {}", output("a", "total")), "total");
+    check_labels(&output("Big totals", "pays.SUM"), "big_totals");
+    check_labels(&format!("{flows} {}", output("a", "pays.SUM.both()")), "a a.both a.both.first.sum.sums");
+    check_labels(&output("a", "pays.SUM.unique().SUM"), "a:scan:1 a:scan:2 a:unique");
+}
+
+#[test]
+fn a_key_is_followed_through_copies_of_fields() {
+    let chain = "pays.map(|pay| (pay.cents, pay.account)).send(bank).key_by(|x| x.1).SUM.values()";
+    check_edit("", chain, ["pay.account", "pay.customer"], false);
+    check_edit("", chain, ["(pay.cents, pay.account)", "(pay.account, pay.cents)"], false);
+    check_edit("", chain, ["= pays.map", "= bills.map"], false);
+    check_edit("", chain, ["pay.cents", "2 * pay.cents"], true);
+    check_edit("", chain, ["= pays.map", "= pays.union(bills).filter(|pay| pay.cents > 0).map"], true);
+    check_edit("", chain, ["|pay| (pay.cents, pay.account)", "|Pay { account, .. }| (0, account)"], true);
+}
+
+#[test]
+fn a_key_keeps_its_fields_and_its_expression() {
+    let chain = "pays.key_by(|pay| (pay.account / 10, pay.customer)).SUM.values()";
+    check_edit("", chain, ["/ 10", "/ 100"], false);
+    check_edit("", chain, ["pay.customer)", "pay.customer, pay.cents)"], false);
+    check_edit("", chain, ["|pay| (pay.account / 10, pay.customer)", "|it| (it.account / 10, it.customer)"], true);
+    let formatted = r#"pays.map(|pay| (pay.account, pay.customer)).key_by(|(a, b)| format!("{a}")).SUM.values()"#;
+    check_edit("", formatted, ["|(a, b)|", "|(b, a)|"], false);
+    check_edit("", formatted, ["(pay.account,", "(pay.cents,"], false);
+}
+
+#[test]
+fn a_step_counts_only_if_it_computes_a_later_key() {
+    let items = "let sums = pays.arrival_order().scan(|| 0u64, |n, pay, out| { *n += pay.cents; out.push((pay.account, *n)); });";
+    check_edit(items, "sums.key_by(|x| x.0).SUM.values()", ["+= pay.cents", "-= pay.cents"], true);
+    check_edit(items, "sums.key_by(|x| x.0).SUM.values()", ["(pay.account,", "(pay.customer,"], false);
+    check_edit(items, "sums.key_by(|x| x.1).SUM.values()", ["+= pay.cents", "-= pay.cents"], false);
+    let assigning =
+        "let sums = pays.arrival_order().scan(|| (), |_, mut pay, out| { pay.account += 1; out.push(pay); });";
+    check_edit(assigning, "sums.key_by(|x| x.account).SUM.values()", ["account += 1", "account += 2"], false);
+}
+
+#[test]
+fn a_join_keeps_the_values_of_both_sides() {
+    let chain = "pays.map(|pay| (pay.account, pay.cents)).join(bills.map(|bill| (bill.account, (bill.cents, 1))))";
+    check_edit("", chain, ["pay.cents", "pay.cents / 100"], false);
+    check_edit("", chain, ["(bill.cents, 1)", "(bill.customer, 1)"], false);
+    check_edit("", chain, ["(bill.cents, 1)", "(bill.cents, 1, None::<u8>)"], true);
+}
+
+#[test]
+fn the_equality_of_a_key_is_part_of_its_meaning() {
+    let items = "impl PartialEq for Pay { fn eq(&self, other: &Self) -> bool { self.cents == other.cents } }
+        impl std::fmt::Display for Pay { fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result { f.write_str(\"a\") } }";
+    check_edit(items, "pays.unique()", [".cents ==", ".account =="], false);
+    check_edit(items, "pays.unique()", ["(\"a\")", "(\"b\")"], true);
+    check_edit(items, "pays.map(|pay| pay.to_string()).unique()", ["(\"a\")", "(\"b\")"], false);
+}

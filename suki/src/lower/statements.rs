@@ -1,0 +1,112 @@
+//! Finds the statement that each operator of a program in Rust was written in.
+//!
+//! A `let` reports its name only after its operators have been created. It then claims each operator and each call of a flow that
+//! leads to its stream, unless an earlier statement of the same function has done so. An output claims them likewise.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use suki_ir::written::Statement;
+use suki_ir::{Op, OperatorId, Program};
+
+/// One call of a flow function.
+struct Call {
+    function: &'static str,
+    caller: Option<usize>,
+    is_library: bool,
+}
+
+/// Something that a statement can claim.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Part {
+    Operator(OperatorId),
+    Call(usize),
+}
+
+/// The calls and statements of a program under construction. A call is identified by its position.
+#[derive(Default)]
+pub(super) struct Statements {
+    calls: Vec<Call>,
+    /// The call in which each operator was created.
+    creators: Vec<Option<usize>>,
+    /// The name of the statement that has claimed a part, and the number of that statement.
+    claims: BTreeMap<Part, (String, usize)>,
+    /// The `let`s of streams that are defined later.
+    promised: Vec<(OperatorId, &'static str, Option<usize>)>,
+}
+
+impl Statements {
+    /// Records that a flow function begins.
+    pub fn entered(&mut self, function: &'static str, caller: Option<usize>, is_library: bool) {
+        self.calls.push(Call { function, caller, is_library });
+    }
+
+    /// Records that the running `call` has created the last operator of `program`.
+    pub fn created(&mut self, program: &Program, call: Option<usize>) {
+        let id = OperatorId::new(self.creators.len());
+        self.creators.push(call);
+        if let Op::Output { port, .. } = &program.operator(id).op {
+            self.claim(program, id, Statement::output(port), call);
+        }
+    }
+
+    /// Records that a `let` of the running `call` binds `stream`.
+    pub fn bound(&mut self, program: &Program, stream: OperatorId, name: &'static str, call: Option<usize>) {
+        if stream.index() < self.creators.len() {
+            self.claim(program, stream, name.into(), call);
+        } else {
+            self.promised.push((stream, name, call));
+        }
+    }
+
+    /// Returns the statement of each operator. `later` has the definition of each stream that was promised.
+    pub fn finish(mut self, program: &Program, later: &BTreeMap<OperatorId, OperatorId>) -> Vec<Arc<Statement>> {
+        for (promise, name, call) in std::mem::take(&mut self.promised) {
+            later.get(&promise).into_iter().for_each(|stream| self.claim(program, *stream, name.into(), call));
+        }
+        program.operator_ids().map(|id| Arc::new(self.statement(id))).collect()
+    }
+
+    fn claim(&mut self, program: &Program, stream: OperatorId, name: String, call: Option<usize>) {
+        let number = self.claims.len();
+        let mut open = vec![stream];
+        let mut seen = BTreeSet::new();
+        while let Some(id) = open.pop() {
+            let Some(part) = self.part(id, call).filter(|_| seen.insert(id)) else { continue };
+            if self.claims.entry(part).or_insert_with(|| (name.clone(), number)).1 == number {
+                open.extend(&program.operator(id).inputs);
+            }
+        }
+    }
+
+    /// Returns the part of `call` that contains an operator, if it does.
+    fn part(&self, id: OperatorId, call: Option<usize>) -> Option<Part> {
+        let creator = *self.creators.get(id.index())?;
+        if creator == call {
+            return Some(Part::Operator(id));
+        }
+        self.callers(creator).find(|inner| self.calls[*inner].caller == call).map(Part::Call)
+    }
+
+    /// Lists `call` and the calls around it, from the inside.
+    fn callers(&self, call: Option<usize>) -> impl Iterator<Item = usize> {
+        std::iter::successors(call, |it| self.calls[*it].caller)
+    }
+
+    fn statement(&self, id: OperatorId) -> Statement {
+        let creator = self.creators[id.index()];
+        let own = self.claims.get(&Part::Operator(id));
+        let mut path = Vec::from_iter(own.map(|(name, _)| name.clone()));
+        for call in self.callers(creator).filter(|it| self.calls[*it].caller.is_some()) {
+            path.push(self.calls[call].function.into());
+            path.extend(self.claims.get(&Part::Call(call)).map(|(name, _)| name.clone()));
+        }
+        // The outermost function names whatever no statement has claimed.
+        if path.is_empty() {
+            path.extend(creator.map(|call| self.calls[call].function.into()));
+        }
+        path.reverse();
+        // The operators of a call's result have no statement of their own.
+        let instance = own.map_or_else(|| self.claims.len() + creator.unwrap_or(0), |(_, number)| *number);
+        Statement { path, instance, is_library: creator.is_some_and(|it| self.calls[it].is_library) }
+    }
+}
