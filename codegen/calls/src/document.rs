@@ -67,16 +67,16 @@ pub struct Interface<'a> {
 }
 
 /// The failures of every call, and those of a call that has a reply.
-const FAILURES: [(&str, &str); 4] = [
+const FAILURES: [(&str, &str); 5] = [
     ("400", "not applied: the request is invalid; for a body, the error gives the position"),
     ("408", "not sent: the body did not arrive in time"),
     ("413", "not sent: the request is too long"),
     ("503", "not sent: too many requests are in flight, or the processes are unreachable"),
+    ("504", "no reply or acknowledgement: the request may or may not have been applied"),
 ];
-const REPLY_FAILURES: [(&str, &str); 3] = [
+const REPLY_FAILURES: [(&str, &str); 2] = [
     ("500", "the request caused a panic, and had no effect"),
     ("502", "the request was applied, but its reply exceeds the size limit or has no JSON form"),
-    ("504", "timed out: the request may or may not have been applied"),
 ];
 
 /// Describes what the gateway of an `.ir` program serves: `POST /INPUT` and `GET /OUTPUT`.
@@ -164,7 +164,7 @@ impl Writer {
             Some(reply) => {
                 responses.insert("200".into(), json!({ "description": "the reply", "content": content(reply) }))
             }
-            None => responses.insert("202".into(), json!({ "description": "sent" })),
+            None => responses.insert("202".into(), json!({ "description": "the process has acknowledged the input; a durable one has synced it to its log" })),
         };
         json!({ "operationId": self.id(id), "responses": responses })
     }

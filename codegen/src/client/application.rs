@@ -126,7 +126,8 @@ fn request(plan: &Plan, ports: &Ports, port: &Port, name: &Ident, call: &Call) -
     let outputs = answers.iter().map(|port| format!("`{}`", port.name)).collect::<Vec<_>>().join(" or ");
     match answers.as_slice() {
         [] => {
-            let docs = format!(" Sends an element to `{}` without waiting for a reply.", port.name);
+            let docs =
+                format!(" Sends an element to `{}`, and waits until the process has acknowledged it.", port.name);
             quote! {
                 #[doc = #docs]
                 pub async fn #name(#parameters) -> Result<(), Error> { self.0.send(#input).await }

@@ -2,6 +2,7 @@
 
 mod links;
 pub(super) mod proxied;
+mod scripted;
 mod sending;
 
 use super::check::{Operation, Shared, Spec, Tally, Verdict};
@@ -88,8 +89,8 @@ pub(super) struct Driver<P: Program, S: Spec> {
     turn: usize,
     /// The outputs received, if a script collects them.
     pub outputs: Option<Vec<Output>>,
-    /// Whether a request or a reply was too long or could not be decoded.
-    pub has_dropped: bool,
+    /// The first error about a request or a reply that could not be transferred.
+    pub transfer_error: Option<String>,
     /// Whether a connection has ended that has no session to resume.
     pub has_lost_link: bool,
     /// The requests for a proxy, if the clients have no connections of their own.
@@ -154,7 +155,7 @@ where
             first,
             turn: 0,
             outputs: None,
-            has_dropped: false,
+            transfer_error: None,
             has_lost_link: false,
             proxied: None,
             load,
@@ -299,24 +300,6 @@ where
     fn is_asking(&self) -> bool {
         let is_over = self.phase == Phase::Settle && !self.keeps_asking;
         self.phase != Phase::Connect && !is_over && !self.has_asked_all() && self.program.drives()
-    }
-
-    /// Sends a request of a script; returns false if too many are outstanding.
-    pub fn ask_for(&mut self, client: u32, request: P::Request) -> bool {
-        let now_ns = self.now_ns();
-        self.events += 1;
-        let Client { id, requests, links, .. } = &mut self.clients[client as usize];
-        let (i, events) = (self.first + self.figures.counts.requests, self.events);
-        let Some(request) = requests.submit(&self.program, request, i, events, now_ns, now_ns) else { return false };
-        self.figures.counts.requests += 1;
-        self.figures.note(self.shared.asked(request));
-        let mut out =
-            ClientOutbox::new(&self.routes, links, self.load.flush, &mut self.dirty, client, self.message_bytes);
-        self.program.send(*id, request, &mut out);
-        requests.set_first_destination(i, out.link);
-        let bytes = out.longest;
-        self.sent(client, Some(i), bytes, now_ns);
-        true
     }
 
     /// Counts the outstanding requests after the first `skipped` ones: those that may stay so if `is_optional`, and else the others.

@@ -60,9 +60,9 @@ where
     }
     if let Some(path) = load.script.clone() {
         let script = script::read(&program, &path, &mut load)?;
-        let (outputs, is_complete) = play_lines(program, spec, load, script)?;
+        let (outputs, failure) = play_lines(program, spec, load, script)?;
         outputs.iter().for_each(|line| log::product(line));
-        return Ok(is_complete);
+        return Ok(failure.is_none());
     }
     let (is_json, is_divisible) = (load.json, team::is_divisible(&program));
     let outcome = drive(program, spec, load, |event| {

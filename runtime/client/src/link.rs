@@ -6,9 +6,9 @@
 use super::session::{self, Session};
 use crate::ClientId;
 use crate::transport::Writing;
-use crate::wire::WireError;
-use crate::wire::hello::{From, Refusal, Welcome};
+use crate::wire::hello::{From, Refusal, Terms, Welcome};
 use crate::wire::message::{self, Message};
+use crate::wire::{WireError, frame};
 use std::io;
 use std::sync::Arc;
 
@@ -26,7 +26,10 @@ pub enum Greeting {
 /// A link to one process.
 ///
 /// With a session, requests are resent on each connection until the process has them on disk. Without one, a request is resent only
-/// if no connection has taken all of it.
+/// if no connection has taken all of it. In both cases the owner can [request an acknowledgement](Self::request_acknowledgement).
+///
+/// A *position* counts the bytes that were ever queued on the link. Unlike the offsets on the wire, it continues when a new stream
+/// begins, as it does with each session, and with each connection that has none.
 pub struct Link {
     /// Without a session, only the outbox is used.
     session: Session,
@@ -36,6 +39,12 @@ pub struct Link {
     boundary: usize,
     writing: Option<Arc<Writing>>,
     message_bytes: Option<usize>,
+    /// Whether the process on the last connection acknowledges on request.
+    confirms: bool,
+    /// The positions at the end of the queue, of the last acknowledgement, and of the last request for one.
+    end: u64,
+    acknowledged: u64,
+    awaited: u64,
 }
 
 impl Default for Link {
@@ -47,7 +56,17 @@ impl Default for Link {
 impl Link {
     /// Creates a link to a process that may be durable.
     pub fn new() -> Self {
-        Self { session: Session::new(), has_session: true, boundary: 0, writing: None, message_bytes: None }
+        Self {
+            session: Session::new(),
+            has_session: true,
+            boundary: 0,
+            writing: None,
+            message_bytes: None,
+            confirms: false,
+            end: 0,
+            acknowledged: 0,
+            awaited: 0,
+        }
     }
 
     #[inline]
@@ -72,6 +91,46 @@ impl Link {
         self.session.outbox.stream_bytes()
     }
 
+    /// Returns whether the link is connected to a process of a release that cannot acknowledge on request.
+    pub fn lacks_acknowledgements(&self) -> bool {
+        self.is_connected() && !self.confirms
+    }
+
+    /// Returns the position at which the current stream begins. No request before it is resent or acknowledged any more.
+    pub fn stream_start(&self) -> u64 {
+        self.end - self.session.outbox.end_position()
+    }
+
+    /// Returns the position of the last acknowledgement. It covers only the requests of its own stream.
+    pub fn acknowledged(&self) -> u64 {
+        self.acknowledged
+    }
+
+    /// Returns the bytes between the last acknowledgement and the last request for one.
+    pub fn unacknowledged_bytes(&self) -> u64 {
+        self.awaited.saturating_sub(self.acknowledged)
+    }
+
+    /// Asks the process to acknowledge the requests so far, now or on the next connection. Returns the position at their end.
+    pub fn request_acknowledgement(&mut self) -> u64 {
+        self.awaited = self.end;
+        self.queue_confirm();
+        self.awaited
+    }
+
+    fn queue_confirm(&mut self) {
+        if self.is_connected() && self.confirms && self.awaited > self.acknowledged.max(self.stream_start()) {
+            self.put(frame::CONFIRM, &[]);
+        }
+    }
+
+    /// Records that the process has acknowledged the current stream up to `offset`.
+    fn note_acknowledged(&mut self, offset: u64) {
+        if offset > 0 {
+            self.acknowledged = self.acknowledged.max(self.stream_start() + offset);
+        }
+    }
+
     /// Returns the client's part of the next handshake.
     pub fn hello(&self, role: u16, client: ClientId) -> From {
         if self.has_session { self.session.hello(role, client) } else { From::Client { role, client } }
@@ -84,6 +143,9 @@ impl Link {
                 self.message_bytes = Some(session::message_bytes(welcome));
                 if !self.has_session || self.session.resume(welcome) {
                     self.writing = Some(Arc::new(writing));
+                    self.confirms = Terms::of(welcome).is_some_and(|terms| terms.confirms);
+                    self.note_acknowledged(if self.has_session { welcome.received } else { 0 });
+                    self.queue_confirm();
                     return Greeting::Connected;
                 }
             }
@@ -131,13 +193,22 @@ impl Link {
     /// Appends an encoded request.
     #[inline]
     pub fn put(&mut self, channel: u16, payload: &[u8]) {
-        message::append_payload(self.session.outbox.end(), channel, payload);
+        self.end += message::append_payload(self.session.outbox.end(), channel, payload) as u64;
     }
 
     /// Counts a received message. Fails if it acknowledges bytes that were never sent.
     #[inline]
     pub fn received(&mut self, message: &Message<'_>) -> Result<(), WireError> {
-        if self.has_session { self.session.received(message) } else { Ok(()) }
+        if self.has_session {
+            self.session.received(message)?;
+        }
+        if message.channel == frame::ACKNOWLEDGE {
+            // The outbox has dropped the bytes that a session has acknowledged, or that were written without one.
+            let offset = <[u8; 8]>::try_from(&*message.payload).ok().map(u64::from_le_bytes);
+            let offset = offset.filter(|offset| *offset <= self.session.outbox.acknowledged());
+            self.note_acknowledged(offset.ok_or(WireError::Control)?);
+        }
+        Ok(())
     }
 
     /// Queues an acknowledgement of the received messages if one is due. Returns whether it was.

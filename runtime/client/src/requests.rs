@@ -37,6 +37,8 @@ pub struct Waiting<Q> {
     pub is_optional: bool,
     /// Whether the answers to its attempts may differ.
     may_differ: bool,
+    /// Whether every attempt must equal the first, because the workload has not made it.
+    is_verbatim: bool,
     attempt: u64,
     redirects: u32,
     /// Number of timeouts.
@@ -245,6 +247,7 @@ impl<W: Workload> Requests<W> {
             is_given_up: false,
             is_optional: false,
             may_differ: false,
+            is_verbatim: false,
             attempt: 0,
             redirects: 0,
             retries: 0,
@@ -431,7 +434,7 @@ impl<W: Workload> Requests<W> {
         };
         let Some(waiting) = &mut self.slots[slot] else { return Outcome::Stale };
         let is_usable = member < workload.targets() && !self.failover.is_away(member);
-        if waiting.target == member || waiting.redirects == REDIRECTS_MAX || !is_usable {
+        if waiting.target == member || waiting.redirects == REDIRECTS_MAX || !is_usable || waiting.is_verbatim {
             return Outcome::Stale;
         }
         waiting.redirects += 1;
@@ -448,6 +451,9 @@ impl<W: Workload> Requests<W> {
         waiting.attempt += 1;
         waiting.target = target;
         waiting.sent_ns = now_ns;
+        if waiting.is_verbatim {
+            return;
+        }
         let acked = first.unwrap_or(waiting.i);
         let call = Call { i: waiting.i, acked, attempt: waiting.attempt, target };
         waiting.request = workload.again(&waiting.request, &waiting.tag.map_or(call, |tag| call.tagged(tag)), &mut rng);

@@ -285,7 +285,7 @@ fn failed(failure: &Failure) -> Refused {
         }
         Failure::Call(error) => {
             let status = match error {
-                Error::TimedOut { .. } => StatusCode::GATEWAY_TIMEOUT,
+                Error::TimedOut { .. } | Error::Unacknowledged { .. } => StatusCode::GATEWAY_TIMEOUT,
                 Error::Failed => StatusCode::INTERNAL_SERVER_ERROR,
                 Error::Refused(_) | Error::RequestTooLong { .. } => StatusCode::PAYLOAD_TOO_LARGE,
                 Error::ReplyTooLong { .. } | Error::UnreadableResult(_) => StatusCode::BAD_GATEWAY,
@@ -328,6 +328,9 @@ mod tests {
     fn a_time_out_says_that_the_outcome_is_unknown() {
         let after = std::time::Duration::from_secs(1);
         let (status, problem) = failed(&Failure::Call(Error::TimedOut { after, missing: None }));
+        assert_eq!((status.as_u16(), &problem["unknown"]), (504, &json!(true)));
+        let (status, problem) =
+            failed(&Failure::Call(Error::Unacknowledged { process: "p".into(), why: "late".into() }));
         assert_eq!((status.as_u16(), &problem["unknown"]), (504, &json!(true)));
         let (status, problem) = failed(&Failure::Call(Error::Busy { after, missing: None }));
         assert_eq!((status.as_u16(), &problem["unknown"]), (503, &json!(false)));

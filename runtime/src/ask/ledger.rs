@@ -143,7 +143,10 @@ mod tests {
     /// Checks whether a link of generation 5 with 10 bytes of requests resumes with a process that has `received` bytes.
     fn resumes(acknowledged: u64, generation: u32, received: u64) -> bool {
         let link = Link { generation: Some(5), acknowledged, frames: Payload(vec![0; 10]), received: 0 };
-        link.can_resume(Welcome { incarnation: Terms { message_bytes: 1 << 20, generation }.encode(), received }, true)
+        link.can_resume(
+            Welcome { incarnation: Terms { message_bytes: 1 << 20, generation, confirms: true }.encode(), received },
+            true,
+        )
     }
 
     #[test]

@@ -19,6 +19,7 @@ use crate::{Flush, Node};
 /// Runs a turn, logs its elements, and sends what need not wait for them.
 pub(crate) fn turn(node: &mut dyn Node, net: &mut Net) {
     step(node, net);
+    net.clients.acknowledge_all(&mut net.cx);
     // If an element cannot be sent, the turn has not happened.
     let Some(lazy) = net.cx.storage.lazy_mut().filter(|_| net.cx.ended.is_none()) else { return };
     if let Some(bytes) = &overdue::take_found() {

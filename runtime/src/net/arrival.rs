@@ -80,9 +80,8 @@ impl Net {
                 break taken;
             }
             at += message.bytes;
-            if is_request {
-                (stream_bytes, requests) = (stream_bytes + message.bytes, requests + 1);
-            }
+            requests += usize::from(is_request);
+            stream_bytes += if frame::is_control(frame.channel) { 0 } else { message.bytes };
         };
         self.clients.arrived(&mut self.cx, position, &bytes[..at], requests, stream_bytes);
         (at, result)

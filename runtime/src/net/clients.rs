@@ -1,5 +1,6 @@
 //! The connected clients.
 
+mod acknowledgements;
 mod backlog;
 mod requests;
 #[cfg(feature = "durable")]
@@ -38,7 +39,7 @@ pub(crate) struct Clients {
     identity: Option<u64>,
     /// Clients of other identities have connected.
     have_others: bool,
-    /// Clients with sessions that have sent something in this turn.
+    /// Clients that may need an acknowledgement after this turn.
     heard: Vec<usize>,
     /// Other plans whose clients find the same ports here.
     callers: Vec<u64>,
@@ -58,6 +59,10 @@ pub(crate) struct Client {
     backlog: Backlog,
     /// With a durable process: it outlives the connection.
     session: Option<Session>,
+    /// Without a session: the bytes that have arrived on its connection.
+    received: u64,
+    /// Whether it has requested an acknowledgement since the last turn.
+    awaits_acknowledgement: bool,
 }
 
 impl Clients {
@@ -188,8 +193,18 @@ impl Clients {
         let identity = id.number() / CLIENTS_PER_IDENTITY;
         self.have_others |= *self.identity.get_or_insert(identity) != identity;
         let queue = SendQueue { connection, ..SendQueue::default() };
-        let (batch, backlog) = (Batch::default(), Backlog::default());
-        let client = Client { role, id, queue, partial_rounds: 0, partial_frames: 0, batch, backlog, session: None };
+        let client = Client {
+            role,
+            id,
+            queue,
+            partial_rounds: 0,
+            partial_frames: 0,
+            batch: Batch::default(),
+            backlog: Backlog::default(),
+            session: None,
+            received: 0,
+            awaits_acknowledgement: false,
+        };
         let at = self.free.pop().unwrap_or_else(|| {
             self.all.push(None);
             self.all.len() - 1

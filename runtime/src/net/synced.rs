@@ -1,12 +1,14 @@
 //! The network of a lazy process: it holds the elements of synced channels until the log is on disk.
 
-use super::{Net, Target};
+use super::{Connection, Net, SendQueue, Target};
 use crate::limits::{QUEUE_BYTES_MAX, READ_BYTES_MAX, UNLOGGED_BYTES_MAX};
 use crate::rejoin::Layout;
+use crate::session::CONFIRMATION_BYTES;
 use crate::turn_log::{Entry, TurnLog};
 use crate::wire::frame::Frame;
 use crate::{ClientId, Plan, Sender};
 use std::collections::VecDeque;
+use std::rc::{Rc, Weak};
 
 /// The log of a lazy process, and the elements that wait for it.
 #[derive(Debug)]
@@ -37,11 +39,13 @@ struct Held {
 
 const CURRENT: u64 = u64::MAX;
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Debug)]
 enum Receiver {
     /// A peer, and the number of sessions with it that had ended. The element is dropped with its session.
     Peer(usize, u64),
     Client(u16, ClientId),
+    /// One connection of the client at this position. An acknowledgement would be wrong on any other.
+    Connection(usize, Weak<Connection>),
     Own,
     /// It is no element, but a call of [`Net::ready`].
     Ready(u64),
@@ -79,6 +83,12 @@ impl Lazy {
         self.frames.extend_from_slice(&buffer[start..]);
         buffer.truncate(start);
         self.held.push_back(Held { to, bytes, blocks: CURRENT });
+    }
+
+    /// Holds the acknowledgement at the end of the `queue` of the client at position `at`.
+    pub(super) fn hold_acknowledgement(&mut self, at: usize, queue: &mut SendQueue) {
+        let connection = queue.connection.as_ref().map(Rc::downgrade).unwrap_or_default();
+        self.hold(Receiver::Connection(at, connection), queue.outbox.end(), CONFIRMATION_BYTES);
     }
 
     fn hold_ready(&mut self, version: u64) {
@@ -158,6 +168,11 @@ impl Net {
         let target = match to {
             Receiver::Peer(index, ended) => (self.peers[index].open().ended == ended).then_some(Target::Peer(index)),
             Receiver::Client(role, id) => self.clients.find(role, id).map(Target::Client),
+            Receiver::Connection(at, connection) => {
+                let is_current =
+                    self.clients.queue(at).zip(connection.upgrade()).is_some_and(|(queue, it)| queue.uses(&it));
+                is_current.then_some(Target::Client(at))
+            }
             Receiver::Own => {
                 self.cx.again = true;
                 return self.own.extend_from_slice(frames);

@@ -257,7 +257,7 @@ fn greet(
         Target::Peer(index) => net.peers.token(&net.cx, index),
         Target::Client(at) => {
             let generation = net.clients.session_generation(at);
-            Terms { message_bytes: net.cx.message_bytes(), generation }.encode()
+            Terms { message_bytes: net.cx.message_bytes(), generation, confirms: true }.encode()
         }
     };
     let mut answer = encode_answer(Ok(Welcome { incarnation, received })).to_vec();

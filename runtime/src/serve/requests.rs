@@ -28,7 +28,9 @@ pub async fn read(core: &Core, at: usize, connection: &Rc<Connection>, mut readi
             return;
         }
         let next = match message::peek(buffer.bytes()) {
-            Ok(next) => next.map(|(last, length)| (frame::is_control(last.channel), length)),
+            Ok(next) => {
+                next.map(|(last, length)| (frame::is_control(last.channel) || last.channel == frame::CONFIRM, length))
+            }
             Err(error) => return refuse(core, at, &error),
         };
         let Some((is_control, next_bytes)) = next else {

@@ -100,6 +100,9 @@ fn turn(core: &Core) -> bool {
             core.throttle_writes();
             net.flush();
             sync_journal(node, net);
+            if net.cx.ended.is_none() && net.clients.acknowledge_all(&mut net.cx) {
+                net.flush();
+            }
         }
     }
     net.cx.take_again()

@@ -228,6 +228,10 @@ impl Pair {
         assert_eq!(self.children[process].stop(Signal::KILL).code(), None, "it has run until now");
     }
 
+    pub fn signal(&mut self, process: usize, signal: Signal) {
+        self.children[process].signal(signal);
+    }
+
     pub fn ended(&mut self, process: usize) -> Option<std::process::ExitStatus> {
         self.children[process].status()
     }

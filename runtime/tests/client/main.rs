@@ -1,5 +1,6 @@
 //! The load driver and the client of applications against processes that answer rightly, and against some that do not.
 
+mod acknowledgements;
 mod application;
 #[path = "../processes/authority.rs"]
 #[allow(dead_code, reason = "other tests use the rest")]

@@ -8,6 +8,8 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
 use std::os::unix::net::UnixStream;
+use std::pin::pin;
+use std::task::{Context, Waker};
 use std::time::Duration;
 use suki_runtime::client::application::{Client, Error, Options};
 use suki_runtime::client::check::View;
@@ -210,8 +212,13 @@ impl Notebook {
         self.try_call(key, op).await.expect("it is answered")
     }
 
-    pub async fn send(&self, key: u64, op: Op) {
-        self.0.send(Request { seq: 0, key, op }).await.expect("there is room");
+    pub async fn send(&self, op: Op, patience: Duration) -> Result<(), Error> {
+        self.0.within(patience).send(Request { seq: 0, key: 0, op }).await
+    }
+
+    /// Queues a call, and cancels it at once. Unlike a `send`, it requests no acknowledgement.
+    pub fn abandon(&self, key: u64, op: Op) {
+        assert!(pin!(self.try_call(key, op)).poll(&mut Context::from_waker(Waker::noop())).is_pending());
     }
 
     /// Starts `count` reads at once. Each task returns the length of its text.

@@ -5,8 +5,10 @@ use crate::cluster::{Cluster, handler, stop};
 use crate::plans::channel;
 use std::time::Duration;
 use suki_runtime::client::application::{Client, Options};
-use suki_runtime::client::check::View;
+use suki_runtime::client::check::{NoSpec, View};
+use suki_runtime::client::drive::play;
 use suki_runtime::client::json;
+use suki_runtime::client::load::Load;
 use suki_runtime::client::program::{Outbox, Program};
 use suki_runtime::client::rng::Rng;
 use suki_runtime::client::workload::{Call, Meaning, Workload};
@@ -100,6 +102,32 @@ impl Program for Clients {
     fn write_json(&self, _: &Reply) -> (&'static str, String) {
         ("replies", String::new())
     }
+}
+
+#[test]
+fn a_send_to_a_member_that_does_not_exist_is_rejected() {
+    let cluster = Cluster::new(&PLAN, false);
+    let servers = [0, 1].map(|me| cluster.start(Place { process: 0, member: me, part: 0 }, move || member(me)));
+    block_on(async {
+        let client = Client::connect(Clients, |request, _| *request, cluster.folder.to_path_buf())
+            .await
+            .expect("both are there");
+        let error = client.send((0, 2)).await.expect_err("no process gets it");
+        assert_eq!(error.to_string(), "not applied: `members` has no member 2; use an ID below 2");
+    });
+    stop(servers);
+}
+
+/// The follower redirects the first line, which must not become request 0 of the workload, addressed to the leader.
+#[test]
+fn a_redirect_does_not_replace_a_line_of_a_script() {
+    let cluster = Cluster::new(&PLAN, false);
+    let servers = [0, 1].map(|me| cluster.start(Place { process: 0, member: me, part: 0 }, move || member(me)));
+    let mut load = Load::new(cluster.folder.to_path_buf());
+    (load.identity, load.settle) = (Some(0), Duration::from_millis(500));
+    let outputs = play(Clients, NoSpec::new(), load, vec![(0, (0, 0))]).expect("it runs");
+    assert_eq!(outputs.len(), 1, "only the redirect arrives");
+    stop(servers);
 }
 
 #[test]

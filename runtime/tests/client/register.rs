@@ -37,6 +37,9 @@ pub static PLAN: Plan = Plan {
     logs: &[],
 };
 
+/// A plan for the same server, whose clients retry.
+pub static RETRYING: Plan = Plan { program: "retrying registers", ..PLAN };
+
 /// What the server does wrong, now and then.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fault {
@@ -122,7 +125,7 @@ impl Workload for Clients {
         1
     }
     fn retry_after_ms(&self) -> Option<u64> {
-        None
+        (self.0.program == RETRYING.program).then_some(20)
     }
 }
 

@@ -49,7 +49,7 @@ fn requests_of_a_client_that_has_left_are_handled() {
         block_on(async {
             let client = Notebook::connect(&pair).await;
             for _ in 0..100 {
-                client.send(0, Op::Add).await;
+                client.abandon(0, Op::Add);
             }
         });
         let writes = || block_on(async { Notebook::connect(&pair).await.call(0, Op::Read(0)).await.writes });
@@ -65,7 +65,7 @@ fn requests_of_an_ended_session_are_not_sent_again() {
         block_on(async {
             let options = Options { client: Some(ClientId::new(7)), ..Options::new(pair.folder.join("at")) };
             let (client, other) = (Notebook::connect_with(options).await, Notebook::connect(&pair).await);
-            client.send(0, Op::AddSilently).await;
+            client.abandon(0, Op::AddSilently);
             while other.call(0, Op::Read(0)).await.writes == 0 {}
             abandon_session(&pair, 7);
             if is_killed {

@@ -15,7 +15,8 @@ fn check_recovery(network: &Network, filter: impl FnOnce(&str) -> String) {
             client.call((0, 1, Some(7))).await.expect("an answer");
             let address = std::fs::read_to_string(folder.join("server-0-0")).expect("it is published");
             network.drop_packets(&filter(address.trim().rsplit(':').next().expect("it has a port")));
-            client.send((0, 2, None)).await.expect("it is connected");
+            let sent = client.within(Duration::from_millis(100)).send((0, 2, None)).await;
+            assert!(sent.expect_err("no acknowledgement arrives").is_unknown());
             sleep(OUTAGE).await;
             network.restore();
             let (restored, client) = (Instant::now(), client.within(Duration::from_millis(500)));

@@ -1,10 +1,12 @@
 //! Lazy durability: the contents of the log, synced channels, replay and snapshots.
 
 use crate::cluster::eventually;
+use crate::plans::channel;
 use crate::relay::{DIRECT, FRONT, Service, worker};
 use harness::{Folder, copy_folder};
 use std::time::Duration;
 use suki_runtime::rejoin::Storage;
+use suki_runtime::wire::frame;
 use suki_runtime::{ExitReason, Plan};
 
 /// Two maintenance rounds, in each of which a lazy process syncs its log.
@@ -32,6 +34,25 @@ fn a_synced_reply_survives_a_crash_and_replay_sends_nothing() {
         copy_folder(&service.folder(0), &crashed);
         assert_eq!(zero.stop(), ExitReason::Stopped);
         copy_folder(&crashed, &service.folder(0));
+    }
+}
+
+#[test]
+fn an_acknowledgement_waits_for_the_log() {
+    static TO_WORKERS: Plan =
+        Plan { channels: &[channel("jobs", 0, 2), channel("sums", 2, 1), channel("replies", 1, 0)], ..DIRECT };
+    let mut service = Service::new(&TO_WORKERS, Storage::Lazy);
+    service.layout.synced = &[];
+    let _all = [FRONT, worker(0)].map(|place| service.start(place));
+    service.joined(0);
+    let (mut client, mut bytes) = (service.cluster.client(worker(0), 0, 1), Vec::new());
+    frame::append(&mut bytes, 0, &(0_u32, 1_u64, 0_usize)).expect("it has an encoding");
+    frame::append_bytes(&mut bytes, frame::CONFIRM, &[]);
+    for count in 1..=20 {
+        let before = log_bytes(&service);
+        client.write(&bytes).expect("it is connected");
+        assert_eq!(client.receive().expect("it is acknowledged"), (frame::ACKNOWLEDGE, count * bytes.len() as u64));
+        assert!(log_bytes(&service) > before, "the acknowledgement has left before its input was on disk");
     }
 }
 

@@ -105,10 +105,10 @@ impl<C> Client<C> {
         Self { connected: self.connected.with_idempotency_key(key), ..self.clone() }
     }
 
-    /// Sends a request and waits for its reply. If the input has no `answer` clause, returns as soon as the request is sent.
+    /// Sends a request and waits for its reply. If the input has no `answer` clause, waits until the process has acknowledged it.
     ///
     /// # Errors
-    /// Fails if the request cannot be sent or no reply arrives in time. [`Error::is_unknown`] returns whether the request
+    /// Fails if the request cannot be sent or no reply or acknowledgement arrives. [`Error::is_unknown`] returns whether the request
     /// may have taken effect.
     pub async fn call<Request, Answer, By>(&self, request: Request) -> Result<Answer, Error>
     where

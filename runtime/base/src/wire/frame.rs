@@ -30,6 +30,9 @@ pub const FAILED: u16 = CONTROL + 8;
 pub const RETAINED: u16 = CONTROL + 9;
 /// Reports to a client that the answers to the attempts at a request may differ. It is encoded and counted like [`FAILED`].
 pub const NOT_RETAINED: u16 = CONTROL + 10;
+/// A client's request for an [`ACKNOWLEDGE`] of its stream so far, which it also gets without a session. It has no payload, and is
+/// part of the stream, so a session resends it.
+pub const CONFIRM: u16 = CONTROL + 11;
 
 /// Whether frames of a channel stand between those of the stream, and are not counted.
 #[inline]

@@ -113,21 +113,28 @@ pub struct Terms {
     pub message_bytes: usize,
     /// The number of sessions that the process had ended by force when this one began.
     pub generation: u32,
+    /// Whether the process answers [`CONFIRM`](super::frame::CONFIRM). Earlier releases would close the connection.
+    pub confirms: bool,
 }
 
 impl Terms {
     /// The top 24 bits: "ST" and the version of this layout.
     const MARKER: u64 = 0x53_54_01;
+    /// The bit above the generation.
+    const CONFIRMS: u32 = 1 << 31;
 
     pub fn encode(self) -> u64 {
-        Self::MARKER << 40 | u64::from((self.message_bytes >> 20) as u8) << 32 | u64::from(self.generation)
+        let low = self.generation & !Self::CONFIRMS | if self.confirms { Self::CONFIRMS } else { 0 };
+        Self::MARKER << 40 | u64::from((self.message_bytes >> 20) as u8) << 32 | u64::from(low)
     }
 
     /// Reads the terms in a welcome. Processes of earlier releases announce none.
     pub fn of(welcome: Welcome) -> Option<Terms> {
         let bits = welcome.incarnation;
         let message_bytes = usize::from((bits >> 32) as u8) << 20;
-        (bits >> 40 == Self::MARKER).then_some(Terms { message_bytes, generation: bits as u32 })
+        let generation = bits as u32 & !Self::CONFIRMS;
+        let confirms = bits as u32 & Self::CONFIRMS != 0;
+        (bits >> 40 == Self::MARKER).then_some(Terms { message_bytes, generation, confirms })
     }
 }
 

@@ -135,19 +135,37 @@ impl Connection {
         }
     }
 
-    /// Sends a request, and does not wait for an answer.
+    /// Sends an input, and waits until every process that it goes to has acknowledged it.
     pub(super) async fn send(&self, request: Request, patience: Duration) -> Result<(), Error> {
-        let sent = timeout(patience, async move {
+        let started = Instant::now();
+        for (link, acknowledgement) in self.queue(request, State::send, patience).await? {
+            match timeout(patience.saturating_sub(started.elapsed()), acknowledgement).await {
+                Ok(Ok(())) => {}
+                Ok(Err(_)) => return Err(self.shared.state().interrupted(link)),
+                Err(_) => return Err(self.shared.state().overdue(link, patience)),
+            }
+        }
+        Ok(())
+    }
+
+    /// Queues a request with `put`, as soon as its links have room.
+    pub(super) async fn queue<T>(
+        &self,
+        request: Request,
+        put: fn(&mut State, &Request) -> Result<T, Unsent>,
+        patience: Duration,
+    ) -> Result<T, Error> {
+        let queued = timeout(patience, async move {
             loop {
-                let sent = self.shared.state().send(&request);
-                match sent {
-                    Ok(()) => return Ok(()),
+                let link = match put(&mut self.shared.state(), &request) {
+                    Ok(queued) => return Ok(queued),
                     Err(Unsent::Failed(error)) => return Err(error),
-                    Err(Unsent::Full(link)) => self.room(link).await,
-                }
+                    Err(Unsent::Full(link)) => link,
+                };
+                self.room(link).await;
             }
         });
-        sent.await.unwrap_or_else(|_| Err(self.busy(patience)))
+        queued.await.unwrap_or_else(|_| Err(self.busy(patience)))
     }
 
     /// Waits for room in the congestion window, behind the calls that came earlier.

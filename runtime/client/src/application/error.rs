@@ -47,6 +47,24 @@ pub enum Error {
         /// A process that cannot be reached, and why.
         missing: Option<String>,
     },
+    /// An input without a reply was queued or sent, and may have been applied, or may still be.
+    #[error(
+        "{process} has not acknowledged the input: {why}. The input may or may not have been applied, so check its effect before you send it again"
+    )]
+    Unacknowledged {
+        /// The process.
+        process: String,
+        /// The reason why the client has stopped waiting.
+        why: String,
+    },
+    /// An input without a reply was not sent, because its process could not acknowledge it.
+    #[error(
+        "not sent: {process} runs an earlier release of suki-opt, which acknowledges no inputs; upgrade the processes"
+    )]
+    EarlierRelease {
+        /// The process.
+        process: String,
+    },
     /// The request was not sent: too many others are under way.
     #[error("not sent: too many requests are in flight, and none finished within {after:?}{}", and(.missing))]
     Busy {
@@ -85,7 +103,7 @@ pub enum Error {
     /// The request was not sent: its idempotency key is empty or too long, or the input cannot honor a key.
     #[error("not sent: invalid idempotency key: {0}")]
     InvalidIdempotencyKey(String),
-    /// The call of a service had no effect: the running version has no such method, or other parameters.
+    /// The request had no effect: the running version of a service has no such method or other parameters, or a cluster has no such member.
     #[error("not applied: {0}")]
     Rejected(String),
     /// The call of a service was applied, but the running version returns another type than the client expects.
@@ -103,7 +121,13 @@ impl fmt::Debug for Error {
 impl Error {
     /// Whether the request may have been carried out.
     pub fn is_unknown(&self) -> bool {
-        matches!(self, Error::TimedOut { .. } | Error::ReplyTooLong { .. } | Error::UnreadableResult(_))
+        matches!(
+            self,
+            Error::TimedOut { .. }
+                | Error::Unacknowledged { .. }
+                | Error::ReplyTooLong { .. }
+                | Error::UnreadableResult(_)
+        )
     }
 }
 

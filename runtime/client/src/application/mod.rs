@@ -92,15 +92,22 @@ where
         self.connection.call(Request::of(request), self.idempotency_key.as_deref(), self.timeout).await.map(Reply::take)
     }
 
-    /// Sends a request, and does not wait for an answer.
+    /// Sends an input as it is, and waits until every process that it goes to has acknowledged it.
+    ///
+    /// A process acknowledges an input after the turn that has received it. A durable one first syncs its log.
     ///
     /// # Errors
-    /// It could not be sent.
+    /// Fails with [`Error::Unacknowledged`] if the outcome is unknown. After any other error, no process gets the input.
     pub async fn send(&self, request: P::Request) -> Result<(), Error> {
-        if self.idempotency_key.is_some() {
-            return Err(Error::InvalidIdempotencyKey(state::KEY_UNSUPPORTED.into()));
-        }
+        self.refuse_idempotency_key()?;
         self.connection.send(Request::of(request), self.timeout).await
+    }
+
+    fn refuse_idempotency_key(&self) -> Result<(), Error> {
+        match self.idempotency_key {
+            Some(_) => Err(Error::InvalidIdempotencyKey(state::KEY_UNSUPPORTED.into())),
+            None => Ok(()),
+        }
     }
 
     /// Sends a request as it is, and waits for the first output for which `answer` yields something.
@@ -112,6 +119,7 @@ where
         request: P::Request,
         answer: impl Fn(&P::Reply) -> Option<T> + Send + 'static,
     ) -> Result<T, Error> {
+        self.refuse_idempotency_key()?;
         let (sender, mut answers) = mpsc::channel(1);
         self.connection.add_watcher(Box::new(move |reply, error| {
             let Some(answer) = answer(reply.get()) else { return !sender.is_closed() };
@@ -119,7 +127,7 @@ where
             let _ = sender.try_send(error.map_or(Ok(answer), Err));
             false
         }));
-        self.send(request).await?;
+        self.connection.queue(Request::of(request), state::State::queue, self.timeout).await?;
         let answer = tokio::time::timeout(self.timeout, answers.recv()).await;
         answer.ok().flatten().unwrap_or_else(|| Err(self.connection.timed_out(self.timeout)))
     }

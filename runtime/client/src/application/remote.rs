@@ -1,9 +1,10 @@
 //! An application's view of one process: the link to it, and why it is unreachable.
 
 use crate::link::Link;
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::Notify;
+use tokio::sync::{Notify, oneshot};
 use tokio::time::Instant;
 
 /// A process that an application calls.
@@ -15,13 +16,13 @@ pub(super) struct Remote {
     pub failure: Option<String>,
     /// When the last connection ended, or the queue was begun.
     away_since: Instant,
-    /// Whether the link has carried requests that expect no answer. No retry replaces those.
-    pub has_one_way: bool,
+    /// The sends that wait for an acknowledgement, in the order of their positions on the link.
+    sends: VecDeque<(u64, oneshot::Sender<()>)>,
 }
 
 impl Remote {
     pub fn new(now: Instant) -> Self {
-        Self { link: Link::new(), unwritten: Arc::default(), failure: None, away_since: now, has_one_way: false }
+        Self { link: Link::new(), unwritten: Arc::default(), failure: None, away_since: now, sends: VecDeque::new() }
     }
 
     pub fn is_connected(&self) -> bool {
@@ -40,14 +41,42 @@ impl Remote {
         }
         self.link.disconnect();
         self.failure = Some(why);
+        self.finish_sends();
+    }
+
+    /// Requests an acknowledgement of the queued requests. The receiver fails if none can come any more.
+    pub fn request_acknowledgement(&mut self) -> oneshot::Receiver<()> {
+        let (sender, receiver) = oneshot::channel();
+        self.sends.push_back((self.link.request_acknowledgement(), sender));
+        receiver
+    }
+
+    /// Completes the sends that are acknowledged, and fails those whose stream has ended.
+    #[inline]
+    pub fn finish_sends(&mut self) {
+        let link = &self.link;
+        let is_over = |(position, _): &mut (u64, _)| *position <= link.acknowledged().max(link.stream_start());
+        while let Some((position, sender)) = self.sends.pop_front_if(is_over) {
+            if position > link.stream_start() {
+                // The caller may have gone.
+                let _ = sender.send(());
+            }
+        }
+    }
+
+    /// Ends the session and the connection, and fails all sends.
+    pub fn close(&mut self) {
+        self.link.close();
+        self.sends.clear();
     }
 
     /// Empties the queue if the process has been unreachable for longer than `age`. Its calls have been retried elsewhere, and their
-    /// service may no longer recognize them as copies.
+    /// service may no longer recognize them as copies. The sends among them fail.
     pub fn drop_calls_older_than(&mut self, age: Duration, now: Instant) {
-        if !self.is_connected() && !self.has_one_way && now - self.away_since > age {
+        if !self.is_connected() && now - self.away_since > age {
             self.link.clear();
             self.away_since = now;
+            self.finish_sends();
         }
     }
 }
@@ -55,19 +84,18 @@ impl Remote {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use tokio::sync::oneshot::error::TryRecvError;
 
     #[test]
     fn old_calls_leave_the_queue_of_an_unreachable_process() {
-        let is_queued_after = |seconds, has_one_way| {
-            let start = Instant::now();
-            let (mut remote, now) =
-                (Remote { has_one_way, ..Remote::new(start) }, start + Duration::from_secs(seconds));
-            remote.link.put(3, b"call");
-            remote.lost("it is down".into(), now);
-            remote.drop_calls_older_than(Duration::from_secs(60), now);
-            remote.link.waiting_bytes() > 0
-        };
-        assert!(!is_queued_after(61, false));
-        assert!(is_queued_after(60, false) && is_queued_after(61, true));
+        let start = Instant::now();
+        let mut remote = Remote::new(start);
+        remote.link.put(3, b"input");
+        let mut acknowledgement = remote.request_acknowledgement();
+        remote.lost("it is down".into(), start);
+        for (seconds, is_queued, expected) in [(60, true, TryRecvError::Empty), (61, false, TryRecvError::Closed)] {
+            remote.drop_calls_older_than(Duration::from_secs(60), start + Duration::from_secs(seconds));
+            assert_eq!((remote.link.waiting_bytes() > 0, acknowledgement.try_recv()), (is_queued, Err(expected)));
+        }
     }
 }

@@ -1,5 +1,7 @@
 //! The state of an application's client: requests, links and watchers. Nothing here waits.
 
+mod sends;
+
 use super::error::Error;
 use super::remote::Remote;
 use super::window::Window;
@@ -127,6 +129,7 @@ impl State {
     /// A process has answered. Returns whether there is a connection now.
     pub fn greeted(&mut self, link: usize, writing: Writing, answer: Result<Welcome, Refusal>) -> Greeting {
         let greeting = self.remotes[link].link.greeted(writing, answer);
+        self.remotes[link].finish_sends();
         match greeting {
             Greeting::Connected => {
                 self.remotes[link].unwritten.notify_one();
@@ -273,12 +276,9 @@ impl State {
         Ok((i, answer))
     }
 
-    /// Sends a request as it is. After an error no process gets it.
-    pub fn send(&mut self, request: &Request) -> Result<(), Unsent> {
-        let encoded = self.encode(request);
-        let links = encoded.messages.iter().filter_map(|(to, ..)| self.routes.link(*to));
-        links.for_each(|link| self.remotes[link].has_one_way = true);
-        self.put(encoded, false)
+    /// Queues a request as it is. After an error no process gets it.
+    pub fn queue(&mut self, request: &Request) -> Result<(), Unsent> {
+        self.put(self.encode(request), false)
     }
 
     fn send_releases(&mut self, releases: &[Request]) {
@@ -331,7 +331,7 @@ impl State {
     /// Ends all sessions, so that the processes need not keep them until they expire.
     pub fn close(&mut self) {
         self.send_releases(&self.releases.closing(&self.program, &self.requests, self.is_unique));
-        self.remotes.iter_mut().for_each(|remote| remote.link.close());
+        self.remotes.iter_mut().for_each(Remote::close);
     }
 
     /// Nobody waits for the answer to request `i` any more.
@@ -365,6 +365,7 @@ impl State {
                 self.releases.expected(&self.program, &self.requests, crate::wire::decode(&message.payload)?);
             }
         }
+        self.remotes[link].finish_sends();
         if self.remotes[link].link.acknowledge() {
             self.remotes[link].unwritten.notify_one();
         }

@@ -3,6 +3,7 @@
 use super::connect::connect_all;
 use super::write::write;
 use super::{IdleTime, Shared, block_on, run_timers, wait};
+use crate::application::Error;
 use crate::check::Spec;
 use crate::driver::{Driver, Output};
 use crate::json;
@@ -26,7 +27,7 @@ const CUT: &str = "a process has closed its connection, so requests may be lost;
 /// request has an answer, or when no answer has arrived for the time to settle.
 ///
 /// # Errors
-/// Describes why it cannot run.
+/// Describes why it cannot run, or which input or output may be lost.
 pub fn play<P, S>(
     program: P,
     spec: S,
@@ -37,16 +38,17 @@ where
     P: Program,
     S: Spec<Request = P::Request, Reply = P::Reply>,
 {
-    play_lines(program, spec, load, script.into_iter().map(Into::into).collect()).map(|(outputs, _)| outputs)
+    let (outputs, failure) = play_lines(program, spec, load, script.into_iter().map(Into::into).collect())?;
+    failure.map_or(Ok(outputs), Err)
 }
 
-/// Plays a script like [`play`]. Also returns whether all its requests and replies could be transferred.
+/// Plays a script like [`play`]. Returns the outputs even if an input or output may be lost, together with the first such error.
 pub(crate) fn play_lines<P, S>(
     program: P,
     spec: S,
     load: Load,
     script: Script<P::Request>,
-) -> Result<(Vec<String>, bool), String>
+) -> Result<(Vec<String>, Option<String>), String>
 where
     P: Program,
     S: Spec<Request = P::Request, Reply = P::Reply>,
@@ -81,7 +83,8 @@ where
             until(&shared, pause, |driver| !has_one_way && driver.outstanding_after(waited, true) == 0).await;
             (waited, undelivered) = (at + 1, shared.driver.borrow().undelivered());
         }
-        // The processes may be stopped next, and nothing shows whether they have handled a request without an answer.
+        await_acknowledgements(&shared, settle).await;
+        // The processes may be stopped next, and nothing shows whether an input without an answer has had all its effects.
         let has_one_way = is_one_way.contains(&true);
         until(&shared, settle, |driver| !has_one_way && driver.waiting() + driver.outstanding_after(0, true) == 0)
             .await;
@@ -94,6 +97,8 @@ where
         // A process closes the connection on a request that it cannot decode, and no missing answer may show that.
         if shared.driver.borrow().has_lost_link && (has_one_way || count > 0) {
             shared.driver.borrow_mut().failed_with(&CUT);
+        } else {
+            check_acknowledgements(&mut shared.driver.borrow_mut());
         }
         shared.driver.borrow_mut().close();
         let outputs = shared.driver.borrow_mut().outputs.take().unwrap_or_default();
@@ -101,8 +106,35 @@ where
             let Output { client, port, value } = output;
             format!(r#"{{"port":{},"client":{client},"value":{value}}}"#, json::write(port))
         };
-        Ok((outputs.iter().map(line).collect(), !shared.driver.borrow().has_dropped))
+        Ok((outputs.iter().map(line).collect(), shared.driver.borrow_mut().transfer_error.take()))
     })
+}
+
+/// Waits until all inputs are acknowledged, or until no acknowledgement has arrived for the time `idle`.
+async fn await_acknowledgements<P, S>(shared: &Shared<P, S>, idle: Duration)
+where
+    P: Program,
+    S: Spec<Request = P::Request, Reply = P::Reply>,
+{
+    let bytes = |driver: &Driver<P, S>| driver.unacknowledged().map(|(_, bytes)| bytes).sum::<u64>();
+    loop {
+        let before = bytes(&shared.driver.borrow());
+        if before == 0 || !until(shared, idle, |driver| bytes(driver) < before).await {
+            return;
+        }
+    }
+}
+
+/// Fails the script if a process has not acknowledged an input.
+fn check_acknowledgements<P, S>(driver: &mut Driver<P, S>)
+where
+    P: Program,
+    S: Spec<Request = P::Request, Reply = P::Reply>,
+{
+    let Some((place, _)) = driver.unacknowledged().next() else { return };
+    let process = driver.program.plan().name(driver.routes.places[place]);
+    let why = "it is down or too slow, or cannot decode a line of the script".into();
+    driver.failed_with(&Error::Unacknowledged { process, why });
 }
 
 /// Counts the expected outputs that have not arrived, apart from those of the first `waited` requests and `undelivered` deliveries.

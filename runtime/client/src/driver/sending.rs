@@ -88,7 +88,7 @@ where
 
     /// Records a message that could not be transferred.
     pub(crate) fn failed_with(&mut self, error: &dyn std::fmt::Display) {
-        self.has_dropped = true;
+        self.transfer_error.get_or_insert_with(|| error.to_string());
         // A script has no report.
         if self.outputs.is_some() {
             crate::log::plain(&format!("error: {error}"));

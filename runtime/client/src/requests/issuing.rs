@@ -35,6 +35,13 @@ impl<W: Workload> Requests<W> {
         self.request(slot)
     }
 
+    /// Marks the new request `i` as one that the workload cannot make again. Its retries are exact copies, so it follows no redirect.
+    pub(crate) fn set_verbatim(&mut self, i: u64) {
+        if let Some(Some(waiting)) = self.slots.get_mut(self.newest) {
+            waiting.is_verbatim |= waiting.i == i;
+        }
+    }
+
     /// Waits no longer for the request in `slot`, the newest. If an answer comes, it is recognised.
     fn make_optional(&mut self, slot: usize) {
         if self.optional.len() == OPTIONAL_MAX

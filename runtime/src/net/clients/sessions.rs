@@ -4,7 +4,7 @@ use super::Client;
 use crate::ClientId;
 use crate::limits::{CLIENT_AWAY_ROUNDS_MAX, SESSIONS_EVICTED, SESSIONS_MAX};
 use crate::net::{Clients, Connection, Context};
-use crate::session::{CONFIRMATION_BYTES, Inbox};
+use crate::session::Inbox;
 use crate::turn_log::{Entry, TurnLog};
 use crate::wire::WireError;
 use crate::wire::frame::{self, Frame};
@@ -52,22 +52,29 @@ impl Clients {
             log.note(Entry::Client { role: client.role, client: client.id, frames }, stream_bytes > 0);
         }
         let is_live = cx.storage.durable().is_some_and(TurnLog::is_live);
-        let Some(client) = self.get_mut(at).filter(|_| requests > 0) else { return };
+        let Some(client) = self.get_mut(at).filter(|_| stream_bytes > 0) else { return };
         if is_live || !cx.storage.is_durable() {
             client.batch.count(requests);
         }
-        if let Some(session) = &mut client.session {
-            session.inbox.take(stream_bytes);
+        match &mut client.session {
+            Some(session) => session.inbox.take(stream_bytes),
+            None => client.received += stream_bytes as u64,
+        }
+        if client.session.is_some() || client.awaits_acknowledgement {
             self.heard.push(at);
         }
     }
 
-    /// Handles a control frame of a client, which only those with a session may send.
+    /// Handles a control frame of a client. Without a session, it may only request an acknowledgement.
     pub fn control(&mut self, at: usize, frame: Frame<'_>) -> Result<(), WireError> {
         match (self.get_mut(at), frame.channel) {
             (Some(Client { session: Some(_), queue, .. }), frame::ACKNOWLEDGE) => queue.outbox.confirmed(frame.payload),
             (Some(Client { session: Some(session), .. }), frame::CLOSE) => {
                 session.is_closed = true;
+                Ok(())
+            }
+            (Some(client), frame::CONFIRM) if frame.payload.is_empty() => {
+                client.awaits_acknowledgement = true;
                 Ok(())
             }
             _ => Err(WireError::Channel(frame.channel)),
@@ -96,18 +103,6 @@ impl Clients {
         idle.truncate(SESSIONS_EVICTED);
         cx.log.refusal("idle_sessions_ended", &[("count", &idle.len())]);
         idle.into_iter().for_each(|(.., at)| self.end(cx, at));
-    }
-
-    /// Acknowledges the requests of the turn, which is on disk before the acknowledgements leave.
-    pub fn acknowledge_all(&mut self, cx: &mut Context) {
-        for at in std::mem::take(&mut self.heard) {
-            let Some(client) = self.get_mut(at) else { continue };
-            let Some(session) = client.session.as_mut() else { continue };
-            if client.queue.outbox.confirm(&mut session.inbox) {
-                client.queue.outbox.hold(CONFIRMATION_BYTES);
-                self.mark(cx, at);
-            }
-        }
     }
 
     /// Begins or continues the session of a client. The client has received everything before the first position, and
