@@ -240,6 +240,19 @@ fn outputs_that_answer_nothing_are_events() {
     stop(served);
 }
 
+#[test]
+#[ignore = "slow: builds its own program, and waits for the timeout of the gateway"]
+fn an_input_that_a_frozen_process_has_not_acknowledged_gets_504() {
+    let served = serve(scratch("frozen_pins.ir", NOTES));
+    let post = || served.gateway().send("POST /notes", &[], r#"{"text": "one", "stars": 3}"#);
+    assert_eq!(served.signal(Signal::STOP, "/bin/board "), 1);
+    let response = post();
+    assert_eq!(served.signal(Signal::CONT, "/bin/board "), 1);
+    assert_eq!((response.status, &response.json()["unknown"]), (504, &json!(true)), "{response:?}");
+    assert_eq!(post().status, 202);
+    stop(served);
+}
+
 /// Locations, types and streams may be called like anything that is generated.
 #[test]
 #[ignore = "slow: builds its own program"]

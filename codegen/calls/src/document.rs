@@ -164,7 +164,7 @@ impl Writer {
             Some(reply) => {
                 responses.insert("200".into(), json!({ "description": "the reply", "content": content(reply) }))
             }
-            None => responses.insert("202".into(), json!({ "description": "the process has acknowledged the input; a durable one has synced it to its log" })),
+            None => responses.insert("202".into(), json!({ "description": "the process has acknowledged the input" })),
         };
         json!({ "operationId": self.id(id), "responses": responses })
     }

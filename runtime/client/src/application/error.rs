@@ -49,7 +49,8 @@ pub enum Error {
     },
     /// An input without a reply was queued or sent, and may have been applied, or may still be.
     #[error(
-        "{process} has not acknowledged the input: {why}. The input may or may not have been applied, so check its effect before you send it again"
+        "{process} has not acknowledged the input: {why}. The input may or may not have been applied, so check its \
+         effect before you send it again"
     )]
     Unacknowledged {
         /// The process.
@@ -103,7 +104,8 @@ pub enum Error {
     /// The request was not sent: its idempotency key is empty or too long, or the input cannot honor a key.
     #[error("not sent: invalid idempotency key: {0}")]
     InvalidIdempotencyKey(String),
-    /// The request had no effect: the running version of a service has no such method or other parameters, or a cluster has no such member.
+    /// The request had no effect: the running version of a service has no such method or other parameters, or a cluster has
+    /// no such member.
     #[error("not applied: {0}")]
     Rejected(String),
     /// The call of a service was applied, but the running version returns another type than the client expects.
