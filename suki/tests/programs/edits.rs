@@ -1,6 +1,7 @@
 //! A migration notices the edits of a Rust program that its plan does not show. Each version is compiled, and runs on one directory.
 
 use harness::Folder;
+use std::path::Path;
 use std::process::{Command, Output};
 
 const MAIN: &str = r#"use suki::prelude::*;
@@ -27,7 +28,7 @@ const RULES: &str =
 const DEPOSIT: &str = r#"{"port": "deposits", "value": {"account": 7, "cents": 100}, "wait": true}"#;
 
 /// Compiles a version of the program in `folder`.
-fn compile(folder: &Folder, main: &str, rules: &str) {
+fn compile(folder: &Path, main: &str, rules: &str) {
     for (name, text) in [("main.rs", main), ("rules.rs", rules), ("script.jsonl", DEPOSIT)] {
         harness::write(folder.join(name), text);
     }
@@ -39,7 +40,7 @@ fn compile(folder: &Folder, main: &str, rules: &str) {
 
 /// Makes a deposit. Checks the new total, or else the reason for a refusal.
 #[track_caller]
-fn check(folder: &Folder, flags: &[&str], expected: Result<u64, &str>) {
+fn check(folder: &Path, flags: &[&str], expected: Result<u64, &str>) {
     let mut program = Command::new(folder.join("ledger"));
     program.args(["run", "--as-written", "--data", "data", "--script", "script.jsonl"]).args(flags);
     let Output { status, stdout, stderr } = program.current_dir(folder).output().expect("it starts");
