@@ -12,7 +12,7 @@ const MAIN: &str = r#"use suki::prelude::*;
     #[suki::flow]
     fn totals(pays: Stream<(ClientId, Pay), Bank>) -> Stream<(ClientId, u64), Bank> {
         let sums = pays.key_by(|(_, pay)| rules::key(pay)).arrival_order().scan(|| 0u64, |sum, (client, pay), out| {
-            *sum += rules::net(&pay);
+            *sum += rules::credit(&pay);
             out.push((client, *sum));
         });
         sums.values()
@@ -24,7 +24,7 @@ const MAIN: &str = r#"use suki::prelude::*;
     }
     fn main() -> std::process::ExitCode { suki::run(ledger) }"#;
 const RULES: &str =
-    "pub fn key(pay: &crate::Pay) -> u64 { pay.account } pub fn net(pay: &crate::Pay) -> u64 { pay.cents }";
+    "pub fn key(pay: &crate::Pay) -> u64 { pay.account } pub fn credit(pay: &crate::Pay) -> u64 { pay.cents }";
 const DEPOSIT: &str = r#"{"port": "deposits", "value": {"account": 7, "cents": 100}, "wait": true}"#;
 
 /// Compiles a version of the program in `folder`.

@@ -128,10 +128,17 @@ fn each_program_is_that_of_its_text() {
 }
 
 #[test]
-fn each_state_has_the_name_that_it_has_in_the_text() {
+fn each_state_has_the_statement_that_it_has_in_the_text() {
     for (name, build) in PROGRAMS {
         let program = build().unwrap_or_else(|problems| panic!("{name}:\n{problems}")).program;
-        assert_eq!(suki_physical::state_labels(&program), suki_physical::state_labels(&written(name)), "{name}");
+        // The Rust library divides some flows into several functions, so only the statement and the outermost flow are compared.
+        let [found, expect] = [program, written(name)].map(|program| {
+            let outer = |label: String| Vec::from_iter(label.split(['.', ':']).take(2).map(String::from));
+            Vec::from_iter(
+                suki_physical::state_labels(&program).into_iter().map(|(section, label)| (section, outer(label))),
+            )
+        });
+        assert_eq!(found, expect, "{name}");
     }
 }
 
