@@ -16,6 +16,7 @@ thread_local! {
     static IS_BUFFERING: Cell<bool> = const { Cell::new(false) };
     static FLUSH: Cell<Option<fn()>> = const { Cell::new(None) };
     static IS_STOPPING: Cell<bool> = const { Cell::new(false) };
+    static IS_VERIFYING: Cell<bool> = const { Cell::new(false) };
 }
 
 /// What is done with answers in the current turn.
@@ -91,7 +92,7 @@ pub fn is_logged() -> bool {
 }
 
 /// Whether the current turn is replayed from the log.
-pub(crate) fn is_repeated() -> bool {
+pub fn is_repeated() -> bool {
     IS_QUIET.get() || TURN.with(|turn| turn.try_borrow().is_ok_and(|turn| matches!(*turn, Turn::Repeated(_))))
 }
 
@@ -252,6 +253,23 @@ pub(crate) fn read_now<T>(rows_max: Option<usize>, read: impl FnOnce() -> T) -> 
     ROWS_MAX.set(None);
     ARE_HELD.set(were_held);
     rows
+}
+
+/// Runs `read`, in which sources [verify](verify_source) their input instead of reading it.
+pub(crate) fn verifying(read: impl FnOnce()) {
+    IS_VERIFYING.set(true);
+    read();
+    IS_VERIFYING.set(false);
+}
+
+/// Returns whether the source that is being read has ended before this start. It must then call [`verify_source`], and yield no rows.
+pub fn is_verifying() -> bool {
+    IS_VERIFYING.get()
+}
+
+/// Runs `compare`, which panics if the input of a source has changed. Unlike [`io`] it logs nothing, so replay does not depend on it.
+pub fn verify_source(compare: impl FnOnce()) {
+    crate::poison::external(compare);
 }
 
 /// Runs a turn that polls one source. Returns the number of its rows, and whether it is a program that has not exited.

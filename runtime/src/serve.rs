@@ -246,6 +246,10 @@ pub(crate) async fn start(
         let folder = options.data.as_deref().ok_or(JournalError::NoFolder)?;
         net.members.resume_as(&mut *node, stored);
         durable::open(&mut *node, &mut net, &recovered, folder, &options)?;
+        if net.scopes.progress.is_some() && !crate::answers::is_simulated() {
+            // A job verifies its files in its first turn after the replay, and reports its end only then.
+            net.again();
+        }
     } else {
         if let Some(data) = options.data.as_deref().filter(|_| !has_disks) {
             Folder::new(data, &plan.name(me)).check_unused()?;

@@ -194,6 +194,8 @@ pub struct Staged {
     spare: gate::Spare,
     /// The operators whose deferred elements have been reported since the process started.
     reported_holders: BTreeSet<u32>,
+    /// Whether the files that had ended before this start have been compared with their positions.
+    has_verified_files: bool,
 }
 
 impl Staged {
@@ -228,6 +230,7 @@ impl Staged {
             rows_max: None,
             spare: gate::Spare::default(),
             reported_holders: BTreeSet::new(),
+            has_verified_files: false,
         }
     }
 
@@ -336,7 +339,8 @@ impl Staged {
         if self.state.progress.is_finished && self.schedule.is_finite {
             answers::finish_sinks();
         }
-        net.scopes.progress = Some(self.state.progress);
+        let is_finished = self.state.progress.is_finished && !self.must_verify_files();
+        net.scopes.progress = Some(Progress { is_finished, ..self.state.progress });
 
         let clocks = self.schedule.scopes.iter().zip(&self.state.positions);
         let mut disarmed: Vec<u16> = clocks.filter(|(_, at)| !at.clock.is_armed).flat_map(|(it, _)| it.timer).collect();
@@ -394,7 +398,7 @@ impl Node for Staged {
         }
         self.state.split_inputs.begin_turn();
         self.flush_split_outputs(net);
-        self.operators.turn(net);
+        self.turn_and_verify_files(net);
         self.deliver_outer(net);
         (0..self.steps.len()).for_each(|scope| self.deliver(scope, net));
         self.check_idle(net);

@@ -3,6 +3,7 @@
 //! Most checks take a [`BackEnd`]. They run by default for the Rust examples, which are built already, and in a campaign for the `.ir` ones.
 
 mod composed;
+mod inputs;
 pub mod jobs;
 mod late;
 mod memory;

@@ -96,11 +96,14 @@ impl File {
         };
         let lines = format!("{rows}.sort().map(|{}| -> String {{ {line} }})", tuple(names()));
         let header = relation.columns.iter().map(|(name, _)| name.as_str()).collect::<Vec<_>>().join(&self.delimiter);
-        let append = "|text, line| *text += cat(\"\\n\", line.as_str()).as_str()";
         match &self.path {
             Some(path) if !self.has_header => format!("{lines}.write_to(lines({path:?}))"),
-            Some(path) => format!("{lines}.fold(|| String::from({header:?}), {append}).write_to(lines({path:?}))"),
+            Some(path) => {
+                let table = format!("{lines}.fold(|| vec![String::from({header:?})], |all, line| all.push(line))");
+                format!("{table}.flat_map(|all| all).write_to(lines({path:?}))")
+            }
             None => {
+                let append = "|text, line| *text += cat(\"\\n\", line.as_str()).as_str()";
                 const RULE: &str = "\n===============";
                 let header = if self.has_header { format!("\n{header}") } else { String::new() };
                 let title = format!("---------------\n{}{header}{RULE}", relation.name);

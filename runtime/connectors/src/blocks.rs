@@ -4,7 +4,7 @@
 //! converts one into the other.
 
 use crate::directory::{Files, files};
-use crate::position::{Checksum, Position, RowReader};
+use crate::position::{Checksum, Position, RowReader, refuse_changed_input, verify};
 use crate::text::{Bytes, Text};
 use crate::{ROW_BYTES_MAX, fail};
 use memchr::{memchr, memchr_iter, memchr2};
@@ -127,6 +127,15 @@ pub fn read<T, C: Context<T>, R: RowReader<T>>(
     open: Open<'_, C>,
     reader: impl Fn(&str, Vec<u8>, Extent, C) -> R,
 ) -> Option<Vec<T>> {
+    if answers::is_verifying() {
+        let prefix = (*prefix)?;
+        verify(path, || {
+            let mut cutter = Cutter::new(path);
+            cutter.skip_prefix::<T>(path, open, prefix, drop);
+            cutter.next_block::<T>(open, 1).is_none()
+        });
+        return Some(Vec::new());
+    }
     let rows_of = |(text, mut trailer): Block<C>| {
         if let Some(header) = trailer.context.header() {
             *header = trailer.header;
@@ -202,6 +211,9 @@ impl<C> Cutter<C> {
             visit(block);
         }
         if self.prefix != prefix {
+            if answers::is_verifying() {
+                refuse_changed_input(path);
+            }
             fail(&format!(
                 "{path} has changed in the part that was read before this start. Restore it, or start again with another --data"
             ));

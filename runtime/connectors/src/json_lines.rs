@@ -1,7 +1,7 @@
 //! Files with a JSON value on each line.
 
 use crate::blocks::{self, Cutter, Extent, FileCutter, Prefix, Source};
-use crate::position::{Checksum, Resumed, RowReader, advance};
+use crate::position::{Checksum, Resumed, RowReader, advance_file};
 use crate::text::{Bytes, Text, unmarked};
 use crate::{ROW_BYTES_MAX, excerpt, fail, line_of, sink, type_name};
 use serde::de::DeserializeOwned;
@@ -52,7 +52,7 @@ impl JsonLinesConnector {
         let reader = |path: &str, text, extent, ()| Lines::new(path, Text::decoded(text), extent);
         let split = blocks::read(Source { path, taken, checksum, prefix, cutter }, &FileCutter::of_lines, reader);
         split.unwrap_or_else(|| {
-            advance(taken, checksum, |position, count| {
+            advance_file(path, taken, checksum, |position, count| {
                 let whole =
                     |path: &str, _: Option<&Lines>| Lines::new(path, Text::open(path, false), Extent::default());
                 open.get_or_insert_with(|| Resumed::at::<T>(path, position, whole)).piece(whole, |it| it.len() >= count)

@@ -1,13 +1,14 @@
 //! Text files with one `String` on each line.
 
 use crate::blocks::{self, Cutter, Extent, FileCutter, Prefix, Source};
-use crate::position::{Checksum, Resumed, RowReader, advance};
+use crate::position::{Checksum, Resumed, RowReader, advance_file};
 use crate::text::{Bytes, Text, unmarked};
 use crate::{ROW_BYTES_MAX, excerpt, fail, sink, stdout};
 use serde::{Deserialize, Serialize};
 use std::any::Any;
 use std::fmt;
 use std::io::{BufRead, BufReader, Read};
+use suki_runtime::answers;
 use suki_runtime::staged::{Format, Target};
 
 /// The text that is read in one turn. Its elements then stay in the cache on their way through the operators.
@@ -45,7 +46,7 @@ impl LinesConnector {
         let reader = |path: &str, text, extent, ()| Reader::new(path, Text::decoded(text), extent);
         let split = blocks::read(Source { path, taken, checksum, prefix, cutter }, &FileCutter::of_lines, reader);
         let lines = split.unwrap_or_else(|| {
-            advance(taken, checksum, |position, count| {
+            advance_file(path, taken, checksum, |position, count| {
                 let (whole, mut bytes) =
                     (|path: &str, _: Option<&Reader>| Reader::new(path, Text::open(path, false), Extent::default()), 0);
                 open.get_or_insert_with(|| Resumed::at(path, position, whole)).piece(whole, |piece: &[String]| {
@@ -63,9 +64,12 @@ impl LinesConnector {
     /// Appends an element as a line. Returns nothing to log.
     ///
     /// # Panics
-    /// Panics if the file cannot be written.
+    /// Panics if the element contains a line break, or if the file cannot be written.
     pub fn write(&self, element: &(impl Serialize + ?Sized)) -> String {
-        sink::to_file(&self.path, self, |_| stdout::line(element))
+        // A panic within `to_file` would count as a fault of the file, and not of the message with this element.
+        let mut line = Vec::new();
+        self.encode(element, false, &mut line);
+        sink::to_file(&self.path, self, |_| line)
     }
 }
 
@@ -77,7 +81,19 @@ impl Format for LinesConnector {
     }
 
     fn encode<T: Serialize + ?Sized>(&self, element: &T, _: bool, out: &mut Vec<u8>) {
+        let start = out.len();
         stdout::append_line(element, out);
+        let text = &out[start..out.len() - 1];
+        // A logged turn must replay as it has run.
+        if memchr::memchr2(b'\n', b'\r', text).is_some() && !answers::is_repeated() {
+            let escaped = String::from_utf8_lossy(text).replace('\n', "\\n").replace('\r', "\\r");
+            fail(&format!(
+                "{}: the element `{}` contains a line break, so it would become several lines. Write it with `json_lines`, or replace \
+                 its line breaks",
+                self.path,
+                excerpt(escaped.as_bytes())
+            ));
+        }
     }
 }
 

@@ -8,7 +8,7 @@ mod times;
 mod value;
 
 use crate::input_file::{CHANGED, InputFile};
-use crate::position::{Checksum, Position, advance};
+use crate::position::{Checksum, Position, advance_file};
 use crate::{fail, type_name};
 use ::parquet::basic::ConvertedType;
 use ::parquet::file::reader::{FileReader, SerializedFileReader};
@@ -69,7 +69,7 @@ impl ParquetConnector {
     /// The file cannot be read, or a row is no `T`.
     pub fn read<T: Serialize + DeserializeOwned>(&mut self) -> Vec<T> {
         let ParquetConnector { path, taken, checksum, open } = self;
-        advance(taken, checksum, |position, count| {
+        advance_file(path, taken, checksum, |position, count| {
             let rows = open.get_or_insert_with(|| Rows::open(path, position));
             (rows.elements(count), Some(rows.checksum.0))
         })

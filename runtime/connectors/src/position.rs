@@ -128,6 +128,9 @@ impl Position {
     pub fn seek(self, path: &str, mut next: impl FnMut() -> Option<Checksum>) {
         let Position { taken, checksum } = self;
         let changed = |how: &str| -> ! {
+            if answers::is_verifying() {
+                refuse_changed_input(path);
+            }
             fail(&format!(
                 "{path} has changed: {taken} rows were read from it before this start, and {how}. Restore those rows, and add \
                  new ones after them. To read another file from its start, rename the stream and upgrade with `--drop`"
@@ -141,6 +144,41 @@ impl Position {
             changed("it now starts with different rows");
         }
     }
+}
+
+/// Ends a job whose input at `path` differs from what it has read to the end.
+pub fn refuse_changed_input(path: &str) -> ! {
+    fail(&format!(
+        "{path} has changed since this job read it, so the results in this --data are those of the earlier input. To process the new \
+         one, start again with another --data; otherwise put the earlier input back"
+    ))
+}
+
+/// Returns the next elements of the file at `path` like [`advance`]. If the file has ended before this start, verifies it instead.
+///
+/// # Panics
+/// Panics if a file that is verified has other rows, or more.
+pub fn advance_file<T: Serialize + DeserializeOwned>(
+    path: &str,
+    taken: &mut u64,
+    checksum: &mut Option<u64>,
+    read: impl FnOnce(Position, usize) -> (Vec<T>, Option<u64>),
+) -> Vec<T> {
+    if !answers::is_verifying() {
+        return advance(taken, checksum, read);
+    }
+    verify(path, || read(Position { taken: *taken, checksum: *checksum }, 1).0.is_empty());
+    Vec::new()
+}
+
+/// Ends the job unless the input at `path` `is_unchanged`. A pipe or a device cannot be read again, and counts as unchanged.
+pub fn verify(path: &str, is_unchanged: impl FnOnce() -> bool) {
+    let is_stream = std::fs::metadata(path).is_ok_and(|found| !found.is_file() && !found.is_dir());
+    answers::verify_source(|| {
+        if !is_stream && !is_unchanged() {
+            refuse_changed_input(path);
+        }
+    });
 }
 
 /// Returns the next elements of a source, and advances its position. During replay, both come from the log.

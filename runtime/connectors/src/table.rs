@@ -13,7 +13,7 @@ mod write;
 
 use crate::blocks::{self, Context, Cutter, Extent, FileCutter, Prefix, Source};
 use crate::fail;
-use crate::position::{Checksum, Resumed, RowReader, advance};
+use crate::position::{Checksum, Resumed, RowReader, advance_file};
 use crate::text::{Bytes, Text};
 use csv::{ReaderBuilder, StringRecord};
 use layout::Layout;
@@ -132,7 +132,7 @@ impl CsvConnector {
             rows
         };
         blocks::read(Source { path, taken, checksum, prefix, cutter }, &open_cutter, reader).unwrap_or_else(|| {
-            advance(taken, checksum, |position, count| {
+            advance_file(path, taken, checksum, |position, count| {
                 let whole = |path: &str, previous: Option<&Rows>| {
                     Rows::open::<T>(path, *options, resumed == Some(path), previous)
                 };

@@ -407,3 +407,18 @@ fn a_file_may_grow_or_be_replaced_while_it_is_read_but_not_be_overwritten() {
         }
     }
 }
+
+#[test]
+fn lines_refuses_an_element_with_a_line_break() {
+    use suki_runtime::staged::Format;
+    let path = file("broken-lines.txt", "");
+    let sink = suki_connectors::lines(&path);
+    for (text, shown) in [("a\nb", "a\\nb"), ("a\rb", "a\\rb"), ("a\r\n", "a\\r\\n")] {
+        let expect = format!("broken-lines.txt: the element `{shown}` contains a line break");
+        for error in [refused(|| sink.write(text)), refused(|| sink.encode(text, true, &mut Vec::new()))] {
+            assert!(error.contains(&expect) && error.contains("`json_lines`"), "{error}");
+        }
+    }
+    sink.write("a\tb");
+    assert_eq!(std::fs::read_to_string(&path).expect("it exists"), "a\tb\n");
+}

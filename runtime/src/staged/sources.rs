@@ -213,6 +213,39 @@ impl Staged {
             })
     }
 
+    /// Returns whether this process of a job has yet to compare the files that it has read to their end.
+    pub(super) fn must_verify_files(&self) -> bool {
+        self.schedule.is_finite && !self.has_verified_files && !is_draining() && !answers::is_simulated()
+    }
+
+    /// Runs a turn of the operators. In the first one after a replay, the sources that have ended fail if their files have changed.
+    ///
+    /// They yield no rows and log nothing, so a replay of this turn has the same result without them.
+    pub(super) fn turn_and_verify_files(&mut self, net: &mut Net) {
+        if answers::is_repeated() || !self.must_verify_files() {
+            return self.operators.turn(net);
+        }
+        self.has_verified_files = true;
+        // The partitions that parse a split file have no position.
+        let is_parser = |file: usize| self.split_inputs.iter().any(|input| input.parser == file);
+        let files = self.schedule.files.iter().enumerate();
+        let ended =
+            files.filter(|(at, it)| self.state.ended[*at] && runs(self.plan, self.me, it.role) && !is_parser(*at));
+        let ended = Vec::from_iter(ended.map(|(_, file)| (file.operator, file.timer)));
+        if ended.is_empty() {
+            return self.operators.turn(net);
+        }
+        answers::verifying(|| {
+            for (operator, timer) in ended {
+                match timer {
+                    None => _ = self.operators.perform(Action::Read { operator }, net),
+                    Some(timer) => self.operators.fire(timer),
+                }
+            }
+            self.operators.turn(net);
+        });
+    }
+
     /// Reads the next rows of a source. Returns whether it had any, or has ended.
     fn read(&mut self, file: usize, net: &mut Net) -> bool {
         // Small pieces give a simulation more schedules, and must not depend on its speed.

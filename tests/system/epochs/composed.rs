@@ -127,12 +127,14 @@ fn check_migrations(back_end: BackEnd, name: &str, commands: impl Fn(&Path) -> V
     }
     feed(&folder, &times);
     fs::remove_file(folder.join("more")).expect("it exists");
-    write(folder.join("table.csv"), "it is not read again");
     let finished = run(last.args(["--data", "state"]));
     assert!(finished.code == 0 && folder.join("state/before").exists(), "{finished:?}");
     assert!(!finished.stderr.contains("files of an earlier run"), "{finished:?}");
     assert_eq!(finished.stderr.contains("another executable has begun"), name == "rebuilt", "{finished:?}");
     assert_eq!(published(&folder, &OUTPUTS), expected);
+    // The table had ended before the first migration.
+    write(folder.join("table.csv"), "0,10\n");
+    run(&mut last).exits(2, "table.csv has changed since this job read it");
 }
 
 #[test]

@@ -39,6 +39,9 @@ impl Closures for Evaluated {
             Expr::Binary(step) if matches!(step.op, BinOp::AddAssign(_)) => {
                 Value::Text(text(&arguments[0]).to_string() + text(&eval(&step.right, &variables)))
             }
+            Expr::MethodCall(step) if step.method == "push" => {
+                Value::Sequence([arguments[0].items(), &[eval(&step.args[0], &variables)]].concat())
+            }
             body => return Ok(eval(body, &variables)),
         };
         Ok(Value::Unit)

@@ -31,7 +31,12 @@ fn run(datalog: &str, read: impl Fn(&str) -> String) -> Files {
     for (id, rows) in &evaluation.expect("it runs").epochs[0].results {
         let text = |row: &Value| if let Value::Text(text) = row { text.clone() } else { panic!("{row} is not a line") };
         let lines = rows.iter().flat_map(|row| text(row).split('\n').map(str::to_string).collect::<Vec<_>>());
-        files.entry(path(&program.operator(*id).op)).or_default().extend(lines);
+        let file = path(&program.operator(*id).op);
+        assert!(
+            file == "stdout" || rows.iter().all(|row| !text(row).contains('\n')),
+            "`lines` refuses a row of {file}"
+        );
+        files.entry(file).or_default().extend(lines);
     }
     files
 }

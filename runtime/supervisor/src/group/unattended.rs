@@ -67,11 +67,12 @@ impl<'a> ProcessGroup<'a> {
         context.dir.lock_data()?;
         let (began, data) = (Instant::now(), context.dir.data());
         if context.dir.is_durable() && process_directories(&data).is_ok_and(|all| !all.is_empty()) {
-            let note = format!(
-                "continuing the run in {}; a file that it has read to the end is not read again, even if it has changed. To start \
-                 again, choose another --data",
-                data.display()
-            );
+            let files = match ending {
+                Ending::ByItself => "",
+                Ending::OnSignal => " A file that it has read to the end is not read again, even if it has changed.",
+            };
+            let note =
+                format!("continuing the run in {}.{files} To start again, choose another --data", data.display());
             context.report(Progress::Note(&note));
         }
         if ending == Ending::OnSignal {
