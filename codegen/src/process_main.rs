@@ -86,7 +86,15 @@ impl Glue<'_> {
         let types = has_types.then(|| quote!(fn log_types(&self) -> &'static [&'static str] { &[#(#types),*] }));
         let issuers = Some(self.plan.log_issuers()).filter(|all| has_types && all.iter().any(|text| !text.is_empty()));
         let issuers = issuers.map(|all| quote!(fn log_issuers(&self) -> &'static [&'static str] { &[#(#all),*] }));
-        let node = quote!(impl Node for Glue { #node #types #issuers #keep #detour #ports });
+        let is_declared = matches!(used, Use::Process(_)) && self.process.is_declared_durable(self.plan.program);
+        let declared = is_declared.then(|| {
+            quote!(
+                fn is_declared_durable(&self) -> bool {
+                    true
+                }
+            )
+        });
+        let node = quote!(impl Node for Glue { #node #types #issuers #declared #keep #detour #ports });
         let (imports, constant) = (imports(), self.plan.constant());
         let (staged, made) = self.staged(&roles, quote!(Glue { #(#made,)* #(#written_made,)* #(#list_made,)* #(#relays: suki_runtime::Relay::default(),)* me }));
         let main = match used {

@@ -72,8 +72,14 @@ fn programs(plan: &Plan, manifest: &Manifest, is_served: bool, page: &mut String
     if !manifest.has_rejoin() {
         page.push_str("| `deploy/` | deployment files, described below |\n");
     }
-    page.push_str(
-        "\nEach process writes its address to a shared directory. With `--durable yes`, a process stores its state in\n\
+    let is_declared = plan.program.names_durable();
+    let (durable, volatile) = match is_declared {
+        true => ("A `#[durable]` process", "With `--in-memory`"),
+        false => ("With `--durable yes`, a process", "Without `--durable yes`"),
+    };
+    let _ = write!(
+        page,
+        "\nEach process writes its address to a shared directory. {durable} stores its state in\n\
          `data`, so it can be killed and restarted with the same command.\n\n```sh\n\
          cargo build --release --features durable\nmkdir at\n",
     );
@@ -81,7 +87,7 @@ fn programs(plan: &Plan, manifest: &Manifest, is_served: bool, page: &mut String
         page.push_str("suki-opt member init data .    # only before the first start\n");
     }
     for kind @ ProcessEntry { name, parts, durable, rejoin, .. } in &manifest.processes {
-        let durable = if *durable || rejoin.is_some() { " --durable yes" } else { "" };
+        let durable = if !is_declared && (*durable || rejoin.is_some()) { " --durable yes" } else { "" };
         let mut line =
             format!("target/release/{name} --member $member --part $part --membership at --data data{durable} &");
         for (what, count) in [("part", *parts), ("member", kind.members)] {
@@ -102,8 +108,9 @@ fn programs(plan: &Plan, manifest: &Manifest, is_served: bool, page: &mut String
         let name = gateway::name(&manifest.program);
         let _ = writeln!(page, "target/release/{name} --membership at --listen 127.0.0.1:8080");
     }
-    page.push_str(
-        "```\n\nWithout `--durable yes`, processes are faster but lose their state in a crash, and `--features durable` \
+    let _ = write!(
+        page,
+        "```\n\n{volatile}, processes are faster but lose their state in a crash, and `--features durable` \
          is not\nneeded. With `--features tls` and `--tls FOLDER`, they only accept peers that have a certificate, which\n\
          `suki-opt certificates .` creates in `tls`. `--profile measure` instead of `--release` takes longer to build, \
          and\ngives the fastest executables. An executable prints its usage when it is given an unknown flag.\n",

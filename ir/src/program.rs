@@ -219,6 +219,17 @@ impl Program {
         self.locations.iter().any(|location| location.wishes.durable)
     }
 
+    /// Describes the first declaration that promises state beyond the end of a process: a `#[durable]` location, or a log.
+    pub fn declared_storage(&self) -> Option<String> {
+        let durable = self.locations.iter().find(|location| location.wishes.durable);
+        durable.map(|location| format!("`{}` is declared durable", location.name)).or_else(|| {
+            self.operators.iter().find_map(|operator| match &operator.op {
+                Op::PersistTo { log } => Some(format!("it writes the log `{log}`")),
+                _ => None,
+            })
+        })
+    }
+
     /// Returns whether each process and cluster is declared `#[durable]`.
     pub fn declares_all_durable(&self) -> bool {
         self.location_ids().all(|id| self.members(id) == 0 || self.location(self.family(id)).wishes.durable)

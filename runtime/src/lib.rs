@@ -92,7 +92,7 @@ pub use suki_runtime_base::{
 };
 use suki_runtime_base::{
     block_file, cpu_time, environment, flags, folder, handshake, ids, journal, msgpack, notice, quarantine,
-    read_buffer, service_id, session, stage, stored, transport,
+    read_buffer, service_id, session, stage, start_record, stored, transport,
 };
 pub use suki_runtime_base::{
     congestion, control, counters, data_directory, disk, file_lock, handed, idempotency, limits, log, parent_watch,

@@ -76,6 +76,11 @@ pub trait Node {
         false
     }
 
+    /// Returns whether the program's `#[durable]` attributes make `--durable yes` the default of this process.
+    fn is_declared_durable(&self) -> bool {
+        false
+    }
+
     /// By channel: what other plans of the program know it by. Without an implementation the process works with none of them.
     fn hops(&self) -> &'static [Hop] {
         &[]
@@ -165,6 +170,9 @@ impl<N: Node + ?Sized> Node for Box<N> {
     }
     fn is_opaque(&self) -> bool {
         (**self).is_opaque()
+    }
+    fn is_declared_durable(&self) -> bool {
+        (**self).is_declared_durable()
     }
     fn hops(&self) -> &'static [Hop] {
         (**self).hops()

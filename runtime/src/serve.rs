@@ -77,25 +77,29 @@ fn serve_boxed(plan: &'static Plan, process: u16, compiled: Option<Compiled<'_>>
     #[cfg(feature = "durable")]
     let from =
         arguments.next_if(|first| first == taking_over::TAKE_OVER).map(|_| taking_over::origin(&mut arguments, text));
-    let options = match ProcessArgs::parse(arguments).and_then(ProcessArgs::into_options) {
+    let arguments = Vec::from_iter(arguments);
+    let mut options = match ProcessArgs::parse(arguments.iter().cloned()).and_then(ProcessArgs::into_options) {
         // A snapshot process would have to load the previous snapshot.
         Ok(options) if crate::wire::named::may_save_unreadable() => Options { settle: None, ..options },
         Ok(options) => Options { settle: Some(settle_command), ..options },
-        Err(error) => {
-            crate::log::plain(&format!("{error}\n\n{}", flags::USAGE));
-            return ExitCode::from(2);
-        }
+        Err(error) => return refuse_flags(&error),
     };
     let place = Place { process, member: options.member, part: options.part };
     install_panic_hook(plan.name(place));
     earlier_log::prepare();
     crate::guard::suspend_if_offline(settles);
+    // The node knows the declaration, and only the flags tell which node to create.
+    let node = node(place);
+    match ProcessArgs::parse_with_default(arguments.into_iter(), node.is_declared_durable()) {
+        Ok(args) => options.durable = args.durable,
+        Err(error) => return refuse_flags(&format!("{}: {error}", plan.name(place))),
+    }
     if settles {
-        return settle(plan, process, &options, node(place));
+        return settle(plan, process, &options, node);
     }
     #[cfg(feature = "durable")]
     if let Some(from) = from {
-        return taking_over::take_over(plan, process, &options, node(place), &from);
+        return taking_over::take_over(plan, process, &options, node, &from);
     }
     #[cfg(feature = "durable")]
     if let Some(data) = options.data.as_deref().filter(|_| options.durable)
@@ -109,7 +113,7 @@ fn serve_boxed(plan: &'static Plan, process: u16, compiled: Option<Compiled<'_>>
         crate::log::plain(&format!("{}: cannot start a thread: {error}", plan.name(place)));
         return ExitCode::FAILURE;
     }
-    match run(plan, process, options, node(place)) {
+    match run(plan, process, options, node) {
         Ok(ended) => ExitCode::from(ended.code()),
         Err(error) => {
             earlier_log::retry(&error);
@@ -117,6 +121,11 @@ fn serve_boxed(plan: &'static Plan, process: u16, compiled: Option<Compiled<'_>>
             ExitCode::FAILURE
         }
     }
+}
+
+fn refuse_flags(error: &str) -> ExitCode {
+    crate::log::plain(&format!("{error}\n\n{}", flags::USAGE));
+    ExitCode::from(2)
 }
 
 /// This program with the same arguments.

@@ -418,6 +418,10 @@ impl Node for Staged {
 
     // `forms` and `hops` keep their defaults, so that processes with scopes never run beside another version or plan.
 
+    fn is_declared_durable(&self) -> bool {
+        self.operators.is_declared_durable()
+    }
+
     fn interface(&self) -> &'static str {
         self.operators.interface()
     }

@@ -93,7 +93,7 @@ const PLANNERS: &[&str] =
 
 #[rustfmt::skip]
 const HEADINGS: &[Heading] = &[
-    ("Serving", &["run"], &["http", "serve", "data", "log-bytes"]),
+    ("Serving", &["run"], &["http", "serve", "data", "in-memory", "log-bytes"]),
     ("Workload", &["run", "profile"], &[
         "seconds", "requests", "connections", "outstanding", "rate", "settle", "seed", "check-share",
     ]),

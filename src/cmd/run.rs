@@ -119,6 +119,13 @@ fn check_paths(args: &RunArgs) -> Result<(), Problem> {
     }
 }
 
+/// Checks that the flags suit `program`. Returns how it ends, if it has no clients.
+fn check_flags(args: &RunArgs, program: &Program) -> Result<Option<Ending>, Problem> {
+    let ending = args.check_ending(Ending::of(program))?;
+    args.check_storage(program.declared_storage()).map_err(|(why, fix)| Problem::could_not_run(why).help(fix))?;
+    Ok(ending)
+}
+
 /// The executables of a plan, ready to start.
 struct Built {
     manifest: Manifest,
@@ -137,7 +144,7 @@ struct Built {
 fn generated(args: &Args, choice: &Choice<'_>, asked: &StopSignal, ui: &Ui) -> Result<Built, Problem> {
     let Chosen { program, text, which, workspace, stored } = asked.interruptible(|| choice.of_file(&args.file, ui))?;
     connectors::check(&program, &text)?;
-    let ending = args.run.check_ending(Ending::of(&program))?;
+    let ending = check_flags(&args.run, &program)?;
     if let Some(why) = ending.and_then(|_| suki_ir::scope::unclosed_windows(&program)) {
         return Err(Problem::could_not_run(why).help("`suki-opt explain S0115` shows the fix"));
     }
@@ -157,7 +164,8 @@ fn generated(args: &Args, choice: &Choice<'_>, asked: &StopSignal, ui: &Ui) -> R
 
 /// Installs a Rust program.
 fn provided(args: &Args, compiled: Compiled, stored: Record) -> Result<Built, Problem> {
-    let (ending, folder) = (args.run.check_ending(Ending::of(&compiled.program))?, args.run.directory()?);
+    let ending = check_flags(&args.run, &compiled.program)?;
+    let folder = args.run.directory()?;
     if args.run.runs_workload() && ending.is_none() {
         return Err(Problem::could_not_run(format!(
             "cannot run the workload of the Rust program {}",

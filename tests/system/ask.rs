@@ -175,7 +175,7 @@ fn check_undecided(test: &str, flags: &[&str]) {
 #[test]
 #[ignore = "slow: waits for processes"]
 fn a_callee_without_the_session_leaves_a_request_undecided() {
-    check_undecided("ask-volatile", &[]);
+    check_undecided("ask-volatile", &["--in-memory"]);
     check_undecided("ask-wiped", &["--data", "state"]);
 }
 
@@ -185,7 +185,7 @@ fn a_mismatched_callee_is_reported_and_gets_no_request() {
     let (program, folder) = (in_rust("suki-ask"), fresh("ask-mismatch"));
     let cart = durable(&program, "cart", &folder, AS_WRITTEN);
     cart.await_log("start it with `--serve inventory`, or set SUKI_MEMBERSHIP_INVENTORY");
-    let serve = |name| start(&program, name, &folder, &["--serve", "inventory", "--plan", "source"]);
+    let serve = |name| start(&program, name, &folder, &["--serve", "inventory", "--in-memory", "--plan", "source"]);
     scope(|threads| {
         let waiting = threads.spawn(|| checkout(&cart, "tea", 1));
         for (name, expected) in [

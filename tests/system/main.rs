@@ -36,6 +36,7 @@ mod rates;
 mod run;
 mod serving;
 mod shards;
+mod storage;
 #[path = "../support/mod.rs"]
 mod support;
 mod toolchain;

@@ -103,6 +103,15 @@ pub fn role(at: LocationId) -> u16 {
     number(at.index())
 }
 
+impl Process {
+    /// Returns whether the `#[durable]` attributes of `program` make this process durable by default.
+    ///
+    /// That includes a `#[rejoin]` member without a disk, which learns from the default that others have one.
+    pub fn is_declared_durable(&self, program: &suki_ir::Program) -> bool {
+        program.names_durable() && (self.is_durable || self.rejoin.is_some())
+    }
+}
+
 pub(crate) fn number(index: usize) -> u16 {
     u16::try_from(index).unwrap_or(u16::MAX)
 }

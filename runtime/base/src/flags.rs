@@ -12,7 +12,8 @@ pub const USAGE: &str = "\
 --listen ADDRESS   host:port, *:port or unix:PATH instead of the address in the membership, or * for its port on all interfaces (127.0.0.1:0)
 --flush turn|each  write once per peer and turn, or once per message (turn)
 --data DIR         directory for logs and snapshots
---durable yes|no   persist the whole state, and recover it after a crash; must match on all processes and clients (no)
+--durable yes|no   persist the whole state in --data, and recover it after a crash (yes for a #[durable] location, else no)
+--in-memory        run a #[durable] location with --durable no, so that its state ends with the process
 --log-bytes N      log size that a durable process retains beside its snapshots; a larger state raises it (134217728)
 --message-mib N    size limit of a request or reply in MiB, from 1 to 128 ($SUKI_MESSAGE_MIB, or 32)
 --tls FOLDER       require mutual TLS, with ca.crt, tls.crt and tls.key from this directory
@@ -22,6 +23,9 @@ pub const USAGE: &str = "\
 
 /// The value of `--listen` that takes its port from the membership.
 pub const ALL_INTERFACES: &str = "*";
+
+/// The only flag of a process without a value.
+const IN_MEMORY: &str = "--in-memory";
 
 /// The variable with the default of `--message-mib`. It reaches the processes that `run` starts.
 const MESSAGE_MIB: &str = "SUKI_MESSAGE_MIB";
@@ -53,8 +57,20 @@ impl ProcessArgs {
     /// # Errors
     /// Describes the first invalid or missing flag.
     pub fn parse(arguments: impl Iterator<Item = String>) -> Result<Self, String> {
-        let mut args = Self::default();
-        for (flag, value) in flag_values(arguments)? {
+        Self::parse_with_default(arguments, false)
+    }
+
+    /// Parses like [`ProcessArgs::parse`]. If the program `is_declared_durable` at this process, so is the result unless a flag opts out.
+    ///
+    /// # Errors
+    /// Describes the first invalid or missing flag.
+    pub fn parse_with_default(
+        arguments: impl Iterator<Item = String>,
+        is_declared_durable: bool,
+    ) -> Result<Self, String> {
+        let (in_memory, arguments): (Vec<_>, Vec<_>) = arguments.partition(|argument| argument == IN_MEMORY);
+        let mut args = Self { durable: is_declared_durable && in_memory.is_empty(), ..Self::default() };
+        for (flag, value) in flag_values(arguments.into_iter())? {
             let invalid = || format!("invalid value `{value}` for {flag}");
             match flag.as_str() {
                 "--member" => args.member = value.parse().map_err(|_| invalid())?,
@@ -77,12 +93,21 @@ impl ProcessArgs {
         if args.membership.as_os_str().is_empty() {
             return Err("--membership is required".into());
         }
-        if args.durable && args.data.is_none() { Err("--durable requires --data".into()) } else { Ok(args) }
+        match args.data {
+            _ if args.durable && !in_memory.is_empty() => Err(format!("{IN_MEMORY} contradicts --durable yes")),
+            None if args.durable && is_declared_durable => Err(format!(
+                "the program declares a `#[durable]` location, so this process needs `--data DIR`; with {IN_MEMORY} instead, it \
+                 loses its state when it ends"
+            )),
+            None if args.durable => Err("--durable requires --data".into()),
+            _ => Ok(args),
+        }
     }
 
     /// Returns the command line that [`ProcessArgs::parse`] reads back.
     ///
-    /// Defaults are omitted, because migrations also start executables of earlier releases, which lack the newer flags.
+    /// Defaults are omitted, because migrations also start executables of earlier releases, which lack the newer flags. The default
+    /// of `--durable` depends on the program, so that flag always accompanies `--data`.
     pub fn to_args(&self) -> Vec<String> {
         let path = |path: &PathBuf| path.display().to_string();
         let flags = [
@@ -92,7 +117,7 @@ impl ProcessArgs {
             ("--listen", self.listen.as_ref().map(Address::to_string)),
             ("--admin", self.admin.as_ref().map(Address::to_string)),
             ("--data", self.data.as_ref().map(path)),
-            ("--durable", self.durable.then(|| "yes".into())),
+            ("--durable", self.data.as_ref().map(|_| if self.durable { "yes" } else { "no" }.into())),
             ("--flush", (self.flush == Flush::Each).then(|| "each".into())),
             ("--log-bytes", self.log_bytes.map(|bytes| bytes.to_string())),
             ("--message-mib", self.message_mib.map(|mib| mib.to_string())),
@@ -215,6 +240,25 @@ mod tests {
         check("--log-bytes 1M", "invalid value `1M` for --log-bytes");
         check(&format!("--durable yes --membership {}", std::env::temp_dir().display()), "--durable requires --data");
         check("--listen nowhere", "invalid address `nowhere`: expected host:port or unix:PATH");
+    }
+
+    #[test]
+    fn the_declaration_decides_unless_a_flag_opts_out() {
+        let parse = |flags: &str, is_declared| {
+            let arguments = flags.split_whitespace().chain(["--membership", "m"]).map(str::to_string);
+            ProcessArgs::parse_with_default(arguments, is_declared)
+        };
+        let is_durable = |flags, is_declared| parse(flags, is_declared).map(|args| args.durable);
+        assert_eq!(is_durable("--data d", true), Ok(true));
+        assert_eq!(is_durable("--data d", false), Ok(false));
+        assert_eq!(is_durable("--in-memory", true), Ok(false));
+        assert!(is_durable("", true).is_err_and(|error| error.contains("needs `--data DIR`; with --in-memory")));
+        assert_eq!(
+            is_durable("--in-memory --data d --durable yes", true),
+            Err("--in-memory contradicts --durable yes".into())
+        );
+        let launched = parse("--data d", false).expect("they are valid").to_args().join(" ");
+        assert_eq!(is_durable(&launched, true), Ok(false), "a launcher decides for its processes");
     }
 
     #[test]

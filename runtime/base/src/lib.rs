@@ -73,6 +73,8 @@ pub mod session;
 pub mod signal;
 #[doc(hidden)]
 pub mod stage;
+#[doc(hidden)]
+pub mod start_record;
 pub mod status;
 #[doc(hidden)]
 pub mod stored;

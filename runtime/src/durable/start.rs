@@ -10,17 +10,17 @@ use crate::keep::{KeepError, Parts, check_complete};
 use crate::log::Level;
 use crate::net::Net;
 use crate::turn_log::{Head, LogWriter, MAGIC, Settling, TurnLog, first_block, refused};
-use crate::{Node, Options, Recovered, ServeError, quarantine};
+use crate::{Node, Options, Recovered, ServeError, quarantine, start_record};
 use std::path::Path;
 use tokio::time::Instant;
 
 /// The file that is there while the states of other programs change places with those of this one.
 const UPGRADING: &str = "upgrading";
 
-/// Starts `node` with the state that it had, and continues its log below `data`; a missing one is begun.
+/// Starts `node` with the state that it had, and continues its log below `data`. Only its first start begins one.
 ///
 /// # Errors
-/// The log cannot be used, or the program does not do again what it has done.
+/// The log is lost or cannot be used, or the program does not do again what it has done.
 pub(crate) fn open(
     node: &mut dyn Node,
     net: &mut Net,
@@ -35,6 +35,10 @@ pub(crate) fn open(
         return Err(ServeError::State { path: upgrading, why });
     }
     let folder = Folder::new(data, &net.cx.plan.name(net.cx.me));
+    let has_record = node.layout().cluster_at(net.cx.plan, net.cx.me).is_none();
+    if has_record && start_record::is_lost(folder.path()) {
+        return Err(ServeError::State { path: folder.path().into(), why: start_record::explain_loss(folder.path()) });
+    }
     let incomplete = |why: KeepError| ServeError::State { path: folder.path().into(), why: why.to_string() };
     let mut streams = Vec::new();
     let mut parts = Parts::check(&mut streams);
@@ -77,6 +81,9 @@ pub(crate) fn open(
         if replay.head.is_none() {
             replay.begin(head).map_err(|error| refused(&path, error))?;
         }
+    }
+    if has_record {
+        start_record::write(replay.net.cx.plan, replay.net.cx.me, data)?;
     }
     let Replay { head, turns, is_foreign, .. } = replay;
     let head = head.unwrap_or_default().next(net.cx.plan);

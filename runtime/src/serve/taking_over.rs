@@ -1,8 +1,7 @@
 //! What a program is asked before it runs: whose state is in a folder, and whether it can go on with it.
 
-use crate::durable;
 pub use crate::stored::origin::{INSPECT, Origin, TAKE_OVER, origin};
-use crate::{Node, Options, Place, Plan, ServeError};
+use crate::{Node, Options, Place, Plan, ServeError, durable, start_record};
 use serde::Serialize;
 use std::process::ExitCode;
 
@@ -28,7 +27,10 @@ pub fn inspect(
 
 /// Takes over what is in a folder, and says what that was.
 pub fn take_over(plan: &'static Plan, process: u16, options: &Options, node: Box<dyn Node>, from: &Origin) -> ExitCode {
-    answer(durable::take_over(plan, process, options, node, from))
+    let me = Place { process, member: options.member, part: options.part };
+    let recorded_in = options.data.as_deref().filter(|_| node.layout().cluster_at(plan, me).is_none());
+    let record = |migration| recorded_in.map_or(Ok(()), |data| start_record::write(plan, me, data)).map(|()| migration);
+    answer(durable::take_over(plan, process, options, node, from).and_then(record))
 }
 
 /// Writes one line of JSON to the standard output.

@@ -15,7 +15,7 @@ use std::os::unix::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use suki_runtime_base::disk::{self, File};
 use suki_runtime_base::file_lock::{FileLock, is_locked};
-use suki_runtime_base::{Address, ProcessArgs, data_directory};
+use suki_runtime_base::{Address, ProcessArgs, data_directory, start_record};
 
 const PREFIX: &str = "suki-run-";
 /// The directory in a run directory with a newer build of the stored plan.
@@ -226,6 +226,12 @@ pub fn socket_directory(preferred: PathBuf, name: &str) -> PathBuf {
 pub fn check_unused(data: &Path) -> Result<()> {
     crate::backup::check_startable(data)?;
     if disk::is_dir(data) { lock_directory(data).map(drop) } else { Ok(()) }
+}
+
+/// Fails if a process has lost its folder in `data`. Another plan or version would otherwise start without that state.
+pub(crate) fn check_folders(data: &Path) -> Result<()> {
+    let Some(folder) = start_record::find_lost(data) else { return Ok(()) };
+    Err(io::Error::other(start_record::explain_loss(&folder))).context("open", folder)
 }
 
 fn lock_directory(data: &Path) -> Result<FileLock> {

@@ -17,7 +17,7 @@ mod report;
 mod tests;
 pub mod upgrade;
 
-use crate::directory::{entry, lock_file, process_directories};
+use crate::directory::{check_folders, entry, lock_file, process_directories};
 use crate::members::{Cluster, folders};
 use crate::{Context, Error, IoContext, Manifest, Progress, Result, admin, child, in_parallel};
 use flags::Results;
@@ -52,6 +52,7 @@ impl Migration<'_> {
     /// Draining may add snapshots to `data`, but its contents stay equivalent. Incompatible streams are not an error: see
     /// [`MigrationReport::check`]. The old processes cannot start until the report is dropped.
     pub fn migrate(&self, data: &Path, out: &Path, changes: &StreamChanges) -> Result<MigrationReport> {
+        check_folders(data)?;
         let (program, found) = (&self.manifest.program, self.inspect_stopped(data)?);
         if found.processes.is_empty() {
             return Err(Error::NoState(data.into()));

@@ -69,6 +69,15 @@ fn a_process_without_its_folder_is_refused() {
     assert_eq!(client.receive::<u64>().expect("a reply").1, 2);
     assert_eq!(echo.stop(), ExitReason::Stopped);
     std::fs::remove_dir_all(data.join("echo-0-0")).expect("it is there");
+    let mut options = cluster.options(ECHO_PLACE);
+    durable(&data)(&mut options);
+    // A process that wrongly starts ends at once.
+    options.stop.ask();
+    let error = run(&PLAN, ECHO_PLACE.process, options, Box::new(echoing())).expect_err("it is lost").to_string();
+    assert!(error.contains("echo-0-0: the process has run before") && error.ends_with("echo-0-0.started"), "{error}");
+
+    // Without that record, its peer still remembers it.
+    std::fs::remove_file(data.join("echo-0-0.started")).expect("it is there");
     let echo = cluster.start_with(ECHO_PLACE, durable(&data), echoing);
     assert_eq!(echo.ended(), ExitReason::Fenced("leader/0/0".into()));
     assert_eq!(leader.stop(), ExitReason::Stopped);

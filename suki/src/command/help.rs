@@ -9,7 +9,7 @@ cargo run -- ir                    print the program as the optimizer reads it
 cargo run -- plan [FLAGS]          optimize it with `suki-opt`, and store the plan beside the source
 cargo run -- run [FLAGS]           run all processes on this machine under the workload, and check the replies
 cargo run -- run --serve DIR       serve Rust clients until Ctrl-C; the process addresses are written to DIR
-cargo run -- run --http PORT       serve HTTP and JSON until Ctrl-C; add `--data DIR` for durable state
+cargo run -- run --http PORT       serve HTTP and JSON until Ctrl-C; durable state needs `--data DIR`, or `--in-memory`
 cargo run -- simulate [FLAGS]      run deterministic simulations with injected faults
 cargo run -- verify [FLAGS]        check the certificate of the plan, and simulate the program and the plan
 cargo run -- bench [FLAGS]         compare the throughput of the program and its plan

@@ -71,6 +71,7 @@ fn parse(arguments: Vec<String>) -> Result<(RunArgs, ArgMatches), Failure> {
 pub(super) fn run(flow: &Flow, build: Build<'_>, arguments: Vec<String>) -> Result<(), Failure> {
     let (args, matches) = parse(arguments)?;
     let ending = args.check_ending(Ending::of(&flow.program))?;
+    args.check_storage(flow.program.declared_storage()).map_err(|(why, fix)| Failure::new(why, fix))?;
     if let Some(why) = ending.and_then(|_| suki_ir::scope::unclosed_windows(&flow.program)) {
         return Err(Failure::new(why, "`suki-opt explain S0115` shows the fix"));
     }

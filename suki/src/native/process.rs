@@ -203,6 +203,14 @@ impl Node for Process {
         self.shared.services.is_some()
     }
 
+    fn is_declared_durable(&self) -> bool {
+        let plan = &self.shared.plan;
+        plan.topology
+            .processes
+            .get(usize::from(self.me.process))
+            .is_some_and(|it| it.is_declared_durable(&plan.program))
+    }
+
     fn hops(&self) -> &'static [Hop] {
         self.shared.hops.get().copied().unwrap_or_default()
     }

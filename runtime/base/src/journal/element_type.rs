@@ -13,6 +13,10 @@ use std::path::{Path, PathBuf};
 const OTHER_ISSUERS: &str = "replaying this log issues `UniqueIds`, and this plan would give them to other records than the plan that \
                              wrote it. Start that plan again; `suki-opt upgrade --back` restores it if `run` has replaced it";
 
+/// The reason why a type without its log is refused. The type is written after the log has been created.
+const LOST: &str = "the process has run before, but the log that this file describes is missing. Put the log back. To start with an \
+                    empty log, remove this file";
+
 /// The logs of a process whose files do not have its types yet.
 #[derive(Debug, Default)]
 pub struct NewTypes(Vec<(PathBuf, &'static str)>);
@@ -21,7 +25,7 @@ impl NewTypes {
     /// Compares the `types` of the logs at `place` with those in `folder`. A log of an earlier version has none.
     ///
     /// # Errors
-    /// A log has elements of another type.
+    /// A log has elements of another type, or is missing although its type was recorded.
     pub fn find(plan: &Plan, place: Place, folder: &Path, types: &[&'static str]) -> Result<NewTypes, JournalError> {
         let is_here = |role: u16| plan.roles_at(place).any(|(here, _)| here == role);
         let mut new = Vec::new();
@@ -29,11 +33,20 @@ impl NewTypes {
             let names = Names::new(plan, place.member, log);
             let path = folder.join(format!("{}.log.type", names.stem));
             let was = disk::read_to_string(&path).unwrap_or_default().trim().to_string();
+            let unreadable = |error| JournalError::Io { path: folder.into(), error };
+            let files = if was.is_empty() { Vec::new() } else { names.found(folder).map_err(unreadable)? };
+            // The files of a partitioned log may be in other folders, and `repartition` explains those of another fusion.
+            if !was.is_empty()
+                && files.is_empty()
+                && !disk::exists(&folder.join(format!("{}.parts", names.stem)))
+                && Names::of_other_fusions(plan, place.member, log, folder).map_err(unreadable)?.is_empty()
+            {
+                return Err(JournalError::Damaged { path, why: LOST });
+            }
             if was == *now {
                 continue;
             }
-            let files = names.found(folder).map_err(|error| JournalError::Io { path: folder.into(), error })?;
-            if !was.is_empty() && files.iter().any(|file| has_elements(&file.path)) {
+            if files.iter().any(|file| has_elements(&file.path)) {
                 return Err(JournalError::OtherType { path, was, now });
             }
             new.push((path, *now));
@@ -112,6 +125,21 @@ mod tests {
         logs: &[Log { name: "pairs", role: 0 }],
     };
     const ME: Place = Place { process: 0, member: 0, part: 0 };
+
+    #[test]
+    fn a_lost_log_is_refused_until_its_type_is_removed() {
+        let folder = tempfile::tempdir().expect("a temporary directory");
+        let start = || {
+            let new = NewTypes::find(&PLAN, ME, folder.path(), &["u8"])?;
+            Journal::open(&PLAN, ME, Some(folder.path()), false, &[]).and_then(|_| new.write())
+        };
+        start().and_then(|()| start()).expect("it has its log");
+        fs::remove_file(folder.path().join("store-0-0-pairs.log")).expect("it is there");
+        let error = start().expect_err("its log is lost").to_string();
+        assert!(error.contains("store-0-pairs.log.type: the process has run before"), "{error}");
+        fs::remove_file(folder.path().join("store-0-pairs.log.type")).expect("it is there");
+        start().expect("it starts empty");
+    }
 
     #[test]
     fn a_log_that_issues_ids_is_refused_by_other_partitions() {

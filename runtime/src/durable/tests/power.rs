@@ -56,6 +56,10 @@ const SERVE: Scenario = Scenario {
         ensure(!disk::exists(&data().join("adder-0-0/turns.0")), "the first log file")
     },
     recover: || {
+        if acknowledged() > 0 {
+            let record = disk::read_to_string(&data().join("adder-0-0.started"))?;
+            ensure(record == "suki-started-1 adder/0/0\n", record)?;
+        }
         let requests = start(u64::MAX)?.requests();
         ensure((acknowledged()..=acknowledged() + 1).contains(&requests), requests).map(|()| acknowledge(requests))
     },
@@ -114,6 +118,7 @@ fn every_sync_is_needed() {
     let sources = [
         ("durable/snapshot.rs", include_str!("../snapshot.rs")),
         ("offline/snapshot.rs", include_str!("../../../base/src/stored/offline/snapshot.rs")),
+        ("start_record.rs", include_str!("../../../base/src/start_record.rs")),
         ("programs.rs", include_str!("../programs.rs")),
         ("rejoin.rs", include_str!("../../../base/src/rejoin.rs")),
         ("identity.rs", include_str!("../../../base/src/rejoin/identity.rs")),

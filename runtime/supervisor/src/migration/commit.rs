@@ -8,9 +8,9 @@ use crate::{Error, Result};
 use std::io;
 use std::path::{Path, PathBuf};
 use suki_runtime_base::control::STAGE_FILE;
-use suki_runtime_base::disk;
 use suki_runtime_base::file_lock::FileLock;
 use suki_runtime_base::rejoin::Identity;
+use suki_runtime_base::{disk, start_record};
 
 /// The marker file. It contains the name of a [`Step`], or [`DELETING`] followed by directory names.
 pub(crate) const MARKER: &str = "upgrading";
@@ -74,7 +74,8 @@ fn mark_unstarted(data: &Path) -> Result<()> {
 ///
 /// `run` may choose another plan than `upgrade` did. A rollback must still lead to the version before both migrations.
 pub(super) fn commit_at_start(data: &Path) -> Result<()> {
-    let states: Vec<PathBuf> = disk::list(data).into_iter().flatten().filter(|path| is_state(path)).collect();
+    let entries = disk::list(data).into_iter().flatten();
+    let states: Vec<PathBuf> = entries.filter(|path| is_state(path) && !start_record::is_record(path)).collect();
     // A process copies its executable when it starts, and replaces its first snapshot when it stops.
     let has_run =
         disk::exists(&data.join(PROGRAMS)) || !states.iter().all(|state| disk::exists(&state.join("state.1")));
@@ -150,12 +151,16 @@ fn mark(data: &Path, step: &str) -> io::Result<()> {
     write_atomically(&data.join(MARKER), step)
 }
 
-/// Deletes the directories in the space-separated list `dirs`, and installs the staged state.
+/// Deletes the directories in the space-separated list `dirs` with their start records, and installs the staged state.
 fn replace(data: &Path, dirs: &str) -> io::Result<()> {
     mark(data, &format!("{DELETING}{dirs}"))?;
     // The list may come from the marker file, and must not reach outside the data directory.
     for name in dirs.split_whitespace().filter_map(|name| Path::new(name).file_name()) {
         remove(&data.join(name))?;
+        let record = start_record::path(&data.join(name));
+        if disk::exists(&record) {
+            disk::remove_file(&record)?;
+        }
     }
     run_steps(data, Step::In)
 }
@@ -191,13 +196,15 @@ fn move_all(from: &Path, to: &Path) -> io::Result<()> {
     disk::sync_directory(from)
 }
 
-/// Returns whether `path` is the directory of a process, a log, or the stage file. Users may keep other files beside them.
+/// Returns whether `path` is the directory or the start record of a process, a log, or the stage file.
+///
+/// Users may keep other files beside them.
 pub(crate) fn is_state(path: &Path) -> bool {
     let name = |path: &Path| path.file_name().map_or(String::new(), |name| name.to_string_lossy().into_owned());
     match disk::list(path) {
         Ok(_) if disk::is_file(&path.join(Identity::FILE)) => true,
         Ok(entries) => entries.iter().any(|entry| name(entry).starts_with("turns.")),
-        Err(_) => name(path).contains(".log") || name(path) == STAGE_FILE,
+        Err(_) => name(path).contains(".log") || name(path) == STAGE_FILE || start_record::is_record(path),
     }
 }
 
@@ -257,9 +264,30 @@ mod tests {
         assert!(data.join("others/file").exists() && !staging(&data).exists() && !data.join(MARKER).exists());
     }
 
+    /// A record that outlived its folder would keep the service from starting.
+    #[test]
+    fn start_records_follow_their_folders() {
+        let recorded = || {
+            let (temporary, data) = made();
+            for file in ["b.started", "next/c.started"] {
+                std::fs::write(data.join(file), "").expect("it can be written");
+            }
+            (temporary, data)
+        };
+        let records = |data: &Path| ["b.started", "c.started"].map(|name| data.join(name).exists());
+        let (_temporary, data) = recorded();
+        commit(&data).expect("it can be changed");
+        assert_eq!(records(&data), [false, true]);
+        roll_back(&data).expect("it can be changed");
+        assert_eq!(records(&data), [true, false]);
+        let (_temporary, data) = recorded();
+        commit_domain(&data, &["a".into(), "b".into()]).expect("it can be changed");
+        assert_eq!(records(&data), [false, true]);
+    }
+
     #[test]
     fn the_rollback_copy_of_an_upgrade_stays_until_its_result_has_run() {
-        for (has_run, before) in [(false, vec!["old"]), (true, vec!["a", "b"])] {
+        for (has_run, before) in [(false, vec!["old"]), (true, vec!["a", "b", "b.started"])] {
             let (_temporary, data) = made();
             std::fs::remove_file(data.join("a.log")).expect("it is there");
             std::fs::create_dir_all(data.join("before/old")).expect("it can be written");
@@ -267,6 +295,7 @@ mod tests {
                 let path = data.join(file);
                 if file == PROGRAMS { std::fs::create_dir(path) } else { std::fs::write(path, "") }.expect("it is new");
             }
+            std::fs::write(data.join("b.started"), "").expect("it can be written");
             mark_unstarted(&data).expect("it can be written");
             commit_at_start(&data).expect("it can be changed");
             assert_eq!(states(&data), [vec!["a", "c", "c.log"], before]);

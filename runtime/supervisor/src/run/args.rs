@@ -1,5 +1,6 @@
 //! The flags of `run`. Their comments are the help of both command lines.
 
+use crate::directory::check_folders;
 use crate::migration::commit;
 use crate::{ALL, Ending, Error, Fault, Manifest, Result, RunDirectory, StreamChanges, check_unused, http_address};
 use std::net::TcpListener;
@@ -23,6 +24,10 @@ pub struct RunArgs {
     /// If the program marks locations as `#[durable]`, only those store their state. Otherwise all do, except `#[rejoin]` clusters.
     #[arg(long, value_name = "DIR")]
     pub data: Option<PathBuf>,
+
+    /// Serve a program with `#[durable]` locations or logs without --data; its state is lost when the run ends
+    #[arg(long, conflicts_with = "data")]
+    in_memory: bool,
 
     /// Log size that each durable process retains beside its snapshots; a larger state raises the limit
     #[arg(long, value_name = "BYTES", requires = "data")]
@@ -97,6 +102,7 @@ impl RunArgs {
             ("log-bytes", self.log_bytes.map(|bytes| bytes.to_string())),
             ("plan", self.which().map(|which| which.as_str().into())),
         ]);
+        flags.extend(self.in_memory.then(|| "--in-memory".into()));
         flags.extend(self.tcp.then(|| "--tcp".into()));
         flags.extend(self.drop.iter().map(|name| format!("--drop={name}")));
         flags.extend(self.rename.iter().map(|names| format!("--rename={names}")));
@@ -119,7 +125,7 @@ impl RunArgs {
         if let Some(address) = &self.http {
             TcpListener::bind(address).map_err(|cause| Error::Listen { address: address.clone(), cause })?;
         }
-        self.data.as_deref().map_or(Ok(()), commit::recover)
+        self.data.as_deref().map_or(Ok(()), |data| commit::recover(data).and_then(|()| check_folders(data)))
     }
 
     /// Creates the directory of the run.
@@ -136,6 +142,20 @@ impl RunArgs {
         ];
         let refused = flags.into_iter().find(|(_, is_given)| *is_given && ending.is_some());
         refused.map_or(Ok(ending), |(flag, _)| Err(Error::NoClients(flag.into())))
+    }
+
+    /// Checks that a service keeps the storage that its program has `declared`, unless the user has opted out.
+    ///
+    /// # Errors
+    /// Returns the message and its fix.
+    pub fn check_storage(&self, declared: Option<String>) -> Result<(), (String, &'static str)> {
+        match declared.filter(|_| self.is_service() && self.data.is_none() && !self.in_memory) {
+            Some(why) => Err((
+                format!("cannot serve the program without a data directory: {why}"),
+                "add `--data DIR` to keep its state, or `--in-memory` to lose it when the run ends",
+            )),
+            None => Ok(()),
+        }
     }
 
     /// Checks that the plan has the process that `--kill` or `--freeze` names.

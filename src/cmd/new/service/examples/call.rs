@@ -1,4 +1,4 @@
-//! An application that calls the service. `cargo run -- run --serve at` starts its processes.
+//! An application that calls the service. `cargo run -- run --serve at --data data` starts its processes.
 
 use PROGRAM_CRATE::ShowClient;
 
