@@ -4,6 +4,7 @@
 //! therefore records the [`Statement`] of each operator before it expands shards. Plans carry the record of their source.
 
 use crate::{OperatorId, Program};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use suki_names::definitions::{Definition, WrittenNames};
 
@@ -16,6 +17,17 @@ pub struct Statement {
     pub instance: usize,
     /// Whether it belongs to a flow of the library.
     pub is_library: bool,
+    /// The key by which a protocol in Rust divides its state. The protocol's own closures do not show it.
+    pub protocol_key: Option<WrittenClosure>,
+}
+
+/// A closure of a program in Rust. Its text in the program depends on the other closures, and lacks some of what it captures.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct WrittenClosure {
+    /// Its source text.
+    pub text: String,
+    /// The values and types that it captures, and the module in which it looks up each other name.
+    pub captures: Vec<Definition>,
 }
 
 impl Statement {
@@ -34,6 +46,8 @@ pub struct Notes {
     pub item_names: WrittenNames,
     /// The functions and types that a program in Rust has outside its flows.
     pub definitions: Vec<Definition>,
+    /// The closures of a program in Rust, by the start of their span.
+    pub closures: BTreeMap<u32, WrittenClosure>,
 }
 
 /// A program before the expansion of its shards, with the notes of its front end.

@@ -379,11 +379,12 @@ pub fn give(site: u32, callee: &'static str, at: usize, argument: &'static Argum
 
 /// Records that this function forwards its parameter `parameter` to the function `callee` as argument `at`.
 pub fn pass(callee: &'static str, at: usize, parameter: usize) {
-    let given = FRAMES.with_borrow(|frames| {
-        let given = frames.last()?.given.iter().find(|given| given.at == parameter)?;
-        Some(Given { callee, at, ..given.clone() })
-    });
-    GIVEN.with_borrow_mut(|all| all.extend(given));
+    GIVEN.with_borrow_mut(|all| all.extend(given(parameter).map(|given| Given { callee, at, ..given })));
+}
+
+/// Returns the closure that the running function was given as this `parameter`.
+pub(crate) fn given(parameter: usize) -> Option<Given> {
+    FRAMES.with_borrow(|frames| frames.last()?.given.iter().find(|given| given.at == parameter).cloned())
 }
 
 /// The function that runs, by its number.

@@ -9,10 +9,15 @@ use crate::{Code, Event, HASH_START, Name, Role, hash_text, walk};
 use proc_macro2::{Delimiter, TokenStream, TokenTree};
 use quote::{ToTokens, quote};
 use std::collections::{BTreeMap, BTreeSet};
+use syn::visit::Visit;
 use syn::{ImplItem, Item, TraitItem, UseTree};
 
 /// The name that code mentions if it has a cast, and may therefore depend on the numbers of variants.
 pub const CAST: &str = "as";
+/// The name of the definitions of all flow functions. A closure mentions it if it captures a value that is not known.
+pub const ALL_FLOWS: &str = "all flows";
+/// The beginning of the name that a trait has, and that its implementations mention.
+const TRAIT: &str = "trait ";
 
 /// Types whose associated items are those of the standard library, unless the program defines one.
 const STANDARD_TYPES: &str = "Arc BTreeMap BTreeSet Box HashMap HashSet Option Rc String Vec VecDeque bool char f32 f64 str \
@@ -20,20 +25,24 @@ const STANDARD_TYPES: &str = "Arc BTreeMap BTreeSet Box HashMap HashSet Option R
 /// The traits that decide whether two values are equal.
 const COMPARISONS: [&str; 4] = ["PartialEq", "PartialOrd", "Ord", "Hash"];
 /// Traits whose methods run only where the code names them, or outside the program's closures.
-const EXPLICIT_TRAITS: [&str; 7] = ["Clone", "Default", "Deserialize", "Drop", "Error", "Lattice", "Serialize"];
+const EXPLICIT_TRAITS: [&str; 6] = ["Clone", "Deserialize", "Drop", "Error", "Lattice", "Serialize"];
 
 /// The way in which a definition affects the code that reaches it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum DefinitionKind {
-    /// A function, constant, alias, import or macro.
+    /// A function, constant or macro, or an import of one.
     Code,
-    /// A struct or an enum.
+    /// A struct, an enum or a trait.
     Type,
+    /// Another name for a type.
+    Alias,
+    /// An import of a type, which may move between modules without changing a value.
+    Import,
     /// The number of a variant, in an enum without fields.
     Variant,
     /// An implementation of equality, order or hashing for a type.
     Comparison,
-    /// An implementation of another trait that may run without being named, such as `Display` or `Add`.
+    /// An implementation of another trait that may run without being named, such as `Display`, `Default` or `Add`.
     Conversion,
 }
 
@@ -42,20 +51,21 @@ pub enum DefinitionKind {
 pub struct Definition {
     /// The way in which it affects other code.
     pub kind: DefinitionKind,
-    /// The spellings that refer to it: `name`, `.method`, `Type::name`, or `::name` for an item of an unknown type.
+    /// The spellings that refer to it: `name`, `.method`, `Type::name`, `::name` for an item of an unknown type, `Type::` for the
+    /// beginning of a path, or `module::*` for a glob import.
     pub names: Vec<String>,
     /// The spellings that it uses.
     pub mentions: Vec<String>,
-    /// See [`hash_code`].
+    /// The [hash](hash_code) of its tokens, of its module and of the head of its `impl` block.
     pub hash: u64,
 }
 
 /// The names that the author has written, by the names that a front end has given the items instead.
 pub type WrittenNames = BTreeMap<String, String>;
 
-/// Lists the definitions in `items` and in their inline modules, except those that only tests have.
-pub fn definitions(items: &[Item], written: &WrittenNames) -> Vec<Definition> {
-    let mut collector = Collector { written, found: Vec::new() };
+/// Lists the definitions in the `items` of a `module` and in their inline modules, except those that only tests have.
+pub fn definitions(items: &[Item], module: &[String], written: &WrittenNames) -> Vec<Definition> {
+    let mut collector = Collector { written, module: module.into(), head: TokenStream::new(), found: Vec::new() };
     items.iter().for_each(|item| collector.item(item));
     collector.found
 }
@@ -83,6 +93,7 @@ pub fn reached_definitions<'a>(
         if !seen.insert(mention) {
             continue;
         }
+        open.extend(mention.find("::").map(|end| &mention[..end + 2]));
         // The first segment of a path that no definition has may be a module, an alias, a trait or a type parameter.
         if let Some((owner, name)) = mention.split_once("::")
             && !owner.is_empty()
@@ -91,7 +102,10 @@ pub fn reached_definitions<'a>(
         {
             open.extend([name, &mention[owner.len()..]]);
         }
-        for definition in by_name.get(mention).into_iter().flatten().filter(|it| follows(it)) {
+        // Only the program's own code can call the methods of its own traits, so a mention of a type does not reach those.
+        let is_own_trait = |name: &String| name.starts_with(TRAIT) && by_name.contains_key(name.as_str());
+        let may_run = |it: &Definition| mention.contains(['.', ':']) || !it.mentions.iter().any(is_own_trait);
+        for definition in by_name.get(mention).into_iter().flatten().filter(|it| follows(it) && may_run(it)) {
             open.extend(definition.mentions.iter().map(String::as_str));
             found.insert(*definition);
         }
@@ -185,14 +199,35 @@ fn identifiers(tokens: TokenStream) -> Vec<String> {
     tokens.into_iter().flat_map(of_token).collect()
 }
 
+/// Returns the attributes in an item that affect its encoding.
+fn serde_attributes(item: &Item) -> TokenStream {
+    struct Attributes(TokenStream);
+    impl Visit<'_> for Attributes {
+        fn visit_attribute(&mut self, attribute: &syn::Attribute) {
+            self.0.extend(attribute.path().is_ident("serde").then(|| attribute.meta.to_token_stream()));
+        }
+    }
+    let mut found = Attributes(TokenStream::new());
+    found.visit_item(item);
+    found.0
+}
+
 struct Collector<'a> {
     written: &'a WrittenNames,
+    /// The path of the current module, without its crate.
+    module: Vec<String>,
+    /// The head of the current `impl` block or trait.
+    head: TokenStream,
     found: Vec<Definition>,
 }
 
 impl Collector<'_> {
-    fn add(&mut self, kind: DefinitionKind, names: Vec<String>, mentions: Vec<String>, tokens: TokenStream) {
-        self.found.push(Definition { kind, names, mentions, hash: hash_code(tokens, self.written) });
+    fn add(&mut self, kind: DefinitionKind, names: Vec<String>, mut mentions: Vec<String>, tokens: TokenStream) {
+        let Self { module, head, written, .. } = self;
+        // A glob import decides which module's item a name means.
+        mentions.extend(module.last().map(|name| format!("{name}::*")));
+        let hash = hash_code(quote!(#(#module)* #head #tokens), written);
+        self.found.push(Definition { kind, names, mentions, hash });
     }
 
     /// Adds code whose syntax is not followed, so that each of its words counts as a mention.
@@ -212,26 +247,24 @@ impl Collector<'_> {
                 self.add_tokens(code, vec![ident.to_string()], quote!(#ident = #expr));
             }
             Item::Type(syn::ItemType { ident, ty, .. }) => {
-                self.add_tokens(DefinitionKind::Type, vec![ident.to_string()], quote!(#ident = #ty));
+                self.add_tokens(DefinitionKind::Alias, vec![ident.to_string()], quote!(#ident = #ty));
             }
             Item::Macro(syn::ItemMacro { ident: Some(ident), mac, .. }) => {
                 self.add_tokens(code, vec![ident.to_string()], mac.tokens.clone());
             }
-            Item::Struct(item) => self.data(&item.ident, item.fields.iter(), item.fields.to_token_stream()),
-            Item::Enum(item) => self.variants(item),
-            Item::Impl(block) => self.implementation(block),
-            Item::Trait(item) => {
-                for inner in &item.items {
-                    if let TraitItem::Fn(syn::TraitItemFn { sig, default: Some(block), .. }) = inner {
-                        let names = vec![format!(".{}", sig.ident), format!("::{}", sig.ident)];
-                        self.function(code, names, "", sig, block);
-                    }
-                }
+            Item::Struct(syn::ItemStruct { ident, fields, .. }) => {
+                let attributes = serde_attributes(item);
+                self.data(ident, fields.iter(), quote!(#fields #attributes));
             }
+            Item::Enum(inner) => self.variants(inner, &serde_attributes(item)),
+            Item::Impl(block) => self.implementation(block),
+            Item::Trait(item) => self.defaults(item),
             Item::Use(import) => self.import(&import.tree, ""),
             Item::Mod(module) => {
                 let content = module.content.as_ref().filter(|_| !is_test_module(module));
+                self.module.push(module.ident.to_string());
                 content.into_iter().flat_map(|(_, items)| items).for_each(|item| self.item(item));
+                self.module.pop();
             }
             _ => {}
         }
@@ -265,9 +298,14 @@ impl Collector<'_> {
         self.add(DefinitionKind::Type, vec![name.to_string()], mentions, quote!(#name #body));
     }
 
-    fn variants(&mut self, item: &syn::ItemEnum) {
+    fn variants(&mut self, item: &syn::ItemEnum, attributes: &TokenStream) {
         let fields = || item.variants.iter().flat_map(|variant| &variant.fields);
-        self.data(&item.ident, fields(), item.variants.to_token_stream());
+        let syn::ItemEnum { ident, variants, .. } = item;
+        self.data(ident, fields(), quote!(#variants #attributes));
+        let is_default = |it: &&syn::Variant| it.attrs.iter().any(|attribute| attribute.path().is_ident("default"));
+        if let Some(syn::Variant { ident: default, .. }) = variants.iter().find(is_default) {
+            self.add(DefinitionKind::Conversion, vec![ident.to_string()], Vec::new(), quote!(#ident default #default));
+        }
         let mut number = quote!(0);
         for variant in item.variants.iter().filter(|_| fields().next().is_none()) {
             number = variant.discriminant.as_ref().map_or(number, |(_, value)| value.to_token_stream());
@@ -287,7 +325,9 @@ impl Collector<'_> {
             Some(_) | None => DefinitionKind::Code,
         };
         let self_ty = &block.self_ty;
-        let types = if kind == DefinitionKind::Code { Vec::new() } else { identifiers(quote!(#self_ty #implemented)) };
+        self.head = quote!(#implemented for #self_ty);
+        let mut types = if kind == DefinitionKind::Code { Vec::new() } else { identifiers(self.head.clone()) };
+        types.retain(|name| !STANDARD_TYPES.split(' ').any(|it| it == name));
         for inner in &block.items {
             let paths = |name: &syn::Ident| vec![format!("{owner}::{name}"), format!("::{name}")];
             match inner {
@@ -295,13 +335,38 @@ impl Collector<'_> {
                     let method = sig.receiver().map(|_| format!(".{}", sig.ident));
                     let names = paths(&sig.ident).into_iter().chain(method).chain(types.clone()).collect();
                     self.function(kind, names, &owner, sig, block);
+                    let added = self.found.last_mut().expect("the function has been added");
+                    added.mentions.extend(implemented.map(|path| format!("{TRAIT}{}", last(path))));
                 }
                 ImplItem::Const(syn::ImplItemConst { ident, expr, .. }) => {
-                    self.add_tokens(DefinitionKind::Code, paths(ident), quote!(#self_ty::#ident = #expr));
+                    self.add_tokens(DefinitionKind::Code, paths(ident), quote!(#ident = #expr));
+                }
+                ImplItem::Type(syn::ImplItemType { ident, ty, .. }) => {
+                    self.add_tokens(DefinitionKind::Alias, paths(ident), quote!(#ident = #ty));
                 }
                 _ => {}
             }
         }
+        self.head = TokenStream::new();
+    }
+
+    /// Adds a trait with its default methods and constants.
+    fn defaults(&mut self, item: &syn::ItemTrait) {
+        self.head = item.ident.to_token_stream();
+        self.add(DefinitionKind::Type, vec![format!("{TRAIT}{}", item.ident)], Vec::new(), TokenStream::new());
+        for inner in &item.items {
+            match inner {
+                TraitItem::Fn(syn::TraitItemFn { sig, default: Some(block), .. }) => {
+                    let names = vec![format!(".{}", sig.ident), format!("::{}", sig.ident)];
+                    self.function(DefinitionKind::Code, names, "", sig, block);
+                }
+                TraitItem::Const(syn::TraitItemConst { ident, default: Some((_, value)), .. }) => {
+                    self.add_tokens(DefinitionKind::Code, vec![format!("::{ident}")], quote!(#ident = #value));
+                }
+                _ => {}
+            }
+        }
+        self.head = TokenStream::new();
     }
 
     /// Adds the names that an import gives to something else. `path` leads to `tree`.
@@ -309,15 +374,19 @@ impl Collector<'_> {
         let (name, target) = match tree {
             UseTree::Path(inner) => return self.import(&inner.tree, &format!("{path}{}::", inner.ident)),
             UseTree::Group(group) => return group.items.iter().for_each(|inner| self.import(inner, path)),
-            UseTree::Glob(_) => return,
-            UseTree::Name(name) => (name.ident.to_string(), &name.ident),
-            UseTree::Rename(rename) => (rename.rename.to_string(), &rename.ident),
+            UseTree::Glob(_) => (format!("{}::*", path.rsplit("::").nth(1).unwrap_or_default()), "*".into()),
+            UseTree::Name(name) => (name.ident.to_string(), name.ident.to_string()),
+            UseTree::Rename(rename) => (rename.rename.to_string(), rename.ident.to_string()),
         };
-        // A type may move between modules without changing a value.
-        let is_type = name.starts_with(char::is_uppercase) && name.contains(char::is_lowercase);
-        let kind = if is_type { DefinitionKind::Type } else { DefinitionKind::Code };
         let hash = hash_text(HASH_START, &format!("{path}{target}"));
-        self.found.push(Definition { kind, names: vec![name], mentions: vec![target.to_string()], hash });
+        let mut add =
+            |kind, name| self.found.push(Definition { kind, names: vec![name], mentions: vec![target.clone()], hash });
+        if name.starts_with(char::is_uppercase) && name.contains(char::is_lowercase) && !name.ends_with('*') {
+            add(DefinitionKind::Code, format!("{name}::"));
+            add(DefinitionKind::Import, name);
+        } else {
+            add(DefinitionKind::Code, name);
+        }
     }
 }
 
@@ -327,11 +396,15 @@ mod tests {
 
     /// Returns the hashes of the code that the expression `key` reaches in `items`.
     fn reached(key: &str, items: &str) -> BTreeSet<u64> {
-        let all = definitions(&syn::parse_file(items).unwrap().items, &WrittenNames::new());
+        let all = definitions(&syn::parse_file(items).unwrap().items, &[], &WrittenNames::new());
         let key: syn::Expr = syn::parse_str(key).unwrap();
         let start = mentions(Code::Expression(&key), key.to_token_stream());
         let found = reached_definitions(&Vec::from_iter(&all), &start, |_| true);
-        found.into_iter().filter(|it| it.kind != DefinitionKind::Type).map(|it| it.hash).collect()
+        found
+            .into_iter()
+            .filter(|it| ![DefinitionKind::Type, DefinitionKind::Import].contains(&it.kind))
+            .map(|it| it.hash)
+            .collect()
     }
 
     /// Checks whether `key` notices that the `1` in `items` becomes a `2`.
@@ -351,10 +424,25 @@ mod tests {
         check("|x| key!(x)", "macro_rules! key { ($x:expr) => { $x + N } } const N: u8 = 1;", true);
         check("|x: A| x.to_string()", "struct A(B); impl Display for B { fn fmt(&self) { 1 } }", true);
         check("|x: A| x as u8", "enum A { B = 1, C }", true);
+        check("|x| f(x)", "use v1::keys::*; mod keys { pub fn f() {} }", true);
+        check("|x| A::f(x)", "use v1::A;", true);
+        check("|x: A| x.fee()", "trait Fee {} impl Fee for A { fn fee(&self) -> u8 { 1 } }", true);
+        check("|x| A::N", "trait T { const N: u8 = 1; }", true);
+        check("|x| A::S::f()", "impl T for A { type S = V1; }", true);
+    }
+
+    #[test]
+    fn an_exchange_between_modules_is_noticed() {
+        let key = |[eu, us]: [u8; 2]| {
+            reached("eu::N", &format!("mod eu {{ const N: u8 = {eu}; }} mod us {{ const N: u8 = {us}; }}"))
+        };
+        assert_ne!(key([1, 2]), key([2, 1]));
     }
 
     #[test]
     fn other_code_does_not_count() {
+        check("|x: A| x.key", "trait Fee {} impl Fee for A { fn fee(&self) -> u8 { 1 } }", false);
+        check("|x: u64| x / 2", "impl From<u64> for A { fn from(_: u64) -> A { A(1) } }", false);
         check("|x| f(x)", "fn f(x: u8) -> u8 { x } fn g() -> u8 { 1 }", false);
         check("|g| g.key", "fn g() -> u8 { 1 } impl A { fn key(&self) -> u8 { 1 } }", false);
         check("|_| String::new()", "impl A { fn new() -> u8 { 1 } }", false);

@@ -4,6 +4,7 @@
 //! `Some(None)` and `Some(())` would look like `None`; they are an extension of their own. So are integers of more than 64
 //! bits.
 
+mod changes;
 pub mod json;
 mod observe;
 mod output;
@@ -12,6 +13,7 @@ mod read;
 mod tests;
 mod write;
 
+pub use changes::{Change, changes};
 pub use observe::{Field, Observations, observe};
 pub use output::Output;
 pub use read::{Input, decode};

@@ -57,6 +57,7 @@ pub(super) struct Identity {
     pub label: String,
     pub content: u64,
     pub meanings: BTreeMap<String, BTreeSet<u64>>,
+    pub branches: BTreeSet<(u64, u64)>,
     pub ports: BTreeSet<String>,
     pub votes: u32,
     pub types: u64,
@@ -153,7 +154,9 @@ pub(crate) fn has_other_meanings(file: Saved, list: &str) -> Result<bool, KeepEr
     let listed = State::parse(list)?;
     let differs = |old: &State| {
         let namesakes = listed.iter().filter(|new| new.name == old.name).filter_map(|new| old.identities(new));
-        namesakes.into_iter().any(|(old, new)| old.meanings != new.meanings || old.types != new.types)
+        namesakes
+            .into_iter()
+            .any(|(old, new)| old.meanings != new.meanings || old.branches != new.branches || old.types != new.types)
     };
     Ok(State::saved(&mut [file], SECTION)?.unwrap_or_default().iter().any(differs))
 }

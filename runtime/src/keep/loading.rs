@@ -2,6 +2,7 @@
 //! another plan.
 
 mod edits;
+mod losses;
 
 use crate::keep::handlers::{self, PartKey};
 use crate::keep::old_data::{has_same_key, key_closure, votes};
@@ -10,6 +11,7 @@ use crate::keep::{CLIENTS_FORM, FORM, GUARDED, KeepError, SectionHeader, Stream}
 use crate::msgpack;
 use crate::stored::report::{Outcome, StateMigration};
 use crate::wire::named::Verbatim;
+use losses::{Losses, checked};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::collections::{BTreeMap, BTreeSet};
@@ -52,7 +54,8 @@ pub struct Loading {
 }
 
 /// Takes the next entry from the input, as in [`Loading::each`], and adds the entries of its tables to the count if there is one.
-type Add<'a> = &'a mut dyn FnMut(&mut msgpack::Input<'_>, Option<u8>, &mut Option<u64>) -> Result<bool, msgpack::Error>;
+type Add<'a> =
+    &'a mut dyn FnMut(&mut msgpack::Input<'_>, Option<u8>, &mut Option<Losses>) -> Result<bool, msgpack::Error>;
 
 impl Loading {
     /// Loads the snapshot of the same process.
@@ -305,14 +308,14 @@ impl Loading {
         is_needed: bool,
         add: &mut dyn FnMut(T, Option<u8>) -> bool,
     ) -> Result<(), KeepError> {
-        self.read(title, is_needed, &mut |input, repeated, kept| Ok(add(counted(input, kept)?, repeated)))
+        self.read(title, is_needed, &mut |input, repeated, losses| Ok(add(checked(input, losses)?, repeated)))
     }
 
     /// Returns all entries of a section whose type may ignore a part of them.
     pub fn all<T: DeserializeOwned>(&mut self, title: &SectionHeader) -> Result<Vec<T>, KeepError> {
         let mut all = Vec::new();
-        self.read(title, false, &mut |input, _, kept| {
-            *kept = None;
+        self.read(title, false, &mut |input, _, losses| {
+            *losses = None;
             all.push(msgpack::decode(input)?);
             Ok(true)
         })?;
@@ -335,8 +338,8 @@ impl Loading {
         if PartKey::of(&title.key).is_some_and(|key| key.handler().is_none()) {
             self.omit_if_new(title);
         }
-        self.read(title, true, &mut |input, _, kept| {
-            let saved = counted(input, kept)?;
+        self.read(title, true, &mut |input, _, losses| {
+            let saved = checked(input, losses)?;
             Ok(add(match PartKey::of(&title.key).zip(initial.as_ref()) {
                 Some((key, initial)) => handlers::restricted(key, &saved, initial)?,
                 None => saved,
@@ -346,7 +349,7 @@ impl Loading {
 
     fn read(&mut self, title: &SectionHeader, is_needed: bool, add: Add<'_>) -> Result<(), KeepError> {
         let name = self.label(title);
-        let mut kept = self.has_other_types(title).then_some(0);
+        let mut losses = self.has_other_types(title).then(Losses::default);
         let taken = self.taken.iter_mut().find(|taken| title.is_stream() && is_of(title, &taken.stream));
         let old = match &taken {
             Some(taken) if taken.outcome == Outcome::Dropped => return Ok(()),
@@ -358,7 +361,6 @@ impl Loading {
         };
         let (mut entries, mut is_known, mut has_section, mut read) = (0, true, false, Ok(()));
         let mut discarded = BTreeMap::<_, u64>::new();
-        let mut saved = 0;
         for file in &mut self.files {
             let Some(position) = file.find(|saved| is_same(saved, &old)) else { continue };
             // Each partition had a copy of an adopted state.
@@ -369,7 +371,7 @@ impl Loading {
             has_section = true;
             let mut read_section = || {
                 file.each(position, &mut |input| {
-                    is_known &= add(input, repeated, &mut kept)?;
+                    is_known &= add(input, repeated, &mut losses)?;
                     entries += 1;
                     Ok(())
                 })
@@ -379,7 +381,6 @@ impl Loading {
                 None => (read_section(), msgpack::Observations::default()),
             };
             read = read.and(result);
-            saved += seen.entries;
             for (field, count) in seen.unknown_fields.into_iter().filter(|((owner, _), _)| !owner.is_empty()) {
                 *discarded.entry(field).or_default() += count;
             }
@@ -429,25 +430,18 @@ impl Loading {
         if let Some(why) = refused {
             (taken.outcome, taken.why) = (Outcome::Refused, why);
         }
-        if let Some(kept) = kept.filter(|kept| *kept < saved) {
-            self.refuse_lost_entries(title, saved - kept);
+        let Losses { entries, fields, changes } = losses.unwrap_or_default();
+        if entries > 0 {
+            self.refuse_lost_entries(title, entries);
+        } else {
+            changes.into_values().for_each(|change| self.report_change(title, change));
         }
-        discarded.into_iter().for_each(|((owner, field), count)| self.report_field(title, (owner, &field), count));
+        discarded
+            .into_iter()
+            .chain(fields)
+            .for_each(|((owner, field), count)| self.report_field(title, (owner, &field), count));
         Ok(())
     }
-}
-
-/// Decodes an entry. If there is a count of `kept` entries, it adds those in the tables of the result.
-fn counted<T: Serialize + DeserializeOwned>(
-    input: &mut msgpack::Input<'_>,
-    kept: &mut Option<u64>,
-) -> Result<T, msgpack::Error> {
-    let entry = msgpack::decode(input)?;
-    if let Some(kept) = kept {
-        let encoded = handlers::encoded(&entry)?;
-        *kept += msgpack::observe(&[], || handlers::decoded::<T>(&encoded)).1.entries;
-    }
-    Ok(entry)
 }
 
 /// Returns the name of a section's state among `labels`. The parts of a split handler have the name of that handler.

@@ -41,9 +41,11 @@ pub(super) fn pair(old: &[State], new: &[State], renamed: &[(String, String)], i
     pairs.refuse_contested();
     pairs.add(has_identity_of);
     pairs.add(|old, new| old_data::is_edited(old, new, versions));
-    // Within one statement, equal content does not show which state is which.
-    pairs
-        .add(|old, new| old.has_content_of(new) && !have_one_statement(old, new) && !old_data::has_twin(old, versions));
+    // Among the states of one statement, equal content does not show which is which.
+    let is_among = |old: &State, new: &State| {
+        have_one_statement(old, new) && new.identity.as_ref().is_some_and(|it| it.among.is_some())
+    };
+    pairs.add(|old, new| old.has_content_of(new) && !is_among(old, new) && !old_data::has_twin(old, versions));
     pairs.refuse(are_namesakes);
     pairs.found
 }
@@ -61,7 +63,7 @@ pub(super) fn sole(pairs: Vec<(usize, usize)>) -> Vec<(usize, usize)> {
     pairs.iter().copied().filter(is_sole).collect()
 }
 
-fn have_one_statement(old: &State, new: &State) -> bool {
+pub(super) fn have_one_statement(old: &State, new: &State) -> bool {
     old.identities(new).is_some_and(|(old, new)| old.statement == new.statement && old.op == new.op)
 }
 

@@ -10,7 +10,11 @@ use std::collections::{BTreeMap, HashMap};
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use suki_names::Code;
-use suki_names::definitions::{Definition, WrittenNames, definitions, is_test_module, mentions, reached_definitions};
+use suki_names::definitions::{
+    ALL_FLOWS, Definition, DefinitionKind, WrittenNames, definitions, hash_code, is_test_module, mentions,
+    reached_definitions,
+};
+use syn::visit::Visit;
 
 /// The contents of a source file.
 struct File {
@@ -20,11 +24,11 @@ struct File {
 }
 
 /// A module whose items are in another file.
-enum Module {
-    /// Its path below the directory of the declaring module, without an extension.
-    Named(PathBuf),
-    /// The value of `#[path]`, and the inline modules around the declaration.
-    At { path: PathBuf, within: PathBuf },
+struct Module {
+    /// The names of the inline modules around its declaration, followed by its own.
+    names: Vec<String>,
+    /// The value of `#[path]`.
+    path: Option<String>,
 }
 
 thread_local! {
@@ -40,10 +44,10 @@ pub fn expand(function: &syn::ItemFn) -> Vec<TokenStream> {
     }
     let mut files = BTreeMap::new();
     for root in roots().into_iter().chain(function.sig.ident.span().local_file()) {
-        add_module(&root, root.parent().unwrap_or(&root), &mut files);
+        add_module(&root, root.parent().unwrap_or(&root), &[], &mut files);
     }
-    let all = Vec::from_iter(files.values().flat_map(|file| &file.definitions));
-    let start = mentions(Code::Function(function), function.to_token_stream());
+    let own = own_definitions(function);
+    let all = Vec::from_iter(files.values().flat_map(|file| &file.definitions).chain(&own));
     let entry = |Definition { kind, names, mentions, hash }: &Definition| {
         let kind = format_ident!("{}", format!("{kind:?}"));
         quote!(::suki::text::Reached {
@@ -53,7 +57,27 @@ pub fn expand(function: &syn::ItemFn) -> Vec<TokenStream> {
             hash: #hash,
         })
     };
-    reached_definitions(&all, &start, |_| true).into_iter().map(entry).collect()
+    reached_definitions(&all, own.iter().flat_map(|it| &it.names), |_| true).into_iter().map(entry).collect()
+}
+
+/// Lists the definitions of a flow function itself, and of the items that it declares.
+fn own_definitions(function: &syn::ItemFn) -> Vec<Definition> {
+    struct Items(Vec<syn::Item>);
+    impl Visit<'_> for Items {
+        fn visit_item(&mut self, item: &syn::Item) {
+            self.0.push(item.clone());
+        }
+    }
+    let (mut items, written) = (Items(Vec::new()), WrittenNames::new());
+    items.visit_block(&function.block);
+    let mut all = definitions(&items.0, &[function.sig.ident.to_string()], &written);
+    all.push(Definition {
+        kind: DefinitionKind::Code,
+        names: vec![ALL_FLOWS.into()],
+        mentions: mentions(Code::Function(function), function.to_token_stream()),
+        hash: hash_code(function.to_token_stream(), &written),
+    });
+    all
 }
 
 /// Lists the root file of the crate that is being compiled, which only the arguments of rustc name, and that of the package's library.
@@ -67,43 +91,42 @@ fn roots() -> Vec<PathBuf> {
     expanded.filter(|path| path.extension().is_some_and(|it| it == "rs")).chain(library).collect()
 }
 
-/// Adds the file at `path` if it exists, and those of its modules, which are in `directory`.
-fn add_module(path: &Path, directory: &Path, files: &mut BTreeMap<PathBuf, Rc<File>>) {
+/// Adds the file at `path` of the module with these `names` if it exists, and those of its modules, which are in `directory`.
+fn add_module(path: &Path, directory: &Path, names: &[String], files: &mut BTreeMap<PathBuf, Rc<File>>) {
     let Some(known) = path.canonicalize().ok().filter(|known| !files.contains_key(known)) else { return };
-    let Some(file) = read(&known) else { return };
+    let Some(file) = read(&known, names) else { return };
     files.insert(known, file.clone());
     for module in &file.modules {
-        match module {
-            Module::Named(name) => {
-                let inner = directory.join(name);
-                add_module(&inner.with_extension("rs"), &inner, files);
-                add_module(&inner.join("mod.rs"), &inner, files);
+        let (inner, names) = (directory.join(PathBuf::from_iter(&module.names)), &[names, &module.names].concat());
+        match &module.path {
+            None => {
+                add_module(&inner.with_extension("rs"), &inner, names, files);
+                add_module(&inner.join("mod.rs"), &inner, names, files);
             }
-            Module::At { path: relative, within } => {
-                let is_inline = !within.as_os_str().is_empty();
-                let inner =
-                    if is_inline { directory.join(within).join(relative) } else { path.with_file_name(relative) };
-                add_module(&inner, inner.parent().unwrap_or(directory), files);
+            Some(relative) => {
+                let is_inline = module.names.len() > 1;
+                let inner = if is_inline { &inner } else { path }.with_file_name(relative);
+                add_module(&inner, inner.parent().unwrap_or(directory), names, files);
             }
         }
     }
 }
 
 /// Reads a file. If it does not parse, rustc reports that.
-fn read(path: &Path) -> Option<Rc<File>> {
+fn read(path: &Path, module: &[String]) -> Option<Rc<File>> {
     let text = std::fs::read_to_string(path).ok()?;
     FILES.with_borrow_mut(|files| {
         if files.get(path).is_none_or(|known| known.text != text) {
             let items = syn::parse_file(&text).ok()?.items;
-            let definitions = definitions(&items, &WrittenNames::new());
-            files.insert(path.into(), Rc::new(File { text, definitions, modules: modules(&items, Path::new("")) }));
+            let definitions = definitions(&items, module, &WrittenNames::new());
+            files.insert(path.into(), Rc::new(File { text, definitions, modules: modules(&items, &[]) }));
         }
         files.get(path).cloned()
     })
 }
 
 /// Lists the modules in other files that `items` declare, which are `within` these inline modules.
-fn modules(items: &[syn::Item], within: &Path) -> Vec<Module> {
+fn modules(items: &[syn::Item], within: &[String]) -> Vec<Module> {
     let mut all = Vec::new();
     for item in items {
         let syn::Item::Mod(module) = item else { continue };
@@ -113,12 +136,11 @@ fn modules(items: &[syn::Item], within: &Path) -> Vec<Module> {
             }
             _ => None,
         });
-        let name = within.join(syn::ext::IdentExt::unraw(&module.ident).to_string());
-        match (&module.content, path) {
+        let names = [within, &[syn::ext::IdentExt::unraw(&module.ident).to_string()]].concat();
+        match &module.content {
             _ if is_test_module(module) => {}
-            (Some((_, inner)), _) => all.extend(modules(inner, &name)),
-            (None, Some(path)) => all.push(Module::At { path: path.value().into(), within: within.into() }),
-            (None, None) => all.push(Module::Named(name)),
+            Some((_, inner)) => all.extend(modules(inner, &names)),
+            None => all.push(Module { names, path: path.map(|it| it.value()) }),
         }
     }
     all

@@ -353,6 +353,12 @@ pub(crate) fn reaches(definitions: &mut dyn Iterator<Item = Definition>) {
     with(|building| building.definitions.extend(definitions));
 }
 
+/// Records that the running protocol divides its state by `key`, which is its parameter at this `position`.
+pub(crate) fn keyed_by<F>(position: usize, _key: &F) {
+    let key = super::written::key(text::given(position), std::any::type_name::<F>());
+    with(|building| building.statements.keyed_by(key, text::current()));
+}
+
 /// A `let` calls a stream `name` and states `facts`.
 pub(crate) fn named(stream: OperatorId, name: &'static str, facts: &[&'static str]) {
     let (function, taken) = (text::current(), text::noted());
@@ -377,6 +383,7 @@ impl Building {
         let notes = Notes {
             statements: std::mem::take(&mut self.statements).finish(&self.program, &self.later),
             definitions: Vec::from_iter(std::mem::take(&mut self.definitions)),
+            closures: std::mem::take(&mut self.naming.written),
             ..Notes::default()
         };
         suki_ir::text::connectors::bind_to_epochs(&mut self.program);

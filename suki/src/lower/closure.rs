@@ -16,6 +16,7 @@ use quote::{ToTokens, format_ident, quote};
 use std::collections::{BTreeMap, BTreeSet};
 use suki_ir::limits::MEMBERS_MAX;
 use suki_ir::membership::{CHANGE, INCARNATION};
+use suki_ir::written::WrittenClosure;
 use suki_ir::{Closure, Op, Quoted, Span};
 
 /// What a closure takes and gives.
@@ -45,6 +46,8 @@ pub(crate) struct Naming {
     pub(super) lattices: BTreeSet<&'static str>,
     /// The types that each closure of the author takes and returns, by the start and the end of its span.
     pub(super) signatures: BTreeMap<(u32, u32), [&'static str; 2]>,
+    /// Each closure as it was written, by the start of its span.
+    pub(super) written: BTreeMap<u32, WrittenClosure>,
     /// By name: the module in which it was first used.
     names: BTreeMap<&'static str, &'static str>,
     /// By text and what it takes: what the closure gives.
@@ -168,6 +171,10 @@ impl<'a> Texts<'a> {
             self.problems.push(Problem::new(argument_at.at, message, "write the closure inline, not in a variable"));
             return unknown;
         }
+        let span = argument(self.span, at);
+        self.naming
+            .written
+            .insert(span.start, super::written::closure(argument_at, parameters, written.module, &written.taken));
         let mut others = BTreeMap::new();
         for name in argument_at.names {
             let other = self.qualified(name, &written);
@@ -179,8 +186,7 @@ impl<'a> Texts<'a> {
         let own: Vec<Taken> = written.taken.into_iter().filter(|taken| !self.naming.is_other(taken)).collect();
         self.naming.note(&own);
         let tokens = self.naming.types.places(text.parse().unwrap_or_default());
-        let tokens = if is_closure(&tokens) { tokens } else { called(&tokens, parameters) };
-        (Closure::from_canonical(printed(tokens), argument(self.span, at)), identity)
+        (Closure::from_canonical(printed(as_closure(tokens, parameters)), span), identity)
     }
 
     /// The number that is the argument at `at`, as it is written.
@@ -301,12 +307,11 @@ impl<'a> Texts<'a> {
     }
 }
 
-fn is_closure(tokens: &TokenStream) -> bool {
-    matches!(syn::parse2(tokens.clone()), Ok(syn::Expr::Closure(_)))
-}
-
-/// A closure that calls a function.
-fn called(function: &TokenStream, parameters: usize) -> TokenStream {
+/// Returns `function` if it is a closure, and otherwise a closure that calls it.
+pub(super) fn as_closure(function: TokenStream, parameters: usize) -> TokenStream {
+    if matches!(syn::parse2(function.clone()), Ok(syn::Expr::Closure(_))) {
+        return function;
+    }
     let names: Vec<_> =
         (0..parameters).map(|at| if parameters == 1 { format_ident!("x") } else { format_ident!("x{at}") }).collect();
     quote!(|#(#names),*| #function(#(#names),*))

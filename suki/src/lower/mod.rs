@@ -15,10 +15,11 @@ mod places;
 mod statements;
 pub(crate) mod tables;
 mod types;
+mod written;
 
 pub use build::{Flow, build};
 pub(crate) use build::{
-    affinity, amend, clause, declare, define, entered, later, location, named, operator, or_in_epoch, port, reaches,
-    report, services, tick, workload,
+    affinity, amend, clause, declare, define, entered, keyed_by, later, location, named, operator, or_in_epoch, port,
+    reaches, report, services, tick, workload,
 };
 pub(crate) use closure::{Signature, Texts};

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use suki_ir::written::Statement;
+use suki_ir::written::{Statement, WrittenClosure};
 use suki_ir::{Op, OperatorId, Program};
 
 /// One call of a flow function.
@@ -13,6 +13,8 @@ struct Call {
     function: &'static str,
     caller: Option<usize>,
     is_library: bool,
+    /// See [`Statement::protocol_key`].
+    key: Option<WrittenClosure>,
 }
 
 /// Something that a statement can claim.
@@ -37,7 +39,14 @@ pub(super) struct Statements {
 impl Statements {
     /// Records that a flow function begins.
     pub fn entered(&mut self, function: &'static str, caller: Option<usize>, is_library: bool) {
-        self.calls.push(Call { function, caller, is_library });
+        self.calls.push(Call { function, caller, is_library, key: None });
+    }
+
+    /// Records the key of the protocol that the running `call` builds.
+    pub fn keyed_by(&mut self, key: WrittenClosure, call: Option<usize>) {
+        if let Some(call) = call {
+            self.calls[call].key = Some(key);
+        }
     }
 
     /// Records that the running `call` has created the last operator of `program`.
@@ -107,6 +116,8 @@ impl Statements {
         path.reverse();
         // The operators of a call's result have no statement of their own.
         let instance = own.map_or_else(|| self.claims.len() + creator.unwrap_or(0), |(_, number)| *number);
-        Statement { path, instance, is_library: creator.is_some_and(|it| self.calls[it].is_library) }
+        let is_library = creator.is_some_and(|it| self.calls[it].is_library);
+        let protocol_key = self.callers(creator).find_map(|it| self.calls[it].key.clone());
+        Statement { path, instance, is_library, protocol_key }
     }
 }

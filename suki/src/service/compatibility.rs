@@ -4,11 +4,10 @@ use super::Services;
 use super::agenda::Message;
 use super::arguments::encode;
 use super::call::{MethodCall, Parts};
-use super::changes::{self, Change};
 use super::describe::{Method, Returned, Type};
 use super::migration::Loss;
 use std::collections::BTreeMap;
-use suki_runtime::wire::named::{self, Field};
+use suki_runtime::wire::named::{self, Change, Field};
 
 /// Decodes a value with its new type, and encodes it again.
 type Recode<'a> = &'a mut dyn FnMut(&[u8]) -> Returned;
@@ -31,16 +30,11 @@ impl Fit {
         };
         let (_, mut seen) = named::observe(&[], || recode(stored));
         if !seen.unknown_fields.is_empty() {
-            // Some types use fields that they do not declare. Those appear in the new encoding too.
-            let retained = named::observe(&[], || recode(&recoded)).1.unknown_fields;
-            seen.unknown_fields.retain(|field, count| {
-                *count = count.saturating_sub(retained.get(field).copied().unwrap_or(0));
-                *count > 0
-            });
+            seen.forget_fields_of(&named::observe(&[], || recode(&recoded)).1);
         }
-        match changes::find(stored, &recoded, &seen) {
+        match named::changes(stored, &recoded, &seen) {
             Ok(changes) => Fit { errors: Vec::new(), changes, discarded: seen.unknown_fields },
-            Err(why) => Fit { errors: vec![why], ..Fit::default() },
+            Err(why) => Fit { errors: vec![why.to_string()], ..Fit::default() },
         }
     }
 

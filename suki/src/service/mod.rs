@@ -28,7 +28,6 @@ mod agenda;
 mod arguments;
 mod audit;
 mod call;
-mod changes;
 mod client;
 pub(crate) mod command;
 mod compatibility;

@@ -67,3 +67,47 @@ fn outputs_keep_their_states_and_the_function_of_a_key_needs_a_confirmation() {
     check(folder, &["--rename", "deposited=deposited"], Ok(298));
     check(folder, &["--rename", "deposited=deposited"], Err("needs no confirmation"));
 }
+
+/// A program with keys that its plan does not show. Each version replaces `WIDTH`.
+const HIDDEN_KEYS: &str = r#"use suki::prelude::*;
+    use suki::protocols::replicated_by_key;
+    #[suki::process] struct Bank;
+    #[suki::cluster(1)] struct Nodes;
+    #[suki::external] struct Clients;
+    #[suki::data] struct Pay { account: u64, cents: u64 }
+    #[suki::data] struct Ask { seq: u64, acked: u64, attempt: u64, account: u64 }
+    #[suki::flow]
+    fn counts<K: suki::Key>(keyed: Stream<(K, ClientId), Bank>) -> Stream<(ClientId, u64), Bank> {
+        keyed.key_by(|(key, _)| key.clone()).arrival_order().scan(|| 0u64, |n, (_, client), out| { *n += 100; out.push((client, *n)); }).values()
+    }
+    #[suki::flow]
+    fn ledger(bank: Bank, nodes: Nodes, clients: Clients) {
+        fn inner(pay: &Pay) -> u64 { pay.account / WIDTH }
+        let width: u64 = WIDTH;
+        let pays = clients.input::<Pay>("deposits").send(bank).unordered();
+        clients.output("plain", counts(pays.map(|(client, pay)| (pay.account / 2, client))));
+        clients.output("inner", counts(pays.map(|(client, pay)| (inner(&pay), client))));
+        clients.output("formatted", counts(pays.map(|(client, pay)| (format!("{width}/{}", pay.account), client))));
+        clients.output("rebound", counts(pays.map(|(client, pay)| { let width = width.max(1); (pay.account / width, client) })));
+        let asks = clients.input::<(MemberId<Nodes>, Ask)>("asks").demux(nodes);
+        let (replies, redirects) = replicated_by_key(asks, nodes, nodes, nodes, |ask: &Ask| ask.account / WIDTH, |n: &mut u64, _| { *n += 1; *n });
+        clients.output("replies", replies);
+        clients.output("redirects", redirects);
+    }
+    fn main() -> std::process::ExitCode { suki::run(ledger) }"#;
+
+#[test]
+fn a_key_includes_captured_values_inner_functions_and_the_argument_of_a_protocol() {
+    let folder = &Folder::new();
+    compile(folder, &HIDDEN_KEYS.replace("WIDTH", "10"), "");
+    let ask = r#"{"port": "asks", "value": [0, {"seq": 0, "acked": 0, "attempt": 0, "account": 7}], "wait": true}"#;
+    harness::write(folder.join("script.jsonl"), format!("{ask}\n{DEPOSIT}"));
+    check(folder, &[], Ok(100));
+
+    compile(folder, &HIDDEN_KEYS.replace("WIDTH", "100"), "");
+    for state in ["inner.counts", "formatted.counts", "rebound.counts", "replies.replicated_by_key"] {
+        check(folder, &[], Err(&format!("`--rename {state}")));
+    }
+    let confirmed = ["inner", "formatted", "rebound", "replies"].map(|name| format!("--rename={name}={name}"));
+    check(folder, &confirmed.each_ref().map(String::as_str), Ok(200));
+}

@@ -3,11 +3,12 @@
 //! An operator that only selects, moves or orders elements leaves no trace, and neither does code for other parts of an element. The
 //! result is a set, so a further way to the state adds to it, and changes none of its members.
 
-use super::code::Code;
+use super::Hashes;
+use super::code::{self, Code, Fragment, Parsed, combined};
 use super::selection::{self, Path, Selection};
 use std::collections::{BTreeMap, BTreeSet};
 use suki_ir::written::Record;
-use suki_ir::{Closure, HASH_START, LocationKind, Op, OperatorId, Shape, Stream, hash_text};
+use suki_ir::{HASH_START, LocationKind, Op, OperatorId, Shape, Stream, hash_text};
 use suki_names::definitions::{CAST, Definition, DefinitionKind, mentions};
 
 /// A hash for each way on which a value is computed.
@@ -30,6 +31,10 @@ pub(super) enum Demand {
     Result,
     /// The closure at this position, which computes a number from a stored value.
     Closure(usize),
+    /// The member to which this `demux` sends an element.
+    Member(OperatorId),
+    /// The [key of its protocol](suki_ir::written::Statement::protocol_key).
+    ProtocolKey,
 }
 
 /// Finds the origins of one stored part.
@@ -37,7 +42,7 @@ pub(super) struct Tracer<'a> {
     record: &'a Record,
     streams: &'a [Stream],
     code: &'a Code<'a>,
-    contents: &'a [u64],
+    hashes: &'a Hashes,
     /// Whether the state belongs to the library, which keeps the meaning of its own messages.
     is_library: bool,
     is_key: bool,
@@ -47,6 +52,8 @@ pub(super) struct Tracer<'a> {
     mentions: BTreeSet<String>,
     /// Whether any code on the way does more than to copy fields.
     computes: bool,
+    /// The origins that each input of a `union` on the way contributes, with a [description](Hashes::branches) of that input.
+    pub branches: BTreeSet<(u64, u64)>,
 }
 
 /// Returns the origins of a value that `tag` computes from a value with these `origins`.
@@ -60,6 +67,11 @@ fn leaf(tag: &str) -> Origins {
     Origins::from([hash_text(HASH_START, tag)])
 }
 
+/// Returns whether a definition is more than the shape of a type. A migration compares shapes while it reads the stored values.
+fn is_code(definition: &Definition) -> bool {
+    !matches!(definition.kind, DefinitionKind::Type | DefinitionKind::Import | DefinitionKind::Variant)
+}
+
 fn within(fields: &[&str], path: &[String]) -> Path {
     fields.iter().map(ToString::to_string).chain(path.iter().cloned()).collect()
 }
@@ -69,16 +81,28 @@ impl<'a> Tracer<'a> {
         record: &'a Record,
         streams: &'a [Stream],
         code: &'a Code<'a>,
-        contents: &'a [u64],
+        hashes: &'a Hashes,
         is_library: bool,
     ) -> Self {
-        let (known, mentions) = Default::default();
-        Self { record, streams, code, contents, is_library, is_key: false, known, depth: 0, mentions, computes: false }
+        let (known, mentions, branches) = Default::default();
+        Self {
+            record,
+            streams,
+            code,
+            hashes,
+            is_library,
+            is_key: false,
+            known,
+            depth: 0,
+            mentions,
+            computes: false,
+            branches,
+        }
     }
 
     /// Returns the origins of something that the state `id` stores.
     pub fn trace(&mut self, id: OperatorId, demand: Demand) -> Origins {
-        self.is_key = matches!(demand, Demand::Key(..) | Demand::Result);
+        self.is_key = matches!(demand, Demand::Key(..) | Demand::Result | Demand::ProtocolKey);
         match demand {
             Demand::Key(input, path) => tagged("key", self.input(id, input, &within(path, &[]))),
             Demand::Value(input, path) => tagged("value", self.input(id, input, &within(path, &[]))),
@@ -87,26 +111,65 @@ impl<'a> Tracer<'a> {
                 let closure = self.record.program.operator(id).op.closures()[position];
                 self.result(id, closure, &[], &mut |_, path| leaf(&path.join(".")))
             }
+            Demand::Member(demux) => self.input(demux, 0, &within(&["0"], &[])),
+            Demand::ProtocolKey => {
+                let key = self.record.statement(id).protocol_key.as_ref().and_then(Parsed::of_written);
+                let Some(Parsed { closure, captures }) = key else { return Origins::new() };
+                let selection = selection::of_result(&closure, &[], &self.record.notes.item_names);
+                let selection =
+                    selection.unwrap_or_else(|| selection::of_whole(&closure, &self.record.notes.item_names));
+                self.selected(selection, captures, &mut |_, path| leaf(&path.join(".")))
+            }
         }
     }
 
-    /// Lists the functions, constants and implementations of traits on which the traced values depend.
-    pub fn definitions(&self) -> Vec<&Definition> {
-        let is_compared = |it: &Definition| it.kind != DefinitionKind::Conversion;
-        let reached = self.code.reached(&self.mentions, |it| self.computes || is_compared(it));
+    /// Returns the origins for the code that the types of the traced values bring with them, and that runs without being named.
+    pub fn implied(&self) -> Origins {
+        let reached = self.reached();
+        let runs = |it: &&Definition| matches!(it.kind, DefinitionKind::Comparison | DefinitionKind::Conversion);
+        let traits = Vec::from_iter(reached.iter().copied().filter(runs));
+        let called =
+            self.code.reached(traits.iter().flat_map(|it| &it.mentions), &[], |it| is_code(it) && self.may_run(it));
         let has_cast =
-            self.mentions.contains(CAST) || reached.iter().any(|it| it.mentions.iter().any(|name| name == CAST));
-        let counts = |it: &&Definition| match it.kind {
-            // A migration reads the stored values with the new types, and refuses those that do not fit.
-            DefinitionKind::Type => false,
-            DefinitionKind::Variant => has_cast,
-            DefinitionKind::Code | DefinitionKind::Comparison | DefinitionKind::Conversion => true,
+            self.mentions.iter().chain(traits.iter().chain(&called).flat_map(|it| &it.mentions)).any(|it| it == CAST);
+        // An enum may gain variants, so each number is an origin of its own.
+        let numbers = reached.iter().filter(|it| has_cast && it.kind == DefinitionKind::Variant).map(|it| it.hash);
+        numbers.chain([combined(HASH_START, traits.into_iter().chain(called))]).collect()
+    }
+
+    /// Returns whether the traced values depend on code that the hashes of 0.1.7 omit.
+    pub fn has_unlisted_code(&self) -> bool {
+        let counts = |it: &Definition| match it.kind {
+            DefinitionKind::Variant => self.mentions.contains(CAST),
+            DefinitionKind::Alias => false,
+            _ => is_code(it),
         };
-        reached.into_iter().filter(counts).collect()
+        self.reached().into_iter().any(|it| counts(it) && code::is_unlisted(it))
+    }
+
+    /// Lists all definitions that the traced code and the types of the inputs reach.
+    fn reached(&self) -> BTreeSet<&Definition> {
+        self.code.reached(&self.mentions, &[], |it| self.may_run(it))
+    }
+
+    /// Returns whether a definition may run. Values that are only copied are compared, but never converted.
+    fn may_run(&self, definition: &Definition) -> bool {
+        self.computes || definition.kind != DefinitionKind::Conversion
     }
 
     fn input(&mut self, id: OperatorId, position: usize, path: &[String]) -> Origins {
         self.stream(self.record.program.operator(id).inputs[position], path)
+    }
+
+    /// Traces an input of a `union`, and records what it contributes.
+    fn branch(&mut self, id: OperatorId, position: usize, path: &[String]) -> Origins {
+        let origins = self.input(id, position, path);
+        if !self.record.statement(id).is_library {
+            for branch in self.hashes.branches(self.record.program.operator(id).inputs[position]) {
+                self.branches.extend(origins.iter().map(|origin| (branch, *origin)));
+            }
+        }
+        origins
     }
 
     /// Returns the origins of the part at `path` of the elements that an operator yields.
@@ -115,7 +178,7 @@ impl<'a> Tracer<'a> {
             return tagged(&path[PATH_MAX..].join("."), self.stream(id, &path[..PATH_MAX]));
         }
         if self.depth > DEPTH_MAX {
-            return leaf(&format!("{} {}", self.contents[id.index()], path.join(".")));
+            return leaf(&format!("{} {}", self.hashes.contents[id.index()], path.join(".")));
         }
         let key = (id, path.to_vec(), self.is_key);
         if let Some(known) = self.known.get(&key) {
@@ -155,7 +218,7 @@ impl<'a> Tracer<'a> {
             }),
             Op::Keys => self.input(id, 0, &within(&["0"], path)),
             Op::Values => self.input(id, 0, &within(&["1"], path)),
-            Op::Union | Op::UnwrapOr => &self.input(id, 0, path) | &self.input(id, 1, path),
+            Op::Union | Op::UnwrapOr => &self.branch(id, 0, path) | &self.branch(id, 1, path),
             Op::Join { .. } => self.pair(path, &mut |it, side, path| match side {
                 0 => &it.input(id, 0, &within(&["0"], path)) | &it.input(id, 1, &within(&["0"], path)),
                 _ => it.pair(path, &mut |it, side, path| it.input(id, side, &within(&["1"], path))),
@@ -237,26 +300,29 @@ impl<'a> Tracer<'a> {
     /// Traces the results of a state whose step gets the part at `element` of its input.
     fn stepped(&mut self, id: OperatorId, path: &[String], element: &[&str]) -> Origins {
         if self.is_library && self.record.statement(id).is_library {
-            return leaf("library");
+            // The library passes its keys on, but the author may have written the code that computes them.
+            let key = if element.is_empty() { Origins::new() } else { self.input(id, 0, &within(&["0"], &[])) };
+            return &leaf("library") | &key;
         }
         let Op::Scan { step, .. } = &self.record.program.operator(id).op else { return self.opaque(id, path) };
-        let Some(results) = selection::of_step(&step.closure(), path, &self.record.notes.item_names) else {
+        let Parsed { closure, captures } = Parsed::of(self.record, step);
+        let Some(selection) = selection::of_step(&closure, path, &self.record.notes.item_names) else {
             return self.opaque(id, path);
         };
-        let parameter = &mut |it: &mut Self, path: &[String]| it.input(id, 0, &within(element, path));
-        results.into_iter().flat_map(|result| self.selected(result, parameter)).collect()
+        self.selected(selection, captures, &mut |it, path| it.input(id, 0, &within(element, path)))
     }
 
     /// Traces a part of the result of a closure, given the origins of the parts of its `parameter`.
     fn result(
         &mut self,
         id: OperatorId,
-        closure: &Closure,
+        closure: &suki_ir::Closure,
         path: &[String],
         parameter: &mut dyn FnMut(&mut Self, &[String]) -> Origins,
     ) -> Origins {
-        match selection::of_result(&closure.closure(), path, &self.record.notes.item_names) {
-            Some(selection) => self.selected(selection, parameter),
+        let Parsed { closure, captures } = Parsed::of(self.record, closure);
+        match selection::of_result(&closure, path, &self.record.notes.item_names) {
+            Some(selection) => self.selected(selection, captures, parameter),
             None => self.opaque(id, path),
         }
     }
@@ -264,21 +330,26 @@ impl<'a> Tracer<'a> {
     fn selected(
         &mut self,
         selection: Selection,
+        captures: &[Definition],
         parameter: &mut dyn FnMut(&mut Self, &[String]) -> Origins,
     ) -> Origins {
         match selection {
             Selection::Copied(path) => parameter(self, &path),
-            Selection::Built(fields) => {
+            Selection::Built(built, fields) => {
                 let names = BTreeSet::from_iter(fields.iter().map(|(name, _)| name.clone()));
                 let mut origins = if self.is_key { leaf(&Vec::from_iter(names).join(",")) } else { Origins::new() };
                 for (name, field) in fields {
-                    origins.extend(tagged(&name, self.selected(field, parameter)));
+                    origins.extend(tagged(&name, self.selected(field, captures, parameter)));
                 }
-                origins
+                self.mentions.extend(built.clone());
+                // The name of a variant is a part of the value, unlike that of a struct.
+                match built.filter(|name| !self.code.has_type(name)) {
+                    Some(variant) => tagged(&variant, origins),
+                    None => origins,
+                }
             }
             Selection::Computed { hash, reads, mentions } => {
-                self.computes = true;
-                self.mentions.extend(mentions);
+                let hash = self.computed(&Fragment { hash, mentions, captures: Vec::from_iter(captures) });
                 let mut origins = leaf(&hash.to_string());
                 for (position, path) in reads.iter().enumerate() {
                     origins.extend(tagged(&format!("{hash} {position}"), parameter(self, path)));
@@ -288,11 +359,17 @@ impl<'a> Tracer<'a> {
         }
     }
 
+    /// Returns the hash of a fragment with the code that it names, directly or not.
+    fn computed(&mut self, fragment: &Fragment<'_>) -> u64 {
+        let reached = self.code.reached(&fragment.mentions, &fragment.captures, is_code);
+        self.computes = true;
+        self.mentions.extend(reached.iter().flat_map(|it| &it.mentions).chain(&fragment.mentions).cloned());
+        combined(fragment.hash, reached)
+    }
+
     /// Traces an operator of which all closures count, with all of its inputs.
     fn opaque(&mut self, id: OperatorId, path: &[String]) -> Origins {
-        self.computes = true;
-        self.mentions.extend(self.code.mentions(id).iter().cloned());
-        let tag = format!("{} {}", self.code.hash(id), path.join("."));
+        let tag = format!("{} {}", self.computed(self.code.operator(id)), path.join("."));
         let mut origins = leaf(&tag);
         for position in 0..self.record.program.operator(id).inputs.len() {
             origins.extend(tagged(&format!("{tag} {position}"), self.input(id, position, &[])));

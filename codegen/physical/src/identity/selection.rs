@@ -19,8 +19,8 @@ pub(super) type Path = Vec<String>;
 pub(super) enum Selection {
     /// It copies this part of its parameter.
     Copied(Path),
-    /// It builds a tuple or struct with these fields.
-    Built(Vec<(String, Selection)>),
+    /// It builds a tuple, or the struct or variant with this name, from these fields.
+    Built(Option<String>, Vec<(String, Selection)>),
     /// It evaluates an expression.
     Computed {
         /// The hash of the expression, in which each part of the parameter is replaced by its position in `reads`.
@@ -31,16 +31,24 @@ pub(super) enum Selection {
     },
 }
 
-/// Selects the part at `path` of the result of a closure with one parameter. Returns `None` if its pattern is not understood.
+/// Selects the part at `path` of the result of a closure with one parameter.
+///
+/// Returns `None` if its pattern is not understood, or if it may change its parameter.
 pub(super) fn of_result(closure: &ExprClosure, path: &[String], written: &WrittenNames) -> Option<Selection> {
-    let selector = Selector::new(closure, 0, written)?;
+    let selector = Selector::new(closure, 0, written).filter(|it| !it.is_mutable)?;
     Some(selector.select(&closure.body, path))
 }
 
-/// Selects the part at `path` of each result that the step of a `scan` pushes.
+/// Returns the result of a closure as one expression, which reads the whole parameter.
+pub(super) fn of_whole(closure: &ExprClosure, written: &WrittenNames) -> Selection {
+    let mentions = mentions(Code::Closure(closure), closure.to_token_stream());
+    Selection::Computed { hash: hash_code(closure.to_token_stream(), written), reads: vec![Path::new()], mentions }
+}
+
+/// Selects the part at `path` of the results that the step of a `scan` pushes.
 ///
-/// Returns `None` if one of them may depend on the state, or on the rest of the step.
-pub(super) fn of_step(step: &ExprClosure, path: &[String], written: &WrittenNames) -> Option<Vec<Selection>> {
+/// Returns `None` if it may depend on the state or on the rest of the step, which includes the choice between different results.
+pub(super) fn of_step(step: &ExprClosure, path: &[String], written: &WrittenNames) -> Option<Selection> {
     let selector = Selector::new(step, 1, written).filter(|it| !it.is_mutable)?;
     let [state, out] = [0, 2].map(|at| step.inputs.get(at).map(declared_by));
     let (state, out) = (state?, out?.pop_first()?);
@@ -50,15 +58,15 @@ pub(super) fn of_step(step: &ExprClosure, path: &[String], written: &WrittenName
         return None;
     }
     let is_local = |name: &String| state.contains(name) || selector.declared.contains(name);
-    let selections = Vec::from_iter(pushes.results.into_iter().map(|result| selector.select(result, path)));
-    (!selections.iter().any(|it| it.mentions_any(&is_local))).then_some(selections)
+    let mut selections = pushes.results.into_iter().map(|result| selector.select(result, path));
+    selections.next().filter(|first| !first.mentions_any(&is_local) && selections.all(|it| it == *first))
 }
 
 impl Selection {
     fn mentions_any(&self, is_meant: &impl Fn(&String) -> bool) -> bool {
         match self {
             Self::Copied(_) => false,
-            Self::Built(fields) => fields.iter().any(|(_, field)| field.mentions_any(is_meant)),
+            Self::Built(_, fields) => fields.iter().any(|(_, field)| field.mentions_any(is_meant)),
             Self::Computed { mentions, .. } => mentions.iter().any(is_meant),
         }
     }
@@ -181,7 +189,7 @@ impl<'a> Selector<'a> {
                 return self.select(result, path);
             }
             Expr::Tuple(it) => it.elems.iter().enumerate().map(|(at, item)| (at.to_string(), item)).collect(),
-            Expr::Struct(it) if it.rest.is_none() && it.path.segments.len() == 1 => {
+            Expr::Struct(it) if it.rest.is_none() && it.path.get_ident().is_some() => {
                 it.fields.iter().map(|field| (name_of(&field.member), &field.expr)).collect()
             }
             _ => Vec::new(),
@@ -191,7 +199,12 @@ impl<'a> Selector<'a> {
                 self.select(field, rest)
             }
             None if !fields.is_empty() => {
-                Selection::Built(fields.into_iter().map(|(name, field)| (name, self.select(field, &[]))).collect())
+                let name =
+                    if let Expr::Struct(it) = expression { it.path.get_ident().map(ToString::to_string) } else { None };
+                Selection::Built(
+                    name,
+                    fields.into_iter().map(|(name, field)| (name, self.select(field, &[]))).collect(),
+                )
             }
             _ => self.computed(expression, path),
         }

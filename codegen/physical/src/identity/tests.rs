@@ -37,7 +37,7 @@ fn a_state_is_named_after_its_statement_and_the_flows_around_it() {
     let flows = "flow sum(x) { let sums = x.SUM; sums } flow both(x) { let first = x.sum(); first.unique() }";
     check_labels(&format!("let total = pays.SUM.map(|n| n); {}", output("a", "total")), "total");
     check_labels(&output("Big totals", "pays.SUM"), "big_totals");
-    check_labels(&format!("{flows} {}", output("a", "pays.SUM.both()")), "a a.both a.both.first.sum.sums");
+    check_labels(&format!("{flows} {}", output("a", "pays.SUM.both()")), "a.both.first.sum.sums a.both:unique a:scan");
     check_labels(&output("a", "pays.SUM.unique().SUM"), "a:scan:1 a:scan:2 a:unique");
 }
 
@@ -89,4 +89,56 @@ fn the_equality_of_a_key_is_part_of_its_meaning() {
     check_edit(items, "pays.unique()", [".cents ==", ".account =="], false);
     check_edit(items, "pays.unique()", ["(\"a\")", "(\"b\")"], true);
     check_edit(items, "pays.map(|pay| pay.to_string()).unique()", ["(\"a\")", "(\"b\")"], false);
+}
+
+#[test]
+fn a_key_includes_each_definition_where_it_is_used() {
+    let keyed = |key: &str| format!("pays.key_by(|pay| {key}).SUM.values()");
+    let both = "struct A; struct B; impl A { fn key() -> u8 { 1 } } impl B { fn key() -> u8 { 2 } }";
+    let exchange = ["{ 1 } } impl B { fn key() -> u8 { 2 }", "{ 2 } } impl B { fn key() -> u8 { 1 }"];
+    check_edit(both, &keyed("(A::key(), B::key())"), exchange, false);
+    check_edit("type Small = u8;", &keyed("pay.account as Small"), ["= u8", "= u16"], false);
+    let tier = "#[derive(Default)] enum Tier { #[default] Low, High } fn tier(_: &Pay) -> Option<Tier> { None }";
+    check_edit(tier, &keyed("tier(pay).unwrap_or_default()"), ["#[default] Low,", "Low, #[default]"], false);
+    let divided = "flow divide(x, by) { const BY: u64 = by; x.map(|n| n / BY + 1) }";
+    let chain = "pays.map(|pay| pay.account).divide(10).divide(100).unique()";
+    check_edit(divided, chain, ["(10).divide(100)", "(100).divide(10)"], false);
+}
+
+#[test]
+fn a_key_includes_code_that_runs_without_a_mention() {
+    let shown = r#"struct Id { n: u64 }
+        impl std::fmt::Display for Id { fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result { f.write_str("a") } }"#;
+    let chain = "pays.map(|pay| Id { n: pay.account }).map(|id| id.to_string()).unique()";
+    check_edit(shown, chain, ["(\"a\")", "(\"b\")"], false);
+    let kinds = "enum Kind { A { n: u64 }, B { n: u64 } } use Kind::*;";
+    check_edit(kinds, "pays.map(|pay| A { n: pay.account }).unique()", ["| A {", "| B {"], false);
+    let chain = "pays.map(|mut pay| (round(&mut pay), pay)).key_by(|x| x.1.account).SUM.values()";
+    check_edit("fn round(pay: &mut Pay) { pay.account /= 10; }", chain, ["/= 10", "/= 100"], false);
+}
+
+#[test]
+fn a_state_keeps_its_members_and_its_deferred_elements() {
+    let routed = "pays.map(|pay| (MemberId::new(pay.account as u32 % 2), pay.cents)).demux(board)";
+    check_edit("", &format!("{routed}.SUM.send(bank)"), ["% 2", "% 3"], false);
+    check_edit("cluster audit[3];", &format!("{routed}.send(bank).quorum(|n| *n, 2)"), ["(board)", "(audit)"], false);
+    let deferred = "pays.map(|pay| pay.account).batch(turn).defer_tick().all_ticks()";
+    check_edit("tick turn at till;", deferred, ["pay.account", "pay.customer"], false);
+}
+
+#[test]
+fn the_replicas_of_a_protocol_depend_on_its_key() {
+    let meanings = |key: &str, step: &str| {
+        let program = format!(
+            r#"use std::replicated; struct Ask {{ seq: u64, acked: u64, attempt: u64, id: u64 }}
+            let asks = clients.input::<(MemberId<board>, Ask)>("asks").demux(board);
+            let (replies, redirects) = asks.replicated_by_key::<Ask, u64, u64, u64>(board, board, board, |ask| {key}, |sum, _| {step});
+            clients.output("out", replies); clients.output("other", redirects);"#
+        );
+        BTreeMap::from_iter(identities(&program).into_iter().map(|it| (it.label, it.meanings)))
+    };
+    let (old, new) = (meanings("ask.id % 10", "0"), meanings("ask.id % 100", "0"));
+    let replicas = old.keys().find(|label| label.ends_with(".effects")).expect("it has replicas");
+    assert_ne!(old[replicas], new[replicas]);
+    assert_eq!(old, meanings("ask.id % 10", "*sum"));
 }

@@ -87,7 +87,7 @@ impl<'a, 't> Expander<'a, 't> {
     /// Declares a statement, and returns its position.
     fn statement(&mut self, path: Vec<String>, is_library: bool) -> usize {
         let instance = self.reader.statements.len();
-        self.reader.statements.push(Arc::new(Statement { path, instance, is_library }));
+        self.reader.statements.push(Arc::new(Statement { path, instance, is_library, protocol_key: None }));
         instance
     }
 

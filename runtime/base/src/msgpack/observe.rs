@@ -24,6 +24,16 @@ pub struct Observations {
     pub(super) hidden: Vec<Field>,
 }
 
+impl Observations {
+    /// Removes the unknown fields that are `retained` in the new encoding. Some types use fields that they do not declare.
+    pub fn forget_fields_of(&mut self, retained: &Self) {
+        self.unknown_fields.retain(|field, count| {
+            *count = count.saturating_sub(retained.unknown_fields.get(field).copied().unwrap_or(0));
+            *count > 0
+        });
+    }
+}
+
 thread_local! {
     /// The findings of the running [`observe`]. Serde offers no way to pass them through a generic deserializer.
     static CURRENT: RefCell<Option<Observations>> = const { RefCell::new(None) };

@@ -4,8 +4,9 @@ use super::{Loading, is_of, old_titles};
 use crate::keep::handlers::PartKey;
 use crate::keep::identity::{self, State};
 use crate::keep::inexact::{Stored, with_omitted};
-use crate::keep::pairing::{Predecessor, moves, pair};
+use crate::keep::pairing::{Predecessor, have_one_statement, moves, pair};
 use crate::keep::{KeepError, SectionHeader, old_data, validity};
+use crate::msgpack::Change;
 use crate::stored::report::{Outcome, StateMigration, within};
 
 /// The decision about one new state.
@@ -138,9 +139,8 @@ impl Loading {
 
         let name = state.label();
         let obstacle = validity::obstacle(old, state);
-        let may_drop = !doubts.is_empty()
-            || obstacle.is_some()
-            || !is_assigned && old.label() != name && old.label() != state.name;
+        let is_renamed = old.label() != name && old.label() != state.name && !have_one_statement(old, state);
+        let may_drop = obstacle.is_some() || !is_confirmed && (!doubts.is_empty() || is_renamed && !is_assigned);
         let doubt = (!is_confirmed && !doubts.is_empty()).then(|| {
             let doubts = doubts.join("; ");
             format!("{doubts}: if its entries keep their meaning, confirm that with `--rename {name}={name}`; `--drop {name}` starts it empty")
@@ -196,11 +196,26 @@ impl Loading {
         if self.has_old_library && old_data::is_removed_field(owner, field) {
             return;
         }
-        let name = format!("{owner}::{field}");
+        // Serde does not name a tagged, untagged or flattened type.
+        let state = self.label(title);
+        let name = format!("{}::{field}", if owner.is_empty() { &state } else { owner });
         let why = format!(
-            "`{}` has values for it, which would be lost: mark a renamed field with `#[was({field})]`; `--drop {name}` discards them",
-            self.label(title)
+            "`{state}` has values for it, which would be lost: mark a renamed field with `#[was({field})]`; `--drop {name}` discards them"
         );
+        self.refuse_loss(title, name, why, count);
+    }
+
+    /// Reports stored values that their new type accepts, but changes.
+    pub(super) fn report_change(&mut self, title: &SectionHeader, Change { field, count, why }: Change) {
+        let name = format!("{}{}/values", self.label(title), field.map(|it| format!(".{it}")).unwrap_or_default());
+        let why = format!(
+            "the new type changes stored values, and {why}: keep the old type; `--drop {name}` accepts the change"
+        );
+        self.refuse_loss(title, name, why, count as u64);
+    }
+
+    /// Refuses the loss of `count` values, unless `--drop` has its `name`.
+    fn refuse_loss(&mut self, title: &SectionHeader, name: String, why: String, count: u64) {
         let is_dropped = self.dropped.contains(&name);
         let (outcome, why) = if is_dropped { (Outcome::Dropped, String::new()) } else { (Outcome::Refused, why) };
         let (op, location, place) = (SectionHeader::FIELD.into(), title.location.clone(), title.place.clone());

@@ -182,6 +182,7 @@ where
     A: AnyMembers,
     R: AnyMembers,
 {
+    crate::lower::keyed_by(5, &key);
     let arguments = keyed(key, apply, is_read, read);
     let (replies, redirects) = multi_paxos::<Request, BTreeMap<K, State>, Value, P, A, R, _>(
         Intake::Requests(requests),

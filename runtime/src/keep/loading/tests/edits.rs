@@ -128,6 +128,77 @@ fn a_table_whose_keys_become_equal_is_refused() {
     }
 }
 
+/// Returns the reason why the value `old` is refused as a `New`, if the user has `dropped` this name.
+fn misfit_as<New: Default + Serialize + DeserializeOwned>(
+    mut old: impl Serialize + DeserializeOwned,
+    dropped: &str,
+) -> Option<String> {
+    static SUMS: Stream = described("sums", "scan", "", "");
+    fn keep<T: Serialize + DeserializeOwned>(
+        parts: &mut Parts<'_>,
+        types: u64,
+        value: &mut T,
+    ) -> Result<(), KeepError> {
+        parts.states(&with_identity(serde_json::json!({ "types": types })))?;
+        parts.of(&SUMS);
+        parts.part("", value)
+    }
+    let mut loading = Loading::take_over(vec![written(|parts| keep(parts, 1, &mut old))], 0, &[&SUMS]);
+    loading.dropped.push(dropped.into());
+    keep(&mut Parts::load(&mut loading), 2, &mut New::default()).expect("the types fit");
+    loading.misfit()
+}
+
+#[test]
+fn a_type_that_changes_a_stored_value_is_refused() {
+    #[derive(Default, Serialize, serde::Deserialize)]
+    enum Answer {
+        #[default]
+        No,
+        #[serde(other)]
+        Unknown,
+    }
+    assert_eq!(misfit_as::<f32>(0.5_f64, ""), None);
+    assert!(misfit_as::<f32>(16_777_217_f64, "").is_some_and(|why| why.contains("`--drop totals/values`")));
+    assert_eq!(misfit_as::<f32>(16_777_217_f64, "totals/values"), None);
+    assert!(misfit_as::<Answer>("Yes".to_string(), "").is_some_and(|why| why.contains("does not keep \"Yes\"")));
+}
+
+#[test]
+fn a_lost_field_of_a_tagged_type_is_refused() {
+    #[derive(Default, Serialize, serde::Deserialize)]
+    #[serde(tag = "kind")]
+    enum Account {
+        #[default]
+        Closed,
+        Open {
+            sum: Option<u64>,
+        },
+    }
+    let open = |field: &str| serde_json::json!({ "kind": "Open", field: 100 });
+    assert_eq!(misfit_as::<Account>(open("sum"), ""), None);
+    assert!(misfit_as::<Account>(open("total"), "").is_some_and(|why| why.contains("`--drop totals::total`")));
+}
+
+#[test]
+fn a_drop_does_not_apply_to_a_confirmed_state_or_to_one_that_has_lost_a_neighbor() {
+    static SUMS: Stream = described("sums", "scan", "", "");
+    let may_drop = |old: serde_json::Value, is_confirmed: bool| {
+        let keep = |parts: &mut Parts<'_>, fields| {
+            parts.states(&with_identity(fields))?;
+            parts.of(&SUMS);
+            parts.part("", &mut 7_u64)
+        };
+        let mut loading = Loading::take_over(vec![written(|parts| keep(parts, old))], 0, &[&SUMS]);
+        loading.renamed.extend(is_confirmed.then(|| ("totals".into(), "totals".into())));
+        keep(&mut Parts::load(&mut loading), serde_json::json!({})).expect("the types fit");
+        loading.into_taken()[0].has_conflicts
+    };
+    let other_key = || serde_json::json!({ "meanings": { "its key": [1] } });
+    assert_eq!([may_drop(other_key(), false), may_drop(other_key(), true)], [true, false]);
+    assert!(!may_drop(serde_json::json!({ "label": "totals:scan" }), false));
+}
+
 #[test]
 fn a_change_of_the_shards_is_refused_with_its_reason() {
     static SUMS: Stream = described("sums", "scan", "", "");

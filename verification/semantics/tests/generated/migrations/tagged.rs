@@ -20,7 +20,7 @@ const HEAD: &str = "use std::backup; struct Pay { seq: u64, account: u64, custom
     process till; process bank; cluster board[3]; external clients;";
 
 /// The kinds of state, in terms of the input `IN`. Each yields numbers. `PATH` leads from the input to the key.
-const KINDS: [&str; 7] = [
+const KINDS: [&str; 9] = [
     "INKEYED.scan(|| 0u64, |sum, _, out| { STEP; out.push(*sum); }).values()",
     "INPATH.send(bank).arrival_order().scan(|| 0u64, |sum, _, out| { STEP; out.push(*sum); })",
     "INPATH.map(|(_, PAY)| KEY).send(bank).unique()",
@@ -28,26 +28,40 @@ const KINDS: [&str; 7] = [
     "INPATH.map(|(_, PAY)| KEY).broadcast(board).send(bank).quorum(|x| *x, SIZE)",
     "INPATH.map(|(_, PAY)| KEY).broadcast(board).send(bank).quorum(|x| *x, SIZE).until(OTHER.map(|x| x.1.seq).send(bank), |x| *x)",
     "INPATH.send(bank).backed_up::<Pay, u64, u64>(bank, board, add).map(|x| x.1.value)",
+    "INPATH.filter(|x| x.1.seq ONE 9).map(|(_, PAY)| (KEY, PAY.cents)).send(bank)
+        .join(INPATH.filter(|x| x.1.seq TWO 9).map(|(_, PAY)| (KEY, PAY.cents)).send(bank)).map(|x| x.1.0)",
+    "INPATH.map(|(_, PAY)| (MemberId::new((KEY % 3) as u32), PAY.cents)).demux(board).unique().send(bank).map(|x| x.1)",
 ];
 const KEYLESS: usize = 1;
-const JOIN: usize = 3;
+const JOINS: [usize; 2] = [3, 7];
 const LIBRARY: usize = 6;
 
 /// The ways from an input to a keyed stream at `bank`.
-const KEYED: [&str; 5] = [
+const KEYED: [&str; 6] = [
     "PATH.send(bank).key_by(|(_, PAY)| KEY).arrival_order()",
     "PATH.key_by(|(_, PAY)| KEY).arrival_order().send(bank)",
     "PATH.send(bank).key_by(|(_, PAY)| KEY).arrival_order().scan(|| (), |_, x, out| out.push(x))",
     "PATH.map(|(_, PAY)| (KEY, PAY.cents)).send(bank).key_by(|x| x.0).arrival_order()",
     "PATH.arrival_order().scan(|| 0u64, |sum, (_, PAY), out| { STEP; out.push((KEY, *sum)); }).send(bank).key_by(|x| x.0).arrival_order()",
+    "PATH.arrival_order().scan(|| (), |_, (_, PAY), out| if KEY > 5 { out.push(1u8) } else { out.push(0) }).send(bank).key_by(|x| *x).arrival_order()",
 ];
 
 /// The spellings of a key, each with the item that it uses.
-const KEYS: [[&str; 2]; 4] = [
+const KEYS: [[&str; 2]; 6] = [
     ["PAY.FIELD", ""],
     ["keyTAG(&PAY)", "fn keyTAG(pay: &Pay) -> u64 { pay.FIELD }"],
     ["PAY.account / WIDTHTAG", "const WIDTHTAG: u64 = NUMBER;"],
     ["PAY.account / BranchTAG::WIDTH", "struct BranchTAG; impl BranchTAG { const WIDTH: u64 = NUMBER; }"],
+    [
+        "PAY.account / ByTAG::width()",
+        "type ByTAG = PerNUMBERxTAG; struct Per10xTAG; struct Per100xTAG;
+        impl Per10xTAG { fn width() -> u64 { 10 } } impl Per100xTAG { fn width() -> u64 { 100 } }",
+    ],
+    [
+        "PAY.account / widthTAG(None).unwrap_or_default().0",
+        "struct WidthTAG(u64); impl Default for WidthTAG { fn default() -> Self { Self(NUMBER) } }
+        fn widthTAG(given: Option<WidthTAG>) -> Option<WidthTAG> { given }",
+    ],
 ];
 
 /// The place of a state in the text.
@@ -98,7 +112,8 @@ struct Version {
 
 impl Body {
     fn draw(is_sharded: bool, random: &mut Seeded) -> Self {
-        let kinds: &[usize] = if is_sharded { &[0, 0, 1, 2, 3, 4, 5] } else { &[0, 0, 0, 1, 2, 3, 4, 5, LIBRARY] };
+        let kinds: &[usize] =
+            if is_sharded { &[0, 0, 1, 2, 3, 4, 5, 7] } else { &[0, 0, 0, 1, 2, 3, 4, 5, LIBRARY, 7, 8] };
         let kind = kinds[random.choose(kinds.len())];
         // A program with shards cannot send a keyed stream.
         let keyed = Some(random.choose(KEYED.len())).filter(|it| !is_sharded || *it != 1).unwrap_or(0);
@@ -123,6 +138,8 @@ impl Body {
             ("KEYED", KEYED[self.keyed].into()),
             ("LEFT", side(0)),
             ("RIGHT", side(1)),
+            ("ONE", if self.is_swapped { ">" } else { "<" }.into()),
+            ("TWO", if self.is_swapped { "<" } else { ">" }.into()),
             ("IN", inputs[0].into()),
             ("OTHER", inputs[1].into()),
             ("PATH", if self.is_filtered { ".filter(|x| x.1.cents > 0)" } else { "" }.into()),
@@ -141,9 +158,9 @@ impl Body {
 
     /// Describes the meaning of the entries of its states. `position` counts them from the last one.
     fn meaning(&self, position: usize) -> String {
-        let is_keyless = [KEYLESS, LIBRARY].contains(&self.kind) || self.kind == 0 && self.keyed == 4 && position == 1;
+        let is_keyless = [KEYLESS, LIBRARY].contains(&self.kind) || self.kind == 0 && self.keyed >= 4 && position == 1;
         let size = if KINDS[self.kind].contains("SIZE") { self.size } else { 0 };
-        format!("{} {} {size}", self.has_other_key && !is_keyless, self.is_swapped && self.kind == JOIN)
+        format!("{} {} {size}", self.has_other_key && !is_keyless, self.is_swapped && JOINS.contains(&self.kind))
     }
 }
 
@@ -297,7 +314,7 @@ impl Version {
 
     /// Returns whether a statement has several states that no names distinguish.
     fn lacks_names(&self) -> bool {
-        let has_two_scans = |it: &Branch| self.body(it).kind == 0 && [2, 4].contains(&self.body(it).keyed);
+        let has_two_scans = |it: &Branch| self.body(it).kind == 0 && [2, 4, 5].contains(&self.body(it).keyed);
         self.branches.iter().any(has_two_scans) || self.branches.iter().filter(|it| it.shares_statement()).count() > 1
     }
 }

@@ -3,23 +3,29 @@
 //! The old type is unknown, so the stored encoding is compared with the new one. Hash tables have no order, so their elements cannot be
 //! paired. Instead, all values at one path form a multiset, which the new values at that path must contain.
 
-use super::round_trip::decode;
+use super::{Error, Input, Observations, decode};
 use serde::de::{Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
 use std::collections::BTreeMap;
 use std::fmt;
-use suki_runtime::wire::named::Observations;
 
 /// Changed values at one path.
-pub(super) struct Change {
+#[derive(Debug)]
+pub struct Change {
     /// The innermost declared field or variant, if any.
     pub field: Option<&'static str>,
+    /// The number of values.
     pub count: usize,
+    /// The first of these changes, as a clause.
     pub why: String,
 }
 
 /// Compares two encodings. `seen` describes the decoding of `stored`. Its unknown fields are reported elsewhere, and so may be missing.
-pub(super) fn find(stored: &[u8], recoded: &[u8], seen: &Observations) -> Result<Vec<Change>, String> {
-    Ok(compare(&[&decode(stored)?], &[&decode(recoded)?], None, seen))
+///
+/// # Errors
+/// Fails if an encoding is invalid.
+pub fn changes(stored: &[u8], recoded: &[u8], seen: &Observations) -> Result<Vec<Change>, Error> {
+    let tree = |bytes| decode::<Node>(&mut Input::of_bytes(bytes, u32::MAX));
+    Ok(compare(&[&tree(stored)?], &[&tree(recoded)?], None, seen))
 }
 
 /// A value without its type. Equal numbers have one form.
