@@ -39,6 +39,9 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     let mut snapshots = if Backup::is_at(&args.dir) {
         Backup::open(&args.dir)?.snapshots()?
     } else {
+        if args.process.is_none() {
+            suki_supervisor::check_folders(&args.dir)?;
+        }
         // Open snapshots remain readable after their directory is removed.
         current_snapshots(&DataDirectory(&args.dir), args.process.as_deref(), Scratch::new("state")?.path(), &stop)?
     };

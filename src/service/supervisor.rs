@@ -80,7 +80,8 @@ pub fn advice(error: &Error) -> (Exit, Option<String>) {
         }
         Error::Listen { .. } => "choose another port; `--http 0` selects a free one and prints it",
         Error::Exited { status, .. } if status.code() == Some(FENCED) => {
-            "its peers know a later state of it. If it is a cluster member whose folder is empty or an old copy, move that folder out \
+            "its peers know a later state of it. Put its folder back, or restore a backup of the whole service. If it is a \
+             cluster member whose folder is empty or an old copy, move that folder out \
              of the data directory: the service then runs without it. A location that is not durable can return to durable peers \
              only if it uses `recover` or `#[rejoin]`; see \"Partly durable programs\" in the manual"
         }

@@ -142,6 +142,7 @@ fn a_lost_folder_is_noticed_across_migrations() {
     let (own, away) = (folder.join("data/stock-0-0"), folder.join("away"));
     fs::rename(&own, &away).expect("it is there");
     upgrade(Path::new(INVENTORY)).exits(2, LOST);
+    tool(&["state", &data]).exits(2, LOST);
     fs::rename(&away, &own).expect("it is there");
     tool(&["upgrade", &data, "--back"]).succeeds();
     assert_eq!(reserve_once(&mut serve()), 1);

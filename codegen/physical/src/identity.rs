@@ -6,6 +6,7 @@
 //!
 //! Snapshots store the hashes, so **they must never change**.
 
+mod branches;
 mod code;
 mod origins;
 mod selection;
@@ -13,6 +14,7 @@ mod selection;
 mod tests;
 
 use crate::history::{Effect, unrolled};
+use branches::{Branches, Roles};
 use code::Code;
 use origins::{Demand, Origins, Tracer};
 use serde::Serialize;
@@ -20,7 +22,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use suki_ir::reach::reached;
 use suki_ir::state::{identifier, named_states, names};
 use suki_ir::written::{Record, Statement};
-use suki_ir::{HASH_START, Kind, Op, Operator, OperatorId, Program, Shape, Stream, TickKind, hash_text};
+use suki_ir::{HASH_START, Kind, Op, OperatorId, Program, Shape, Stream, TickKind, hash_text};
+
+const LEFT: &str = "its left side";
+const RIGHT: &str = "its right side";
 
 /// The description of one state in a snapshot, as `suki_runtime::keep` reads it.
 #[derive(Debug, Serialize)]
@@ -37,9 +42,8 @@ pub(crate) struct Identity {
     content: u64,
     /// The hashes of the code that computes each stored part of its elements, by a description of that part.
     meanings: BTreeMap<&'static str, Origins>,
-    /// The role of each stream that is a side of it, or that a `union` before it reads, with a [description](Hashes::branches) of that
-    /// stream. These show an exchange of streams that differ only in their filters.
-    branches: BTreeSet<(u64, u64)>,
+    /// The roles of its sides, and of the streams that are united before it.
+    roles: Roles,
     /// The inputs that reach it.
     ports: BTreeSet<String>,
     /// The size of a quorum, or 0.
@@ -58,48 +62,12 @@ pub(crate) struct Identities<'a> {
     record: &'a Record,
     streams: Vec<Stream>,
     code: Code<'a>,
-    hashes: Hashes,
+    branches: Branches<'a>,
+    /// The hash of all operators that lead to each stream.
+    contents: Vec<u64>,
     states: Vec<OperatorId>,
     /// See [`operators_by_name`].
     operators: BTreeMap<String, OperatorId>,
-}
-
-/// Three hashes for each stream.
-struct Hashes {
-    /// Of all operators that lead to it.
-    contents: Vec<u64>,
-    /// Of the inputs and the filters among those.
-    filters: Vec<u64>,
-    /// Of the inputs and the names of the statements.
-    statements: Vec<u64>,
-}
-
-impl Hashes {
-    fn of(record: &Record, code: &Code<'_>) -> Self {
-        let program = &record.program;
-        let hashes = |own: &dyn Fn(OperatorId, &Operator) -> Option<u64>| {
-            let effect = |id| own(id, program.operator(id)).map_or(Effect::Add, Effect::Mix);
-            unrolled(program, &Vec::from_iter(program.operator_ids().map(effect)))
-        };
-        let own = Vec::from_iter(program.operator_ids().map(|id| code.hash_with_definitions(id)));
-        let selects = |op: &Op| {
-            use Op::{AntiJoin, DeferTick, Filter, FilterIfNone, FilterIfSome, Input};
-            matches!(op, Input { .. } | Filter(_) | FilterIfSome | FilterIfNone | AntiJoin | DeferTick { .. })
-        };
-        Self {
-            contents: hashes(&|id, it| (!matches!(it.op, Op::Union | Op::Unordered)).then(|| own[id.index()])),
-            filters: hashes(&|id, it| selects(&it.op).then(|| own[id.index()])),
-            statements: hashes(&|id, it| match it.op {
-                Op::Input { .. } => Some(own[id.index()]),
-                _ => it.name.as_ref().map(|_| hash_text(HASH_START, &record.statement(id).path.join("."))),
-            }),
-        }
-    }
-
-    /// Describes a stream in two ways, so that an edit of either its filters or its names leaves it recognizable.
-    fn branches(&self, id: OperatorId) -> [u64; 2] {
-        [self.filters[id.index()], self.statements[id.index()]]
-    }
 }
 
 /// Returns the name in reports and flags of each state of a `source`, by its name in snapshots.
@@ -156,50 +124,55 @@ impl<'a> Identities<'a> {
         let program = &record.program;
         let streams = suki_ir::infer(program).0;
         let code = Code::of(record);
-        let hashes = Hashes::of(record, &code);
+        let effect = |id: OperatorId| match &program.operator(id).op {
+            Op::Union | Op::Unordered => Effect::Add,
+            _ => Effect::Mix(code.hash_with_definitions(id)),
+        };
+        let contents = unrolled(program, &Vec::from_iter(program.operator_ids().map(effect)));
+        let branches = Branches::of(program, &code);
         let states = states(record, &streams);
-        Self { record, streams, code, hashes, states, operators: operators_by_name(record) }
+        Self { record, streams, code, branches, contents, states, operators: operators_by_name(record) }
     }
 
     /// Returns the identity of the state that has this `name` in the final program and in its plans.
     pub fn get(&self, name: &str) -> Option<Identity> {
-        let Self { record, streams, code, hashes, states, operators } = self;
+        let Self { record, streams, code, branches, contents, states, operators } = self;
         let id = *operators.get(name).filter(|id| states.contains(id))?;
         let program = &record.program;
         let (op, statement) = (&program.operator(id).op, record.statement(id));
         let mut meanings = BTreeMap::new();
-        let (mut branches, mut has_unlisted_code) = (BTreeSet::new(), false);
+        let (mut roles, mut has_unlisted_code) = (Roles::default(), false);
         for (part, demands) in self.stored_parts(id) {
-            let mut tracer = Tracer::new(record, streams, code, hashes, statement.is_library);
+            let mut tracer = Tracer::new(record, streams, code, contents, statement.is_library);
             let mut origins = Origins::new();
             demands.into_iter().for_each(|demand| origins.extend(tracer.trace(id, demand)));
             origins.extend(tracer.implied());
             has_unlisted_code |= tracer.has_unlisted_code();
-            branches.extend(tracer.branches);
+            tracer.unions.iter().for_each(|united| branches.record(united, &mut roles));
             meanings.insert(part, origins);
         }
-        if matches!(op, Op::Join { .. } | Op::CrossProduct | Op::AntiJoin) && !statement.is_library {
-            for (side, input) in (0..2).zip(&program.operator(id).inputs) {
-                branches.extend(hashes.branches(*input).map(|branch| (branch, side)));
-            }
+        if let (Some(left), Some(right)) = (meanings.get(LEFT), meanings.get(RIGHT))
+            && (left.is_subset(right) || right.is_subset(left))
+            && !statement.is_library
+        {
+            let sides =
+                program.operator(id).inputs.iter().zip(0..2).map(|(input, side)| (*input, Origins::from([side])));
+            branches.record(&Vec::from_iter(sides), &mut roles);
         }
         if let Op::Window { tick, .. } = op
             && let TickKind::Windows { size_ms, .. } = program.tick_kind(*tick)
         {
             meanings.insert("the length of its windows", Origins::from([size_ms]));
         }
-        let port = |id: OperatorId| {
-            if let Op::Input { port, .. } = &program.operator(id).op { Some(port.clone()) } else { None }
-        };
         Some(Identity {
             statement: statement.path.clone(),
             op: op.name(),
             among: self.among(id),
             label: label(record, states, id),
-            content: hashes.contents[id.index()],
+            content: contents[id.index()],
             meanings,
-            branches,
-            ports: reached([id], |it| program.operator(it).inputs.clone()).into_iter().filter_map(port).collect(),
+            roles,
+            ports: branches.ports(id),
             votes: if let Op::Quorum { members, .. } = op { *members } else { 0 },
             types: code.types,
             is_library: statement.is_library,
@@ -224,11 +197,11 @@ impl<'a> Identities<'a> {
             Op::Scan { .. } | Op::Fold { .. } | Op::Count => Vec::from_iter(is_keyed.then(|| (KEY, vec![key(0)]))),
             Op::Read { .. } => Vec::new(),
             Op::Join { .. } => {
-                vec![("its left side", vec![key(0), value(0)]), ("its right side", vec![key(1), value(1)])]
+                vec![(LEFT, vec![key(0), value(0)]), (RIGHT, vec![key(1), value(1)])]
             }
-            Op::CrossProduct => vec![("its left side", vec![whole(0)]), ("its right side", vec![whole(1)])],
+            Op::CrossProduct => vec![(LEFT, vec![whole(0)]), (RIGHT, vec![whole(1)])],
             Op::AntiJoin => {
-                vec![("its left side", vec![key(0), value(0)]), ("its right side", vec![Demand::Key(1, &[])])]
+                vec![(LEFT, vec![key(0), value(0)]), (RIGHT, vec![Demand::Key(1, &[])])]
             }
             Op::Quorum { .. } => vec![(KEY, vec![Demand::Result]), ("its voters", vec![key(0)])],
             Op::Unique | Op::Delta => vec![(ELEMENTS, vec![Demand::Key(0, &[])])],
@@ -242,20 +215,22 @@ impl<'a> Identities<'a> {
         }
         let statement = self.record.statement(id);
         parts.extend(statement.protocol_key.as_ref().map(|_| ("the key of its protocol", vec![Demand::ProtocolKey])));
-        let members = Vec::from_iter(self.last_demuxes(id).map(Demand::Member));
+        let members = Vec::from_iter(self.last_channels(id).map(Demand::Member));
         // The library places its own entries.
         parts.extend((!members.is_empty() && !statement.is_library).then_some(("its member", members)));
         parts
     }
 
-    /// Lists the `demux` operators that choose the member at which a state gets an element.
-    fn last_demuxes(&self, id: OperatorId) -> impl Iterator<Item = OperatorId> {
+    /// Lists the channels that choose the members at which a state gets an element.
+    fn last_channels(&self, id: OperatorId) -> impl Iterator<Item = OperatorId> {
         let program = &self.record.program;
         let local_inputs = |id| match program.operator(id) {
             operator if operator.op.kind() == Kind::Hop => Vec::new(),
             operator => operator.inputs.clone(),
         };
-        reached([id], local_inputs).into_iter().filter(|it| matches!(program.operator(*it).op, Op::Demux { .. }))
+        reached([id], local_inputs)
+            .into_iter()
+            .filter(|it| matches!(program.operator(*it).op, Op::Demux { .. } | Op::Broadcast { .. }))
     }
 
     /// Describes the place of a state among those that names do not distinguish from it, if there are any.
@@ -293,7 +268,7 @@ impl<'a> Identities<'a> {
             |it: &OperatorId| program.operator(*it).name.is_some() && self.record.statement(*it).path == *path;
         let instance = self.record.statement(id).instance;
         if program.operator_ids().filter(is_result).any(|it| self.record.statement(it).instance != instance) {
-            return self.hashes.contents[id.index()].to_string();
+            return self.contents[id.index()].to_string();
         }
         format!("{} {}", path.join("."), program.operator_ids().take(id.index()).filter(is_result).count())
     }

@@ -16,6 +16,8 @@ use syn::{ImplItem, Item, TraitItem, UseTree};
 pub const CAST: &str = "as";
 /// The name of the definitions of all flow functions. A closure mentions it if it captures a value that is not known.
 pub const ALL_FLOWS: &str = "all flows";
+/// The name of the closures that a protocol in Rust has been given, and that its own closures call without naming them.
+pub const ARGUMENTS: &str = "the arguments of a protocol";
 /// The beginning of the name that a trait has, and that its implementations mention.
 const TRAIT: &str = "trait ";
 
@@ -25,7 +27,7 @@ const STANDARD_TYPES: &str = "Arc BTreeMap BTreeSet Box HashMap HashSet Option R
 /// The traits that decide whether two values are equal.
 const COMPARISONS: [&str; 4] = ["PartialEq", "PartialOrd", "Ord", "Hash"];
 /// Traits whose methods run only where the code names them, or outside the program's closures.
-const EXPLICIT_TRAITS: [&str; 6] = ["Clone", "Deserialize", "Drop", "Error", "Lattice", "Serialize"];
+const EXPLICIT_TRAITS: [&str; 4] = ["Clone", "Drop", "Error", "Lattice"];
 
 /// The way in which a definition affects the code that reaches it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -68,6 +70,11 @@ pub fn definitions(items: &[Item], module: &[String], written: &WrittenNames) ->
     let mut collector = Collector { written, module: module.into(), head: TokenStream::new(), found: Vec::new() };
     items.iter().for_each(|item| collector.item(item));
     collector.found
+}
+
+/// Returns the spelling that reaches the type of each field with this `name`.
+pub fn field(name: &str) -> String {
+    format!("field {name}")
 }
 
 /// Returns whether a module has `#[cfg(test)]`.
@@ -243,8 +250,9 @@ impl Collector<'_> {
             Item::Fn(function) => {
                 self.function(code, vec![function.sig.ident.to_string()], "", &function.sig, &function.block)
             }
-            Item::Const(syn::ItemConst { ident, expr, .. }) | Item::Static(syn::ItemStatic { ident, expr, .. }) => {
-                self.add_tokens(code, vec![ident.to_string()], quote!(#ident = #expr));
+            Item::Const(syn::ItemConst { ident, ty, expr, .. })
+            | Item::Static(syn::ItemStatic { ident, ty, expr, .. }) => {
+                self.add_tokens(code, vec![ident.to_string()], quote!(#ident: #ty = #expr));
             }
             Item::Type(syn::ItemType { ident, ty, .. }) => {
                 self.add_tokens(DefinitionKind::Alias, vec![ident.to_string()], quote!(#ident = #ty));
@@ -253,8 +261,7 @@ impl Collector<'_> {
                 self.add_tokens(code, vec![ident.to_string()], mac.tokens.clone());
             }
             Item::Struct(syn::ItemStruct { ident, fields, .. }) => {
-                let attributes = serde_attributes(item);
-                self.data(ident, fields.iter(), quote!(#fields #attributes));
+                self.data(ident, fields.iter(), &fields.to_token_stream(), &serde_attributes(item));
             }
             Item::Enum(inner) => self.variants(inner, &serde_attributes(item)),
             Item::Impl(block) => self.implementation(block),
@@ -293,15 +300,41 @@ impl Collector<'_> {
         self.add(kind, names, own.collect(), function.into_token_stream());
     }
 
-    fn data<'f>(&mut self, name: &syn::Ident, fields: impl Iterator<Item = &'f syn::Field>, body: TokenStream) {
-        let mentions = fields.flat_map(|field| identifiers(field.ty.to_token_stream())).collect();
-        self.add(DefinitionKind::Type, vec![name.to_string()], mentions, quote!(#name #body));
+    /// Adds a type, and the type of each field that has a name.
+    fn data<'f>(
+        &mut self,
+        name: &syn::Ident,
+        fields: impl Iterator<Item = &'f syn::Field>,
+        body: &TokenStream,
+        attributes: &TokenStream,
+    ) {
+        // The attributes name types and functions in strings.
+        let text = attributes.to_string();
+        let words = text.split('"').skip(1).step_by(2).filter_map(|it| it.parse::<TokenStream>().ok());
+        let mut mentions = BTreeSet::new();
+        for tokens in words {
+            mentions.extend(identifiers(tokens.clone()));
+            add_members(tokens, &mut mentions);
+        }
+        for syn::Field { ident, ty, .. } in fields {
+            mentions.extend(identifiers(ty.to_token_stream()));
+            if let Some(spelling) = ident.as_ref().map(|it| field(&it.to_string())) {
+                self.add_tokens(DefinitionKind::Type, vec![spelling.clone()], ty.to_token_stream());
+                mentions.insert(spelling);
+            }
+        }
+        self.add(
+            DefinitionKind::Type,
+            vec![name.to_string()],
+            Vec::from_iter(mentions),
+            quote!(#name #body #attributes),
+        );
     }
 
     fn variants(&mut self, item: &syn::ItemEnum, attributes: &TokenStream) {
         let fields = || item.variants.iter().flat_map(|variant| &variant.fields);
         let syn::ItemEnum { ident, variants, .. } = item;
-        self.data(ident, fields(), quote!(#variants #attributes));
+        self.data(ident, fields(), &variants.to_token_stream(), attributes);
         let is_default = |it: &&syn::Variant| it.attrs.iter().any(|attribute| attribute.path().is_ident("default"));
         if let Some(syn::Variant { ident: default, .. }) = variants.iter().find(is_default) {
             self.add(DefinitionKind::Conversion, vec![ident.to_string()], Vec::new(), quote!(#ident default #default));

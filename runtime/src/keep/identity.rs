@@ -57,13 +57,20 @@ pub(super) struct Identity {
     pub label: String,
     pub content: u64,
     pub meanings: BTreeMap<String, BTreeSet<u64>>,
-    pub branches: BTreeSet<(u64, u64)>,
+    pub roles: Roles,
     pub ports: BTreeSet<String>,
     pub votes: u32,
     pub types: u64,
     pub is_library: bool,
     pub is_plan: bool,
     pub has_unlisted_code: bool,
+}
+
+/// The roles of the streams that lead to a state. Those that one version requires must be present in the next.
+#[derive(Clone, Debug, Default, Deserialize, PartialEq)]
+pub(super) struct Roles {
+    pub present: BTreeSet<u64>,
+    pub required: BTreeSet<u64>,
 }
 
 #[derive(Clone, Copy, Debug, Deserialize, PartialEq)]
@@ -156,7 +163,7 @@ pub(crate) fn has_other_meanings(file: Saved, list: &str) -> Result<bool, KeepEr
         let namesakes = listed.iter().filter(|new| new.name == old.name).filter_map(|new| old.identities(new));
         namesakes
             .into_iter()
-            .any(|(old, new)| old.meanings != new.meanings || old.branches != new.branches || old.types != new.types)
+            .any(|(old, new)| old.meanings != new.meanings || old.roles != new.roles || old.types != new.types)
     };
     Ok(State::saved(&mut [file], SECTION)?.unwrap_or_default().iter().any(differs))
 }

@@ -254,8 +254,8 @@ impl Loading {
             (taken.outcome, taken.has_conflicts) = (Outcome::Refused, true);
             taken.why = format!(
                 "a wrong plan partitioned it, and its partitions cannot be merged: {}. Nothing is lost. To keep the rest and \
-                 choose the value of a shared field, rename that field and give it `#[default(VALUE)]`. `suki-opt upgrade` \
-                 with `--drop {name}` starts the whole state empty",
+                 choose the value of a shared field, rename that field, give it `#[default(VALUE)]`, and drop its old \
+                 values with `--drop Type::field`. `suki-opt upgrade` with `--drop {name}` starts the whole state empty",
                 conflicts.join("; ")
             );
         }

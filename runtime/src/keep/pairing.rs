@@ -50,6 +50,19 @@ pub(super) fn pair(old: &[State], new: &[State], renamed: &[(String, String)], i
     pairs.found
 }
 
+/// Lists the new states whose entries the flags exchange, although the `plain` pairs without flags leave no doubt about them.
+///
+/// Such flags would exchange the states again at each start.
+pub(super) fn needless_exchanges(plain: &[Predecessor], found: &[Predecessor]) -> Vec<usize> {
+    let is_needless = |at: &usize| match (plain[*at], found[*at]) {
+        (Predecessor::Found(own), Predecessor::Assigned(other)) => {
+            own != other && plain.contains(&Predecessor::Found(other)) && found.contains(&Predecessor::Assigned(own))
+        }
+        _ => false,
+    };
+    (0..found.len()).filter(is_needless).collect()
+}
+
 /// Returns whether `--rename FROM=TO` moves the state `old` to `new`. The name of a statement stands for all states within it.
 pub(super) fn moves((from, to): &(String, String), old: &State, new: &State) -> bool {
     from != to

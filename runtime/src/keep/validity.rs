@@ -5,7 +5,6 @@
 
 use super::identity::State;
 use super::old_data;
-use std::collections::BTreeSet;
 
 /// Lists the doubts about the entries of `old`, which the user can dismiss. `is_edited` says that the program is known to be edited.
 pub(super) fn doubts(old: &State, new: &State, is_edited: bool, is_same_plan: bool) -> Vec<String> {
@@ -27,10 +26,10 @@ pub(super) fn doubts(old: &State, new: &State, is_edited: bool, is_same_plan: bo
     if !changed.is_empty() {
         return vec![format!("the inputs or the code that compute {} have changed", changed.join(" and "))];
     }
-    // A stream that has lost one role and gained another has taken the place of a different stream.
-    let gained = BTreeSet::from_iter(after.branches.difference(&before.branches).map(|(stream, _)| stream));
-    if before.branches.difference(&after.branches).any(|(stream, _)| gained.contains(stream)) {
-        return vec!["the streams that it reads have changed places".into()];
+    if !after.roles.present.is_superset(&before.roles.required) {
+        return vec![
+            "the streams that it combines may have changed places, because their inputs or filters have changed".into(),
+        ];
     }
     // Each input with shards has its own key, so another input may send a request to another shard.
     let lost = Vec::from_iter(before.ports.difference(&after.ports).map(|port| format!("`{port}`")));

@@ -229,7 +229,10 @@ pub fn check_unused(data: &Path) -> Result<()> {
 }
 
 /// Fails if a process has lost its folder in `data`. Another plan or version would otherwise start without that state.
-pub(crate) fn check_folders(data: &Path) -> Result<()> {
+///
+/// # Errors
+/// Fails with the lost folder, and the ways to recover it.
+pub fn check_folders(data: &Path) -> Result<()> {
     let Some(folder) = start_record::find_lost(data) else { return Ok(()) };
     Err(io::Error::other(start_record::explain_loss(&folder))).context("open", folder)
 }

@@ -28,7 +28,7 @@ mod signal;
 mod warnings;
 
 pub use child::{ChildProcess, describe_exit};
-pub use directory::{CLIENT, RunDirectory, check_unused, executables, install, socket_directory};
+pub use directory::{CLIENT, RunDirectory, check_folders, check_unused, executables, install, socket_directory};
 pub use directory::{store_manifest, store_plan, stored_manifest, stored_plan};
 pub use error::{Error, IoContext, Result, reason};
 pub use gateway::http_address;

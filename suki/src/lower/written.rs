@@ -4,7 +4,7 @@ use super::closure::as_closure;
 use super::instances::LIBRARY;
 use crate::text::{Argument, Given, Taken, What};
 use suki_ir::written::WrittenClosure;
-use suki_names::definitions::{ALL_FLOWS, Definition, DefinitionKind};
+use suki_names::definitions::{ALL_FLOWS, ARGUMENTS, Definition, DefinitionKind};
 use suki_names::{HASH_START, hash_text};
 
 /// Records an `argument` with so many `parameters`, which stands in `module` and has `taken` these values.
@@ -13,7 +13,8 @@ pub(super) fn closure(argument: &Argument, parameters: usize, module: &str, take
         What::Value(_, value) | What::Constant(_, value) => Some(capture(name, value, Vec::new())),
         What::Type(path) => Some(of_path(name, path)),
         What::Unresolved => (!module.starts_with(LIBRARY)).then(|| capture(name, "", vec![ALL_FLOWS.into()])),
-        What::Opaque | What::Block(_) | What::Arguments(_) => None,
+        What::Arguments(_) => Some(capture(ARGUMENTS, "", vec![ALL_FLOWS.into()])),
+        What::Opaque | What::Block(_) => None,
     };
     let within = module.split_once("::").map_or("", |(_, within)| within);
     let of_name = |name: &&str| capture(name.trim_start_matches("fn "), within, Vec::new());

@@ -66,6 +66,11 @@ fn outputs_keep_their_states_and_the_function_of_a_key_needs_a_confirmation() {
     check(folder, &[], Err("`--rename deposited.totals.sums=deposited.totals.sums`"));
     check(folder, &["--rename", "deposited=deposited"], Ok(298));
     check(folder, &["--rename", "deposited=deposited"], Err("needs no confirmation"));
+    check(
+        folder,
+        &["--rename", "deposited=withdrawn", "--rename", "withdrawn=deposited"],
+        Err("continues its own state"),
+    );
 }
 
 /// A program with keys that its plan does not show. Each version replaces `WIDTH`.

@@ -136,5 +136,7 @@ fn diverged_copies_are_refused_until_the_operator_chooses_a_value() {
 
     let renamed = changed(ROOM, &IF_IDLE).replace("is_closed", "is_shut");
     let chosen = scratch("room_chosen.ir", changed(&renamed, &[("is_shut: bool", "#[default(false)] is_shut: bool")]));
+    let upgraded = super::upgraded(&data, &chosen, &["--drop", "Room::is_closed"]);
+    assert_eq!(upgraded.code, 0, "{upgraded:?}");
     assert_eq!(played(&chosen, &data, &[enter(0), enter(1)])["entered"], [json!(false), json!(true)]);
 }

@@ -13,7 +13,7 @@ pub(super) struct Code<'a> {
     /// The definitions in the program's own items.
     own: Vec<Definition>,
     operators: Vec<Fragment<'a>>,
-    /// The hash of all types, and of the code that compares their values.
+    /// The hash of all types, and of the code that compares or converts their values.
     pub types: u64,
 }
 
@@ -32,8 +32,9 @@ impl<'a> Code<'a> {
         let mut own = definitions(&items(program), &[], &notes.item_names);
         // The text of a program in Rust has the first constant of each name. Its closures have recorded their own.
         own.retain(|it| notes.closures.is_empty() || it.kind != DefinitionKind::Code);
-        let is_of_type = |it: &&Definition| matches!(it.kind, Type | Alias | Import | Comparison);
-        let types = combined(HASH_START, own.iter().chain(&notes.definitions).filter(is_of_type));
+        let all = Vec::from_iter(own.iter().chain(&notes.definitions));
+        let of_types = all.iter().filter(|it| matches!(it.kind, Type | Alias | Import | Comparison));
+        let types = combined(HASH_START, reached_definitions(&all, of_types.flat_map(|it| &it.names), |_| true));
         let operators = program.operators.iter().map(|it| describe(record, &it.op)).collect();
         Self { record, own, operators, types }
     }

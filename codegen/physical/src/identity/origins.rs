@@ -3,13 +3,13 @@
 //! An operator that only selects, moves or orders elements leaves no trace, and neither does code for other parts of an element. The
 //! result is a set, so a further way to the state adds to it, and changes none of its members.
 
-use super::Hashes;
 use super::code::{self, Code, Fragment, Parsed, combined};
 use super::selection::{self, Path, Selection};
 use std::collections::{BTreeMap, BTreeSet};
+use suki_ir::reach::reached;
 use suki_ir::written::Record;
 use suki_ir::{HASH_START, LocationKind, Op, OperatorId, Shape, Stream, hash_text};
-use suki_names::definitions::{CAST, Definition, DefinitionKind, mentions};
+use suki_names::definitions::{ARGUMENTS, CAST, Definition, DefinitionKind, field, mentions};
 
 /// A hash for each way on which a value is computed.
 pub(super) type Origins = BTreeSet<u64>;
@@ -31,7 +31,7 @@ pub(super) enum Demand {
     Result,
     /// The closure at this position, which computes a number from a stored value.
     Closure(usize),
-    /// The member to which this `demux` sends an element.
+    /// The members to which this `demux` or `broadcast` sends an element.
     Member(OperatorId),
     /// The [key of its protocol](suki_ir::written::Statement::protocol_key).
     ProtocolKey,
@@ -42,7 +42,7 @@ pub(super) struct Tracer<'a> {
     record: &'a Record,
     streams: &'a [Stream],
     code: &'a Code<'a>,
-    hashes: &'a Hashes,
+    contents: &'a [u64],
     /// Whether the state belongs to the library, which keeps the meaning of its own messages.
     is_library: bool,
     is_key: bool,
@@ -52,8 +52,8 @@ pub(super) struct Tracer<'a> {
     mentions: BTreeSet<String>,
     /// Whether any code on the way does more than to copy fields.
     computes: bool,
-    /// The origins that each input of a `union` on the way contributes, with a [description](Hashes::branches) of that input.
-    pub branches: BTreeSet<(u64, u64)>,
+    /// The streams of each `union` on the way, with the origins that they contribute.
+    pub unions: Vec<Vec<(OperatorId, Origins)>>,
 }
 
 /// Returns the origins of a value that `tag` computes from a value with these `origins`.
@@ -81,22 +81,22 @@ impl<'a> Tracer<'a> {
         record: &'a Record,
         streams: &'a [Stream],
         code: &'a Code<'a>,
-        hashes: &'a Hashes,
+        contents: &'a [u64],
         is_library: bool,
     ) -> Self {
-        let (known, mentions, branches) = Default::default();
+        let (known, mentions, unions) = Default::default();
         Self {
             record,
             streams,
             code,
-            hashes,
+            contents,
             is_library,
             is_key: false,
             known,
             depth: 0,
             mentions,
             computes: false,
-            branches,
+            unions,
         }
     }
 
@@ -111,7 +111,10 @@ impl<'a> Tracer<'a> {
                 let closure = self.record.program.operator(id).op.closures()[position];
                 self.result(id, closure, &[], &mut |_, path| leaf(&path.join(".")))
             }
-            Demand::Member(demux) => self.input(demux, 0, &within(&["0"], &[])),
+            Demand::Member(channel) => match self.record.program.operator(channel).op {
+                Op::Demux { .. } => self.input(channel, 0, &within(&["0"], &[])),
+                _ => leaf("all members"),
+            },
             Demand::ProtocolKey => {
                 let key = self.record.statement(id).protocol_key.as_ref().and_then(Parsed::of_written);
                 let Some(Parsed { closure, captures }) = key else { return Origins::new() };
@@ -161,14 +164,14 @@ impl<'a> Tracer<'a> {
         self.stream(self.record.program.operator(id).inputs[position], path)
     }
 
-    /// Traces an input of a `union`, and records what it contributes.
-    fn branch(&mut self, id: OperatorId, position: usize, path: &[String]) -> Origins {
-        let origins = self.input(id, position, path);
-        if !self.record.statement(id).is_library {
-            for branch in self.hashes.branches(self.record.program.operator(id).inputs[position]) {
-                self.branches.extend(origins.iter().map(|origin| (branch, *origin)));
-            }
-        }
+    /// Traces the streams of a `union` and of those directly before it, and records what each contributes.
+    fn united(&mut self, id: OperatorId, path: &[String]) -> Origins {
+        let program = &self.record.program;
+        let is_union = |id: &OperatorId| matches!(program.operator(*id).op, Op::Union | Op::Unordered);
+        let all = reached([id], |it| if is_union(&it) { program.operator(it).inputs.clone() } else { Vec::new() });
+        let streams = Vec::from_iter(all.into_iter().filter(|it| !is_union(it)).map(|it| (it, self.stream(it, path))));
+        let origins = streams.iter().flat_map(|(_, origins)| origins).copied().collect();
+        self.unions.extend((!self.record.statement(id).is_library).then_some(streams));
         origins
     }
 
@@ -178,7 +181,7 @@ impl<'a> Tracer<'a> {
             return tagged(&path[PATH_MAX..].join("."), self.stream(id, &path[..PATH_MAX]));
         }
         if self.depth > DEPTH_MAX {
-            return leaf(&format!("{} {}", self.hashes.contents[id.index()], path.join(".")));
+            return leaf(&format!("{} {}", self.contents[id.index()], path.join(".")));
         }
         let key = (id, path.to_vec(), self.is_key);
         if let Some(known) = self.known.get(&key) {
@@ -202,7 +205,12 @@ impl<'a> Tracer<'a> {
         match op {
             Op::Input { port, element, .. } => {
                 let ty = element.ty();
-                self.mentions.extend(mentions(suki_names::Code::Type(&ty), quote::ToTokens::to_token_stream(&ty)));
+                match path.iter().rfind(|field| field.parse::<usize>().is_err()) {
+                    Some(name) => self.mentions.extend([field(name)]),
+                    None => self
+                        .mentions
+                        .extend(mentions(suki_names::Code::Type(&ty), quote::ToTokens::to_token_stream(&ty))),
+                }
                 leaf(&format!("input {port} {}", path.join(".")))
             }
             Op::Send { .. } | Op::Broadcast { .. } => self.sent(id, path, &[]),
@@ -218,7 +226,8 @@ impl<'a> Tracer<'a> {
             }),
             Op::Keys => self.input(id, 0, &within(&["0"], path)),
             Op::Values => self.input(id, 0, &within(&["1"], path)),
-            Op::Union | Op::UnwrapOr => &self.branch(id, 0, path) | &self.branch(id, 1, path),
+            Op::Union => self.united(id, path),
+            Op::UnwrapOr => &self.input(id, 0, path) | &self.input(id, 1, path),
             Op::Join { .. } => self.pair(path, &mut |it, side, path| match side {
                 0 => &it.input(id, 0, &within(&["0"], path)) | &it.input(id, 1, &within(&["0"], path)),
                 _ => it.pair(path, &mut |it, side, path| it.input(id, side, &within(&["1"], path))),
@@ -361,7 +370,9 @@ impl<'a> Tracer<'a> {
 
     /// Returns the hash of a fragment with the code that it names, directly or not.
     fn computed(&mut self, fragment: &Fragment<'_>) -> u64 {
-        let reached = self.code.reached(&fragment.mentions, &fragment.captures, is_code);
+        // The results of a protocol depend on the closures that it was given. Its own states depend only on its key.
+        let arguments = (!self.is_library).then(|| ARGUMENTS.to_string());
+        let reached = self.code.reached(fragment.mentions.iter().chain(&arguments), &fragment.captures, is_code);
         self.computes = true;
         self.mentions.extend(reached.iter().flat_map(|it| &it.mentions).chain(&fragment.mentions).cloned());
         combined(fragment.hash, reached)

@@ -189,6 +189,12 @@ impl<'a> Selector<'a> {
                 return self.select(result, path);
             }
             Expr::Tuple(it) => it.elems.iter().enumerate().map(|(at, item)| (at.to_string(), item)).collect(),
+            Expr::Struct(syn::ExprStruct { fields, rest: Some(rest), .. }) if let [first, inner @ ..] = path => {
+                return match fields.iter().find(|field| name_of(&field.member) == *first) {
+                    Some(field) => self.select(&field.expr, inner),
+                    None => self.select(rest, path),
+                };
+            }
             Expr::Struct(it) if it.rest.is_none() && it.path.get_ident().is_some() => {
                 it.fields.iter().map(|field| (name_of(&field.member), &field.expr)).collect()
             }

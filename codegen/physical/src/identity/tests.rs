@@ -25,10 +25,10 @@ fn check_labels(statements: &str, expected: &str) {
 fn check_edit(items: &str, chain: &str, [from, to]: [&str; 2], is_kept: bool) {
     let old = format!("{items} let state = {chain}; clients.output(\"out\", state.map(|_| (ClientId::new(0), 0)));");
     assert!(old.contains(from));
-    let [old, new] = [old.clone(), old.replace(from, to)].map(|text| {
-        identities(&text).into_iter().find(|it| it.statement == ["state"]).expect("it has a state").meanings
-    });
-    assert_eq!(old.iter().all(|(part, origins)| new[part].is_superset(origins)), is_kept);
+    let [old, new] = [old.clone(), old.replace(from, to)]
+        .map(|text| identities(&text).into_iter().find(|it| it.statement == ["state"]).expect("it has a state"));
+    let has_meanings = old.meanings.iter().all(|(part, origins)| new.meanings[part].is_superset(origins));
+    assert_eq!(has_meanings && new.roles.present.is_superset(&old.roles.required), is_kept);
 }
 
 #[test]
@@ -48,6 +48,12 @@ fn a_key_is_followed_through_copies_of_fields() {
     check_edit("", chain, ["(pay.cents, pay.account)", "(pay.account, pay.cents)"], false);
     check_edit("", chain, ["= pays.map", "= bills.map"], false);
     check_edit("", chain, ["pay.cents", "2 * pay.cents"], true);
+    check_edit(
+        "",
+        "pays.map(|pay| Pay { cents: 1, ..pay }).key_by(|pay| pay.account).SUM.values()",
+        ["cents: 1", "cents: 2"],
+        true,
+    );
     check_edit("", chain, ["= pays.map", "= pays.union(bills).filter(|pay| pay.cents > 0).map"], true);
     check_edit("", chain, ["|pay| (pay.cents, pay.account)", "|Pay { account, .. }| (0, account)"], true);
 }
@@ -109,6 +115,12 @@ fn a_key_includes_each_definition_where_it_is_used() {
 fn a_key_includes_code_that_runs_without_a_mention() {
     let shown = r#"struct Id { n: u64 }
         impl std::fmt::Display for Id { fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result { f.write_str("a") } }"#;
+    check_edit(
+        &shown.replace("for Id", "for Pay"),
+        "pays.map(|pay| pay.account / 10).unique()",
+        ["(\"a\")", "(\"b\")"],
+        true,
+    );
     let chain = "pays.map(|pay| Id { n: pay.account }).map(|id| id.to_string()).unique()";
     check_edit(shown, chain, ["(\"a\")", "(\"b\")"], false);
     let kinds = "enum Kind { A { n: u64 }, B { n: u64 } } use Kind::*;";
@@ -121,6 +133,12 @@ fn a_key_includes_code_that_runs_without_a_mention() {
 fn a_state_keeps_its_members_and_its_deferred_elements() {
     let routed = "pays.map(|pay| (MemberId::new(pay.account as u32 % 2), pay.cents)).demux(board)";
     check_edit("", &format!("{routed}.SUM.send(bank)"), ["% 2", "% 3"], false);
+    check_edit(
+        "",
+        "pays.map(|pay| (MemberId::<board>::new(0), pay.cents)).broadcast(board).SUM.send(bank)",
+        ["broadcast", "demux"],
+        false,
+    );
     check_edit("cluster audit[3];", &format!("{routed}.send(bank).quorum(|n| *n, 2)"), ["(board)", "(audit)"], false);
     let deferred = "pays.map(|pay| pay.account).batch(turn).defer_tick().all_ticks()";
     check_edit("tick turn at till;", deferred, ["pay.account", "pay.customer"], false);
@@ -141,4 +159,30 @@ fn the_replicas_of_a_protocol_depend_on_its_key() {
     let replicas = old.keys().find(|label| label.ends_with(".effects")).expect("it has replicas");
     assert_ne!(old[replicas], new[replicas]);
     assert_eq!(old, meanings("ask.id % 10", "*sum"));
+}
+
+#[test]
+fn united_streams_keep_their_roles() {
+    let united = |one: &str, other: &str| format!("{one}.map(|_| 0).union({other}.map(|_| 1)).unique()");
+    let exchange =
+        |one: &str, other: &str| check_edit("", &united(one, other), [&united(one, other), &united(other, one)], false);
+    exchange("pays", "bills");
+    exchange("pays.filter(|pay| pay.cents > 9)", "pays");
+    check_edit("", &united("pays", "bills"), ["(bills.map", "(bills.filter(|_| true).map"], true);
+    let branches = united("pays.filter(|pay| pay.cents > 9)", "pays");
+    check_edit("", &branches, [".unique()", ".union(pays.map(|_| 2)).unique()"], true);
+}
+
+/// A migration compares the stored values with the loaded ones only if this hash has changed.
+#[test]
+fn the_hash_of_the_types_includes_the_code_that_reads_a_stored_value() {
+    let types = |clean: &str, other: &str| {
+        let items = format!(
+            "impl From<u64> for Pay {{ fn from(cents: u64) -> Self {{ clean(cents) }} }}
+            fn clean(cents: u64) -> Pay {{ {clean} }} fn other() {{ {other} }}"
+        );
+        identities(&format!("{items} clients.output(\"out\", pays.unique().map(|_| (ClientId::new(0), 0)));"))[0].types
+    };
+    assert_ne!(types("todo!()", ""), types("panic!()", ""));
+    assert_eq!(types("todo!()", ""), types("todo!()", "panic!()"));
 }

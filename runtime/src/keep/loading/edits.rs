@@ -4,7 +4,7 @@ use super::{Loading, is_of, old_titles};
 use crate::keep::handlers::PartKey;
 use crate::keep::identity::{self, State};
 use crate::keep::inexact::{Stored, with_omitted};
-use crate::keep::pairing::{Predecessor, have_one_statement, moves, pair};
+use crate::keep::pairing::{Predecessor, have_one_statement, moves, needless_exchanges, pair};
 use crate::keep::{KeepError, SectionHeader, old_data, validity};
 use crate::msgpack::Change;
 use crate::stored::report::{Outcome, StateMigration, within};
@@ -41,6 +41,15 @@ impl Loading {
         let mut verdicts = Vec::from_iter((0..new.len()).map(|at| self.verdict(&stored, &new, &mut found, at)));
         for (at, verdict) in verdicts.iter_mut().enumerate().filter(|_| !self.is_same_plan) {
             verdict.refusal = verdict.refusal.take().or_else(|| stored.objection(&new, &found, at));
+        }
+        if !self.renamed.is_empty() {
+            let plain = pair(&stored.states, &new, &[], self.is_same_plan);
+            for at in needless_exchanges(&plain, &found) {
+                verdicts[at].refusal = Some(
+                    "it continues its own state, which `--rename` would exchange with another: remove the flags if the migration is \
+                     done, and otherwise exchange the names in a migration without other edits".into(),
+                );
+            }
         }
         self.incomplete = Some(stored.incomplete(&new, &found, self.is_same_plan));
 

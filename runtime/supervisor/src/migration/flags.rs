@@ -95,7 +95,7 @@ pub(super) fn refuse_idle(changes: &StreamChanges, results: &Results, rows: &mut
     for name in changes.drop.iter().filter(|flag| !has_effect(flag)) {
         let why = match exists(name) {
             true => {
-                "its state is valid, so nothing is dropped: remove the flag, and give the state a new name to start it empty"
+                "its state is valid or confirmed, so nothing is dropped: remove the flag, and give the state a new name to start it empty"
             }
             false => "no stored state or field has this name: correct the flag, or remove it if the migration is done",
         };

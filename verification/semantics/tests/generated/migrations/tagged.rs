@@ -265,7 +265,8 @@ impl Version {
             }
             2 => {
                 body.is_filtered ^= true;
-                ("filter", true)
+                // Only their filters distinguish the sides of this join.
+                ("filter", body.kind != JOINS[1])
             }
             3 => {
                 body.variable ^= 1;
