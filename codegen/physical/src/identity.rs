@@ -30,6 +30,8 @@ const RIGHT: &str = "its right side";
 /// The description of one state in a snapshot, as `suki_runtime::keep` reads it.
 #[derive(Debug, Serialize)]
 pub(crate) struct Identity {
+    /// The version of this description and of its hashes.
+    version: u32,
     /// The path of its statement, and its operator as it was written.
     statement: Vec<String>,
     op: &'static str,
@@ -165,6 +167,7 @@ impl<'a> Identities<'a> {
             meanings.insert("the length of its windows", Origins::from([size_ms]));
         }
         Some(Identity {
+            version: 1,
             statement: statement.path.clone(),
             op: op.name(),
             among: self.among(id),

@@ -45,7 +45,7 @@ pub fn is_lost(folder: &Path) -> bool {
 pub fn explain_loss(folder: &Path) -> String {
     format!(
         "the process has run before, but its folder is missing or has no log. Put the folder back, or restore a backup of the whole \
-         service. To start it empty and lose its state, remove {}; its durable peers then refuse it if they have received its messages",
+         service. To start it empty and lose its state, which only works if no durable peer knows it, remove {}",
         path(folder).display()
     )
 }

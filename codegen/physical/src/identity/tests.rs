@@ -183,6 +183,6 @@ fn the_hash_of_the_types_includes_the_code_that_reads_a_stored_value() {
         );
         identities(&format!("{items} clients.output(\"out\", pays.unique().map(|_| (ClientId::new(0), 0)));"))[0].types
     };
-    assert_ne!(types("todo!()", ""), types("panic!()", ""));
-    assert_eq!(types("todo!()", ""), types("todo!()", "panic!()"));
+    assert_ne!(types("unreachable!()", ""), types("panic!()", ""));
+    assert_eq!(types("unreachable!()", ""), types("unreachable!()", "panic!()"));
 }

@@ -13,8 +13,9 @@ use suki_runtime::{ClientId, MemberId};
 /// The hashes of `voting` as written and as planned, of `history`, and of `sections`, as 0.1.5 stores them.
 const PINNED: [u64; 4] = [15296827550718516946, 9715611121440327707, 13066717309615848994, 2941944126953000799];
 
-/// The hashes of those four programs, including the optional section that lists the states.
-const WITH_STATE_LIST: [u64; 4] = [12238772727765110746, 761695433845329886, 5599313165292436912, 15495065259188445061];
+/// The hashes of those four programs, including the optional section that lists the states with their identities.
+const WITH_STATE_LIST: [u64; 4] =
+    [159025235202413723, 14185564564016427887, 14772350318510345629, 10255783603715207252];
 
 /// Returns a hash of the topology, the fingerprints, and a snapshot of each process before its first turn, which `show` prints.
 fn stored(executable: &Executable, show: fn(Image) -> String) -> u64 {
