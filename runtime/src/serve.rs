@@ -244,6 +244,7 @@ pub(crate) async fn start(
         types = NewTypes::find(plan, me, data, node.log_types())?;
         types.check_issuers(plan, me, data, node.log_issuers(), &node.log_keys())?;
         repartition(plan, me, data, &node.log_keys(), &Logger::new(plan.name(me), 0))?;
+        types.check_partitions(plan, me, data, &node.log_keys(), options.durable)?;
     }
     let (journal, recovered) = Journal::open(plan, me, options.data.as_deref(), options.durable, &node.log_keys())?;
     let mut net = Net::new(plan, me, random_id(), options.flush, journal);

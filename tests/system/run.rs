@@ -32,6 +32,20 @@ fn a_script_is_played() {
 }
 
 #[test]
+fn a_script_fails_if_a_line_addresses_no_member() {
+    let text = r#"cluster board[2]; external clients;
+        clients.output("seen", clients.input::<(MemberId<board>, u64)>("notes").demux(board));"#;
+    let file = scratch("no_member.ir", text);
+    let play = |member: u32| {
+        let script = scratch("no_member.jsonl", format!(r#"{{"port":"notes","value":[{member},7]}}"#));
+        run(&mut runner(&[utf8(&file), "--plan", "source", "--script", utf8(&script)]))
+    };
+    assert_eq!(play(1).code, 0);
+    let refused = play(2);
+    assert!(refused.code == 1 && refused.stderr.contains("a line of the script was not sent"), "{refused:?}");
+}
+
+#[test]
 fn a_script_warns_of_answers_that_never_come() {
     let text = r#"process server; external clients;
         clients.output("replies", clients.input::<u64>("asks").send(server).filter(|(_, ask)| *ask != 7));

@@ -1,8 +1,9 @@
 //! The type of the elements of a recovered log, as text in a file beside it. Elements have no names of fields, so another type might
-//! read them as something else without an error. A second file describes the partitions that issue IDs when the log is replayed.
+//! read them as something else without an error. A second file describes the partitions that issue IDs when the log is replayed, and
+//! a third records that a partition has had its file.
 
 use super::JournalError;
-use super::layout::{Layout, LogKey, Names};
+use super::layout::{Layout, LogKey, Names, record_of_use};
 use crate::block_file::FILE_HEADER_BYTES;
 use crate::disk;
 use crate::{Place, Plan};
@@ -13,9 +14,12 @@ use std::path::{Path, PathBuf};
 const OTHER_ISSUERS: &str = "replaying this log issues `UniqueIds`, and this plan would give them to other records than the plan that \
                              wrote it. Start that plan again; `suki-opt upgrade --back` restores it if `run` has replaced it";
 
-/// The reason why a type without its log is refused. The type is written after the log has been created.
+/// The reason why a type without its log is refused. The type is written after the log has been created, as is [`USED`].
 const LOST: &str = "the process has run before, but the log that this file describes is missing. Put the log back. To start with an \
                     empty log, remove this file";
+
+/// The content of the record that a partition has had its file: the name and version of that format.
+const USED: &str = "suki-used-1";
 
 /// The logs of a process whose files do not have its types yet.
 #[derive(Debug, Default)]
@@ -82,6 +86,33 @@ impl NewTypes {
             {
                 Some(file) => return Err(JournalError::Damaged { path: file.path, why: OTHER_ISSUERS }),
                 None => self.0.push((path, now)),
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks that the process at `place` still has its file of each partitioned log. It must have taken those of other plans.
+    ///
+    /// A durable process stores its logs with its state, so it records no use of a file.
+    ///
+    /// # Errors
+    /// Fails if a file that the process has used is missing.
+    pub fn check_partitions(
+        &mut self,
+        plan: &Plan,
+        place: Place,
+        folder: &Path,
+        keys: &[LogKey<'_>],
+        is_durable: bool,
+    ) -> Result<(), JournalError> {
+        for key in keys {
+            let names = Names::new(plan, place.member, &plan.logs[usize::from(key.log)]);
+            let file = folder.join(names.of(key.layout(plan), place.part));
+            let path = record_of_use(&file);
+            if !disk::exists(&path) {
+                self.0.extend((!is_durable).then_some((path, USED)));
+            } else if !disk::exists(&file) {
+                return Err(JournalError::Damaged { path, why: LOST });
             }
         }
         Ok(())

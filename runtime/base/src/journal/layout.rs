@@ -59,6 +59,11 @@ pub(super) struct LogFile {
     pub path: PathBuf,
 }
 
+/// Returns the path of the record that a partition has used its `file`.
+pub(super) fn record_of_use(file: &Path) -> PathBuf {
+    file.with_added_extension("used")
+}
+
 /// The names of the files that one member's log has in any plan.
 pub(super) struct Names {
     whole: String,

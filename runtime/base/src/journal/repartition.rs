@@ -5,7 +5,7 @@
 //! next process goes on. Each part takes its file out of `new`, and waits until the others have theirs. So a part with another
 //! `--data` cannot serve from an empty log: its family is not complete.
 
-use super::layout::{Layout, LogFile, LogKey, Names};
+use super::layout::{Layout, LogFile, LogKey, Names, record_of_use};
 use super::{JournalError, MAGIC, read_file};
 use crate::block_file::{self, BLOCK_HEADER_BYTES, BlockError, BlockFile, FILE_HEADER_BYTES};
 use crate::disk::{self, File};
@@ -173,6 +173,7 @@ impl LogFolder<'_> {
             |file: &LogFile| block_file::open_locked(&file.path).map_err(|error| JournalError::new(&file.path, error));
         let _locks = others().map(lock).collect::<Result<Vec<_>, _>>()?;
         if filled.is_none_or(|filled| filled == layout) {
+            others().try_for_each(|file| if_there(disk::remove_file(&record_of_use(&file.path))))?;
             return Ok(others().try_for_each(|file| disk::remove_file(&file.path))?);
         }
         let _own_locks = files.iter().filter(|file| file.layout == layout).map(lock).collect::<Result<Vec<_>, _>>()?;

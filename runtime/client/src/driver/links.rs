@@ -61,6 +61,8 @@ pub(super) struct ClientOutbox<'a> {
     pub longest: usize,
     /// The link of the latest request.
     pub link: usize,
+    /// The number of messages that were not sent.
+    pub dropped: usize,
 }
 
 impl<'a> ClientOutbox<'a> {
@@ -74,7 +76,7 @@ impl<'a> ClientOutbox<'a> {
         client: u32,
         limit: usize,
     ) -> Self {
-        Self { routes, links, flush, dirty, client, limit, longest: 0, link: 0 }
+        Self { routes, links, flush, dirty, client, limit, longest: 0, link: 0, dropped: 0 }
     }
 }
 
@@ -87,7 +89,10 @@ impl Outbox for ClientOutbox<'_> {
     #[inline]
     fn send_encoded(&mut self, channel: u16, to: Instance, payload: &[u8]) {
         self.longest = self.longest.max(payload.len());
-        let Some(position) = self.routes.link(to).filter(|_| payload.len() <= self.limit) else { return };
+        let Some(position) = self.routes.link(to).filter(|_| payload.len() <= self.limit) else {
+            self.dropped += 1;
+            return;
+        };
         self.link = position;
         let Batched { link, is_dirty, is_blocked } = &mut self.links[position];
         let has_room = if link.is_connected() {
@@ -97,6 +102,7 @@ impl Outbox for ClientOutbox<'_> {
             is_awaited && (link.message_bytes().is_some() || link.waiting_bytes() <= UNMET_BYTES_MAX)
         };
         if !has_room {
+            self.dropped += 1;
             return;
         }
         link.put(channel, payload);

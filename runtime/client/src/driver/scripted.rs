@@ -24,9 +24,12 @@ where
         let mut out =
             ClientOutbox::new(&self.routes, links, self.load.flush, &mut self.dirty, client, self.message_bytes);
         self.program.send(*id, request, &mut out);
-        let (destination, bytes) = (out.link, out.longest);
+        let ClientOutbox { link: destination, longest: bytes, dropped, .. } = out;
+        let mut is_lost = false;
         if !self.program.expects_answer(request) || self.program.may_stay_open(request) {
             let messages = Collected::of(&self.program, *id, request).messages;
+            // A broadcast may skip vacant slots.
+            is_lost = dropped > 0 && dropped == messages.len();
             for place in messages.iter().filter_map(|(to, ..)| self.routes.link(*to)) {
                 links[place].link.request_acknowledgement();
                 if links[place].touch() {
@@ -37,6 +40,11 @@ where
         requests.set_first_destination(i, destination);
         requests.set_verbatim(i);
         self.sent(client, Some(i), bytes, now_ns);
+        if is_lost && self.transfer_error.is_none() {
+            self.failed_with(
+                &"a line of the script was not sent: the member that it addresses does not exist, or is down",
+            );
+        }
         true
     }
 

@@ -3,7 +3,7 @@
 mod power;
 
 use super::*;
-use crate::journal::Journal;
+use crate::journal::{Journal, NewTypes};
 use crate::wire::decode;
 use crate::{Log, Process, Role};
 use std::fs;
@@ -89,6 +89,22 @@ fn a_log_follows_its_plans() {
     data.check(2, HALVES);
     data.check(4, &[&[0, 4], &[1, 5], &[2, 6], &[3, 7]]);
     data.check(0, &[&[0, 4, 1, 5, 2, 6, 3, 7]]);
+}
+
+#[test]
+fn a_partition_refuses_to_start_without_the_file_that_it_has_used() {
+    let data = Data::written(2);
+    let start = || {
+        let mut records = NewTypes::default();
+        records.check_partitions(&plan(2), FIRST, &data.path, &[LogKey::new(0, "key", |_| Ok(0))], false)?;
+        records.write()
+    };
+    start().and_then(|()| start()).expect("it has its file");
+    fs::remove_file(data.file(2, 0)).expect("it is there");
+    let error = start().expect_err("its file is lost").to_string();
+    assert!(error.contains("-0-of-2.log.used: the process has run before"), "{error}");
+    fs::remove_file(record_of_use(&data.file(2, 0))).expect("it is there");
+    start().expect("it starts empty");
 }
 
 #[test]
