@@ -107,7 +107,9 @@ pub fn reached_definitions<'a>(
             && !by_name.contains_key(mention)
             && !STANDARD_TYPES.split(' ').any(|it| it == owner)
         {
-            open.extend([name, &mention[owner.len()..]]);
+            let is_type = |it: &&Definition| matches!(it.kind, DefinitionKind::Type | DefinitionKind::Alias);
+            open.extend(by_name.get(owner).is_none_or(|all| !all.iter().any(is_type)).then_some(name));
+            open.push(&mention[owner.len()..]);
         }
         // Only the program's own code can call the methods of its own traits, so a mention of a type does not reach those.
         let is_own_trait = |name: &String| name.starts_with(TRAIT) && by_name.contains_key(name.as_str());
@@ -478,6 +480,7 @@ mod tests {
         check("|x: u64| x / 2", "impl From<u64> for A { fn from(_: u64) -> A { A(1) } }", false);
         check("|x| f(x)", "fn f(x: u8) -> u8 { x } fn g() -> u8 { 1 }", false);
         check("|g| g.key", "fn g() -> u8 { 1 } impl A { fn key(&self) -> u8 { 1 } }", false);
+        check("|_| A::f()", "type A = B; impl B { fn f() {} } fn f() -> u8 { 1 }", false);
         check("|_| String::new()", "impl A { fn new() -> u8 { 1 } }", false);
         check("|_| B::new()", "impl A { fn new() -> u8 { 1 } } impl B { fn new() {} }", false);
         check("|x| f(x)", "/// Step 1.\n#[cost_ns(1)] fn f(x: u8) {} #[cfg(test)] mod tests { fn f() { 1; } }", false);

@@ -14,7 +14,7 @@ mod tests;
 mod write;
 
 pub use changes::{Change, changes};
-pub use observe::{Field, Observations, observe};
+pub use observe::{Field, Observations, checks_itself, observe};
 pub use output::Output;
 pub use read::{Input, decode};
 pub use write::encode;

@@ -53,7 +53,7 @@ pub struct Loading {
     pub(crate) applied: BTreeSet<String>,
 }
 
-/// Takes the next entry from the input, as in [`Loading::each`], and adds the entries of its tables to the count if there is one.
+/// Takes the next entry from the input, as in [`Loading::each`], and adds to the losses if they are asked for.
 type Add<'a> =
     &'a mut dyn FnMut(&mut msgpack::Input<'_>, Option<u8>, &mut Option<Losses>) -> Result<bool, msgpack::Error>;
 
@@ -381,7 +381,8 @@ impl Loading {
                 None => (read_section(), msgpack::Observations::default()),
             };
             read = read.and(result);
-            for (field, count) in seen.unknown_fields.into_iter().filter(|((owner, _), _)| !owner.is_empty()) {
+            let is_lost = |((owner, _), _): &(msgpack::Field, u64)| !owner.is_empty() && !seen.is_self_checked;
+            for (field, count) in seen.unknown_fields.into_iter().filter(is_lost) {
                 *discarded.entry(field).or_default() += count;
             }
         }

@@ -193,6 +193,7 @@ impl Serialize for Tables {
 
 impl<'de> Deserialize<'de> for Tables {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        named::checks_itself();
         match Services::phase() {
             Phase::Turn => {
                 let decode = |(name, bytes): (String, Encoded)| -> Result<_, D::Error> {

@@ -21,6 +21,8 @@ pub struct Observations {
     pub failed: Option<Field>,
     /// The number of entries in all maps, sets and lists.
     pub entries: u64,
+    /// Whether the value has a part that reports its own losses. See [`checks_itself`].
+    pub is_self_checked: bool,
     pub(super) hidden: Vec<Field>,
 }
 
@@ -43,6 +45,11 @@ thread_local! {
 pub fn observe<T>(hidden: &[Field], decode: impl FnOnce() -> T) -> (T, Observations) {
     let outer = CURRENT.replace(Some(Observations { hidden: hidden.into(), ..Observations::default() }));
     (decode(), CURRENT.replace(outer).unwrap_or_default())
+}
+
+/// Declares that the value which is being decoded reports its own losses, as the states of services do.
+pub fn checks_itself() {
+    with(|all| all.is_self_checked = true);
 }
 
 /// Accesses the findings, if [`observe`] is running.

@@ -4,7 +4,7 @@ use crate::msgpack;
 use serde::de::{DeserializeSeed, Deserializer, IgnoredAny, Visitor};
 use serde::{Deserialize, Serialize, Serializer};
 
-pub use msgpack::{Change, Field, Observations, changes, observe};
+pub use msgpack::{Change, Field, Observations, changes, checks_itself, observe};
 
 /// The nesting of a value that [`decode`] accepts. It bounds the recursion that a client can cause.
 pub const DEPTH_MAX: u32 = 256;

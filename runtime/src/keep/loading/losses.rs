@@ -27,6 +27,9 @@ pub(super) fn checked<T: Serialize + DeserializeOwned>(
     let stored: Verbatim = msgpack::decode(input)?;
     let (entry, seen) = msgpack::observe(&[], || decoded::<T>(&stored));
     let entry = entry?;
+    if seen.is_self_checked {
+        return Ok(entry);
+    }
     let recoded = encoded(&entry)?;
     if recoded != stored {
         losses.add([&stored, &recoded], seen, &msgpack::observe(&[], || decoded::<T>(&recoded)).1)?;
