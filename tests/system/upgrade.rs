@@ -160,7 +160,10 @@ fn saved_lists_replace_their_initial_elements() {
     let fold = "fold(|| vec![9u64], |all: &mut Vec<u64>, (_, n)| all.push(n))";
     let counted = scratch("lists3.ir", changed(&renamed, &[(fold, "count()"), ("|| vec![8u64]", "|| 0")]));
     let refused = upgraded(&data, &counted, &["--dry-run"]);
-    assert!(outcomes(&refused)["all:fold"].1.contains("it was a `fold`"), "{refused:?}");
+    assert!(
+        refused.code == 1 && outcomes(&refused)["all:fold"].1.contains("`--drop all:fold` discards it"),
+        "{refused:?}"
+    );
 }
 
 #[test]

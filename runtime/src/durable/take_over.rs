@@ -168,7 +168,11 @@ pub fn take_over(
     });
     let mut before = Vec::from_iter(before);
     let mut loading = match resumed {
-        Some(own) => Loading::earlier(files.swap_remove(own), &streams),
+        Some(own) => {
+            // Only the process that reads a snapshot knows the names of its states.
+            before.retain(|(title, _)| files[own].find(|it| crate::keep::loading::is_same(it, title)).is_some());
+            Loading::earlier(files.swap_remove(own), &streams)
+        }
         None => Loading::take_over(files, me.part, &streams),
     };
     (loading.is_same_plan, loading.renamed) = (is_same_plan, from.renamed.clone());

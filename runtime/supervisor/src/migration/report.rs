@@ -249,6 +249,22 @@ mod tests {
     }
 
     #[test]
+    fn another_operator_under_the_same_name_is_refused() {
+        let header = |op: &str| SectionHeader { name: "all".into(), op: op.into(), ..Default::default() };
+        let (stream, why) = (header("count"), String::new());
+        let taken =
+            vec![StateMigration { stream, before: None, outcome: Outcome::New, why, entries: 0, has_conflicts: false }];
+        let before = vec![(header("fold"), 1)];
+        let process = ProcessMigration { process: "a/0/0".into(), taken, before, clients: 0, applied: Vec::new() };
+        let found = rows(&[process], &StreamChanges::default());
+        assert!(
+            found[0].outcome == Outcome::Refused && found[0].why.starts_with("it was a `fold`"),
+            "{}",
+            found[0].why
+        );
+    }
+
+    #[test]
     fn a_removed_state_is_refused_although_another_gets_its_name() {
         for (was, rename) in [("all_2", &[][..]), ("all", &["all_2=all"])] {
             let found = reasons(&["all", "all_2"], was, rename);
