@@ -93,13 +93,13 @@ const PLANNERS: &[&str] =
 
 #[rustfmt::skip]
 const HEADINGS: &[Heading] = &[
-    ("Serving", &["run"], &["http", "serve", "data", "in-memory", "log-bytes"]),
+    ("Serving", &["run"], &["http", "without-tls", "serve", "data", "in-memory", "log-bytes"]),
     ("Workload", &["run", "profile"], &[
         "seconds", "requests", "connections", "outstanding", "rate", "settle", "seed", "check-share",
     ]),
     ("Scripts and faults", &["run"], &["script", "kill", "freeze"]),
     ("Processes", &["run"], &["plan", "as-written", "build", "out", "tcp"]),
-    ("Plans", &["bench", "tune"], &["plan", "baseline", "budget", "flush", "target", "profile", "rates", "colocate", "data", "tls", "http"]),
+    ("Plans", &["bench", "tune"], &["plan", "baseline", "budget", "flush", "target", "profile", "rates", "colocate", "data", "tls", "without-tls", "http"]),
     ("Workload", &["bench", "tune"], &["clients", "rate", "seconds", "warm-up", "check-share"]),
     ("Model checking", &["verify"], &["requests", "beats", "crash", "states", "schedules", "diagram"]),
     ("Serving", &["deploy"], &["http", "autoscale", "cpu-percent", "cooldown", "cert-manager", "without-tls"]),
