@@ -50,6 +50,8 @@ struct Client<P: Program> {
     /// them.
     one_way: usize,
     links: Vec<Batched>,
+    /// The time of the last check for overdue requests.
+    checked_ns: u64,
 }
 
 /// The clients.
@@ -127,6 +129,7 @@ where
             releases: Releases::default(),
             one_way: 0,
             links: routes.places.iter().map(|_| Batched::new()).collect(),
+            checked_ns: 0,
         };
         let clients = (0..count).map(client).collect();
         let checker = Some(Checker::start(spec, load.check_share)?);
@@ -334,7 +337,7 @@ where
         let mut out =
             ClientOutbox::new(&self.routes, links, self.load.flush, &mut self.dirty, client, self.message_bytes);
         self.program.send(*id, request, &mut out);
-        requests.set_first_destination(i, out.link);
+        requests.set_first_destination(i, out.link, out.position);
         // A request that is too long gets no answer either.
         let bytes = out.longest;
         *one_way += usize::from(requests.waiting() == waiting || bytes > self.message_bytes);

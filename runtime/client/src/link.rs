@@ -45,6 +45,9 @@ pub struct Link {
     end: u64,
     acknowledged: u64,
     awaited: u64,
+    /// The largest position up to which [`Self::is_queued`] has found the queue written, and when it first did.
+    written: u64,
+    written_ns: u64,
 }
 
 impl Default for Link {
@@ -66,6 +69,8 @@ impl Link {
             end: 0,
             acknowledged: 0,
             awaited: 0,
+            written: 0,
+            written_ns: 0,
         }
     }
 
@@ -89,6 +94,27 @@ impl Link {
     #[inline]
     pub fn waiting_bytes(&self) -> usize {
         self.session.outbox.stream_bytes()
+    }
+
+    /// Returns the position after the last request.
+    #[inline]
+    pub fn end(&self) -> u64 {
+        self.end
+    }
+
+    /// Returns whether the request that ends at `position` still waits for its turn on a connection that has taken some bytes
+    /// within `patience_ns`.
+    #[inline]
+    pub fn is_queued(&mut self, position: u64, now_ns: u64, patience_ns: u64) -> bool {
+        let written = self.end.saturating_sub(self.session.outbox.unwritten_bytes() as u64);
+        if position <= written || !self.is_connected() {
+            return false;
+        }
+        if written > self.written {
+            self.written = written;
+            self.written_ns = now_ns;
+        }
+        now_ns.saturating_sub(self.written_ns) < patience_ns
     }
 
     /// Returns whether the link is connected to a process of a release that cannot acknowledge on request.
@@ -281,6 +307,23 @@ mod tests {
             at += message.bytes;
         }
         channels
+    }
+
+    #[test]
+    fn a_request_is_queued_until_it_is_written_or_its_connection_is_stuck() {
+        let pipe = Pipe::new(150);
+        let mut link = Link::new();
+        assert_eq!(link.greeted(Writing::Memory(pipe.clone()), Ok(WELCOME)), Greeting::Connected);
+        let [first, _, _, last] = [0; 4].map(|channel| {
+            link.put(channel, &[7; 100]);
+            link.end()
+        });
+        link.write();
+        assert!(!link.is_queued(first, 0, 10));
+        assert_eq!([0, 9, 10].map(|now_ns| link.is_queued(last, now_ns, 10)), [true, true, false]);
+        pipe.take(pipe.deliver(usize::MAX));
+        link.write();
+        assert!(link.is_queued(last, 50, 10), "the connection moves again");
     }
 
     #[test]

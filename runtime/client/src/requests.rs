@@ -1,15 +1,17 @@
 //! The outstanding requests of one client. No clock and no network.
 
+mod answered;
 mod failover;
 mod issuing;
 mod retrying;
 mod shards;
 
-use super::limits::{ANSWERED_MAX, OUTSTANDING_MAX};
+use super::limits::OUTSTANDING_MAX;
 use super::rng::Rng;
 use super::timeouts::Attempt;
 use super::workload::{Call, Meaning, Workload};
 use crate::idempotency::Tag;
+use answered::{Answered, RecentAnswers};
 use failover::Failover;
 use rustc_hash::{FxHashMap, FxHasher};
 use std::collections::VecDeque;
@@ -47,6 +49,8 @@ pub struct Waiting<Q> {
     shard: Option<u32>,
     /// The link on which it was last sent.
     destination: u32,
+    /// The position after that attempt on the link.
+    position: u64,
     key: Option<u64>,
     tag: Option<Tag>,
 }
@@ -78,18 +82,6 @@ pub enum Outcome<Q> {
     Stale,
 }
 
-/// A request that has been answered.
-struct Answered<Q> {
-    i: u64,
-    key: Option<u64>,
-    /// The request, if replies have no keys.
-    request: Option<Q>,
-    /// The number of other attempts, each of which may be answered too.
-    copies: u64,
-    /// The hash of the reply, if another attempt may be answered too.
-    reply: Option<u64>,
-}
-
 /// The requests of one client.
 pub struct Requests<W: Workload> {
     seed: u64,
@@ -97,8 +89,8 @@ pub struct Requests<W: Workload> {
     prefers_extremes: bool,
     /// The number of the first request of all clients.
     first: u64,
-    /// The numbers of this client's requests from the first unanswered one on, and whether each is answered.
-    numbers: VecDeque<(u64, bool)>,
+    /// The numbers of this client's requests from the first unanswered one on, each with its slot unless it is over.
+    numbers: VecDeque<(u64, Option<u32>)>,
     /// The latest target of any request.
     target: u32,
     /// The target of each shard that has had an answer, a redirect or a timeout.
@@ -111,9 +103,7 @@ pub struct Requests<W: Workload> {
     by_key: FxHashMap<u64, usize>,
     /// Slots that are not in `by_key`, oldest first.
     others: Vec<usize>,
-    recent: VecDeque<Answered<W::Request>>,
-    /// The retried requests that have left `recent`. Any number of processes may still answer each attempt.
-    retried: VecDeque<Answered<W::Request>>,
+    answered: RecentAnswers<W::Request>,
     /// The last request that expects no answer.
     one_way: Option<W::Request>,
     /// Slots of requests that may stay without an answer, oldest first.
@@ -145,8 +135,7 @@ impl<W: Workload> Requests<W> {
             newest: 0,
             by_key: FxHashMap::default(),
             others: Vec::new(),
-            recent: VecDeque::new(),
-            retried: VecDeque::new(),
+            answered: RecentAnswers::default(),
             one_way: None,
             optional: VecDeque::new(),
             forgotten: Vec::new(),
@@ -183,7 +172,7 @@ impl<W: Workload> Requests<W> {
 
     /// Finds request `i` if it is outstanding and must be answered.
     pub fn awaited(&self, i: u64) -> Option<&W::Request> {
-        self.all_waiting().find(|waiting| waiting.i == i && !waiting.is_optional).map(|waiting| &waiting.request)
+        self.request(self.awaited_slot(i)?)
     }
 
     /// The first attempt at request `i`, whose number is new to all clients.
@@ -226,7 +215,6 @@ impl<W: Workload> Requests<W> {
         if self.waiting() == OUTSTANDING_MAX {
             return None;
         }
-        self.numbers.push_back((i, false));
         self.end = i + 1;
         let (key, shard) = (workload.key(&request), workload.shard(&request));
         let target = self.target_of(shard);
@@ -234,6 +222,7 @@ impl<W: Workload> Requests<W> {
         if slot == self.slots.len() {
             self.slots.push(None);
         }
+        self.numbers.push_back((i, Some(slot as u32)));
         match key {
             Some(key) if !self.by_key.contains_key(&key) => drop(self.by_key.insert(key, slot)),
             Some(_) | None => self.others.push(slot),
@@ -254,6 +243,7 @@ impl<W: Workload> Requests<W> {
             target,
             shard,
             destination: 0,
+            position: 0,
             key,
             tag: None,
         });
@@ -268,19 +258,20 @@ impl<W: Workload> Requests<W> {
         }
     }
 
-    /// Records the link on which the request in `slot` has been sent.
+    /// Records the link on which the request in `slot` has been sent, and its position there.
     #[inline]
-    pub(super) fn set_destination(&mut self, slot: usize, link: usize) {
+    pub(super) fn set_destination(&mut self, slot: usize, link: usize, position: u64) {
         if let Some(waiting) = &mut self.slots[slot] {
             waiting.destination = link as u32;
+            waiting.position = position;
         }
     }
 
     /// Records the link on which the new request `i` has been sent, if that request is outstanding.
     #[inline]
-    pub(super) fn set_first_destination(&mut self, i: u64, link: usize) {
+    pub(super) fn set_first_destination(&mut self, i: u64, link: usize, position: u64) {
         if self.number(self.newest) == Some(i) {
-            self.set_destination(self.newest, link);
+            self.set_destination(self.newest, link, position);
         }
     }
 
@@ -333,6 +324,25 @@ impl<W: Workload> Requests<W> {
         self.numbers.front().map(|(i, _)| *i)
     }
 
+    /// Returns the index of request `i` in `numbers`.
+    #[inline(always)]
+    fn index_of(&self, i: u64) -> Option<usize> {
+        // The numbers are consecutive, unless several clients share a counter.
+        let offset = i.wrapping_sub(self.first_unanswered()?) as usize;
+        let direct = self.numbers.get(offset).filter(|(number, _)| *number == i).map(|_| offset);
+        direct.or_else(|| self.numbers.binary_search_by_key(&i, |(number, _)| *number).ok())
+    }
+
+    /// Returns the slot of request `i`, if it is outstanding and must be answered.
+    fn awaited_slot(&self, i: u64) -> Option<usize> {
+        self.numbers[self.index_of(i)?].1.map(|slot| slot as usize)
+    }
+
+    /// Returns the slot of request `i`, if it is outstanding.
+    fn slot_of(&self, i: u64) -> Option<usize> {
+        self.awaited_slot(i).or_else(|| self.optional.iter().copied().find(|slot| self.number(*slot) == Some(i)))
+    }
+
     fn find(&self, workload: &W, key: Option<u64>, reply: &W::Reply) -> Option<usize> {
         let matches = |slot: &usize| self.request(*slot).is_some_and(|request| workload.answers(request, reply));
         let keyed = key.and_then(|key| self.by_key.get(&key).copied());
@@ -367,8 +377,7 @@ impl<W: Workload> Requests<W> {
 
     /// Waits no longer for request `i`. If an answer comes, it counts as a repetition.
     pub fn forget(&mut self, i: u64) {
-        let is_it = |slot: &Option<Waiting<W::Request>>| slot.as_ref().is_some_and(|waiting| waiting.i == i);
-        if let Some(waiting) = self.slots.iter().position(is_it).and_then(|slot| self.release(slot)) {
+        if let Some(waiting) = self.slot_of(i).and_then(|slot| self.release(slot)) {
             self.has_lost_attempts = true;
             self.is_over(&waiting, waiting.attempt + 1, None);
         }
@@ -376,11 +385,9 @@ impl<W: Workload> Requests<W> {
 
     /// Accepts different answers to the attempts at request `i`, which is a read.
     pub fn allow_other_answers(&mut self, i: u64) {
-        if let Some(waiting) = self.slots.iter_mut().flatten().find(|waiting| waiting.i == i) {
+        if let Some(waiting) = self.slot_of(i).and_then(|slot| self.slots[slot].as_mut()) {
             waiting.may_differ = true;
-        } else if let Some(answered) =
-            self.retried.iter_mut().chain(&mut self.recent).rev().find(|answered| answered.i == i)
-        {
+        } else if let Some(answered) = self.answered.by_number(i) {
             answered.reply = None;
         } else {
             self.has_forgotten = true;
@@ -390,33 +397,20 @@ impl<W: Workload> Requests<W> {
     /// Remembers a request that is no longer outstanding.
     #[inline(always)]
     fn is_over(&mut self, waiting: &Waiting<W::Request>, copies: u64, reply: Option<u64>) {
-        // The numbers are consecutive, unless several clients share a counter.
-        let offset = waiting.i.wrapping_sub(self.first_unanswered().unwrap_or(0)) as usize;
-        let direct = self.numbers.get(offset).filter(|(i, _)| *i == waiting.i).map(|_| offset);
-        if let Some(nth) = direct.or_else(|| self.numbers.binary_search_by_key(&waiting.i, |(i, _)| *i).ok()) {
-            self.numbers[nth].1 = true;
+        if let Some(index) = self.index_of(waiting.i) {
+            self.numbers[index].1 = None;
         }
-        while self.numbers.front().is_some_and(|(_, is_answered)| *is_answered) {
+        while self.numbers.front().is_some_and(|(_, slot)| slot.is_none()) {
             self.numbers.pop_front();
         }
         let request = waiting.key.is_none().then(|| waiting.request.clone());
-        if self.recent.len() == ANSWERED_MAX
-            && let Some(oldest) = self.recent.pop_front().filter(|oldest| oldest.copies > 0)
-        {
-            self.has_forgotten |= self.retried.len() == ANSWERED_MAX && self.retried.pop_front().is_some();
-            self.retried.push_back(oldest);
-        }
-        self.recent.push_back(Answered { i: waiting.i, key: waiting.key, request, copies, reply });
+        self.has_forgotten |= self.answered.add(Answered { i: waiting.i, key: waiting.key, request, copies, reply });
     }
 
     /// Handles a reply to no outstanding request: a repetition, or a wrong reply.
     fn again(&mut self, workload: &W, key: Option<u64>, reply: &W::Reply, payload: &[u8]) -> Outcome<W::Request> {
-        let matches = |answered: &&Answered<W::Request>| match &answered.request {
-            Some(request) => workload.answers(request, reply),
-            None => key.is_some() && answered.key == key,
-        };
         let counts = workload.view(reply).counts();
-        match self.retried.iter().chain(&self.recent).rev().find(matches) {
+        match self.answered.find(key, |request| workload.answers(request, reply)) {
             None if self.has_forgotten => Outcome::Stale,
             None => Outcome::Wrong,
             // Where repetitions count, all attempts at a request have one effect, and so one answer. Elsewhere the first
@@ -428,10 +422,7 @@ impl<W: Workload> Requests<W> {
     }
 
     fn redirect(&mut self, workload: &W, i: u64, member: u32, now_ns: u64) -> Outcome<W::Request> {
-        let is_it = |waiting: &Waiting<W::Request>| waiting.i == i;
-        let Some(slot) = self.slots.iter().position(|slot| slot.as_ref().is_some_and(is_it)) else {
-            return Outcome::Stale;
-        };
+        let Some(slot) = self.slot_of(i) else { return Outcome::Stale };
         let Some(waiting) = &mut self.slots[slot] else { return Outcome::Stale };
         let is_usable = member < workload.targets() && !self.failover.is_away(member);
         if waiting.target == member || waiting.redirects == REDIRECTS_MAX || !is_usable || waiting.is_verbatim {

@@ -79,15 +79,16 @@ impl Timeouts {
 
     /// Returns whether a request should be retried now, and charges that retry to the budget.
     ///
-    /// Without a budget, a request to a destination that answers others waits for the longest timeout. Retries to a silent destination
-    /// and during a failover are free, because their requests are probably lost.
+    /// Without a budget, a request to a destination that answers others waits for the longest timeout, and until it is unusually
+    /// late. Retries to a silent destination and during a failover are free, because their requests are probably lost.
     pub fn take_retry(&mut self, attempt: Attempt, check: &Check) -> bool {
         let since = |time_ns: u64| check.now_ns.saturating_sub(time_ns).saturating_sub(check.extension_ns);
         if since(attempt.sent_ns) < self.retry_ns(attempt, check) {
             return false;
         }
         let is_answering = self.destination(attempt).is_some_and(|it| since(it.answered_ns) < check.doubled_ns(0));
-        if !is_answering || check.is_failing_over || since(attempt.sent_ns) >= check.doubled_ns(DOUBLINGS_MAX) {
+        let lost_after_ns = check.doubled_ns(DOUBLINGS_MAX).max(EARLY_FACTOR * self.usual_ns(attempt));
+        if !is_answering || check.is_failing_over || since(attempt.sent_ns) >= lost_after_ns {
             return true;
         }
         let has_budget = self.spent + ANSWERS_PER_RETRY <= SAVED_RETRIES_MAX * ANSWERS_PER_RETRY;
@@ -123,7 +124,8 @@ impl Timeouts {
 }
 
 impl Check {
-    fn doubled_ns(&self, times: u32) -> u64 {
+    /// Returns the workload's timeout, doubled so many times.
+    pub fn doubled_ns(&self, times: u32) -> u64 {
         (self.after_ms * 1_000_000) << times.min(DOUBLINGS_MAX)
     }
 }
@@ -197,6 +199,13 @@ mod tests {
         assert_eq!(retried_after_answer(100, check_at(600)), 1_000, "the destination is silent");
         assert_eq!(retried_after_answer(600, Check { is_failing_over: true, ..check_at(600) }), 1_000);
         assert_eq!(retried_after_answer(4_000, check_at(4_000)), 1_000, "the longest timeout has passed");
+    }
+
+    #[test]
+    fn the_budget_holds_while_a_backlog_takes_longer_than_the_longest_timeout() {
+        let mut timeouts = Timeouts::default();
+        answer(&mut timeouts, 200, attempt(0, 0), 10_000);
+        assert_eq!(retried(&mut timeouts, check_at(10_000)), 100);
     }
 
     #[test]

@@ -269,7 +269,7 @@ impl State {
         // More than fit are not let in.
         if let Some(slot) = self.requests.adopt(&self.program, request, i, 0, now_ns, now_ns) {
             self.requests.set_tag(slot, tag);
-            self.requests.set_destination(slot, destination);
+            self.requests.set_destination(slot, destination, self.remotes[destination].link.end());
         }
         let (sender, answer) = oneshot::channel();
         self.waiting.insert(i, sender);
@@ -291,9 +291,10 @@ impl State {
         let is_recent = Duration::from_nanos(age_ns) <= RESEND_MAX;
         let Some(request) = self.requests.request(slot).filter(|_| is_recent) else { return };
         let encoded = self.encode(request);
-        self.requests.set_destination(slot, self.destination(&encoded));
+        let destination = self.destination(&encoded);
         // If the limit has been lowered since the first attempt, the request times out.
         let _ = self.put(encoded, true);
+        self.requests.set_destination(slot, destination, self.remotes[destination].link.end());
     }
 
     /// Returns the link of a request, or the last one if it goes to several processes.
@@ -419,11 +420,10 @@ impl State {
         let now_ns = self.now_ns();
         let extension_ns = self.transfers.extension_ns(now_ns);
         let check = Check { after_ms, now_ns, extension_ns, is_failing_over: self.requests.is_failing_over(now_ns) };
-        let mut late = self.requests.retry_if(&self.program, |it| self.timeouts.take_retry(it, &check), now_ns);
-        if self.is_degraded(now_ns) {
-            let is_late = |attempt| self.timeouts.is_unusually_late(attempt, &check);
-            late.extend(self.requests.repeat_early_if(&self.program, is_late, now_ns));
-        }
+        let is_degraded = self.is_degraded(now_ns);
+        let is_queued =
+            |link: usize, position| self.remotes[link].link.is_queued(position, now_ns, check.doubled_ns(0));
+        let late = self.requests.retry_late(&self.program, &mut self.timeouts, &check, is_degraded, is_queued);
         late.into_iter().for_each(|slot| self.send_again(slot));
     }
 

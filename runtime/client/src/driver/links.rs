@@ -61,6 +61,8 @@ pub(super) struct ClientOutbox<'a> {
     pub longest: usize,
     /// The link of the latest request.
     pub link: usize,
+    /// The position after that request on its link.
+    pub position: u64,
     /// The number of messages that were not sent.
     pub dropped: usize,
 }
@@ -76,7 +78,7 @@ impl<'a> ClientOutbox<'a> {
         client: u32,
         limit: usize,
     ) -> Self {
-        Self { routes, links, flush, dirty, client, limit, longest: 0, link: 0, dropped: 0 }
+        Self { routes, links, flush, dirty, client, limit, longest: 0, link: 0, position: 0, dropped: 0 }
     }
 }
 
@@ -106,6 +108,7 @@ impl Outbox for ClientOutbox<'_> {
             return;
         }
         link.put(channel, payload);
+        self.position = link.end();
         if *is_dirty || *is_blocked || (self.flush == Flush::Each && link.write().is_none()) {
             return;
         }

@@ -24,7 +24,7 @@ where
         let mut out =
             ClientOutbox::new(&self.routes, links, self.load.flush, &mut self.dirty, client, self.message_bytes);
         self.program.send(*id, request, &mut out);
-        let ClientOutbox { link: destination, longest: bytes, dropped, .. } = out;
+        let ClientOutbox { link: destination, position, longest: bytes, dropped, .. } = out;
         let mut is_lost = false;
         if !self.program.expects_answer(request) || self.program.may_stay_open(request) {
             let messages = Collected::of(&self.program, *id, request).messages;
@@ -37,7 +37,7 @@ where
                 }
             }
         }
-        requests.set_first_destination(i, destination);
+        requests.set_first_destination(i, destination, position);
         requests.set_verbatim(i);
         self.sent(client, Some(i), bytes, now_ns);
         if is_lost && self.transfer_error.is_none() {

@@ -6,7 +6,7 @@ use crate::application::Error;
 use crate::check::Spec;
 use crate::program::Program;
 use crate::requests::Outcome;
-use crate::timeouts::Check;
+use crate::timeouts::{Check, Timeouts};
 use crate::wire::WireError;
 use crate::wire::message::TooLong;
 
@@ -22,7 +22,7 @@ where
         let mut out =
             ClientOutbox::new(&self.routes, links, self.load.flush, &mut self.dirty, client, self.message_bytes);
         self.program.send(*id, request, &mut out);
-        requests.set_destination(slot, out.link);
+        requests.set_destination(slot, out.link, out.position);
         let (bytes, i) = (out.longest, requests.number(slot));
         self.sent(client, i, bytes, self.now_ns());
     }
@@ -33,16 +33,15 @@ where
         let now_ns = self.now_ns();
         let extension_ns = self.transfers.extension_ns(now_ns);
         for client in 0..self.clients() {
-            let Client { requests, links, .. } = &mut self.clients[client as usize];
+            let Client { requests, links, checked_ns, .. } = &mut self.clients[client as usize];
             let check = Check { after_ms, now_ns, extension_ns, is_failing_over: requests.is_failing_over(now_ns) };
-            let mut late = requests.retry_if(&self.program, |it| self.timeouts.take_retry(it, &check), now_ns);
-            if check.is_failing_over || self.routes.lacks_fixed(|link| links[link].link.is_connected()) {
-                late.extend(requests.repeat_early_if(
-                    &self.program,
-                    |it| self.timeouts.is_unusually_late(it, &check),
-                    now_ns,
-                ));
+            let is_degraded = check.is_failing_over || self.routes.lacks_fixed(|link| links[link].link.is_connected());
+            if now_ns - *checked_ns < Timeouts::check_interval(after_ms, is_degraded).as_nanos() as u64 {
+                continue;
             }
+            *checked_ns = now_ns;
+            let is_queued = |link: usize, position| links[link].link.is_queued(position, now_ns, check.doubled_ns(0));
+            let late = requests.retry_late(&self.program, &mut self.timeouts, &check, is_degraded, is_queued);
             self.figures.counts.retried += late.len() as u64;
             late.into_iter().for_each(|slot| self.send(client, slot));
         }

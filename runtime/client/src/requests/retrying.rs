@@ -1,7 +1,7 @@
 //! Repeats the requests that have waited too long for their answer.
 
 use super::{Requests, Waiting};
-use crate::timeouts::Attempt;
+use crate::timeouts::{Attempt, Check, Timeouts};
 use crate::workload::Workload;
 
 impl<W: Workload> Requests<W> {
@@ -11,13 +11,32 @@ impl<W: Workload> Requests<W> {
         self.retry_if(workload, |it| now_ns.saturating_sub(it.sent_ns) >= patience_ns(it.retries), now_ns)
     }
 
-    /// Repeats the requests whose last attempt `is_late`, for another member. Returns their slots.
-    pub(crate) fn retry_if(
+    /// Repeats the requests that `timeouts` finds late, and returns their slots. `is_degraded` states that a process is missing.
+    ///
+    /// The timeout of a request starts only when it has left the client, because a copy would wait behind it. `is_queued` takes the
+    /// link of a request and its position there.
+    pub(crate) fn retry_late(
         &mut self,
         workload: &W,
-        mut is_late: impl FnMut(Attempt) -> bool,
-        now_ns: u64,
+        timeouts: &mut Timeouts,
+        check: &Check,
+        is_degraded: bool,
+        mut is_queued: impl FnMut(usize, u64) -> bool,
     ) -> Vec<usize> {
+        for waiting in self.slots.iter_mut().flatten() {
+            if is_queued(waiting.destination as usize, waiting.position) {
+                waiting.sent_ns = check.now_ns;
+            }
+        }
+        let mut late = self.retry_if(workload, |it| timeouts.take_retry(it, check), check.now_ns);
+        if is_degraded {
+            late.extend(self.repeat_early_if(workload, |it| timeouts.is_unusually_late(it, check), check.now_ns));
+        }
+        late
+    }
+
+    /// Repeats the requests whose last attempt `is_late`, for another member. Returns their slots.
+    fn retry_if(&mut self, workload: &W, mut is_late: impl FnMut(Attempt) -> bool, now_ns: u64) -> Vec<usize> {
         let slots = self.awaited_slots(|waiting| is_late(waiting.last_attempt()));
         for slot in &slots {
             let Some(waiting) = &mut self.slots[*slot] else { continue };
@@ -41,12 +60,7 @@ impl<W: Workload> Requests<W> {
     }
 
     /// Repeats the requests whose only attempt `is_late`, for the same member. Returns their slots.
-    pub(crate) fn repeat_early_if(
-        &mut self,
-        workload: &W,
-        is_late: impl Fn(Attempt) -> bool,
-        now_ns: u64,
-    ) -> Vec<usize> {
+    fn repeat_early_if(&mut self, workload: &W, is_late: impl Fn(Attempt) -> bool, now_ns: u64) -> Vec<usize> {
         let slots = self.awaited_slots(|waiting| waiting.attempt == 0 && is_late(waiting.last_attempt()));
         self.repeat_lost(workload, slots, now_ns)
     }

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::check::View;
-use crate::limits::OPTIONAL_MAX;
+use crate::limits::{ANSWERED_MAX, OPTIONAL_MAX};
 
 /// The request that nothing answers.
 const ONE_WAY: u64 = u64::MAX;
