@@ -29,6 +29,7 @@ mod invocations;
 mod laws;
 mod logs;
 mod members;
+mod overload;
 mod profile;
 mod program;
 mod programs;

@@ -12,7 +12,7 @@ pub enum ExitReason {
     Stopped,
     /// A process of the same location has failed, and the location fails as a whole.
     FamilyLost(String),
-    /// A peer knows an earlier incarnation of it that must not return.
+    /// Messages between it and this peer are lost: one of the two was declared failed, or the peer knows another incarnation of it.
     Fenced(String),
     /// An error.
     Failed(String),
@@ -23,7 +23,9 @@ impl fmt::Display for ExitReason {
         match self {
             ExitReason::Stopped => f.write_str("asked to stop"),
             ExitReason::FamilyLost(name) => write!(f, "lost {name}, which is in the same fault domain"),
-            ExitReason::Fenced(name) => write!(f, "{name} was connected to an earlier incarnation of this process"),
+            ExitReason::Fenced(name) => {
+                write!(f, "{name} has lost messages of this process, or was connected to an earlier incarnation of it")
+            }
             ExitReason::Failed(why) => f.write_str(why),
         }
     }

@@ -22,6 +22,8 @@ pub const UNLOGGED_BYTES_MAX: usize = 16 << 20;
 pub const LAZY_BLOCK_BYTES: usize = 1 << 20;
 /// Unwritten bytes for a peer that is still reading. Above it clients and timers are delayed, until half of it is left.
 pub const QUEUE_BYTES_HIGH: usize = 4 << 20;
+/// Unacknowledged bytes, written or not, that have the same effect. The buffers of a connection hold fewer.
+pub const UNACKNOWLEDGED_BYTES_HIGH: usize = 4 * QUEUE_BYTES_HIGH;
 /// Frames of later epochs that a process holds before it reports backpressure.
 pub const HELD_BYTES_HIGH: usize = 4 << 20;
 /// Encoded elements of a scope at which their run becomes a frame.
@@ -148,8 +150,6 @@ pub const STALLED_ROUNDS_MAX: u32 = 2;
 pub const START_ROUNDS_MAX: u32 = 240;
 /// Rounds after which reported back-pressure has ended, unless it is reported again.
 pub const PRESSURE_ROUNDS_MAX: u32 = 4;
-/// How many processes lie between a slow one and the farthest that waits for it.
-pub const PRESSURE_DISTANCE_MAX: u8 = 8;
 /// How long back-pressure delays a timer first; then twice as long each time.
 pub const TIMER_DELAY_MS: u64 = 100;
 /// Idle time after which a stopping process is considered drained.

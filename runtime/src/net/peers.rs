@@ -276,6 +276,31 @@ impl Peers {
         }
     }
 
+    /// Ends this process in place of a live peer that it has declared failed, if it has declared at least two members of that
+    /// peer's cluster failed, and at least half of them.
+    ///
+    /// A channel that has lost messages needs a crash at one of its ends. A process that has lost so many peers was probably cut
+    /// off itself, and would end a healthy majority by refusing it.
+    ///
+    /// # Errors
+    /// Asks the peer to try again, which it does in vain.
+    pub fn yield_to_majority(&self, cx: &mut Context, index: usize, incarnation: u64) -> Result<(), Refusal> {
+        let peer = &self.all[index];
+        if peer.restartable || peer.bond == Bond::Open || peer.check(incarnation) != Err(Refusal::Fenced) {
+            return Ok(());
+        }
+        let cluster = cx.plan.home(peer.place).process;
+        let is_lost = |other: &&Peer| other.state == State::Failed && cx.plan.home(other.place).process == cluster;
+        let lost: BTreeSet<u32> = self.all.iter().filter(is_lost).map(|other| other.place.member).collect();
+        if lost.len() < 2 || 2 * lost.len() < cx.plan.processes[usize::from(cluster)].members as usize {
+            return Ok(());
+        }
+        let why = "this process was cut off: it has declared half of a cluster failed, and this member is alive";
+        cx.log.line(Level::Warn, "fenced", &[("peer", &peer.name), ("why", &why)]);
+        cx.finish(ExitReason::Fenced(peer.name.clone()));
+        Err(Refusal::Stopping)
+    }
+
     /// A maintenance round: pings the family, and finds silent, disconnected and stalled peers.
     pub fn check(&mut self, cx: &mut Context) {
         self.check_reports(cx);

@@ -21,7 +21,7 @@ pub(crate) struct SendQueue {
     pub has_session: bool,
     /// It will be written at the end of the turn.
     pub dirty: bool,
-    /// Bytes were written since the last maintenance round.
+    /// Bytes were written, or a peer has acknowledged some, since the last maintenance round.
     pub moved: bool,
     /// Notified when everything is written.
     pub capacity_available: Rc<Notify>,

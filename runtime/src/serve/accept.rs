@@ -221,6 +221,7 @@ fn greet(
     let (target, received) = match (hello.from, caller) {
         (From::Peer { incarnation, met, received, .. }, Caller::Peer(index)) => {
             net.peers.yield_to_successor(&mut net.cx, index, incarnation)?;
+            net.peers.yield_to_majority(&mut net.cx, index, incarnation)?;
             net.peers[index].check(incarnation)?;
             // It has met another process at this place. If that was an earlier one, which must not come back, this process
             // will be refused itself when it connects: anybody can say such a hello.

@@ -206,13 +206,8 @@ fn refused(core: &Core, index: usize, refusal: Refusal) {
         // The other side may accept later: try again.
         Refusal::Full | Refusal::Stopping | Refusal::Magic | Refusal::Address => {}
         Refusal::Plain | Refusal::Certificate | Refusal::Tls | Refusal::Handshake | Refusal::Stage => {}
-        // What was sent is lost, and only a new start from disk makes up for it.
-        Refusal::Fenced if core.plan.is_restartable(core.me) && !net.cx.storage.is_durable() => {
-            net.cx.finish(ExitReason::Fenced(name))
-        }
-        Refusal::Stranger | Refusal::Fenced | Refusal::Resume => {
-            net.peers.crash(&mut net.cx, index, &refusal.to_string())
-        }
-        Refusal::Incarnation => net.cx.finish(ExitReason::Fenced(name)),
+        Refusal::Stranger | Refusal::Resume => net.peers.crash(&mut net.cx, index, &refusal.to_string()),
+        // Messages for this process are lost, which the program expects only of a crash.
+        Refusal::Fenced | Refusal::Incarnation => net.cx.finish(ExitReason::Fenced(name)),
     }
 }

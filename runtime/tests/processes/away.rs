@@ -1,6 +1,6 @@
 //! A member that was away for long comes back: nothing is lost, or it starts anew.
 
-use crate::cluster::{Cluster, accept_as_peer, stop};
+use crate::cluster::{Cluster, accept_as_peer, eventually, stop};
 use crate::echo::{CLIENTS, ECHO, Frozen, LEADER, LEADER_PLACE, REPLIES, REQUESTS};
 use crate::overflow::{FAN, Fan, echo, measuring, pump};
 use crate::plans::role;
@@ -38,6 +38,35 @@ fn what_was_sent_meanwhile_arrives() {
     socket.read_exact(&mut bytes).expect("what was sent meanwhile");
     assert!(bytes.ends_with(b"xxxxxxx"), "{bytes:?}");
     stop([leader, first]);
+}
+
+/// Lost messages are a crash to the program, so the member must not continue with its other peers.
+#[test]
+#[ignore = "slow: waits for timeouts"]
+fn a_member_that_was_declared_failed_exits() {
+    let cluster = Cluster::new(&FAN, false);
+    let leader = cluster.start(LEADER_PLACE, Fan::default);
+    let first = cluster.start(echo(0), measuring);
+    let second = cluster.start(echo(1), || Frozen(measuring(), Duration::from_secs(8)));
+    assert_eq!(pump(cluster.client(LEADER_PLACE, CLIENTS, 1), 400).len(), 400);
+    eventually("the member exits", || second.has_ended().then_some(()));
+    assert_eq!(second.ended(), ExitReason::Fenced("leader/0/0".into()));
+    stop([leader, first]);
+}
+
+/// The leader cannot tell two frozen members from being cut off, and must not end both of them when they are back.
+#[test]
+#[ignore = "slow: waits for timeouts"]
+fn a_process_that_has_declared_a_whole_cluster_failed_exits_in_its_place() {
+    let cluster = Cluster::new(&FAN, false);
+    let leader = cluster.start(LEADER_PLACE, Fan::default);
+    let members = [0, 1].map(|member| cluster.start(echo(member), || Frozen(measuring(), Duration::from_secs(8))));
+    let mut client = cluster.client(LEADER_PLACE, CLIENTS, 1);
+    (0..400).for_each(|_| client.send(REQUESTS, &"x".repeat(256 << 10)));
+    cluster.wait_counter(LEADER_PLACE, "crashed", 2);
+    eventually("the leader exits", || leader.has_ended().then_some(()));
+    assert!(matches!(leader.ended(), ExitReason::Fenced(_)));
+    stop(members);
 }
 
 static RESTARTABLE: Plan = Plan {

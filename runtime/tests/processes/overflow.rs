@@ -121,7 +121,7 @@ fn a_member_that_is_gone_takes_nobody_along() {
     stop([leader, first]);
 }
 
-static LOSSY: Plan = Plan {
+pub static LOSSY: Plan = Plan {
     channels: &[
         channel("requests", CLIENTS, LEADER),
         Channel { name: "questions", from: LEADER, to: ECHO, reach: Reach::Everyone, lossy: true, piggyback: false },

@@ -1,15 +1,16 @@
 //! Only clients wait, and nobody's queue grows without end.
 
 use crate::cluster::{Cluster, handler, stop};
-use crate::echo::{CLIENTS, LEADER, LEADER_PLACE, REQUESTS};
-use crate::overflow::{FAN, Fan, false_echo, measuring, pump};
+use crate::echo::{ANSWERS, CLIENTS, LEADER, LEADER_PLACE, REQUESTS};
+use crate::overflow::{FAN, Fan, LOSSY, echo, false_echo, measuring, pump};
 use crate::plans::{channel, process, role};
-use std::io::Read;
+use std::io::{Read, Write};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use suki_runtime::limits::QUEUE_BYTES_HIGH;
-use suki_runtime::{ExitReason, Node, Place, Plan};
+use suki_runtime::wire::frame;
+use suki_runtime::{ExitReason, Instance, Node, Place, Plan};
 
 #[test]
 fn clients_wait_for_a_peer_that_reads_slowly() {
@@ -19,9 +20,19 @@ fn clients_wait_for_a_peer_that_reads_slowly() {
     let seen = pressure.clone();
     false_echo(&cluster, move |mut socket| {
         let mut buffer = vec![0; 256 << 10];
+        let mut read_bytes = 0_u64;
         loop {
             let (bytes, pause_ms) = if seen.load(Ordering::Relaxed) { (256 << 10, 2) } else { (32 << 10, 20) };
-            if !socket.read(&mut buffer[..bytes]).is_ok_and(|count| count > 0) {
+            let Ok(count @ 1..) = socket.read(&mut buffer[..bytes]) else { return };
+            read_bytes += count as u64;
+            // The margin is for control frames, which are not part of the stream.
+            let mut acknowledgement = Vec::new();
+            frame::append_bytes(
+                &mut acknowledgement,
+                frame::ACKNOWLEDGE,
+                &read_bytes.saturating_sub(4096).to_le_bytes(),
+            );
+            if socket.write_all(&acknowledgement).is_err() {
                 return;
             }
             std::thread::sleep(Duration::from_millis(pause_ms));
@@ -44,6 +55,33 @@ fn clients_wait_for_a_peer_that_reads_slowly() {
     assert!(longest > QUEUE_BYTES_HIGH, "{longest} bytes only: there was no pressure");
     assert_eq!(cluster.counter(LEADER_PLACE, "crashed"), 0);
     stop([leader, first]);
+}
+
+/// The clients send far faster than the members read, so both queues of the leader become long.
+#[test]
+fn a_lossy_channel_loses_nothing_for_a_peer_that_reads_slowly() {
+    let slow = || {
+        handler(|net, client, text: String| {
+            std::thread::sleep(Duration::from_millis(5));
+            net.send(ANSWERS, Instance::new(LEADER, 0, 0), &(client, text.len() as u64));
+        })
+    };
+    let cluster = Cluster::new(&LOSSY, false);
+    let leader = cluster.start(LEADER_PLACE, Fan::default);
+    let members = [0, 1].map(|member| cluster.start(echo(member), slow));
+    cluster.wait_health(LEADER_PLACE, "\"missing\":[]");
+    let mut clients = Vec::from_iter((1..=4).map(|number| cluster.client(LEADER_PLACE, CLIENTS, number)));
+    std::thread::scope(|scope| {
+        for client in &mut clients {
+            scope.spawn(|| (0..25).for_each(|_| client.send(REQUESTS, &"x".repeat(256 << 10))));
+        }
+    });
+    assert_eq!(cluster.counter(LEADER_PLACE, "dropped"), 0);
+    for client in &mut clients {
+        (0..2 * 25).for_each(|_| assert_eq!(client.receive::<(u32, u64)>().expect("an answer").1.1, 256 << 10));
+    }
+    stop([leader]);
+    stop(members);
 }
 
 static GENEROUS: Plan = Plan {

@@ -47,7 +47,8 @@ pub(crate) struct Peer {
     pub(super) misses_others: bool,
     /// Whether it has the same root process. Only a process that can reroute knows that.
     pub(super) is_inner: bool,
-    restartable: bool,
+    /// Whether its location recovers, so that a new incarnation may take its place.
+    pub(super) restartable: bool,
     /// Whether it takes part in a scope with this process: see [`depend_on`](super::Peers::depend_on).
     pub(super) is_indispensable: bool,
     /// In a durable process: whether lossy messages to it are dropped in the current turn.
@@ -119,12 +120,12 @@ impl Peer {
         self.family || self.feeds || self.is_fed || self.bond == Bond::Open
     }
 
-    /// Whether messages to it are dropped: it has failed, or its queue is long and the channel is lossy.
+    /// Returns whether messages to it are dropped: it has failed, or the channel is lossy and the peer is away or left behind.
     #[inline]
     pub fn is_closed_for(&self, channel: u16, plan: &Plan) -> bool {
         match self.state {
             State::Failed => true,
-            State::Connected if !self.drops_lossy.unwrap_or(self.pace.long) => false,
+            State::Connected if !self.drops_lossy.unwrap_or(self.pace.is_left_behind()) => false,
             State::Disconnected if self.drops_lossy == Some(false) => false,
             State::Connected | State::Disconnected => {
                 plan.channels.get(channel as usize).is_some_and(|channel| channel.lossy)
@@ -156,9 +157,13 @@ impl Peer {
         }
     }
 
-    /// Whether it may connect again.
+    /// Returns whether this process keeps trying to connect to it.
+    ///
+    /// Two processes may have declared each other failed. One of them still connects, so that it is refused and exits.
     pub fn may_come(&self) -> bool {
-        self.state != State::Failed || (self.restartable && !self.family) || self.bond == Bond::Open
+        self.state != State::Failed
+            || ((self.restartable || self.is_dialled) && !self.family)
+            || self.bond == Bond::Open
     }
 
     /// Continues the session with `incarnation`, which has received everything before `position`, or begins it.

@@ -4,16 +4,18 @@
 //! Instead a process delays what brings new work into it, which is its clients and its timers, while a peer reads too
 //! slowly, and tells the processes that send to it, which do the same. What it tells is the distance to the slow process.
 //! Distances have an upper bound, so that a report ends that goes around a circle.
+//!
+//! A process always reads from its peers, and drops nothing for a peer that it waits for. Overload therefore only delays requests.
 
 use super::{Bond, Peer, Peers, State};
-use crate::answers;
 use crate::limits::{
-    BACKLOG_ROUNDS_MAX, PRESSURE_DISTANCE_MAX, PRESSURE_ROUNDS_MAX, QUEUE_BYTES_AWAITED_MAX, QUEUE_BYTES_DURABLE_MAX,
-    QUEUE_BYTES_HIGH, QUEUE_BYTES_MAX, SILENT_ROUNDS_MAX, STALLED_ROUNDS_MAX, START_ROUNDS_MAX,
+    BACKLOG_ROUNDS_MAX, PRESSURE_ROUNDS_MAX, QUEUE_BYTES_AWAITED_MAX, QUEUE_BYTES_DURABLE_MAX, QUEUE_BYTES_HIGH,
+    QUEUE_BYTES_MAX, SILENT_ROUNDS_MAX, STALLED_ROUNDS_MAX, START_ROUNDS_MAX, UNACKNOWLEDGED_BYTES_HIGH,
 };
 use crate::net::Context;
 use crate::turn_log::Entry;
 use crate::wire::frame;
+use crate::{Plan, answers};
 use tokio::sync::Notify;
 
 /// How a peer keeps up with what it is sent.
@@ -23,7 +25,7 @@ pub(crate) struct Pace {
     pub long: bool,
     /// Its queue is long, and the sources of this process wait for it.
     slow: bool,
-    /// Maintenance rounds without a byte written, although there are some.
+    /// Maintenance rounds in which it has taken or acknowledged no byte, although its queue has some.
     stalled_rounds: u32,
     /// So many of these rounds are no sign that it has failed. A process whose turns take long reads in between only.
     patience_rounds: u32,
@@ -49,6 +51,21 @@ impl Default for Pace {
     }
 }
 
+impl Pace {
+    /// Returns whether the queue is long although the sources do not wait for the peer, so that nothing keeps it from growing.
+    #[inline]
+    pub fn is_left_behind(&self) -> bool {
+        self.long && !self.slow
+    }
+}
+
+/// Returns the largest distance that is reported, which suffices to reach every process upstream of a slow one.
+///
+/// A shortest path visits each kind of process at most twice: within the member at which it begins, and within another.
+fn distance_max(plan: &Plan) -> u8 {
+    (2 * plan.processes.len()).min(usize::from(u8::MAX - 1)) as u8
+}
+
 /// What delays the sources of this process.
 #[derive(Debug, Default)]
 pub(crate) struct Pressure {
@@ -67,6 +84,17 @@ impl Peers {
     #[inline]
     pub fn are_slow(&self) -> bool {
         self.pressure.slow > 0 || self.pressure.reporting > 0
+    }
+
+    /// Measures the queue of a peer.
+    ///
+    /// Bytes that were written but not acknowledged count too. If the peer's queue for this process is long, its report of that
+    /// waits behind that queue, and the missing acknowledgements are the only sign.
+    #[inline]
+    pub(super) fn measure_queue(&mut self, cx: &Context, index: usize) {
+        let outbox = &self.all[index].queue.outbox;
+        let scaled_bytes = outbox.kept_bytes() / (UNACKNOWLEDGED_BYTES_HIGH / QUEUE_BYTES_HIGH);
+        self.queued(index, outbox.unwritten_bytes().max(scaled_bytes), &cx.capacity_available);
     }
 
     /// Records how many bytes wait for a peer.
@@ -110,12 +138,12 @@ impl Peers {
     }
 
     /// The distance to the nearest slow process, and without what the peer at the second position has reported.
-    fn distances(&self) -> (u8, usize, u8) {
+    fn distances(&self, plan: &Plan) -> (u8, usize, u8) {
         let reported = self.all.iter().enumerate().filter(|(_, peer)| peer.pace.reported > 0);
         let own = (self.pressure.slow > 0).then_some((1, usize::MAX));
         let all = own.into_iter().chain(reported.map(|(index, peer)| (peer.pace.reported.saturating_add(1), index)));
         let (mut first, mut second) = ((0, usize::MAX), 0);
-        for (distance, index) in all.filter(|(distance, _)| *distance <= PRESSURE_DISTANCE_MAX) {
+        for (distance, index) in all.filter(|(distance, _)| *distance <= distance_max(plan)) {
             if first.0 == 0 || distance < first.0 {
                 (first, second) = ((distance, index), first.0);
             } else if second == 0 || distance < second {
@@ -171,7 +199,7 @@ impl Peers {
     pub fn report_pressure(&mut self, cx: &mut Context, again: bool) {
         let mut again = again && self.are_slow();
         while std::mem::take(&mut self.pressure.changed) || again {
-            let (nearest, by, other) = self.distances();
+            let (nearest, by, other) = self.distances(cx.plan);
             for index in 0..self.all.len() {
                 let peer = &mut self.all[index];
                 // A peer does not get its own report back.
@@ -242,7 +270,7 @@ impl Peer {
     /// Ends a maintenance round.
     pub fn end_round(&mut self) {
         let pace = &mut self.pace;
-        if !self.queue.outbox.unwritten().is_empty() && !self.queue.moved {
+        if (pace.long || !self.queue.outbox.unwritten().is_empty()) && !self.queue.moved {
             pace.stalled_rounds += 1;
         } else {
             // It will read in pauses of this length again.

@@ -25,8 +25,7 @@ impl Peers {
     pub fn write(&mut self, cx: &mut Context, index: usize) {
         let Some(peer) = self.all.get_mut(index).filter(|_| !cx.is_muted()) else { return };
         peer.queue.flush(&mut cx.counters);
-        let unwritten_bytes = peer.queue.outbox.unwritten_bytes();
-        self.queued(index, unwritten_bytes, &cx.capacity_available);
+        self.measure_queue(cx, index);
     }
 
     /// Sends an envelope in the current turn.
@@ -76,7 +75,15 @@ impl Peers {
         let payload =
             if frame.channel == frame::PING { self.take_clock(cx, index, frame.payload) } else { frame.payload };
         match (frame.channel, payload) {
-            (frame::ACKNOWLEDGE, payload) => self.all[index].queue.outbox.confirmed(payload),
+            (frame::ACKNOWLEDGE, payload) => {
+                let peer = &mut self.all[index];
+                peer.queue.outbox.confirmed(payload)?;
+                peer.queue.moved = true;
+                if peer.pace.long {
+                    self.measure_queue(cx, index);
+                }
+                Ok(())
+            }
             (frame::PING, []) => Ok(()),
             (frame::PING, [flags]) => {
                 self.all[index].misses_others = flags & !(STALLED | ENDING) > 0;
@@ -124,7 +131,7 @@ impl Peers {
     pub fn note_away(&mut self, cx: &mut Context) {
         let Some(log) = cx.storage.durable_mut().filter(|_| self.has_lossy) else { return };
         for (index, peer) in self.all.iter_mut().enumerate().filter(|(_, peer)| peer.wanted || peer.is_diverted) {
-            let is_away = !peer.is_diverted && (peer.state != State::Connected || peer.pace.long);
+            let is_away = !peer.is_diverted && (peer.state != State::Connected || peer.pace.is_left_behind());
             if peer.drops_lossy != Some(is_away) {
                 peer.drops_lossy = Some(is_away);
                 log.note(Entry::Away { index: index as u32, is_away }, false);

@@ -80,6 +80,21 @@ fn all_that_feed_a_slow_process_wait_and_go_on() {
     }
 }
 
+/// The peer's acknowledgements, and its report of backpressure, wait in a long queue of its own.
+#[test]
+fn sources_wait_for_a_peer_whose_acknowledgements_are_far_behind() {
+    let net = &mut nets()[0];
+    let outbox = &mut net.peers[3].queue.outbox;
+    outbox.end().resize(UNACKNOWLEDGED_BYTES_HIGH + 4, 0);
+    outbox.pretend_written();
+    net.peers.write(&mut net.cx, 3);
+    assert!(net.peers.are_slow());
+    let mut acknowledgement = Vec::new();
+    frame::append_bytes(&mut acknowledgement, frame::ACKNOWLEDGE, &(UNACKNOWLEDGED_BYTES_HIGH as u64).to_le_bytes());
+    net.arrived(&mut Idle, Target::Peer(3), &acknowledgement).1.expect("it is an acknowledgement");
+    assert!(!net.peers.are_slow());
+}
+
 /// Who has reported a slow process and then fails must not delay others for ever.
 #[test]
 fn a_report_ends_unless_it_is_repeated() {
