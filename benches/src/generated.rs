@@ -13,6 +13,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use suki_physical::manifest::{HTTP_LOAD, Instance, Manifest};
 use suki_runtime_base::cpu_time::SLOW_CORE_VARIABLE;
+use suki_runtime_base::exposure::WITHOUT_TLS;
 use suki_runtime_base::rejoin::Identity;
 use suki_runtime_base::{Address, ProcessArgs};
 
@@ -37,6 +38,8 @@ pub struct Mode {
     pub logs: Option<PathBuf>,
     /// The directory with the certificates of all processes and of the clients, for mutual TLS.
     pub tls: Option<PathBuf>,
+    /// Lets processes without certificates listen beyond loopback.
+    pub without_tls: bool,
     /// The number of gateways through which all requests pass; with 0, clients connect directly.
     pub gateways: u32,
     /// The name of the gateway's executable.
@@ -162,7 +165,9 @@ impl Generated {
             scratch: Some(folders.folder.clone()),
             ..ProcessArgs::default()
         };
-        let (program, args) = self.command(Some(&kind.name), args.to_args());
+        let mut args = args.to_args();
+        args.extend(self.mode.without_tls.then(|| WITHOUT_TLS.into()));
+        let (program, args) = self.command(Some(&kind.name), args);
         Ok(Spec { name, role: kind.roles.join("+"), program, args, quota: None, host, admin })
     }
 

@@ -10,11 +10,13 @@ const CONTAINERS: &str = "
 To run in containers, with the CPU and memory that the program requests (`#[cpu(0.5)]`, `#[memory_mib(256)]`):
 
 ```sh
+suki-opt certificates .                                  # both platforms use mutual TLS
 docker compose -f deploy/compose.json up --build         # on one machine; `run --rm client` drives it
+sh deploy/secrets.sh                                     # on Kubernetes: stores the certificates
 kubectl apply -f deploy/kubernetes.json                  # once the cluster can pull the image
 ```
 
-`suki-opt deploy` runs the second command, and also handles the image, certificates and state migration.
+`suki-opt deploy` replaces the commands for Kubernetes, and also handles the image and state migration.
 `deploy/instance@.service` is a systemd unit. If you move instances, update their addresses in `deploy/membership.toml`.
 ";
 
@@ -112,7 +114,7 @@ fn programs(plan: &Plan, manifest: &Manifest, is_served: bool, page: &mut String
         page,
         "```\n\n{volatile}, processes are faster but lose their state in a crash, and `--features durable` \
          is not\nneeded. With `--features tls` and `--tls FOLDER`, they only accept peers that have a certificate, which\n\
-         `suki-opt certificates .` creates in `tls`. `--profile measure` instead of `--release` takes longer to build, \
+         `suki-opt certificates .` creates in `tls`. Addresses beyond loopback require that.\n`--profile measure` instead of `--release` takes longer to build, \
          and\ngives the fastest executables. An executable prints its usage when it is given an unknown flag.\n",
     );
     match crate::deploy::static_obstacle(plan.written()) {

@@ -259,6 +259,23 @@ fn each_instance_has_an_address_that_leads_to_it() {
 }
 
 #[test]
+fn static_files_use_tls_with_the_secrets_that_their_script_stores() {
+    let files = generated("voting.ir", VOTING);
+    let uses_tls = |command: &Value| command.as_array().is_some_and(|words| words.contains(&"--tls".into()));
+    let composed: Value = serde_json::from_str(&files["deploy/compose.json"]).expect("it is JSON");
+    assert!(composed["services"].as_object().expect("it has services").values().all(|it| uses_tls(&it["command"])));
+    let objects = objects("voting.ir", VOTING);
+    assert!(objects.iter().any(|object| object["kind"] == "NetworkPolicy"));
+    let script = &files["deploy/secrets.sh"];
+    for (_, pod) in pods(&objects) {
+        assert!(uses_tls(&pod["spec"]["containers"][0]["command"]));
+        let secret = text(pod, "/spec/volumes/1/secret/secretName");
+        assert!(script.contains(&format!("\n{secret} ")), "{secret} is not in\n{script}");
+    }
+    assert!(script.contains("\nvoting-leader-0-0 leader-0-0\n"), "{script}");
+}
+
+#[test]
 fn one_image_is_built_once() {
     let composed: Value = serde_json::from_str(&generated("voting.ir", VOTING)["deploy/compose.json"]).expect("JSON");
     let services = composed["services"].as_object().expect("it has services");

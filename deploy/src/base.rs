@@ -2,7 +2,7 @@
 //!
 //! Applying the base changes the templates of all StatefulSets at once, so they do not replace their pods. A Job in the base does
 //! that, one fault domain at a time: see [`Rollout::follow`](crate::Rollout::follow). It also creates everything that must stay out
-//! of version control: the record, the founders and the certificates.
+//! of version control: the record, the founders, the certificates and the secret of the gateways.
 //!
 //! A pod may be recreated from a new template at any time. Its init container therefore waits until the Job has *admitted* the
 //! version of that template in the record. A version that needs a migration is never admitted.
@@ -26,7 +26,7 @@ use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 use std::io;
 use std::path::Path;
-use suki_codegen::deploy::{ADMIN_PORT, Deployment};
+use suki_codegen::deploy::Deployment;
 use suki_codegen::{Files, Manifest};
 use suki_supervisor::IoContext;
 
@@ -188,7 +188,6 @@ impl Base {
     /// Returns all objects, for the members in the slots of `deployment`.
     fn objects(&self, deployment: &Deployment, manifest: &Manifest) -> Vec<Value> {
         let mut objects = deployment.objects(manifest).split_off(1);
-        objects.push(network_policy(deployment));
         image::configure(&mut objects, &self.pull_secrets);
         self.patches.apply(&mut objects);
         let (version, job) = (self.version(), self.job(&objects, manifest));
@@ -260,19 +259,4 @@ fn gate(object: &mut Value, version: &str) {
     } else {
         object["spec"]["strategy"] = json!({ "type": "RollingUpdate", "rollingUpdate": { "maxUnavailable": 0 } });
     }
-}
-
-/// Returns the policy that admits only suki-opt's pods and labelled clients of the namespace. Metrics stay open to all.
-pub(crate) fn network_policy(deployment: &Deployment) -> Value {
-    let metadata = deployment.metadata(&deployment.name, json!({}));
-    let from = [
-        json!({ "app.kubernetes.io/managed-by": "suki-opt" }),
-        json!({ format!("suki-opt/client-of-{}", deployment.name): "true" }),
-    ];
-    let from = from.map(|labels| json!({ "podSelector": { "matchLabels": labels } }));
-    let spec = json!({
-        "podSelector": { "matchLabels": metadata["labels"] }, "policyTypes": ["Ingress"],
-        "ingress": [{ "from": from }, { "ports": [{ "port": ADMIN_PORT }] }],
-    });
-    json!({ "apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": metadata, "spec": spec })
 }

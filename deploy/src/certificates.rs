@@ -57,7 +57,7 @@ pub(crate) fn days_left(authority: &Authority, location: &str) -> Result<u32> {
 
 /// Returns the name of the subdirectory for an identity.
 pub fn directory(identity: &Identity) -> String {
-    identity.name.replace('/', "-")
+    Identity::directory(&identity.name)
 }
 
 fn open_authority(dir: &Path) -> Result<Authority> {

@@ -197,14 +197,16 @@ fn remove(kubectl: &Kubectl, deployment: &Deployment, is_job: bool, delete_data:
     if is_job || kubectl.list("jobs", selector).is_ok_and(|jobs| !jobs.is_empty()) {
         kubectl.delete_selected("jobs", selector)?;
     }
-    kubectl.delete_selected(KINDS, selector)?;
+    // The NetworkPolicy protects the pods until they are gone.
+    kubectl.delete_selected("statefulsets,deployments", selector)?;
     kubectl.run(&["wait", "pod", "-l", selector, "--for=delete", "--timeout=600s"])?;
+    kubectl.delete_selected(KINDS, selector)?;
     let volumes = kubectl.list("persistentvolumeclaims", selector)?.len();
     crate::addons::remove(kubectl, deployment, delete_data)?;
     if delete_data {
         kubectl.delete_selected("persistentvolumeclaims,configmaps,secrets", selector)?;
         // Only a base has these, and the role `edit` may not list the last two.
-        for kinds in ["networkpolicies,serviceaccounts", "rolebindings,roles"] {
+        for kinds in ["serviceaccounts", "rolebindings,roles"] {
             if kubectl.list(kinds, selector).is_ok_and(|found| !found.is_empty()) {
                 kubectl.delete_selected(kinds, selector)?;
             }

@@ -61,7 +61,7 @@ pub use state::ServiceState;
 /// The maximum length of a label, of a host name segment, and of an image name segment.
 pub const LABEL_MAX: usize = 63;
 /// The kinds of all objects of a deployment, except its volumes, secrets and ConfigMap.
-const KINDS: &str = "statefulsets,deployments,services,poddisruptionbudgets";
+const KINDS: &str = "statefulsets,deployments,services,poddisruptionbudgets,networkpolicies";
 
 /// Returns the name of a Kubernetes object.
 fn name_of(object: &serde_json::Value) -> &str {

@@ -23,6 +23,7 @@ pub fn check_names(kubectl: &Kubectl, deployment: &Deployment, manifest: &Manife
         // Other projects also define a kind called `Certificate`.
         let (one, all) = match kind.as_str() {
             "certificate" => (format!("{kind}.cert-manager.io"), format!("{kind}s.cert-manager.io")),
+            "networkpolicy" => (kind.clone(), "networkpolicies".into()),
             _ => (kind.clone(), format!("{kind}s")),
         };
         let own = kubectl.list(&all, &selector)?;
@@ -96,6 +97,9 @@ fn needed(deployment: &Deployment, manifest: &Manifest) -> BTreeMap<String, BTre
     }
     if deployment.certificates == Certificates::Secrets {
         add(SECRET, crate::secrets::authority_name(deployment));
+    }
+    if let Some(secret) = deployment.gateway_secret() {
+        add(SECRET, secret);
     }
     needed
 }

@@ -131,7 +131,6 @@ impl Patches {
         crate::image::configure(&mut objects, &[]);
         // The ConfigMap is the record of the deployment, which a base does not have either.
         objects.remove(0);
-        objects.extend(deployment.job.is_none().then(|| crate::base::network_policy(&deployment)));
         objects
     }
 

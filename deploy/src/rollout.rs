@@ -400,6 +400,7 @@ impl<'a> Rollout<'a> {
     }
 
     fn provide_secrets(&self) -> Result<()> {
+        secrets::provide_for_gateways(self.kubectl, &self.deployment)?;
         match self.deployment.certificates {
             Certificates::Secrets => secrets::provide(self.kubectl, &self.deployment, self.new, self.options.context),
             _ => Ok(()),

@@ -1,12 +1,13 @@
-//! Issues the certificates of a deployment, and stores them in secrets.
+//! Creates the secrets of a deployment: its certificates, and the secret of its gateways.
 
 use crate::certificates::{Authority, days_left};
 use crate::{Error, Kubectl, Result, name_of, unix_time};
 use serde_json::{Value, json};
+use std::io::Read;
 use std::time::Duration;
 use suki_codegen::Manifest;
-use suki_codegen::deploy::Deployment;
-use suki_supervisor::{Context, Progress};
+use suki_codegen::deploy::{Deployment, METRICS_SECRET, PROXY_SECRET};
+use suki_supervisor::{Context, IoContext, Progress};
 
 /// The validity of a certificate. It is long, because only the next deployment renews it.
 const DAYS: u32 = 3_640;
@@ -16,6 +17,8 @@ const AGE_MAX: Duration = Duration::from_secs(365 * 86_400);
 const WARNING_DAYS: u32 = 730;
 /// The annotation with the time of issue, in seconds since 1970.
 const MADE: &str = "suki-opt/made";
+/// The source of random secrets.
+const RANDOM: &str = "/dev/urandom";
 
 /// Issues the missing and the old certificates of all processes and clients, and creates the authority if there is none.
 pub fn provide(kubectl: &Kubectl, deployment: &Deployment, manifest: &Manifest, context: &Context) -> Result<()> {
@@ -59,6 +62,23 @@ pub fn provide(kubectl: &Kubectl, deployment: &Deployment, manifest: &Manifest, 
         secrets.push(secret(deployment, &one.secret, "kubernetes.io/tls", &files, now));
     }
     kubectl.apply_secrets(&secrets)
+}
+
+/// Creates the secret of the gateways, if they need one and it is missing. It is never replaced, because callers have copies.
+pub fn provide_for_gateways(kubectl: &Kubectl, deployment: &Deployment) -> Result<()> {
+    let Some(name) = deployment.gateway_secret() else { return Ok(()) };
+    if kubectl.json(&["get", "secret", &name])?.is_some() {
+        return Ok(());
+    }
+    let values = json!({ PROXY_SECRET: random_text()?, METRICS_SECRET: random_text()? });
+    kubectl.write("create", &secret(deployment, &name, "Opaque", &values, unix_time()))
+}
+
+/// Returns 256 random bits as hexadecimal digits.
+fn random_text() -> Result<String> {
+    let mut bytes = [0; 32];
+    std::fs::File::open(RANDOM).and_then(|mut source| source.read_exact(&mut bytes)).context("read", RANDOM)?;
+    Ok(crate::image::hex(&bytes))
 }
 
 /// Returns the name of the secret that holds the certificate authority.

@@ -77,8 +77,6 @@ pub use serve::{install_panic_hook, run, run_embedded, serve, serve_compiled};
 #[doc(hidden)]
 pub use suki_runtime_base::faults;
 #[doc(hidden)]
-pub use suki_runtime_base::inlined_codec;
-#[doc(hidden)]
 pub use suki_runtime_base::stored::{
     closure_text::{UNCONFIRMED, is_same_closure, without_unconfirmed},
     log_file::PROGRAMS,
@@ -99,6 +97,8 @@ pub use suki_runtime_base::{
     rejoin, release, status, tls, wire,
 };
 pub use suki_runtime_base::{de_methods, decode_if_possible, ser_compounds, ser_methods};
+#[doc(hidden)]
+pub use suki_runtime_base::{exposure, inlined_codec};
 #[cfg(feature = "client")]
 pub use suki_runtime_client as client;
 pub use unique_ids::UniqueIds;

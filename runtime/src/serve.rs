@@ -25,6 +25,7 @@ mod turn;
 
 use crate::block_file::Cut;
 use crate::clock::{AGREEMENT, Agreement};
+use crate::exposure::{self, Protection, WITHOUT_TLS};
 use crate::flags::{self, SETTLE};
 use crate::folder::Folder;
 use crate::ids::random_id;
@@ -77,8 +78,12 @@ fn serve_boxed(plan: &'static Plan, process: u16, compiled: Option<Compiled<'_>>
     #[cfg(feature = "durable")]
     let from =
         arguments.next_if(|first| first == taking_over::TAKE_OVER).map(|_| taking_over::origin(&mut arguments, text));
-    let arguments = Vec::from_iter(arguments);
+    let mut arguments = Vec::from_iter(arguments);
+    let without_tls = exposure::take_waiver(&mut arguments);
     let mut options = match ProcessArgs::parse(arguments.iter().cloned()).and_then(ProcessArgs::into_options) {
+        Ok(options) if without_tls && options.tls.is_some() => {
+            return refuse_flags(&format!("{WITHOUT_TLS} contradicts --tls"));
+        }
         // A snapshot process would have to load the previous snapshot.
         Ok(options) if crate::wire::named::may_save_unreadable() => Options { settle: None, ..options },
         Ok(options) => Options { settle: Some(settle_command), ..options },
@@ -113,7 +118,7 @@ fn serve_boxed(plan: &'static Plan, process: u16, compiled: Option<Compiled<'_>>
         crate::log::plain(&format!("{}: cannot start a thread: {error}", plan.name(place)));
         return ExitCode::FAILURE;
     }
-    match run(plan, process, options, node) {
+    match run_hosted(plan, process, options, node, Host::Process { without_tls }) {
         Ok(ended) => ExitCode::from(ended.code()),
         Err(error) => {
             earlier_log::retry(&error);
@@ -161,9 +166,9 @@ fn settle(plan: &'static Plan, process: u16, options: &Options, node: Box<dyn No
 /// Runs one process of `plan` on this thread until it ends.
 ///
 /// # Errors
-/// The process cannot start.
+/// The process cannot start, or would listen beyond loopback without [`Options::tls`].
 pub fn run(plan: &'static Plan, process: u16, options: Options, node: Box<dyn Node>) -> Result<ExitReason, ServeError> {
-    run_hosted(plan, process, options, node, Host::Process)
+    run_hosted(plan, process, options, node, Host::Process { without_tls: false })
 }
 
 /// Runs one process of `plan` like [`run`], on a thread of an application. Calls `on_listening` once it has recovered and listens.
@@ -185,8 +190,8 @@ pub fn run_embedded(
 
 /// The owner of the operating system's process.
 pub(crate) enum Host<'a> {
-    /// The node itself, which therefore handles signals.
-    Process,
+    /// The node itself, which therefore handles signals. Its command line may have `--without-tls`.
+    Process { without_tls: bool },
     /// An application, which is notified when the node listens.
     Application(Box<dyn FnOnce(Weak<Core>) + 'a>),
 }
@@ -221,19 +226,22 @@ pub(crate) async fn start(
     if let Some(data) = options.data.as_deref().filter(|_| options.durable) {
         Folder::new(data, &plan.name(me)).wait_until_free();
     }
+    let protection = Protection::of_process(tls.is_some(), matches!(host, Host::Process { without_tls: true }));
     // A second process of the same member ends here, before it has touched anything.
     let (listener, address) = match &options.listen {
         Some(Address::Tcp(host)) if host == crate::flags::ALL_INTERFACES => {
-            listen(&crate::flags::on_all_interfaces(options.membership.address(plan, me)?)).await?
+            listen(&crate::flags::on_all_interfaces(options.membership.address(plan, me)?), protection).await?
         }
-        Some(address) => listen(address).await?,
+        Some(address) => listen(address, protection).await?,
         None => match options.membership.address(plan, me)? {
-            Some(before) => alone::listen_again(plan, me, &options.membership, tls.as_ref(), &before).await?,
-            None => listen(&Address::Tcp("127.0.0.1:0".into())).await?,
+            Some(before) => {
+                alone::listen_again(plan, me, &options.membership, tls.as_ref(), &before, protection).await?
+            }
+            None => listen(&Address::Tcp("127.0.0.1:0".into()), protection).await?,
         },
     };
     let admin = match &options.admin {
-        Some(asked) => Some(listen(asked).await?),
+        Some(asked) => Some(listen(asked, protection).await?),
         None => None,
     };
     alone::check(plan, me, &options.membership, tls.as_ref(), &address).await?;
@@ -296,7 +304,8 @@ pub(crate) async fn start(
     options.membership.announce(plan, me, &address, admin.as_ref().map(|(_, address)| address))?;
     net.cx.log.line(Level::Info, "listening", &[("address", &address), ("program", &plan.program)]);
     if tls.is_none() && address.is_public() {
-        let help = "start it with `--tls FOLDER`, which lets only processes and clients of this program connect";
+        let help =
+            "replace --without-tls with `--tls FOLDER`, which lets only processes and clients of this program connect";
         net.cx.log.line(Level::Warn, "anybody_can_connect", &[("address", &address), ("help", &help)]);
     }
     let core = Core::new(options, tls, node, net);
@@ -317,7 +326,7 @@ pub(crate) async fn start(
     let stop = core.options.stop.clone();
     spawn_local(stop::stop_when(core.clone(), async move { stop.asked().await }));
     match host {
-        Host::Process => {
+        Host::Process { .. } => {
             change::isolate_when_asked(&core);
             spawn_local(stop::stop_when(core.clone(), stop::terminated()));
         }
@@ -339,9 +348,11 @@ pub(crate) async fn start(
     Ok(ended)
 }
 
-async fn listen(asked: &Address) -> Result<(Listener, Address), ServeError> {
+/// Binds an address that the `protection` suffices for. Also returns the actual address.
+async fn listen(asked: &Address, protection: Protection) -> Result<(Listener, Address), ServeError> {
     let refused = |error| ServeError::Listen { address: asked.clone(), error };
     let listener = Listener::bind(asked).await.map_err(refused)?;
+    listener.check(protection).map_err(refused)?;
     let address = listener.address(asked).map_err(refused)?;
     Ok((listener, address))
 }

@@ -99,6 +99,7 @@ impl<'a> Bench<'a> {
         kept::check(args)?;
         let hosts = args.hosts.as_deref().map(HostsFile::read).transpose()?;
         let mut args = args.clone();
+        args.tls |= hosts.is_some() && !args.without_tls;
         if args.profile.is_none() && args.rates.is_none() {
             args.profile = args.kept_plan().map(|folder| folder.join(kept::PROFILE));
         }
@@ -276,7 +277,8 @@ fn rust_request(args: &Args, rust: &Compiled, ui: &Ui) -> Result<FileRequest, Pr
         return cannot("it was built with an earlier version of `suki`", "update the `suki` crate, and build it again");
     }
     if args.tls && !described.tls {
-        return cannot("it was built without TLS", "enable the feature `tls` of the `suki` crate");
+        let otherwise = if args.hosts.is_some() { ", or pass --without-tls on a private network" } else { "" };
+        return cannot("it was built without TLS", &format!("enable the feature `tls` of the `suki` crate{otherwise}"));
     }
     if !described.optimised {
         ui.warning(&format!("{name} was built without optimization"), "use `cargo run --release -- bench`");

@@ -149,7 +149,7 @@ pub struct Args {
     #[arg(long, value_name = "[ClusterIssuer/]NAME")]
     cert_manager: Option<String>,
 
-    /// Disable TLS, so that anyone who can reach a port can connect; use this only if the network restricts access
+    /// Disable TLS and the secret of the gateways, so that anyone who can reach a port can connect; use this only if the network restricts access
     #[arg(long, conflicts_with = "cert_manager")]
     without_tls: bool,
 
@@ -303,6 +303,7 @@ fn deploy(args: &Args, asked: &StopSignal, ui: &Ui) -> Result<(), Problem> {
         let list = serde_json::json!({ "apiVersion": "v1", "kind": "List", "items": objects });
         let omitted = [
             (deployment.certificates == Certificates::Secrets, "the secrets with certificates"),
+            (deployment.gateway_secret().is_some(), "the secrets of the gateways"),
             (manifest.has_rejoin(), "the identities of the members"),
         ];
         let omitted = Vec::from_iter(omitted.into_iter().filter_map(|(is_omitted, what)| is_omitted.then_some(what)));
@@ -423,7 +424,7 @@ impl Args {
     /// Connects to the cluster, and chooses how to deliver images to it.
     fn target(&self) -> Result<(Kubectl, ImageLoader), Problem> {
         image::check_host()?;
-        let created = ["statefulsets.apps", "configmaps", "pods/exec", "secrets", "services"];
+        let created = ["statefulsets.apps", "configmaps", "pods/exec", "secrets", "services", "networkpolicies"];
         let mut permissions = created.map(|resource| ["create", resource]).to_vec();
         permissions.extend(self.http.then_some(["create", "deployments.apps"]));
         // Without these, an upgrade could not be undone.

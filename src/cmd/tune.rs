@@ -29,6 +29,7 @@ const ROUNDS_MAX: usize = 3;
     mut_arg("plot", |arg| arg.hide(true)),
     mut_arg("keep", |arg| arg.hide(true)),
     mut_arg("hosts", |arg| arg.hide(true)),
+    mut_arg("without_tls", |arg| arg.hide(true)),
 )]
 pub struct Args {
     #[command(flatten)]

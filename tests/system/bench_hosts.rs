@@ -81,9 +81,10 @@ const LIGHT: [&str; 3] = ["--clients", "4x8", "--keep-unsound"];
 fn multipaxos_is_measured_on_hosts_and_leaves_no_process() {
     let hosts = Testbed::start("bench-hosts-multipaxos", 10);
     let kept = hosts.dir.join("kept").display().to_string();
-    let args = [&["examples/multipaxos.ir"][..], &LIGHT].concat();
+    let args = [&["examples/multipaxos.ir", "--without-tls"][..], &LIGHT].concat();
     let flags = ["--seconds", "1", "--check-share", "1", "--keep", &kept, "--message-format", "json"];
     let report = run(hosts.bench(&args).args(flags)).succeeds().json();
+    assert_eq!(report["tls"], false);
     let (server, cell) = (&report["hosts"]["servers"][2], &report["cells"][0]);
     assert_eq!(
         (&server["name"], &server["address"], &server["cores"]),
@@ -131,8 +132,8 @@ fn a_wrong_history_on_hosts_is_found_although_several_drivers_share_the_load() {
 fn durable_processes_with_tls_on_hosts_take_a_path_as_text() {
     let hosts = Testbed::start("bench-hosts-durable", 4);
     let data = "it's $(touch injected) here";
-    let flags = ["examples/two_pc.ir", "--seconds", "1", "--tls", "--data", data];
-    run(hosts.bench(&flags).args(LIGHT)).prints(0, &["NOT VERIFIED", "the logs are on different hosts"]);
+    let flags = ["examples/two_pc.ir", "--seconds", "1", "--data", data];
+    run(hosts.bench(&flags).args(LIGHT)).prints(0, &[", with TLS", "NOT VERIFIED", "the logs are on different hosts"]);
     let home = hosts.dir.join("host1");
     assert_eq!(home.join(data).read_dir().expect("it was created").count(), 0);
     assert!(!home.join("injected").exists() && !root().join(data).exists());

@@ -7,6 +7,7 @@
 //!
 //! Run no other tests meanwhile: an upgrade under load would wait for their builds.
 
+mod access;
 mod addons;
 mod admission;
 mod capacity;
@@ -127,7 +128,8 @@ fn manifests_are_shown_without_a_cluster() {
     let args = ["--plan", "source", "--dry-run", "--http", "--cert-manager", "ClusterIssuer/ours", "--name", "votes"];
     deploy_with(&path_with("dry", None), &args).exits(0, "names the namespace `default`");
     let run = deploy_with(&path_with("dry", None), &[&args[..], &["--namespace", "staging"]].concat());
-    assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
+    assert_eq!((run.code, run.stderr.lines().count()), (0, 1), "{run:?}");
+    assert!(run.stderr.contains("the secrets of the gateways are omitted"), "{run:?}");
     let list = run.json();
     let items = list["items"].as_array().expect("it has items");
     let count = |kind: &str| items.iter().filter(|item| item["kind"] == kind).count();
@@ -298,11 +300,6 @@ impl Cluster {
         self.kubectl(&["logs", pod])
     }
 
-    /// Returns the address of the gateway's Service.
-    fn gateway(&self) -> String {
-        self.kubectl(&["get", "service", &format!("{}-http", self.name), "-o", "jsonpath={.spec.clusterIP}"]) + ":80"
-    }
-
     /// Creates objects, and returns the file that lists them.
     fn create(&self, what: &str, items: &Value) -> PathBuf {
         let file = scratch(&format!("{}.{what}.json", self.name), capacity::list(items.as_array().expect("a list")));
@@ -369,22 +366,36 @@ impl Drop for Cluster {
     }
 }
 
-fn post(address: &str, body: &Value) -> Result<Value, String> {
+/// The gateways of a deployment.
+struct Endpoint {
+    address: String,
+    /// The value of the header `Suki-Proxy-Secret`, which a deployment without TLS does not need.
+    secret: Option<String>,
+}
+
+fn post(address: &Endpoint, body: &Value) -> Result<Value, String> {
     post_to(address, "requests", body)
 }
 
 /// Sends a request to an input of a gateway, and returns the reply, or else the status and the body. Retries connecting,
 /// and repeats a request that has timed out while it was held.
-fn post_to(address: &str, input: &str, body: &Value) -> Result<Value, String> {
+fn post_to(address: &Endpoint, input: &str, body: &Value) -> Result<Value, String> {
     post_with(address, input, &[], body)
 }
 
 /// Sends a request like [`post_to`], with further headers.
-fn post_with(address: &str, input: &str, headers: &[(&str, &str)], body: &Value) -> Result<Value, String> {
+fn post_with(
+    Endpoint { address, secret }: &Endpoint,
+    input: &str,
+    headers: &[(&str, &str)],
+    body: &Value,
+) -> Result<Value, String> {
     let (body, began) = (body.to_string(), Instant::now());
+    let secret = secret.as_deref().map(|secret| ("suki-proxy-secret", secret));
+    let headers = [headers, secret.as_slice()].concat();
     loop {
         assert!(began.elapsed() < Duration::from_secs(1_800), "no gateway accepts the request");
-        match Gateway::new(address).try_send(&format!("POST /{input}"), headers, &body) {
+        match Gateway::new(address).try_send(&format!("POST /{input}"), &headers, &body) {
             Ok(Response { status: 200, body }) => return Ok(serde_json::from_str(&body).expect("it is JSON")),
             Ok(Response { status: 504, body }) if body.contains("stopped for an upgrade") => {}
             Ok(Response { status, body }) => return Err(format!("status {status}: {body}")),

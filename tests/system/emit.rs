@@ -116,7 +116,7 @@ fn drive_by_hand(folder: &Path, programs: &Path) -> Value {
                 .push([name, "--member", &member, "--part", &part, "--membership", "at"].map(str::to_string).to_vec());
         }
     }
-    drive(folder, programs, &commands, "at")
+    drive(folder, programs, &commands, &["--membership", "at"])
 }
 
 /// Starts them as `deploy/compose.json` says, on ports of this machine instead of hosts of their own.
@@ -127,6 +127,8 @@ fn drive_as_composed(folder: &Path, programs: &Path) -> Value {
     let services = composed["services"].as_object().expect("it has services");
     // The system could give an ephemeral port to another socket before its process has started.
     let ports = suki_benches::ports::free_addresses(services.len());
+    run(command(&["certificates", "."]).current_dir(folder)).succeeds();
+    let certificate = |service: &Value| format!("deploy/{}", service["volumes"][1]["source"].as_str().expect("a path"));
     let mut commands = Vec::new();
     for ((host, service), port) in services.iter().zip(&ports).filter(|((host, _), _)| *host != "client") {
         let here = port.to_string();
@@ -138,6 +140,7 @@ fn drive_as_composed(folder: &Path, programs: &Path) -> Value {
                     "*:7000" => here.clone(),
                     "*:9000" => "127.0.0.1:0".into(),
                     "/etc/suki/membership.toml" => "here.toml".into(),
+                    "/etc/suki-tls" => certificate(service),
                     word => word.to_string(),
                 })
                 .collect(),
@@ -145,17 +148,17 @@ fn drive_as_composed(folder: &Path, programs: &Path) -> Value {
     }
     assert!(!members.contains(":7000"), "every instance has a service:\n{members}");
     std::fs::write(folder.join("here.toml"), members).expect("it can be written");
-    drive(folder, programs, &commands, "here.toml")
+    drive(folder, programs, &commands, &["--membership", "here.toml", "--tls", &certificate(&services["client"])])
 }
 
 #[track_caller]
-fn drive(folder: &Path, programs: &Path, commands: &[Vec<String>], membership: &str) -> Value {
+fn drive(folder: &Path, programs: &Path, commands: &[Vec<String>], client_flags: &[&str]) -> Value {
     let start = |words: &Vec<String>| {
         Child::start(Command::new(programs.join(&words[0])).args(&words[1..]).current_dir(folder).stderr(Stdio::null()))
     };
     let _started = Vec::from_iter(commands.iter().map(start));
     let mut client = Command::new(programs.join("client"));
-    client.current_dir(folder).args(["--membership", membership, "--requests", "500", "--outstanding", "5"]);
+    client.current_dir(folder).args(client_flags).args(["--requests", "500", "--outstanding", "5"]);
     run(&mut client).report()
 }
 
@@ -169,7 +172,7 @@ fn the_plan_becomes_a_workspace_that_builds() {
     // Processes speak postcard as well as bincode, which all other tests speak.
     let runtime = folder.join("runtime/Cargo.toml");
     write(&runtime, changed(&read(&runtime), &[("\ndefault = [", "\ndefault = [\"postcard\", ")]));
-    let programs = build_with(&folder, &["--locked"]);
+    let programs = build_with(&folder, &["--locked", "--features", "tls"]);
     for report in [drive_by_hand(&folder, &programs), drive_as_composed(&folder, &programs)] {
         let counts = ["replies", "lost", "duplicated", "wrong"].map(|count| report[count].as_u64());
         assert_eq!(counts, [Some(500), Some(0), Some(0), Some(0)], "{report}");

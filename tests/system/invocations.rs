@@ -26,6 +26,8 @@ const TABLE: &[(&str, i32, &str, &str)] = &[
     ("--plan source --connections 0", 2, "invalid value `0` for --connections", ""),
     ("--kill leader/0/0 --freeze leader/0/0", 2, "cannot be used with", ""),
     ("--http 0 --script script.jsonl", 2, "cannot be used with", ""),
+    ("--plan source --http 0.0.0.0:0", 2, "set SUKI_PROXY_SECRET", ""),
+    ("--without-tls", 2, "--http <PORT>", ""),
     ("--http x", 2, "expected a port, such as 8080", ""),
     ("--serve", 2, "a value is required for '--serve <DIR>'", ""),
     ("--log-bytes 200000", 2, "--data <DIR>", ""),

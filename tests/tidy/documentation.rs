@@ -10,6 +10,7 @@ const ELSEWHERE: &[&str] = &[
     "deploy/instance@",
     "deploy/kubernetes.json",
     "deploy/membership.toml",
+    "deploy/secrets.sh",
     "examples/voting.profile.toml",
     "ir/src/explain/S0099.md",
     "ir/std/NAME",

@@ -251,6 +251,11 @@ pub struct Identity {
 }
 
 impl Identity {
+    /// Returns the subdirectory in which `suki-opt certificates` stores the files of the identity with this `name`.
+    pub fn directory(name: &str) -> String {
+        name.replace('/', "-")
+    }
+
     /// Returns the identities of the named `processes` of a program, followed by that of its clients.
     pub fn all(program: &str, processes: impl Iterator<Item = String>) -> Vec<Identity> {
         let program = suki_calls::encoded(program);

@@ -17,7 +17,7 @@ const DURATION: &str = "2160h";
 /// Where certificates come from.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Certificates {
-    /// There are none: anybody who reaches a port can connect.
+    /// There are none, and the gateways have no secret: anybody who reaches a port can connect.
     #[default]
     None,
     /// From secrets, which somebody else has made.
@@ -75,6 +75,27 @@ impl Deployment {
     /// The name of the secret for clients.
     pub fn client_secret(&self) -> String {
         format!("{}-client", self.name)
+    }
+
+    /// Returns the shell script that stores the output of `suki-opt certificates` in the secrets that pods and clients mount.
+    pub(super) fn secrets_script(&self, manifest: &Manifest) -> String {
+        let labels = self.selector().replace(',', " ");
+        let mut script = format!(
+            r#"#!/bin/sh
+# Stores the certificates in `tls` as the secrets of kubernetes.json. Run it in the workspace; kubectl gets its arguments.
+set -eu
+while read -r secret folder; do
+    object=$(kubectl create secret generic "$secret" --type kubernetes.io/tls --dry-run=client -o json \
+        --from-file "tls/$folder/ca.crt" --from-file "tls/$folder/tls.crt" --from-file "tls/$folder/tls.key")
+    printf '%s\n' "$object" | kubectl label --local -f - -o json {labels} |
+        kubectl "$@" apply --server-side --force-conflicts -f -
+done <<'END'
+"#
+        );
+        for CertificateOf { secret, identity, .. } in self.certificates_of(manifest) {
+            script.push_str(&format!("{secret} {}\n", Identity::directory(&identity.name)));
+        }
+        script + "END\n"
     }
 
     /// What cert-manager is asked for.

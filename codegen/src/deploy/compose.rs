@@ -1,7 +1,10 @@
 //! `compose.json`, for one machine: `docker compose -f deploy/compose.json up --build`.
+//!
+//! The host and its other containers may reach the network of these, so each mounts its certificate from the workspace's `tls`.
 
+use super::certificates::FOLDER;
 use super::{DATA, MEMBERSHIP, STOP_S, names, object};
-use crate::manifest::{Instance, Manifest};
+use crate::manifest::{Identity, Instance, Manifest};
 use serde_json::{Map, Value, json};
 
 /// The name of an instance's service, which is its host name.
@@ -19,6 +22,12 @@ fn volume(manifest: &Manifest, it: &Instance) -> String {
     }
 }
 
+/// Returns the mount of the certificate of an `identity`. If that is missing, Compose fails instead of creating an empty directory.
+fn certificate(identity: &str) -> Value {
+    let source = format!("../tls/{}", Identity::directory(identity));
+    json!({ "type": "bind", "source": source, "target": FOLDER, "read_only": true, "bind": { "create_host_path": false } })
+}
+
 /// Returns the file, whose containers read the membership from the file `addresses` beside it.
 pub(super) fn file((name, image): (&str, &str), addresses: &str, manifest: &Manifest, has_client: bool) -> Value {
     let members = json!(format!("./{addresses}:{MEMBERSHIP}:ro"));
@@ -31,12 +40,15 @@ pub(super) fn file((name, image): (&str, &str), addresses: &str, manifest: &Mani
         let wishes = &it.kind.wishes;
         // Building one image for several services at once fails. Those that do not build it must not look for it elsewhere.
         let builds = services.is_empty();
+        let mut command = super::command(&it, data.is_some().then_some(DATA), is_durable);
+        command.extend(["--tls".into(), FOLDER.into()]);
+        let volumes = [Some(members.clone()), Some(certificate(&it.name())), data];
         let service = object([
             ("image", Some(json!(image))),
             ("build", builds.then(|| json!({ "context": "..", "dockerfile": "deploy/Dockerfile" }))),
             ("pull_policy", (!builds).then(|| json!("never"))),
-            ("command", Some(json!(super::command(&it, data.is_some().then_some(DATA), is_durable)))),
-            ("volumes", Some([Some(members.clone()), data].into_iter().flatten().collect())),
+            ("command", Some(json!(command))),
+            ("volumes", Some(volumes.into_iter().flatten().collect())),
             // `on-failure` would not start it again after a restart of the Docker daemon.
             ("restart", Some(json!(if restarts { "unless-stopped" } else { "no" }))),
             ("stop_grace_period", Some(json!(format!("{STOP_S}s")))),
@@ -46,9 +58,10 @@ pub(super) fn file((name, image): (&str, &str), addresses: &str, manifest: &Mani
         services.insert(host(&it), service);
     }
     if has_client {
-        let command = ["client", "--membership", MEMBERSHIP, "--seconds", "10"];
+        let command = ["client", "--membership", MEMBERSHIP, "--tls", FOLDER, "--seconds", "10"];
+        let volumes = [members, certificate("client")];
         let client = json!({
-            "image": image, "pull_policy": "never", "command": command, "volumes": [members], "profiles": ["client"],
+            "image": image, "pull_policy": "never", "command": command, "volumes": volumes, "profiles": ["client"],
         });
         services.insert("client".into(), client);
     }

@@ -25,7 +25,8 @@ impl Environment {
             super::append(&mut container["env"], own);
         }
         if !self.secrets.is_empty() {
-            container["envFrom"] = self.secrets.iter().map(|name| json!({ "secretRef": { "name": name } })).collect();
+            let sources = self.secrets.iter().map(|name| json!({ "secretRef": { "name": name } }));
+            super::append(&mut container["envFrom"], sources);
         }
     }
 }

@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 use suki_physical::assignment::Assignment;
+use suki_runtime_base::exposure::WITHOUT_TLS;
 
 /// The label `suki-opt/plan` of pods that run nothing while their states are exchanged.
 pub const PAUSED: &str = "paused";
@@ -30,8 +31,8 @@ const START_PROBES: u32 = 900;
 
 /// The labels of all objects of a deployment. Other tools use the first one too, with the same values.
 const NAME: &str = "app.kubernetes.io/name";
-const MANAGED_BY: &str = "app.kubernetes.io/managed-by";
-const MANAGER: &str = "suki-opt";
+pub(super) const MANAGED_BY: &str = "app.kubernetes.io/managed-by";
+pub(super) const MANAGER: &str = "suki-opt";
 /// The label that distinguishes processes from gateways.
 pub(super) const COMPONENT: &str = "app.kubernetes.io/component";
 
@@ -151,7 +152,7 @@ impl Deployment {
 
     /// All objects, in the order in which they are made.
     pub fn objects(&self, manifest: &Manifest) -> Vec<Value> {
-        let mut objects = vec![self.addresses(manifest), self.service()];
+        let mut objects = vec![self.addresses(manifest), self.service(), self.network_policy()];
         objects.extend(self.certificate_objects(manifest));
         if let Some(run) = &self.job {
             objects.extend(self.pod_monitor());
@@ -323,11 +324,13 @@ impl Deployment {
         if self.certificates != Certificates::None {
             volumes.push(json!({ "name": "tls", "secret": { "secretName": secret, "defaultMode": 0o440 } }));
             mounts.push(json!({ "name": "tls", "mountPath": certificates::FOLDER, "readOnly": true }));
-            if let (Some(command), None) = (container["command"].as_array_mut(), &self.pause) {
-                command.extend([json!("--tls"), json!(certificates::FOLDER)]);
-            }
         }
         if self.pause.is_none() {
+            let flags: &[&str] = match self.certificates {
+                Certificates::None => &[WITHOUT_TLS],
+                _ => &["--tls", certificates::FOLDER],
+            };
+            super::append(&mut container["command"], flags.iter().map(|flag| json!(flag)));
             self.environment.add_to(&mut container);
         }
         // The effects of a Rust program may need temporary files, and the root file system is read-only.
@@ -374,6 +377,10 @@ impl Deployment {
         let successor = json!({ "name": "SUKI_SUCCESSOR", "value": format!("{name}:80") });
         let own = self.one.as_ref().map(|one| one.variables(None)).unwrap_or_default();
         container["env"] = own.as_array().into_iter().flatten().cloned().chain([successor]).collect();
+        if let Some(secret) = self.gateway_secret() {
+            // The user's own secrets and variables follow, and override these.
+            container["envFrom"] = json!([{ "secretRef": { "name": secret } }]);
+        }
         let service = json!({
             "apiVersion": "v1", "kind": "Service", "metadata": self.metadata(&name, json!({})),
             "spec": {

@@ -3,6 +3,7 @@
 //!
 //! All of it is made of the [`Manifest`], so that `suki-opt deploy` makes the same objects for a program that is built.
 
+mod access;
 mod budgets;
 mod certificates;
 mod compose;
@@ -24,6 +25,7 @@ pub use members::{LOST_EXIT_CODE, MEMBER_RECORD, STORAGE_ANNOTATION};
 pub use mounts::FILES;
 pub use names::host_name;
 pub use place::{Apart, FAMILY_LABEL, FaultDomain, HOME_LABEL, machine_owner, place_label, region_of_zone};
+pub use suki_runtime_base::exposure::{METRICS_SECRET, PROXY_SECRET};
 
 use crate::manifest::{Instance, Manifest};
 use crate::workspace::Files;
@@ -84,7 +86,7 @@ pub(crate) fn files(program: &Program, (manifest, assignment): (&Manifest, &Assi
     let file = |name: &str, text: String| (format!("deploy/{name}"), text);
     let name = host_name(&manifest.program, names::LABEL_MAX);
     let image = format!("{name}:{}", manifest.hash);
-    let deployment = Deployment::new(&manifest.program, &image);
+    let deployment = Deployment { certificates: Certificates::Secrets, ..Deployment::new(&manifest.program, &image) };
     let list = serde_json::json!({ "apiVersion": "v1", "kind": "List", "items": deployment.objects(manifest) });
     let mut files = Files::from([
         file("Dockerfile", dockerfile(&programs)),
@@ -98,6 +100,7 @@ pub(crate) fn files(program: &Program, (manifest, assignment): (&Manifest, &Assi
             file(addresses, membership(manifest, &Assignment::default(), compose::host)),
             file("compose.json", written(&compose::file((&name, &image), addresses, manifest, has_client))),
             file("kubernetes.json", written(&list)),
+            file("secrets.sh", deployment.secrets_script(manifest)),
         ]);
     }
     if Ending::of(program) != Some(Ending::ByItself) {

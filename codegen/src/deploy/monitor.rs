@@ -3,6 +3,7 @@
 use super::certificates::{Certificates, SERVER_NAME};
 use super::kubernetes::{COMPONENT, Deployment};
 use serde_json::{Value, json};
+use suki_runtime_base::exposure::METRICS_SECRET;
 
 impl Deployment {
     /// Returns the PodMonitor, if the cluster supports one.
@@ -18,7 +19,10 @@ impl Deployment {
             });
         }
         // An endpoint applies to the pods that have a port with its name. An output of the program may have the path `/metrics`.
-        let gateway = self.gateway.as_ref().map(|_| json!({ "port": "http", "path": "/.metrics" }));
+        let mut gateway = self.gateway.as_ref().map(|_| json!({ "port": "http", "path": "/.metrics" }));
+        if let Some((gateway, secret)) = gateway.as_mut().zip(self.gateway_secret()) {
+            gateway["authorization"] = json!({ "credentials": { "name": secret, "key": METRICS_SECRET } });
+        }
         let endpoints: Vec<Value> = [endpoint].into_iter().chain(gateway).collect();
         let components = json!({ "key": COMPONENT, "operator": "In", "values": ["instance", "gateway"] });
         self.has_pod_monitor.then(|| {

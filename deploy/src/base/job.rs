@@ -104,7 +104,12 @@ impl Base {
             rule("batch", &["jobs"], &["get", "list", "delete"]),
             rule("coordination.k8s.io", &["leases"], &["get", "create", "update", "delete"]),
             rule("policy", &["poddisruptionbudgets"], &["get", "list", "create", "patch", "delete"]),
+            rule("networking.k8s.io", &["networkpolicies"], &["get", "list"]),
         ];
+        if let Some(secret) = self.deployment.gateway_secret() {
+            // A role cannot restrict `create` to a name.
+            rules.extend([only(secret, rule("", &["secrets"], &["get"])), rule("", &["secrets"], &["create"])]);
+        }
         let write = ["get", "list", "create", "patch"];
         match self.deployment.certificates {
             Certificates::Secrets => rules.push(rule("", &["secrets"], &write)),

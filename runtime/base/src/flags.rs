@@ -17,6 +17,7 @@ pub const USAGE: &str = "\
 --log-bytes N      log size that a durable process retains beside its snapshots; a larger state raises it (134217728)
 --message-mib N    size limit of a request or reply in MiB, from 1 to 128 ($SUKI_MESSAGE_MIB, or 32)
 --tls FOLDER       require mutual TLS, with ca.crt, tls.crt and tls.key from this directory
+--without-tls      listen beyond loopback without --tls, so that anyone who can reach a port can connect
 --admin ADDRESS    address for /metrics, /counters, /health, /live and /ready
 --slow-cpu Q       limit CPU use to this fraction of a core, above 0 and at most 1
 --scratch DIR      when standard input closes, remove this directory and exit";
@@ -24,7 +25,7 @@ pub const USAGE: &str = "\
 /// The value of `--listen` that takes its port from the membership.
 pub const ALL_INTERFACES: &str = "*";
 
-/// The only flag of a process without a value.
+/// The only one of these flags without a value.
 const IN_MEMORY: &str = "--in-memory";
 
 /// The variable with the default of `--message-mib`. It reaches the processes that `run` starts.
@@ -32,7 +33,8 @@ const MESSAGE_MIB: &str = "SUKI_MESSAGE_MIB";
 
 /// The flags of a process. Every launcher builds its command lines with [`ProcessArgs::to_args`].
 ///
-/// The fields correspond to those of [`Options`]. `None` selects the default.
+/// The fields correspond to those of [`Options`]. `None` selects the default. `--without-tls` is no option of the node: a launcher
+/// appends it, and the executable removes it before it parses these flags.
 #[derive(Clone, Debug, Default, PartialEq)]
 #[allow(missing_docs, reason = "`Options` documents each field")]
 pub struct ProcessArgs {

@@ -9,6 +9,7 @@
 //! - Formats: [`wire`] frames and codecs, [`route`] the partition hash, `msgpack`, `block_file`, `journal` the logs of `persist_to`, and
 //!   `stored` snapshots. [`control`] is the interface between a process and its supervisor.
 //! - Connections: `transport`, [`tls`], `handshake`, and `session`, which delivers exactly once across reconnections.
+//!   `exposure` decides which listeners may open.
 //! - The host: [`disk`], [`file_lock`], [`log`], `cpu_time`, and the clock and random numbers in `environment`.
 //!
 //! **Out of scope**: turns, operators and their state (`suki-runtime`); requests and their checks (`suki-runtime-client`).
@@ -28,6 +29,8 @@ pub mod data_directory;
 pub mod disk;
 #[doc(hidden)]
 pub mod exit;
+#[doc(hidden)]
+pub mod exposure;
 #[doc(hidden)]
 pub mod faults;
 pub mod file_lock;

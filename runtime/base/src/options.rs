@@ -42,7 +42,8 @@ pub struct Options {
     pub log_bytes: u64,
     /// The size limit of an encoded request or reply in MiB, from 1 to 128.
     pub message_mib: usize,
-    /// The folder with the certificates that TCP connections are made with; none: anybody can connect.
+    /// The folder with the certificates that TCP connections are made with. Without them, the process listens only on
+    /// loopback addresses and Unix sockets.
     pub tls: Option<PathBuf>,
     /// The address of metrics and health checks.
     pub admin: Option<Address>,

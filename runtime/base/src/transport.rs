@@ -11,6 +11,7 @@ mod silence;
 pub use silence::Watched;
 
 use crate::congestion;
+use crate::exposure::{Protection, is_loopback};
 use crate::limits::{CLIENTS_MAX, CONNECT_MS_MAX, SPARE_DESCRIPTORS};
 use rustix::net::sockopt;
 use rustix::process::{Resource, getrlimit, setrlimit};
@@ -83,7 +84,7 @@ impl Address {
     #[doc(hidden)]
     pub fn is_public(&self) -> bool {
         match self {
-            Address::Tcp(address) => !address.parse::<SocketAddr>().is_ok_and(|address| address.ip().is_loopback()),
+            Address::Tcp(address) => !address.parse::<SocketAddr>().is_ok_and(|address| is_loopback(address.ip())),
             Address::Unix(_) => false,
         }
     }
@@ -139,6 +140,16 @@ impl Listener {
                 }
                 bound => bound.map(Listener::Unix),
             },
+        }
+    }
+
+    /// Fails unless its `protection` suffices for the address that it is bound to.
+    pub fn check(&self, protection: Protection) -> io::Result<()> {
+        match self {
+            Listener::Tcp(listener) => protection.check(listener.local_addr()?),
+            Listener::Unix(_) => Ok(()),
+            #[cfg(feature = "simulation")]
+            Listener::Memory(_) => Ok(()),
         }
     }
 

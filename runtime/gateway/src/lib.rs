@@ -121,6 +121,14 @@ fn run<F: Future<Output = Result<Gateway, String>>>(
     // Before anybody else reads the standard input.
     let handed = (options.listen == "-").then(suki_runtime::handed::listener).transpose();
     let handed = handed.map_err(|error| format!("cannot receive a socket on standard input: {error}"))?;
+    let protection = options.protection();
+    let problem = |error| format!("cannot listen on {}: {error}", options.listen);
+    // The address is bound only once the processes respond, which a refusal should not wait for.
+    let checked = match &handed {
+        Some(listener) => listener.local_addr().and_then(|bound| protection.check(bound)),
+        None => protection.check_ahead(&options.listen),
+    };
+    checked.map_err(problem)?;
     if let Some(folder) = &options.scratch {
         suki_runtime::parent_watch::watch(folder).map_err(|error| format!("cannot start a thread: {error}"))?;
     }
@@ -157,9 +165,12 @@ fn run<F: Future<Output = Result<Gateway, String>>>(
             threads: options.threads,
             throttle: options.slow_cpu.map(CpuThrottle::new).map(Mutex::new),
         };
-        let problem = |error| format!("cannot listen on {}: {error}", options.listen);
         match handed {
-            None => accept(server, suki_runtime::bind_tcp(&options.listen).await.map_err(problem)?).await,
+            None => {
+                let listener = suki_runtime::bind_tcp(&options.listen).await.map_err(problem)?;
+                listener.local_addr().and_then(|bound| protection.check(bound)).map_err(problem)?;
+                accept(server, listener).await
+            }
             Some(listener) => {
                 listener.set_nonblocking(true).map_err(problem)?;
                 let listener = TcpListener::from_std(listener).map_err(problem)?;

@@ -1,15 +1,17 @@
 //! The flags of a gateway.
 
-use crate::proxy::{self, Proxy};
+use crate::proxy::Proxy;
 use std::path::PathBuf;
 use std::time::Duration;
 use suki_runtime::client::application;
+use suki_runtime::exposure::{self, METRICS_SECRET, PROXY_SECRET, Protection};
 
 /// The help text that lists the flags of a gateway.
 pub const USAGE: &str = "\
 --membership PATH   a TOML file with the addresses of all processes, or the directory to which they write them
 --listen HOST:PORT  address to serve HTTP on; port 0 picks a free port, and `*` means all interfaces (127.0.0.1:8080);
                     `-` receives the listening socket on standard input
+--without-tls       listen beyond loopback without $SUKI_PROXY_SECRET, so that anyone who can reach the port can call
 --timeout S         timeout of a request (10)
 --body-bytes N      maximum size of a request body (67108864)
 --transfer-timeout S  timeout for each of receiving the headers, receiving the body and sending the response (30)
@@ -36,6 +38,7 @@ pub struct Settings {
     pub(crate) origins: Vec<String>,
     pub(crate) path_prefix: String,
     pub(crate) proxy: Option<Proxy>,
+    pub(crate) without_tls: bool,
 }
 
 impl Default for Settings {
@@ -47,6 +50,7 @@ impl Default for Settings {
             origins: Vec::new(),
             path_prefix: String::new(),
             proxy: None,
+            without_tls: false,
         }
     }
 }
@@ -87,6 +91,11 @@ pub struct Options {
 }
 
 impl Options {
+    /// Returns how the HTTP port treats callers from other machines.
+    pub fn protection(&self) -> Protection {
+        Protection::of_gateway(self.settings.proxy.is_some(), self.settings.without_tls)
+    }
+
     /// Parses the flags.
     ///
     /// # Errors
@@ -106,12 +115,15 @@ impl Options {
             is_shared: false,
             scratch: None,
         };
-        let secret = std::env::var_os(proxy::VARIABLE);
-        options.settings.proxy = secret.map(|secret| Proxy::new(&secret.to_string_lossy())).transpose()?;
+        let metrics_secret = exposure::secret(METRICS_SECRET)?;
+        options.settings.proxy = exposure::secret(PROXY_SECRET)?.map(|secret| Proxy::new(secret, metrics_secret));
+        let mut arguments = Vec::from_iter(arguments);
+        options.settings.without_tls = exposure::take_waiver(&mut arguments);
+        let flags = suki_runtime::flag_values(arguments.into_iter())?;
         let set = |(flag, name): (&str, &str)| {
             Some((flag.to_string(), std::env::var(name).ok().filter(|it| !it.is_empty())?))
         };
-        for (flag, value) in VARIABLES.into_iter().filter_map(set).chain(suki_runtime::flag_values(arguments)?) {
+        for (flag, value) in VARIABLES.into_iter().filter_map(set).chain(flags) {
             let wrong = || format!("invalid value `{value}` for {flag}");
             let seconds = || value.parse::<u32>().ok().filter(|it| *it > 0).map(|it| Duration::from_secs(it.into()));
             match flag.as_str() {

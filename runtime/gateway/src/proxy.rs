@@ -4,19 +4,18 @@
 //! forwarded the request to its successor.
 
 use crate::respond::{Refused, refused};
+use hyper::header::AUTHORIZATION;
 use hyper::{HeaderMap, StatusCode};
 use std::fmt;
 
-/// The variable with the secret. It has no flag, because every user of a host can read command lines.
-pub const VARIABLE: &str = "SUKI_PROXY_SECRET";
 pub const SECRET: &str = "suki-proxy-secret";
 pub const CALLER: &str = "suki-caller";
-const SECRET_BYTES_MIN: usize = 16;
 
 /// The proxy through which all calls must come.
 #[derive(Clone)]
 pub struct Proxy {
     secret: String,
+    metrics_secret: Option<String>,
 }
 
 impl fmt::Debug for Proxy {
@@ -26,19 +25,9 @@ impl fmt::Debug for Proxy {
 }
 
 impl Proxy {
-    /// Checks a value of [`VARIABLE`].
-    ///
-    /// # Errors
-    /// The secret is short, or cannot be sent in a header.
-    pub fn new(secret: &str) -> Result<Proxy, String> {
-        // A secret that was made from a file usually ends with a newline.
-        let secret = secret.trim();
-        if secret.len() < SECRET_BYTES_MIN || !secret.bytes().all(|byte| byte.is_ascii_graphic()) {
-            return Err(format!(
-                "invalid {VARIABLE}: expected at least {SECRET_BYTES_MIN} ASCII characters without spaces"
-            ));
-        }
-        Ok(Proxy { secret: secret.into() })
+    /// Describes the proxy that has the `secret`, and a scraper that may have its own.
+    pub fn new(secret: String, metrics_secret: Option<String>) -> Proxy {
+        Proxy { secret, metrics_secret }
     }
 
     /// Returns the caller that the proxy names, if any.
@@ -46,7 +35,7 @@ impl Proxy {
     /// # Errors
     /// The request lacks the secret, or its caller is ambiguous.
     pub fn caller(&self, headers: &HeaderMap) -> Result<Option<String>, Refused> {
-        if !headers.get(SECRET).is_some_and(|shown| self.has_secret(shown.as_bytes())) {
+        if !self.has_sent(headers) {
             let error = "the header Suki-Proxy-Secret is missing or wrong; send the request through the proxy";
             return Err(refused(StatusCode::FORBIDDEN, error));
         }
@@ -58,9 +47,22 @@ impl Proxy {
         }
     }
 
-    /// Compares in a time that does not depend on the position of a difference.
-    fn has_secret(&self, shown: &[u8]) -> bool {
-        let difference = self.secret.bytes().zip(shown).fold(0, |all, (a, b)| std::hint::black_box(all | (a ^ b)));
-        shown.len() == self.secret.len() && difference == 0
+    /// Returns whether a request may read the metrics and the details of the health.
+    ///
+    /// A scraper sends its secret as a bearer token, because a PodMonitor cannot set other headers.
+    pub fn admits_scraper(&self, headers: &HeaderMap) -> bool {
+        let token = headers.get(AUTHORIZATION).and_then(|value| value.as_bytes().strip_prefix(b"Bearer "));
+        let is_scraper = self.metrics_secret.as_ref().zip(token).is_some_and(|(own, shown)| is_equal(own, shown));
+        is_scraper || self.has_sent(headers)
     }
+
+    fn has_sent(&self, headers: &HeaderMap) -> bool {
+        headers.get(SECRET).is_some_and(|shown| is_equal(&self.secret, shown.as_bytes()))
+    }
+}
+
+/// Compares in a time that does not depend on the position of a difference.
+fn is_equal(secret: &str, shown: &[u8]) -> bool {
+    let difference = secret.bytes().zip(shown).fold(0, |all, (a, b)| std::hint::black_box(all | (a ^ b)));
+    shown.len() == secret.len() && difference == 0
 }

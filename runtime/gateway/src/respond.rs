@@ -21,6 +21,11 @@ use std::fmt::Display;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use suki_runtime::client::application::Error;
+use suki_runtime::exposure::is_loopback;
+
+/// The reason why a request with an idempotency key is refused.
+const KEY_UNSUPPORTED: &str = "this input cannot honor the header Idempotency-Key: it stores no replies, and would apply a \
+                               repeated request again; send the request without the header";
 
 /// What is served.
 pub struct Gateway {
@@ -44,6 +49,8 @@ pub struct Router {
     routes: Routes,
     origins: Origins,
     pub(crate) proxy: Option<Proxy>,
+    /// Whether strangers may monitor it even if calls need a secret.
+    without_tls: bool,
     pub(crate) uploads: Uploads,
     metrics: Metrics,
     monitor: Monitor,
@@ -65,6 +72,7 @@ impl Router {
         Router {
             origins: Origins(settings.origins),
             proxy: settings.proxy,
+            without_tls: settings.without_tls,
             uploads: Uploads::new(settings.body_bytes, settings.transfer_timeout),
             metrics: Metrics::new(&routes.calls()),
             monitor: Monitor::new(service.connection()),
@@ -107,8 +115,12 @@ impl Router {
             Ok(Route::Events(output)) => self.events(output, request.headers()),
             Ok(Route::Document) => text(StatusCode::OK, self.document),
             // These futures are boxed, so that they do not enlarge that of a call.
-            Ok(Route::Health) => Box::pin(self.health()).await,
-            Ok(Route::Metrics) => Box::pin(self.metrics()).await,
+            Ok(Route::Health) => Box::pin(self.health(self.may_monitor(request.headers()))).await,
+            Ok(Route::Metrics) if self.may_monitor(request.headers()) => Box::pin(self.metrics()).await,
+            Ok(Route::Metrics) => {
+                let error = "the metrics need the header Suki-Proxy-Secret, or SUKI_METRICS_SECRET as a bearer token";
+                problem(refused(StatusCode::FORBIDDEN, error))
+            }
             Ok(Route::Drained) if Box::pin(self.relay.is_at_rest()).await => text(StatusCode::OK, ""),
             Ok(Route::Drained) => text(StatusCode::CONFLICT, ""),
             Err(_) if is_preflight && cors.is_some() => text(StatusCode::OK, ""),
@@ -169,22 +181,18 @@ impl Router {
         let uploaded = self.uploads.read(body).await;
         phase.set(Phase::IDLE);
         let (body, _memory) = uploaded?;
-        // Clients and proxies may send a key with every request, so an input that cannot honor it ignores even an invalid one.
-        let key = headers::idempotency_key(&head.headers);
-        let ignores_key = key != Ok(None) && !self.service.honors_idempotency_key(&target, &body);
-        if !ignores_key {
-            metadata.idempotency_key = key?;
+        metadata.idempotency_key = headers::idempotency_key(&head.headers)?;
+        if metadata.idempotency_key.is_some() && !self.service.honors_idempotency_key(&target, &body) {
+            return Err(refused(StatusCode::BAD_REQUEST, KEY_UNSUPPORTED));
         }
-        let response = if let Some(successor) = successor {
+        if let Some(successor) = successor {
             Box::pin(tokio::time::sleep(self.relay.moment)).await;
             Box::pin(crate::forward::forward(successor, &head, &body)).await.map(|(status, body)| text(status, body))
         } else {
             // The headers refer to the read buffer of the connection, which cannot be reused while they live.
             drop(head);
             self.invoke(target, &body, metadata, timing).await
-        };
-        let response = response.unwrap_or_else(problem);
-        Ok(if ignores_key { with(response, HeaderName::from_static(headers::KEY_IGNORED), "true") } else { response })
+        }
     }
 
     async fn invoke(
@@ -219,14 +227,21 @@ impl Router {
         with(response, HeaderName::from_static("x-accel-buffering"), "no")
     }
 
-    async fn health(&self) -> Response<Content> {
+    /// Returns whether a caller may see the metrics and the members. Beyond loopback, that needs a secret like a call.
+    fn may_monitor(&self, headers: &header::HeaderMap) -> bool {
+        let is_local = self.address.is_none_or(|address| is_loopback(address.ip()));
+        is_local || self.without_tls || self.proxy.as_ref().is_some_and(|proxy| proxy.admits_scraper(headers))
+    }
+
+    async fn health(&self, shows_details: bool) -> Response<Content> {
         if self.relay.is_leaving() {
             let body = json!({ "healthy": false, "error": "the gateway is stopping" });
             return text(StatusCode::SERVICE_UNAVAILABLE, body.to_string());
         }
         let health = self.monitor.health().await;
         let status = if health.problem.is_none() { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
-        text(status, health.json().to_string())
+        let body = if shows_details { health.json() } else { json!({ "healthy": health.problem.is_none() }) };
+        text(status, body.to_string())
     }
 
     async fn metrics(&self) -> Response<Content> {

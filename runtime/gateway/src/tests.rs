@@ -1,5 +1,6 @@
 //! The limits of a gateway, over connections on the loopback interface. Its program returns each body.
 
+mod exposure;
 mod http2;
 
 use super::*;
@@ -238,7 +239,7 @@ fn allowed_origins_get_cors_headers() {
     assert!(preflight.starts_with("HTTP/1.1 200") && preflight.contains(allowed), "{preflight}");
     assert!(preflight.contains("access-control-allow-headers: idempotency-key"), "{preflight}");
     let called = ask("POST", "https://app.test");
-    assert!(called.contains(allowed) && called.contains("expose-headers: idempotency-key-ignored"), "{called}");
+    assert!(called.contains(allowed), "{called}");
     assert!(!ask("OPTIONS", "https://other.test").contains("access-control-allow"));
     assert!(ask("POST", "https://other.test").starts_with("HTTP/1.1 403"));
 }
@@ -274,15 +275,14 @@ fn held_requests_are_forwarded_to_the_successor() {
 }
 
 #[test]
-fn an_input_that_cannot_honor_a_key_ignores_it_and_says_so() {
+fn an_input_that_cannot_honor_a_key_refuses_it() {
     let address = start(10);
     let ambiguous = "Idempotency-Key: a\r\nIdempotency-Key: b\r\n";
     let call =
         |headers: &str, body: &str| send(address, &format!("{headers}Content-Length: {}\r\n\r\n{body}", body.len()));
-    for headers in ["Idempotency-Key: a\r\n", ambiguous] {
-        check(call(headers, "plain whoami"), 200, &format!("plain {address} None"));
-        check(call(headers, "plain"), 200, "idempotency-key-ignored: true");
-    }
+    check(call("Idempotency-Key: a\r\n", "plain"), 400, "cannot honor the header Idempotency-Key");
+    check(call("", "plain whoami"), 200, &format!("plain {address} None"));
+    check(call("Idempotency-Key: a\r\n", "keyed whoami"), 200, &format!("keyed {address} Some("));
     check(call(ambiguous, "keyed"), 400, "has several values");
 }
 
@@ -321,7 +321,8 @@ fn compressed_bodies_are_unsupported() {
 fn only_a_proxy_with_the_secret_names_the_caller() {
     let call = |address, headers: &str| send(address, &format!("{headers}Content-Length: 6\r\n\r\ncaller"));
     let (secret, ada) = ("Suki-Proxy-Secret: 0123456789abcdef\r\n", "Suki-Caller: ada\r\n");
-    let behind = |next| start_behind(proxy::Proxy::new("0123456789abcdef\n").ok(), 10, Relay::among_others(next));
+    let proxy = proxy::Proxy::new("0123456789abcdef".into(), None);
+    let behind = |next| start_behind(Some(proxy.clone()), 10, Relay::among_others(next));
     let (address, both) = (behind(None).0, [secret, ada].concat());
     check(call(start(10), &both), 200, "None");
     check(call(address, &both), 200, "Some(\"ada\")");
@@ -330,7 +331,6 @@ fn only_a_proxy_with_the_secret_names_the_caller() {
     for wrong in [ada, &both.replace("def", "de"), &both.replace("def", "deg")] {
         check(call(address, wrong), 403, "through the proxy");
     }
-    assert!(proxy::Proxy::new("").is_err());
 
     let (stopping, relay) = behind(Some(address.to_string()));
     relay.hold(true);

@@ -1,6 +1,7 @@
 //! Finds out whether the same process is running already, at the address that it has announced, and whether that address is
 //! still free.
 
+use crate::exposure::Protection;
 use crate::limits::ALONE_MS_MAX;
 use crate::tls::{Tls, connect, is_refusal};
 use crate::transport::Listener;
@@ -21,18 +22,19 @@ pub async fn listen_again(
     membership: &Membership,
     tls: Option<&Tls>,
     before: &Address,
+    protection: Protection,
 ) -> Result<(Listener, Address), ServeError> {
     let host = match (before, membership) {
         (Address::Tcp(address), Membership::Directory(_)) => address.rsplit_once(':').map(|(host, _)| host),
         _ => None,
     };
-    match (super::listen(before).await, host) {
+    match (super::listen(before, protection).await, host) {
         (Err(ServeError::Listen { error, .. }), Some(host))
             if error.kind() == ErrorKind::AddrInUse
                 && !membership.is_held(plan, me)
                 && !is_same(asked(plan, me, tls, before).await) =>
         {
-            super::listen(&Address::Tcp(format!("{host}:0"))).await
+            super::listen(&Address::Tcp(format!("{host}:0")), protection).await
         }
         (listening, _) => listening,
     }

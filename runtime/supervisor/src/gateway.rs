@@ -15,6 +15,7 @@ use std::os::unix::net::UnixStream;
 use std::path::PathBuf;
 use std::process::Stdio;
 use std::time::Duration;
+use suki_runtime_base::exposure::{self, PROXY_SECRET, Protection, WITHOUT_TLS};
 
 /// The time that a gateway gets to answer its pending requests.
 const STOP_TIMEOUT: Duration = Duration::from_secs(4);
@@ -25,6 +26,15 @@ const HANDOVER_TIMEOUT: Duration = Duration::from_secs(15);
 pub fn http_address(text: &str) -> Option<String> {
     let (host, port) = text.rsplit_once(':').unwrap_or(("127.0.0.1", text));
     port.parse::<u16>().ok().filter(|_| !host.is_empty()).map(|port| format!("{host}:{port}"))
+}
+
+/// Binds the address of a gateway, unless that would admit strangers. The gateway inherits its secret from this process.
+pub fn bind(address: &str, without_tls: bool) -> Result<TcpListener> {
+    let secret = exposure::secret(PROXY_SECRET).map_err(io::Error::other).context("serve HTTP at", address)?;
+    let protection = Protection::of_gateway(secret.is_some(), without_tls);
+    let listener = TcpListener::bind(address).map_err(|cause| Error::Listen { address: address.into(), cause })?;
+    listener.local_addr().and_then(|bound| protection.check(bound)).context("serve HTTP at", address)?;
+    Ok(listener)
 }
 
 pub struct Gateway {
@@ -39,6 +49,8 @@ pub struct Launch {
     pub executable: PathBuf,
     /// The value of `--threads`, a flag that Rust programs of earlier releases do not have.
     pub threads: Option<u32>,
+    /// Whether it may serve beyond loopback without a secret.
+    pub without_tls: bool,
 }
 
 struct Process {
@@ -51,7 +63,7 @@ struct Process {
 impl Gateway {
     /// Starts the gateway, and waits until it serves. Also returns its URL.
     pub fn start(address: &str, launch: &Launch, group: &mut ProcessGroup<'_>) -> Result<(Gateway, String)> {
-        let listener = TcpListener::bind(address).map_err(|cause| Error::Listen { address: address.into(), cause })?;
+        let listener = bind(address, launch.without_tls)?;
         // Callers wait in the backlog during a restart. The system caps its length, and the default of 128 also works.
         let _ = rustix::net::listen(&listener, i32::MAX);
         let (process, url) = Process::start(&listener, launch, group)?;
@@ -110,13 +122,14 @@ impl Process {
     }
 
     fn spawn(listener: &TcpListener, launch: &Launch, dir: &RunDirectory, is_restart: bool) -> Result<Process> {
-        let Launch { executable, threads } = launch;
+        let Launch { executable, threads, without_tls } = launch;
         let name = executable.file_name().unwrap_or_default().to_string_lossy().into_owned();
         let (suffix, output) = if is_restart { ("/again", Stdio::null()) } else { ("", Stdio::piped()) };
         let mut command = child::command(executable, None);
         command.args(["--listen", "-"]).arg("--membership").arg(dir.addresses());
         command.arg("--scratch").arg(dir.path()).stdout(output);
         command.args(threads.iter().flat_map(|threads| ["--threads".into(), threads.to_string()]));
+        command.args(without_tls.then_some(WITHOUT_TLS));
         let spawned = UnixStream::pair().and_then(|(input, theirs)| {
             send_socket(listener, &input)?;
             let (log, theirs) = (dir.log(&format!("{name}{suffix}")), OwnedFd::from(theirs).into());

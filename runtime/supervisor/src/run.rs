@@ -80,6 +80,7 @@ impl Run<'_> {
         let mut group = ProcessGroup::start(manifest, options, context)?;
         if args.is_service() {
             let mut service = Service::new(group);
+            service.without_tls = args.without_tls;
             let served = self.serve(&mut service, announce);
             return served.and(service.stop().map_err(E::from));
         }

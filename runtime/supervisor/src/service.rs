@@ -12,24 +12,27 @@ pub struct Service<'a> {
     gateway: Option<Gateway>,
     /// Receives the requests of `member` commands, if there is a data directory.
     inbox: Option<Inbox>,
+    /// Whether its gateway may serve beyond loopback without a secret.
+    pub(crate) without_tls: bool,
 }
 
 impl<'a> Service<'a> {
     /// Wraps a running group.
     pub fn new(group: ProcessGroup<'a>) -> Self {
-        Service { group, gateway: None, inbox: None }
+        Service { group, gateway: None, inbox: None, without_tls: false }
     }
 
     /// Opens the service to applications. With an `http` address, starts the executable `gateway` there and returns its URL.
     ///
-    /// The gateway has a single thread unless `threads` is given.
+    /// The gateway has a single thread unless `threads` is given. An address beyond loopback needs `SUKI_PROXY_SECRET`.
     pub fn open(&mut self, http: Option<&str>, gateway: &str, threads: Option<u32>) -> Result<Option<String>> {
         self.publish_plan()?;
         let dir = &self.group.context.dir;
         self.inbox = dir.is_durable().then(|| Inbox::open(&dir.data())).transpose()?;
         crate::addresses::publish(dir)?;
         let Some(address) = http else { return Ok(None) };
-        let launch = Launch { executable: self.group.context.dir.executable(gateway), threads };
+        let executable = self.group.context.dir.executable(gateway);
+        let launch = Launch { executable, threads, without_tls: self.without_tls };
         let (gateway, url) = Gateway::start(address, &launch, &mut self.group)?;
         self.gateway = Some(gateway);
         Ok(Some(url))
@@ -103,7 +106,8 @@ impl<'a> Service<'a> {
             self.publish_plan()?;
             // After a rolling restart the messages are unchanged. Otherwise an old gateway works only through root processes.
             if let Some(running) = self.gateway.as_mut().filter(|_| order != Ok(None)) {
-                let launch = Launch { executable: context.dir.executable(gateway), threads: *gateway_threads };
+                let executable = context.dir.executable(gateway);
+                let launch = Launch { executable, threads: *gateway_threads, without_tls: self.without_tls };
                 running.replace(Some(&launch), &mut self.group)?;
             }
             report.how = Some(how);
@@ -127,7 +131,7 @@ impl<'a> Service<'a> {
 
     /// Stops the gateway, withdraws the addresses, and stops the processes like [`ProcessGroup::stop`].
     pub fn stop(self) -> Result<()> {
-        let Service { group, gateway, inbox } = self;
+        let Service { group, gateway, inbox, .. } = self;
         drop(inbox);
         if let Some(mut gateway) = gateway {
             gateway.stop();

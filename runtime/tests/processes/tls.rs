@@ -257,6 +257,24 @@ fn new_certificates_are_used_without_a_restart() {
     stop(running);
 }
 
+#[test]
+fn a_process_without_certificates_does_not_listen_beyond_loopback() {
+    let guarded = Guarded::new();
+    let all = Address::Tcp("*:0".into());
+    for (listen, admin) in [(Some(all.clone()), None), (None, Some(all.clone()))] {
+        let membership = Membership::read(&guarded.cluster.folder).expect("it is a folder");
+        let options = Options { listen, admin, ..Options::new(0, 0, membership) };
+        // A process that wrongly starts must not run forever.
+        options.stop.ask();
+        match run(&PLAN, LEADER_PLACE.process, options, Box::new(Leader::default())) {
+            Err(ServeError::Listen { address, error }) => {
+                assert!(address == all && error.to_string().contains("--without-tls"), "{address}: {error}");
+            }
+            other => panic!("{other:?}"),
+        }
+    }
+}
+
 /// Whoever starts with certificates that cannot work is told at once, and what to do.
 #[test]
 fn a_process_does_not_start_with_wrong_certificates() {

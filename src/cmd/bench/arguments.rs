@@ -82,9 +82,13 @@ pub struct Args {
     #[arg(long, value_name = "DIR")]
     pub data: Option<PathBuf>,
 
-    /// Plan for mutual TLS and measure with it, using temporary certificates
+    /// Plan for mutual TLS and measure with it, using temporary certificates; this is the default with --hosts
     #[arg(long)]
     pub tls: bool,
+
+    /// Measure on --hosts without TLS, so that anyone who can reach their ports can connect
+    #[arg(long, requires = "hosts", conflicts_with = "tls")]
+    pub without_tls: bool,
 
     /// Plan for HTTP gateways and send all requests through them; each gateway is a machine of the budget
     #[arg(long)]

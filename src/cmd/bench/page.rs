@@ -212,7 +212,12 @@ pub fn headline(report: &Report) -> String {
         Some(hosts) => format!("{} ({})", hosts.summary(), hosts.servers[0].cpu),
         None => format!("{} cores ({})", machine.cores, machine.cpu),
     };
-    let modes = [(report.durable, ", durable"), (report.tls, ", with TLS"), (report.http, ", over HTTP")];
+    let modes = [
+        (report.durable, ", durable"),
+        (report.tls, ", with TLS"),
+        (!report.tls && report.hosts.is_some(), ", without TLS"),
+        (report.http, ", over HTTP"),
+    ];
     let mode: String = modes.into_iter().filter_map(|(is_used, words)| is_used.then_some(words)).collect();
     format!("{program} on {place}, planned for {target}{mode}: {pairs} of {seconds} s")
 }

@@ -62,6 +62,7 @@ pub fn build(
         let mut side = kept::open(own)?;
         let mode = side.mode_mut();
         (mode.data, mode.tls) = (args.data.clone(), tls);
+        mode.without_tls = args.without_tls;
         Ok::<_, Problem>(side)
     };
     let keep = |built: &str, name: &str| {

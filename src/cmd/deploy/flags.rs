@@ -7,6 +7,7 @@ use crate::problem::Problem;
 use crate::service::compiled::Compiled;
 use suki_codegen::deploy::Environment;
 use suki_deploy::{MIB, bytes};
+use suki_runtime_base::exposure::{METRICS_SECRET, PROXY_SECRET, parse_secret};
 
 /// The longest name of an object.
 const NAME_MAX: usize = 253;
@@ -100,7 +101,9 @@ pub(super) fn variable(text: &str) -> Result<(String, String), &'static str> {
     };
     match text.split_once('=') {
         Some((name, _)) if Environment::RESERVED.contains(&name) => Err("`deploy` sets this variable itself"),
-        Some(("SUKI_PROXY_SECRET", value)) if value.len() < 16 => Err("the secret needs at least 16 characters"),
+        Some((name @ (PROXY_SECRET | METRICS_SECRET), value)) if parse_secret(name, value).is_err() => {
+            Err("the secret needs at least 16 ASCII characters without spaces")
+        }
         Some((name, value)) if is_valid(name) => Ok((name.into(), value.into())),
         _ => Err("expected a name of letters, digits and `_`, and a value, such as REGION=eu"),
     }

@@ -7,6 +7,7 @@ use serde_json::json;
 use suki_codegen::Manifest;
 use suki_codegen::deploy::{Certificates, Deployment};
 use suki_deploy::Kubectl;
+use suki_runtime_base::exposure::PROXY_SECRET;
 
 /// A program that serves.
 pub struct Served {
@@ -22,6 +23,23 @@ pub struct Served {
     /// The secret that clients need.
     secret: Option<String>,
     has_clients: bool,
+    /// The label with which a pod passes the NetworkPolicy.
+    client_label: String,
+    /// How callers get the secret of the gateways, if these require one.
+    gateway_secret: Option<String>,
+}
+
+/// Describes where the secret of the gateways is. The text never contains its value.
+fn gateway_secret(deployment: &Deployment, kubectl: &Kubectl) -> Option<String> {
+    if deployment.environment.variables.contains_key(PROXY_SECRET) {
+        return Some(format!("your value of {PROXY_SECRET}"));
+    }
+    let format = format!("go-template={{{{.data.{PROXY_SECRET} | base64decode}}}}");
+    let read = kubectl.advice("kubectl get secret").arg(deployment.gateway_secret()?).flag("-o", format);
+    Some(match deployment.environment.secrets.is_empty() {
+        true => format!("the output of: {read}"),
+        false => format!("the {PROXY_SECRET} of --env-from-secret, or else the output of: {read}"),
+    })
 }
 
 impl Served {
@@ -35,6 +53,8 @@ impl Served {
             url,
             changed,
             has_clients: !manifest.ports.is_empty(),
+            client_label: deployment.client_label(),
+            gateway_secret: gateway_secret(deployment, kubectl),
             namespace,
             image: deployment.image.clone(),
             plan: manifest.hash.clone(),
@@ -58,6 +78,12 @@ impl Render for Served {
         if let Some(url) = url {
             let forward = format!("kubectl port-forward -n {namespace} service/{name}-http 8080:80");
             page.push_str(&format!("  HTTP      {url}\n            from this machine: {forward}\n"));
+            if let Some(secret) = &self.gateway_secret {
+                page.push_str(&format!("            send the header Suki-Proxy-Secret, with {secret}\n"));
+            }
+        }
+        if self.has_clients {
+            page.push_str(&format!("  network   pods of clients need the label {}=true\n", self.client_label));
         }
         page.push_str(&format!("  status    suki-opt status {name} -n {namespace}\n"));
         page

@@ -90,7 +90,8 @@ fn prometheus_scrapes_the_gateways() {
     let (monitor, pod) =
         (&of_kind(&objects, "PodMonitor")[0]["spec"], &of_kind(&objects, "Deployment")[0]["spec"]["template"]);
     let port = &pod["spec"]["containers"][0]["ports"][0]["name"];
-    assert_eq!(monitor["podMetricsEndpoints"][1], json!({ "port": port, "path": "/.metrics" }));
+    let token = json!({ "credentials": { "name": "voting-http", "key": "SUKI_METRICS_SECRET" } });
+    assert_eq!(monitor["podMetricsEndpoints"][1], json!({ "port": port, "path": "/.metrics", "authorization": token }));
     let (labels, choice) = (&pod["metadata"]["labels"], &monitor["selector"]["matchExpressions"][0]);
     assert!(monitor["selector"]["matchLabels"].as_object().expect("labels").iter().all(|(key, it)| labels[key] == *it));
     assert!(choice["values"].as_array().expect("values").contains(&labels[choice["key"].as_str().expect("a key")]));

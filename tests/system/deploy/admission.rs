@@ -261,6 +261,22 @@ fn a_repeated_job_only_reads() {
 }
 
 #[test]
+fn the_job_creates_the_secret_of_the_gateways_once() {
+    with_cluster("the_job_creates_the_secret_of_the_gateways_once", |cluster| {
+        let version = Version::new(SOURCE, |it| it.gateway = Some(("gateway".into(), 2))).install(cluster);
+        assert!(version.write(cluster, None).iter().all(|object| object["kind"] != "Secret"));
+        let values = || {
+            assert!(version.apply(cluster).is_ok());
+            cluster.cluster().find("secret", "v-http").expect("it is created")["stringData"].clone()
+        };
+        let first = values();
+        assert_eq!(first["SUKI_PROXY_SECRET"].as_str().map(str::len), Some(64));
+        assert_ne!(first["SUKI_PROXY_SECRET"], first["SUKI_METRICS_SECRET"]);
+        assert_eq!(values(), first);
+    });
+}
+
+#[test]
 fn an_exceeded_quota_is_not_blamed_on_the_role() {
     with_cluster("an_exceeded_quota_is_not_blamed_on_the_role", |cluster| {
         let error = r#"Error from server (Forbidden): leases.coordination.k8s.io "v.suki-opt" is forbidden: exceeded quota: all"#;

@@ -1,6 +1,6 @@
 //! On the real cluster: a service that grows and shrinks with its load. Its callers notice nothing but that some answers take longer.
 
-use super::{Cluster, changed_file, post};
+use super::{Cluster, Endpoint, changed_file, post};
 use crate::support::{root, scratch, utf8};
 use harness::{Child, Signal};
 use serde_json::{Value, json};
@@ -15,7 +15,7 @@ const KEYS: u64 = 5;
 const PATIENCE: Duration = Duration::from_secs(1_800);
 
 /// Applies an operation to a register, and returns its previous value.
-fn called(address: &str, key: u64, op: &Value) -> Option<u64> {
+fn called(address: &Endpoint, key: u64, op: &Value) -> Option<u64> {
     post(address, &json!({"key": key, "op": op})).unwrap_or_else(|response| panic!("{response}"))["value"].as_u64()
 }
 
@@ -39,6 +39,8 @@ fn a_service_follows_its_load_on_kubernetes() {
     for key in 0..100 {
         assert_eq!(called(&address, 1_000 + key, &json!({"Put": key})), None);
     }
+    cluster.gateway_refuses_strangers(&json!({ "key": 1_007, "op": { "Put": 0 } }));
+    assert_eq!(called(&address, 1_007, &json!("Get")), Some(7));
     // A state that does not fit is refused while the service runs on.
     let pods = || cluster.kubectl(&["get", "pods", "-o", "jsonpath={.items[*].metadata.uid}"]);
     let before = pods();
@@ -106,8 +108,11 @@ fn a_service_follows_its_load_on_kubernetes() {
     // What has ended can go on, unless its data is deleted.
     cluster.suki_opt(&["undeploy", "store"]).exits(0, "its data is retained in ");
     cluster.suki_opt(&["status", "store"]).exits(2, "store is not running, but its data is retained");
+    assert_eq!(cluster.kubectl(&["get", "networkpolicies", "-o", "name"]), "");
     cluster.deploy(&file, &["--http", "--max-machines", "1"]);
-    let address = cluster.gateway();
+    assert_eq!(cluster.kubectl(&["get", "networkpolicies", "-o", "jsonpath={.items[*].metadata.name}"]), "store");
+    // The Service has a new address, but the secret is the first one.
+    let address = Endpoint { secret: address.secret, ..cluster.gateway() };
     assert_eq!(called(&address, 1_007, &json!("Get")), Some(7));
     assert_eq!(cluster.suki_opt(&["undeploy", "store", "--delete-data"]).code, 0);
     assert_eq!(cluster.kubectl(&["get", "persistentvolumeclaims,secrets", "-o", "name"]), "");

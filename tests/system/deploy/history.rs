@@ -4,6 +4,7 @@
 //! the counter at some moment of its call. For such a register, the history is linearizable if no value precedes its write, and no
 //! call shows a smaller value than one that had ended before it began.
 
+use super::Endpoint;
 use super::replacement::call;
 use harness::under_load;
 use serde_json::json;
@@ -28,7 +29,7 @@ fn violation(history: &[Call]) -> Option<&Call> {
 }
 
 /// Returns a counter in the store behind the gateway `address`.
-pub(super) fn counter_in_store(address: String) -> impl Fn(Option<u64>) -> u64 + Sync {
+pub(super) fn counter_in_store(address: Endpoint) -> impl Fn(Option<u64>) -> u64 + Sync {
     move |count| {
         let replace = |old: u64| json!({ "Replace": [(old > 0).then(|| old.to_string()), (old + 1).to_string()] });
         let reply = call(&address, &json!({ "key": "counter", "op": count.map_or(json!("Read"), replace) }));

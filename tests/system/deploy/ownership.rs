@@ -60,7 +60,7 @@ fn undeploy_deletes_only_objects_with_both_labels() {
     let calls = std::fs::read_to_string(path.join("kubectl.calls")).expect("kubectl was called");
     let deletions: Vec<&str> =
         calls.lines().filter(|call| call.contains(" delete ") && !call.contains("can-i")).collect();
-    assert!(deletions.len() == 2 && deletions.iter().all(|call| call.contains(&format!("-l {OURS} "))), "{calls}");
+    assert!(deletions.len() == 3 && deletions.iter().all(|call| call.contains(&format!("-l {OURS} "))), "{calls}");
 }
 
 /// Runs `undeploy --delete-data` with a kubectl that always lists one volume, unless `deletes` has succeeded for it.

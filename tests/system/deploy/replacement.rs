@@ -3,7 +3,7 @@
 //!     tests/kubernetes/cluster run cargo test --workspace --test system replacement::long_campaign -- --ignored
 
 use super::members::POOL;
-use super::{Cluster, post};
+use super::{Cluster, Endpoint, post};
 use crate::program::Compiled;
 use crate::support::{Run, fresh, in_rust, numbered, run, scratch, utf8};
 use harness::OnDrop;
@@ -13,7 +13,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst};
 use std::time::{Duration, Instant};
 
 /// Repeats a request until it has a reply.
-pub(super) fn call(address: &str, request: &Value) -> Value {
+pub(super) fn call(address: &Endpoint, request: &Value) -> Value {
     until_answered(|| post(address, request))
 }
 
@@ -29,13 +29,13 @@ pub(super) fn until_answered(request: impl Fn() -> Result<Value, String>) -> Val
     }
 }
 
-fn write(address: &str, key: u64) {
+fn write(address: &Endpoint, key: u64) {
     call(address, &json!({ "key": key.to_string(), "op": { "Write": (key * 7).to_string() } }));
 }
 
 /// Checks that the store has the first `count` keys.
 #[track_caller]
-fn check_keys(address: &str, count: u64) {
+fn check_keys(address: &Endpoint, count: u64) {
     for key in 0..count {
         assert_eq!(call(address, &json!({ "key": key.to_string(), "op": "Read" }))["value"], (key * 7).to_string());
     }
@@ -74,7 +74,7 @@ fn under_load(request: impl Fn(u64) + Sync, scenario: impl FnOnce(&dyn Fn(&str) 
 
 /// Writes new keys during a `scenario` of [`under_load`], and then checks that the store has all of them.
 #[track_caller]
-fn check_writes_during(address: &str, scenario: impl FnOnce(&dyn Fn(&str) -> u64)) {
+fn check_writes_during(address: &Endpoint, scenario: impl FnOnce(&dyn Fn(&str) -> u64)) {
     check_keys(address, under_load(|key| write(address, key), scenario));
 }
 
@@ -220,7 +220,7 @@ fn long_campaign_resizes_and_restores_a_pool_of_workers_on_kubernetes() {
     let flags = ["--http", "--plan", "source"];
     cluster.deploy(&file, &flags);
     let work =
-        |address: &str, number: u64| assert_eq!(call(address, &json!({ "number": number }))["number"], number * 7);
+        |address: &Endpoint, number: u64| assert_eq!(call(address, &json!({ "number": number }))["number"], number * 7);
     let (address, mut backup) = (cluster.gateway(), String::new());
     under_load(
         |number| work(&address, number),

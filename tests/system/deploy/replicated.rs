@@ -1,7 +1,7 @@
 //! Paxos on the real cluster: its pods are deleted, and it gets other versions and plans under load.
 
 use super::capacity::light_gateway;
-use super::{Cluster, changed_file, post};
+use super::{Cluster, Endpoint, changed_file, post};
 use crate::support::root;
 use serde_json::{Value, json};
 use std::ops::Range;
@@ -13,7 +13,7 @@ const WAIT_MAX: Duration = Duration::from_secs(2);
 const BUSY: Duration = Duration::from_millis(250);
 
 /// Repeats an operation until it has a reply, and returns the value in it. The gateway gives up on a request after ten seconds.
-fn call(address: &str, op: &Value) -> Option<u64> {
+fn call(address: &Endpoint, op: &Value) -> Option<u64> {
     let began = Instant::now();
     loop {
         match post(address, &json!({ "op": op })) {
@@ -27,7 +27,7 @@ fn call(address: &str, op: &Value) -> Option<u64> {
 }
 
 /// Writes one new key after the other while `work` runs, and extends `keys`. Returns its result, and the longest wait of a request.
-fn under_load<T: Send>(address: &str, keys: &mut Range<u64>, work: impl FnOnce() -> T + Send) -> (T, Duration) {
+fn under_load<T: Send>(address: &Endpoint, keys: &mut Range<u64>, work: impl FnOnce() -> T + Send) -> (T, Duration) {
     std::thread::scope(|scope| {
         let (work, mut longest) = (scope.spawn(work), Duration::ZERO);
         while !work.is_finished() {

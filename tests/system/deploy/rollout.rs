@@ -268,6 +268,20 @@ fn a_failed_rolling_upgrade_is_undone() {
 }
 
 #[test]
+fn the_first_network_policy_comes_and_goes_with_its_upgrade() {
+    let cluster = running("policy");
+    let has_policy = || cluster.cluster().find("networkpolicy", "shop").is_some();
+    assert!(has_policy());
+    cluster.cluster().objects.retain(|object| object["kind"] != "NetworkPolicy");
+    break_new_pods(&cluster, waiting("CrashLoopBackOff", 3), |name, _| name == STORE);
+    fails(&cluster, &COMPATIBLE, &[], &["the previous version is running again"]);
+    assert!(!has_policy(), "it would lock out the callers of the previous version");
+    cluster.cluster().status = Box::new(|_, _| None);
+    deploy(&cluster, &COMPATIBLE, &[]);
+    assert!(has_policy());
+}
+
+#[test]
 fn a_crash_of_the_previous_version_is_not_blamed_on_the_new_one() {
     let cluster = running("previous");
     break_new_pods(&cluster, waiting("ContainerCreating", 0), |name, _| name == FRONT);

@@ -132,7 +132,8 @@ pub fn name(object: &Value) -> &str {
 fn has_kind(object: &Value, kind: &str) -> bool {
     let own = object["kind"].as_str().unwrap_or_default().to_lowercase();
     let kind = kind.split('.').next().unwrap_or_default();
-    kind.strip_prefix(&own).is_some_and(|ending| ["", "s", "es"].contains(&ending))
+    let singular = kind.replace("policies", "policy");
+    singular.strip_prefix(&own).is_some_and(|ending| ["", "s", "es"].contains(&ending))
 }
 
 /// Returns the status of a pod whose container waits for this reason, after so many failures.

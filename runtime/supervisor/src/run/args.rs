@@ -3,9 +3,9 @@
 use crate::directory::check_folders;
 use crate::migration::commit;
 use crate::{ALL, Ending, Error, Fault, Manifest, Result, RunDirectory, StreamChanges, check_unused, http_address};
-use std::net::TcpListener;
 use std::path::PathBuf;
 use std::time::Duration;
+use suki_runtime_base::exposure::WITHOUT_TLS;
 use suki_runtime_base::load::Load;
 
 /// The flags that `suki-opt run` and the `run` of a Rust program share.
@@ -16,8 +16,14 @@ pub struct RunArgs {
     pub serve: Option<PathBuf>,
 
     /// Serve HTTP and JSON until Ctrl-C instead of running the workload, on this localhost port or on HOST:PORT
+    ///
+    /// Beyond loopback, callers must send the value of $SUKI_PROXY_SECRET in the header `Suki-Proxy-Secret`.
     #[arg(long, value_name = "PORT", value_parser = address, conflicts_with_all = ["script", "fault"])]
     pub(super) http: Option<String>,
+
+    /// Serve HTTP beyond loopback without $SUKI_PROXY_SECRET, so that anyone who can reach the port can call
+    #[arg(long, requires = "http")]
+    pub(super) without_tls: bool,
 
     /// Store the state and the plan in this directory, and restart processes after a crash
     ///
@@ -103,6 +109,7 @@ impl RunArgs {
             ("plan", self.which().map(|which| which.as_str().into())),
         ]);
         flags.extend(self.in_memory.then(|| "--in-memory".into()));
+        flags.extend(self.without_tls.then(|| WITHOUT_TLS.into()));
         flags.extend(self.tcp.then(|| "--tcp".into()));
         flags.extend(self.drop.iter().map(|name| format!("--drop={name}")));
         flags.extend(self.rename.iter().map(|names| format!("--rename={names}")));
@@ -123,7 +130,7 @@ impl RunArgs {
         }
         self.data.as_deref().map_or(Ok(()), check_unused)?;
         if let Some(address) = &self.http {
-            TcpListener::bind(address).map_err(|cause| Error::Listen { address: address.clone(), cause })?;
+            crate::gateway::bind(address, self.without_tls)?;
         }
         self.data.as_deref().map_or(Ok(()), |data| commit::recover(data).and_then(|()| check_folders(data)))
     }
