@@ -1,5 +1,6 @@
 //! Operates the processes of a program: chooses and stores their plan, migrates their state, and reaches them on a host or a cluster.
 
+pub mod advice;
 pub mod backup;
 pub mod choice;
 pub mod cluster;

@@ -123,11 +123,10 @@ fn ask_all<'a, C: Connection + 'a>(requests: impl IntoIterator<Item = (&'a C, Re
         connection.send(&serde_json::to_string(&request).map_err(|error| Error::Side(error.to_string()))?)?;
         asked.push(connection);
     }
-    let reply = |connection: &C| loop {
-        // The startup files of the host's shell may print other lines.
-        if let Ok(reply) = serde_json::from_str::<Result<Reply, String>>(&connection.receive()?) {
-            return reply.map_err(|why| Error::Side(format!("{}: {why}", connection.name())));
-        }
+    let reply = |connection: &C| {
+        let reply: Result<Reply, String> =
+            serde_json::from_str(&connection.receive()?).map_err(|_| unexpected(connection))?;
+        reply.map_err(|why| Error::Side(format!("{}: {why}", connection.name())))
     };
     asked.into_iter().map(reply).collect()
 }

@@ -95,7 +95,9 @@ impl Pods<'_> {
             with_disk.map(|it| it.name()).filter(|name| is_selected(&name.replace('/', "-")) && runs(name)).collect();
         let start = |name: &String| {
             let pod = crate::pod_name(deployment, name);
-            Ok(Session::start(kubectl.attach(&pod, &["cut", DATA])?, pod, to))
+            let mut transport = kubectl.attach(&pod, &["cut", DATA])?;
+            let output = transport.stdout.take().expect("it is a pipe");
+            Ok(Session::start(transport, output, pod, to))
         };
         let mut sessions = processes.iter().map(start).collect::<Result<Vec<_>>>()?;
         self.longest_pause.set(cut(&mut sessions, stop)?);

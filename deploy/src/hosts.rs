@@ -2,29 +2,19 @@
 //!
 //! The user's `ssh` takes the place of `kubectl exec`, and runs the same `suki-opt pod` actions.
 
+pub mod ssh;
+
 use crate::archive::unpack;
 use crate::backup::{Session, cut};
 use crate::{Error, Result};
+use ssh::Ssh;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 use suki_supervisor::backup::{Backup, Coverage, DataDirectory};
 use suki_supervisor::members::Cluster;
 use suki_supervisor::members::unsupervised::HostReport;
-use suki_supervisor::{IoContext, StopSignal, stored_manifest};
-
-/// With these, a host that is gone or asks for a password causes an error instead of an endless wait.
-const SSH_OPTIONS: [&str; 4] = ["-T", "-oBatchMode=yes", "-oConnectTimeout=10", "-oServerAliveInterval=10"];
-
-/// Returns the command that passes `line` to the shell of a `destination`. All three of its streams are pipes.
-#[doc(hidden)]
-pub fn ssh(destination: &str, line: &str) -> Command {
-    let mut ssh = Command::new("ssh");
-    ssh.args(SSH_OPTIONS).args(["--", destination, line]);
-    ssh.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-    ssh
-}
+use suki_supervisor::{CommandLine, IoContext, StopSignal, stored_manifest};
 
 /// A data directory on another host.
 #[derive(Clone, Copy, Debug)]
@@ -44,7 +34,7 @@ impl Host<'_> {
         serde_json::from_slice(&self.query("report")?).map_err(|error| self.error(&format!("invalid report: {error}")))
     }
 
-    fn query(&self, action: &str) -> Result<Vec<u8>> {
+    fn query(&self, action: &'static str) -> Result<Vec<u8>> {
         let output = self.attach(action)?.wait_with_output().context("wait for", "ssh")?;
         if output.status.success() {
             Ok(output.stdout)
@@ -53,10 +43,9 @@ impl Host<'_> {
         }
     }
 
-    fn attach(&self, action: &str) -> Result<Child> {
-        // The shell of the host parses the command.
-        let line = format!("suki-opt pod {action} '{}'", self.data.to_string_lossy().replace('\'', r"'\''"));
-        Ok(ssh(self.name, &line).spawn().context("start", "ssh")?)
+    fn attach(&self, action: &'static str) -> Result<Ssh> {
+        let line = CommandLine::new("suki-opt pod").words(action).arg(self.data);
+        Ok(Ssh::start(self.name, &line.to_string(), |_| {}).context("start", "ssh")?)
     }
 
     fn error(&self, output: &str) -> Error {
@@ -95,7 +84,10 @@ pub fn backup(
 
 /// Copies the state that each host had at one instant. Returns the longest pause.
 fn download(hosts: &[Host<'_>], copies: &[PathBuf], stop: &StopSignal) -> Result<Duration> {
-    let start = |(host, to): (&Host<'_>, &PathBuf)| Ok(Session::start(host.attach("cut")?, host.name.into(), to));
+    let start = |(host, to): (&Host<'_>, &PathBuf)| {
+        let Ssh { process, output } = host.attach("cut")?;
+        Ok(Session::start(process, output, host.name.into(), to))
+    };
     let mut sessions = hosts.iter().zip(copies).map(start).collect::<Result<Vec<_>>>()?;
     let paused = cut(&mut sessions, stop)?;
     sessions.iter_mut().for_each(Session::request_files);

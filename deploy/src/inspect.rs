@@ -110,7 +110,8 @@ fn wait_until_started(kubectl: &Kubectl, name: &str) -> Result<()> {
     let began = Instant::now();
     while !kubectl.json(&["get", "pod", name])?.is_some_and(|pod| is_started(&pod)) {
         if began.elapsed() > START_TIMEOUT {
-            let why = io::Error::other("it has not started in time; `kubectl get events` shows the cause");
+            let events = kubectl.advice("kubectl get events");
+            let why = io::Error::other(format!("it has not started in time; `{events}` shows the cause"));
             return Ok(Err(why).context("use the temporary pod", name)?);
         }
         std::thread::sleep(POLL_INTERVAL);

@@ -4,10 +4,10 @@ use crate::objects::{self, is_terminating};
 use crate::{Error, Result};
 use serde_json::{Value, json};
 use std::io::{self, Read, Write};
-use std::process::{Child, Command, Output, Stdio};
+use std::process::{Command, Output, Stdio};
 use std::sync::mpsc::{Receiver, channel};
 use std::time::{Duration, Instant};
-use suki_supervisor::in_parallel;
+use suki_supervisor::{CommandLine, Tie, TiedChild, in_parallel};
 
 /// The number of lines of kubectl's error output that an error retains.
 const LINES_MAX: usize = 8;
@@ -64,6 +64,11 @@ impl Kubectl {
             kubectl.check_permission(verb, resource)
         })?;
         Ok(kubectl)
+    }
+
+    /// Starts a command for the user, which selects this context and namespace.
+    pub fn advice(&self, words: &'static str) -> CommandLine {
+        CommandLine::new(words).in_cluster(self.context.as_deref(), Some(&self.namespace))
     }
 
     fn check_permission(&self, verb: &str, resource: &str) -> Result<()> {
@@ -250,14 +255,19 @@ impl Kubectl {
     pub(crate) fn exec(&self, pod: &str, action: &[&str], input: Option<Stdio>, output: Stdio) -> Result<()> {
         let args = exec_args(pod, action, input.is_some());
         let mut command = self.command(&args);
-        let child = command.stdin(input.unwrap_or_else(Stdio::null)).stdout(output).stderr(Stdio::piped()).spawn();
-        checked(child.and_then(Child::wait_with_output).map_err(Error::NoKubectl)?, &args).map(drop)
+        let child = command.stdin(input.unwrap_or_else(Stdio::null)).stdout(output).stderr(Stdio::piped()).spawn_tied();
+        checked(child.and_then(TiedChild::wait_with_output).map_err(Error::NoKubectl)?, &args).map(drop)
     }
 
     /// Starts `suki-opt pod ACTION..` in a pod, with pipes for all three streams.
-    pub(crate) fn attach(&self, pod: &str, action: &[&str]) -> Result<Child> {
+    pub(crate) fn attach(&self, pod: &str, action: &[&str]) -> Result<TiedChild> {
         let mut command = self.command(&exec_args(pod, action, true));
-        command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().map_err(Error::NoKubectl)
+        command
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped())
+            .spawn_tied()
+            .map_err(Error::NoKubectl)
     }
 
     /// Sets an annotation of a ConfigMap, or removes it if there is no `value`.
@@ -295,7 +305,7 @@ fn output_within(mut command: Command, input: Option<String>, timeout: Duration)
         receiver
     }
     let (deadline, stdin) = (Instant::now() + timeout, if input.is_some() { Stdio::piped() } else { Stdio::null() });
-    let mut child = command.stdin(stdin).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
+    let mut child = command.stdin(stdin).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn_tied()?;
     if let Some((mut stdin, input)) = child.stdin.take().zip(input) {
         // If kubectl stops reading, it reports the cause itself.
         std::thread::spawn(move || stdin.write_all(input.as_bytes()));

@@ -2,7 +2,8 @@
 
 use crate::{Error, Result};
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::Command;
+use suki_supervisor::Tie;
 
 /// The tools that can push an image, in order of preference.
 const PUSHES: [(&str, &[&str]); 6] = [
@@ -61,7 +62,7 @@ impl ImageLoader {
         for words in &self.0 {
             let words: Vec<String> =
                 words.iter().map(|word| word.replace("FILE", &archive).replace("IMAGE", image)).collect();
-            let text = match Command::new(&words[0]).args(&words[1..]).stdin(Stdio::null()).output() {
+            let text = match Command::new(&words[0]).args(&words[1..]).output_tied() {
                 Ok(output) if output.status.success() => continue,
                 Ok(output) => String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned(),
                 Err(error) => suki_supervisor::reason(&error),

@@ -52,11 +52,14 @@ impl Workloads {
 }
 
 /// Describes a terminating pod, given a function that reads a node. Kubernetes does not replace a pod whose node is unreachable.
-fn terminating(pod: &Value, read_node: impl FnOnce(&str) -> Option<Value>) -> String {
+fn terminating(kubectl: &Kubectl, pod: &Value, read_node: impl FnOnce(&str) -> Option<Value>) -> String {
     // A node reports its readiness in the same condition as a pod.
     let advice = |node: &str| match read_node(node).map(|node| is_ready(&node)) {
         Some(true) => String::new(),
-        Some(false) => format!(" on the node {node}; if that node is lost, run `kubectl delete node {node}`"),
+        Some(false) => {
+            let delete = kubectl.advice("kubectl delete node").arg(node);
+            format!(" on the node {node}; if that node is lost, run `{delete}`")
+        }
         None => format!(" on the node {node}, which cannot be read; ask an administrator whether that node is ready"),
     };
     format!("the previous pod is terminating{}", pod["spec"]["nodeName"].as_str().map(advice).unwrap_or_default())
@@ -200,7 +203,7 @@ impl<'a> Watch<'a> {
     fn terminating(&self, pod: &Value, problems: &Problems) -> Health {
         let is_late = problems.began.elapsed() > TERMINATION_TIMEOUT.min(self.timeout / 2);
         let read_node = |node: &str| self.kubectl.json(&["get", "node", node]).ok().flatten();
-        Health::Pending(terminating(if is_late { pod } else { &Value::Null }, read_node))
+        Health::Pending(terminating(self.kubectl, if is_late { pod } else { &Value::Null }, read_node))
     }
 
     /// Waits until the Deployment `gateway` has replaced all its pods. Fails early if a new one never will be ready.

@@ -10,7 +10,7 @@ use std::hash::Hash;
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use suki_supervisor::{ChildProcess, POLL_INTERVAL, StopSignal};
+use suki_supervisor::{ChildProcess, POLL_INTERVAL, StopSignal, Tie};
 
 /// Complaints of the compiler that are shown.
 const COMPLAINTS_MAX: usize = 5;
@@ -123,7 +123,7 @@ pub fn toolchain_failed<'a>(diagnostics: impl IntoIterator<Item = &'a Value>) ->
 /// Returns everything outside the workspace in `folder` that affects its build: the version of rustc, and the variables and
 /// configuration files of cargo.
 pub fn toolchain(folder: &Path) -> impl Hash + use<> {
-    let version = rustc_command().arg("-vV").current_dir(folder).output().ok().map(|output| output.stdout);
+    let version = rustc_command().arg("-vV").current_dir(folder).output_tied().ok().map(|output| output.stdout);
     let is_read = |name: &[u8]| name.starts_with(b"CARGO") || name.starts_with(b"RUST");
     let variables: BTreeMap<_, _> = env::vars_os().filter(|(name, _)| is_read(name.as_encoded_bytes())).collect();
     let home = env::var_os("CARGO_HOME").map(PathBuf::from).or_else(|| Some(env::home_dir()?.join(".cargo")));

@@ -13,6 +13,7 @@ use std::path::Path;
 use std::process::{Command, Output};
 use suki_codegen::{Files, Options, Source, TypeProbe, Types, served, simulation, type_probe};
 use suki_ir::{Diagnostic, OperatorId, Program};
+use suki_supervisor::Tie;
 
 /// The workspace of `plan`, which was printed as `text`.
 pub fn planned(plan: &Program, text: &Text, form: Form, cache: &Path, ui: &Ui) -> Result<Files, Problem> {
@@ -176,7 +177,7 @@ fn run_probe(probe: &TypeProbe, source: &Text, folder: &Path) -> Result<String, 
     std::fs::write(&file, &probe.text).map_err(|error| Problem::could_not_run(reason(&error)))?;
     let mut rustc = cargo::rustc_command();
     rustc.args(["--edition", "2024", "--crate-name", TypeProbe::CRATE_NAME, "--error-format", "json", "-Awarnings"]);
-    let ended = rustc.arg("-Cdebuginfo=0").arg("-o").arg(&program).arg(&file).output().map_err(|error| {
+    let ended = rustc.arg("-Cdebuginfo=0").arg("-o").arg(&program).arg(&file).output_tied().map_err(|error| {
         Problem::could_not_run(format!("could not start rustc: {}", reason(&error)))
             .help("generated code is Rust: install a toolchain, https://rustup.rs")
     })?;
@@ -187,7 +188,7 @@ fn run_probe(probe: &TypeProbe, source: &Text, folder: &Path) -> Result<String, 
 }
 
 fn printed(program: &Path) -> Result<String, Untyped> {
-    let printed = Command::new(program).output();
+    let printed = Command::new(program).output_tied();
     let printed = printed.map_err(|error| Problem::could_not_run(format!("types: {}", reason(&error))))?;
     if !printed.status.success() {
         return Err(failed_tool("the program that prints them", &printed));
@@ -228,7 +229,7 @@ fn run_with_crates(
     }
     let built = cargo::with_dependencies(|flags| {
         let mut cargo = cargo::cargo_in(&folder, &target);
-        let ended = cargo.args(["--message-format", "json", "--quiet"]).args(flags).output();
+        let ended = cargo.args(["--message-format", "json", "--quiet"]).args(flags).output_tied();
         let ended = ended.map_err(|error| cargo::Failure::Other(cargo::no_cargo(error)))?;
         let lines = json_lines(&ended.stdout);
         if ended.status.success() || lines.iter().any(|line| line["message"]["level"] == "error") {

@@ -8,7 +8,7 @@ use std::io;
 use std::path::Path;
 use suki_codegen::{Files, Manifest};
 use suki_ir::Program;
-use suki_supervisor::{CLIENT, Ending, executables};
+use suki_supervisor::{CLIENT, Ending, Tie, executables};
 
 /// The versions of the dependencies that the runtime was tested with. The file is a link to the workspace's `Cargo.lock`, because the
 /// lock file of the package omits the gateway and the connectors.
@@ -110,7 +110,7 @@ fn write_lock(folder: &Path) -> Result<(), Problem> {
 ///
 /// This needs cargo and its cached index. Without them, the first build does the same.
 pub fn prune_lock(folder: &Path) {
-    let _ = cargo::cargo_command(folder).args(["update", "--workspace", "--offline"]).output();
+    let _ = cargo::cargo_command(folder).args(["update", "--workspace", "--offline"]).output_tied();
 }
 
 #[cfg(test)]

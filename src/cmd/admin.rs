@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::Command;
 use suki_codegen::deploy::MEMBER_RECORD;
-use suki_supervisor::{IoContext, RunDirectory};
+use suki_supervisor::{IoContext, RunDirectory, Tie};
 
 /// List the keys or the pending work of a Rust service on Kubernetes, or cancel or retry that work
 ///
@@ -116,7 +116,7 @@ pub fn run_in_pod(arguments: &[String]) -> Result<(), Problem> {
     if !files.is_empty() {
         command.arg("--tls").arg(dir.path());
     }
-    let status = command.status().context("start", &program)?;
+    let status = command.spawn_tied().and_then(|mut child| child.wait()).context("start", &program)?;
     drop(dir);
     std::process::exit(status.code().unwrap_or(2))
 }

@@ -68,7 +68,10 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
         }
     };
     drop(live);
-    warn_of_omissions(&manifest.absent, ui);
+    // The advice is for the restored service, which has no name yet.
+    let replace =
+        if kubectl.is_some() { "suki-opt member replace --deployed NAME" } else { "suki-opt member replace DIR" };
+    warn_of_omissions(&manifest.absent, &suki_supervisor::CommandLine::new(replace), ui);
     ui.show(&Taken { out: &args.out, manifest, paused })
 }
 

@@ -4,9 +4,10 @@ mod page;
 
 use crate::build::workspace;
 use crate::problem::Problem;
+use crate::service::advice::suki_opt;
 use crate::service::cluster;
 use crate::service::compiled::Compiled;
-use crate::service::supervisor::{ADOPT_REJOIN, member_advice};
+use crate::service::supervisor::{adopt_rejoin, member_advice};
 use crate::service::target::{Hosts, Target};
 use crate::text::did_you_mean;
 use crate::ui::Ui;
@@ -27,6 +28,8 @@ const DEPLOYED_FACTOR: u32 = 3;
 /// The time that the supervisor gets to respond. It does not during a live upgrade.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
 
+/// The template of the advice to list the members.
+const LIST: &str = "member list SERVICE";
 const BY_HAND: &str = "see \"Processes that you start yourself\" in the runbook of the manual";
 const CONTINUES: &str = "the service continues with the change; repeat the command to wait again";
 const RECORDED: &str = "the change is recorded, and the service keeps answering; repeat the command to complete it";
@@ -114,25 +117,26 @@ fn name_and_number(text: &str, separator: char) -> Option<(String, u32)> {
 
 /// Runs the action.
 pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
-    let stop = &StopSignal::listen()?;
-    let (target, status) = match &args.action {
+    let status = match &args.action {
         Action::List { target, hosts } => match unsupervised(target, hosts, ui)? {
             Some(report) => return show(&report.status(), |_| BY_HAND.into(), ui),
-            None => (target, list(target, stop)?),
+            None => list(target, &StopSignal::listen()?)?,
         },
         Action::Replace { service, member: (cluster, slot) } => {
             let request = Request::Replace { cluster: cluster.clone(), slot: *slot };
-            (&service.target, service.change(&request, &format!("replace {cluster}/{slot}"), stop, ui)?)
+            service.change(&request, &format!("replace {cluster}/{slot}"), &StopSignal::listen()?, ui)?
         }
         Action::Scale { service, size: (cluster, count) } => {
             let request = Request::Scale { cluster: cluster.clone(), count: *count };
-            (&service.target, service.change(&request, &format!("scale `{cluster}` to {count}"), stop, ui)?)
+            service.change(&request, &format!("scale `{cluster}` to {count}"), &StopSignal::listen()?, ui)?
         }
         Action::Init { data, program, members, join, wanted } => {
+            // A signal must not leave some of the folders incomplete.
+            let _listener = StopSignal::listen()?;
             return init(data, program, members, *join, *wanted, ui);
         }
     };
-    show(&status, |member| fix(member, target), ui)
+    show(&status, fix, ui)
 }
 
 /// Prints the members, and the `advice` for each one that is down.
@@ -224,12 +228,10 @@ impl Service {
         let members = deployed(&kubectl, &self.target)?;
         let status = self.wait(request, what, stop, ui, |request| Ok(members.advance(request, stop)?))?;
         // The change is complete, even if the claims cannot be listed.
-        let claims = members.unused_claims().unwrap_or_default().join(" ");
+        let claims = members.unused_claims().unwrap_or_default();
         if !claims.is_empty() {
-            ui.say(&format!(
-                "unused volumes are retained; `kubectl delete pvc -n {} {claims}` deletes them",
-                kubectl.namespace
-            ));
+            let delete = kubectl.advice("kubectl delete pvc").args(claims);
+            ui.say(&format!("unused volumes are retained; `{delete}` deletes them"));
         }
         Ok(status)
     }
@@ -254,7 +256,9 @@ impl Service {
         loop {
             let response = send(next).map_err(|problem| match stop.received() {
                 Some(_) if matches!(next, Request::List) => problem.help(continues),
-                Some(_) => problem.help("the change may have begun; `suki-opt member list` shows whether it has"),
+                Some(_) => {
+                    problem.help(format!("the change may have begun; `{}` shows whether it has", suki_opt(LIST)))
+                }
                 None => problem,
             })?;
             match response {
@@ -275,7 +279,7 @@ impl Service {
                         }
                     };
                     if let Some(lost) = open.iter().find_map(|member| blocker(member, &status.members)) {
-                        return Err(Problem::failed(format!("cannot {what} yet: {lost}")).help(fix(lost, target)));
+                        return Err(Problem::failed(format!("cannot {what} yet: {lost}")).help(fix(lost)));
                     }
                     if began.elapsed() > timeout {
                         return Err(
@@ -309,30 +313,35 @@ fn unfinished(what: &str, seconds: u32, status: &Status) -> Problem {
 }
 
 /// Returns the advice for a member that is lost or failing.
-fn fix(member: &Member, target: &Target) -> String {
-    member_advice(&target.arguments(), &member.name(), member.can_rejoin, member.is_lost())
+fn fix(member: &Member) -> String {
+    member_advice(&member.name(), member.can_rejoin, member.is_lost())
 }
 
 fn refused(what: &str, target: &Target, refusal: Refusal) -> Problem {
     let message = format!("cannot {what}: {refusal}");
-    let (service, stop, upgrade) = match target.deployed {
-        true => ("--deployed NAME", "run `suki-opt undeploy`", "deploy"),
-        false => ("DIR", "stop `suki-opt run`", "migrate --live"),
+    let (stop, upgrade) = match target.deployed {
+        true => (format!("run `{}`", suki_opt("undeploy NAME")), suki_opt("deploy FILE")),
+        false => ("stop `suki-opt run`".into(), suki_opt("migrate DIR --to FILE --live")),
     };
+    let scale = |size: String| suki_opt("member scale SERVICE").arg(size);
     match refusal {
         Refusal::UnknownCluster { name, known } => {
             Problem::could_not_run(message).help(did_you_mean(&name, "the program has", &known))
         }
-        Refusal::Fixed { .. } => Problem::failed(message).help(ADOPT_REJOIN),
+        Refusal::Fixed { .. } => Problem::failed(message).help(adopt_rejoin()),
         Refusal::Size { count: 0, .. } => Problem::could_not_run(message).help(format!("to stop all members, {stop}")),
         Refusal::Size { .. } => Problem::could_not_run(message).help(format!(
-            "for more members, raise `#[slots(N)]` of the cluster, and upgrade the program with `suki-opt {upgrade}`. \
+            "for more members, raise `#[slots(N)]` of the cluster, and upgrade the program with `{upgrade}`. \
              A `#[suki::service]` has at most seven nodes"
         )),
-        Refusal::Vacant { cluster, .. } => Problem::could_not_run(message)
-            .help(format!("`member list` shows the members, and `member scale {service} {cluster}=N` adds some")),
+        Refusal::Vacant { cluster, .. } => {
+            let add = scale(format!("{cluster}=N"));
+            Problem::could_not_run(message)
+                .help(format!("`{}` shows the members, and `{add}` adds some", suki_opt(LIST)))
+        }
         Refusal::Minority { cluster } => {
-            Problem::failed(message).help(format!("first add members with `member scale {service} {cluster}=3`"))
+            let add = scale(format!("{cluster}=3"));
+            Problem::failed(message).help(format!("first add members with `{add}`"))
         }
         Refusal::Stalled { members, .. } => {
             let help = "nothing has changed. Retry if members are still catching up, and first undo a resize that does not complete";
@@ -341,8 +350,8 @@ fn refused(what: &str, target: &Target, refusal: Refusal) -> Problem {
         }
         Refusal::NotReady { others } => {
             let help = match others.iter().find(|member| member.health.is_down()) {
-                Some(member) => format!("repair {} first: {}", member.name(), fix(member, target)),
-                None => "wait until `suki-opt member list` shows all members as ready".into(),
+                Some(member) => format!("repair {} first: {}", member.name(), fix(member)),
+                None => format!("wait until `{}` shows all members as ready", suki_opt(LIST)),
             };
             Problem::failed(message).notes(others.iter().map(Member::to_string).collect()).help(help)
         }

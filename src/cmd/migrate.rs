@@ -1,6 +1,7 @@
 //! `suki-opt migrate`: migrates the state of durable processes into another directory, or in a running service.
 
 use crate::problem::{Problem, reason};
+use crate::service::advice;
 use crate::service::migration::NewProgram;
 use crate::ui::Ui;
 use std::path::PathBuf;
@@ -37,6 +38,7 @@ pub struct Args {
 
 /// Migrates, and prints the effect on each stream.
 pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
+    advice::record_paths(Some(&args.data), Some(&args.to));
     let Some(out) = &args.out else {
         let report = args.new.switch_live(&args.to, &args.data, ui)?;
         ui.show(&report)?;

@@ -9,6 +9,7 @@ use crate::ui::Ui;
 use std::fs::{DirBuilder, OpenOptions};
 use std::io::Write;
 use std::path::Path;
+use suki_supervisor::CommandLine;
 
 /// Create a directory with a small starter program, or with one of the examples
 #[derive(Debug, clap::Args)]
@@ -93,7 +94,9 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     if args.example.is_none() && examples::find(name).is_some() {
         ui.say(&format!("this is the starter program; `--example {name}` writes the example of that name instead"));
     }
-    ui.write(&format!("{0}\n\n  suki-opt check {0}\n  suki-opt {0}\n", program.display()))
+    let check = CommandLine::new("suki-opt check").arg(&program);
+    let plan = CommandLine::new("suki-opt").arg(&program);
+    ui.write(&format!("{}\n\n  {check}\n  {plan}\n", program.display()))
 }
 
 /// Returns the text of an example, or a problem that lists all names.

@@ -17,7 +17,7 @@ use suki_deploy::Base;
 use suki_deploy::archive::{pack, unpack};
 use suki_supervisor::members::unsupervised::HostReport;
 use suki_supervisor::migration::{commit, files, provisional};
-use suki_supervisor::{IoContext, POLL_INTERVAL, StopSignal, admin, describe_exit};
+use suki_supervisor::{IoContext, POLL_INTERVAL, StopSignal, Tie, admin, describe_exit};
 
 /// The time that requests in flight get to finish. It exceeds the gateway's own request timeout.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(15);
@@ -188,7 +188,7 @@ fn wait_until_admitted(version: &str, ui: &Ui) -> suki_supervisor::Result<()> {
 fn start_all(dir: &Path) -> Result<(), Problem> {
     let entries = std::fs::read_dir(dir).context("read", dir)?;
     for path in entries.flatten().map(|entry| entry.path()).filter(|path| Compiled::is_at(path)) {
-        let output = Command::new(&path).arg("--help").output().context("start", &path)?;
+        let output = Command::new(&path).arg("--help").output_tied().context("start", &path)?;
         // A usage error has a small exit code. The loader exits with 127, and an unknown instruction raises a signal.
         if output.status.code().is_none_or(|code| code >= 126) {
             let lines = String::from_utf8_lossy(&output.stderr).lines().map(Into::into).collect();

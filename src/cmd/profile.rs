@@ -14,6 +14,7 @@ use crate::text::Text;
 use crate::ui::Ui;
 use std::path::{Path, PathBuf};
 use suki_ir::{OperatorId, Program};
+use suki_supervisor::CommandLine;
 use suki_supervisor::run::LoadArgs;
 use suki_supervisor::{RunDirectory, StopSignal};
 
@@ -102,8 +103,8 @@ fn write(args: &Args, text: &str, ui: &Ui) -> Result<(), Problem> {
         destination::put(&path, text, ui)?;
     }
     if path != Path::new("-") {
-        let (program, path) = (args.file.display(), path.display());
-        ui.say(&format!("wrote {path}; plan with it: suki-opt plan {program} --profile {path}"));
+        let plan = CommandLine::new("suki-opt plan").arg(&args.file).flag("--profile", &path);
+        ui.say(&format!("wrote {}; plan with it: {plan}", path.display()));
     }
     Ok(())
 }

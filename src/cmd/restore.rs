@@ -1,6 +1,7 @@
 //! `suki-opt restore`: turns a backup into the data directory of a new service.
 
 use crate::problem::Problem;
+use crate::service::advice;
 use crate::service::backup::warn_of_restore;
 use crate::service::migration::NewProgram;
 use crate::ui::number::count;
@@ -46,6 +47,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
         return Err(Problem::could_not_run("the flags for a new plan or version require --to")
             .help("add `--to FILE` with the program to migrate to"));
     }
+    advice::record_paths(Some(&args.data), args.to.as_deref());
     let stop = StopSignal::listen()?;
     let live = ui.live();
     live.say("checking and copying the backup");

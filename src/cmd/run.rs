@@ -8,6 +8,7 @@ use crate::input::{connectors, read};
 use crate::output::destination;
 use crate::planning::{caveats, local};
 use crate::problem::{Problem, reason};
+use crate::service::advice;
 use crate::service::choice::{Choice, Chosen, Mode, Record};
 use crate::service::compiled::Compiled;
 use crate::service::report::{self, Report};
@@ -48,6 +49,7 @@ pub struct Args {
 
 /// Plans, builds and starts the program, then drives or serves it.
 pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
+    advice::record_paths(args.run.data.as_deref(), Some(&args.file));
     let asked = StopSignal::listen()?;
     if let Some(out) = &args.out {
         workspace::check(out)?;

@@ -2,6 +2,7 @@
 
 use crate::build::scratch::Scratch;
 use crate::problem::{Problem, reason};
+use crate::service::advice;
 use crate::ui::Ui;
 use serde_json::json;
 use std::collections::BTreeMap;
@@ -35,6 +36,7 @@ pub struct Args {
 
 /// Prints the selected entries.
 pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
+    advice::record_paths(Some(&args.dir), None);
     let stop = StopSignal::listen()?;
     let mut snapshots = if Backup::is_at(&args.dir) {
         Backup::open(&args.dir)?.snapshots()?

@@ -5,7 +5,7 @@ use crate::service::cluster::{self, ClusterArgs};
 use crate::text::counted;
 use crate::ui::Ui;
 use suki_codegen::deploy::Deployment;
-use suki_deploy::{Deployed, Error};
+use suki_deploy::{Deployed, Error, JobState, Kubectl};
 use suki_supervisor::StopSignal;
 
 /// Remove a deployment from Kubernetes; the data of a service is retained unless --delete-data is given
@@ -20,9 +20,13 @@ pub struct Args {
     #[command(flatten)]
     cluster: ClusterArgs,
 
-    /// Also delete the state of all processes; this cannot be undone
+    /// Also delete the state of all processes, after a confirmation; this cannot be undone
     #[arg(long)]
     delete_data: bool,
+
+    /// Delete the data, or the progress of a running job, without asking
+    #[arg(long)]
+    yes: bool,
 }
 
 /// Removes the deployment, and reports what happened to its data.
@@ -37,6 +41,16 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     if found.is_err() && !Deployed::has_remains(&kubectl, &deployment)? {
         return Ok(found.map(drop)?);
     }
+    let target = describe(&deployment.name, &kubectl);
+    let job = found.as_ref().map_or(Ok(None), Deployed::job_state)?;
+    let deleted = match job {
+        // No later run continues a job that has finished or failed.
+        Some(JobState::Running) => Some("the progress of the running job"),
+        _ => args.delete_data.then_some("all data of"),
+    };
+    if let Some(what) = deleted.filter(|_| !args.yes) {
+        confirm(&format!("{what} {target}"), ui)?;
+    }
     // Without signal handlers, Ctrl-C ends this command at once, and the Lease expires.
     let _lease = cluster::lock(&kubectl, &deployment, "undeploy", &StopSignal::default(), ui)?;
     let live = ui.live();
@@ -46,16 +60,32 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
         Err(_) => Deployed::remove_remains(&kubectl, &deployment, args.delete_data)?,
     };
     drop(live);
-    let (name, volumes) = (&deployment.name, counted(volumes, "volume"));
+    let volumes = counted(volumes, "volume");
     ui.say(&match args.delete_data {
         _ if found.as_ref().is_ok_and(Deployed::is_job) => {
-            format!("removed the job {name}; its files remain in the shared volume")
+            format!("removed the job {target}; its files remain in the shared volume")
         }
-        true => format!("removed {name}, and deleted its data in {volumes}"),
+        true => format!("removed {target}, and deleted its data in {volumes}"),
         false if found.is_err() => {
-            format!("removed {name}; its data is retained in {volumes}, but its ConfigMap is missing")
+            format!("removed {target}; its data is retained in {volumes}, but its ConfigMap is missing")
         }
-        false => format!("removed {name}; its data is retained in {volumes} for the next `deploy`"),
+        false => format!("removed {target}; its data is retained in {volumes} for the next `deploy`"),
     });
     Ok(())
+}
+
+/// Names a deployment with its namespace and its context.
+fn describe(name: &str, kubectl: &Kubectl) -> String {
+    let cluster = kubectl.context.as_ref().map_or("this pod's cluster".into(), |name| format!("the context `{name}`"));
+    format!("{name} in the namespace `{}` of {cluster}", kubectl.namespace)
+}
+
+/// Fails unless the user agrees on a terminal to delete `what`.
+fn confirm(what: &str, ui: &Ui) -> Result<(), Problem> {
+    match ui.confirm(&format!("Delete {what}? This cannot be undone.")) {
+        Some(true) => Ok(()),
+        Some(false) => Err(Problem::could_not_run("the deletion was not confirmed, so nothing has changed")),
+        None => Err(Problem::could_not_run(format!("cannot delete {what} without a confirmation"))
+            .help("nothing has changed. Run the command in a terminal; a script can pass --yes")),
+    }
 }

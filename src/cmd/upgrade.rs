@@ -1,6 +1,7 @@
 //! `suki-opt upgrade`: migrates the state of durable processes to another version or plan, in place.
 
 use crate::problem::Problem;
+use crate::service::advice;
 use crate::service::migration::NewProgram;
 use crate::ui::Ui;
 use std::path::PathBuf;
@@ -38,6 +39,7 @@ pub struct Args {
 
 /// Migrates and commits, or rolls back.
 pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
+    advice::record_paths(Some(&args.data), args.file.as_deref());
     let data = &args.data;
     let Some(file) = &args.file else {
         commit::recover(data)?;

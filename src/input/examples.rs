@@ -1,5 +1,7 @@
 //! The example programs, which an installation has without the repository.
 
+use suki_supervisor::CommandLine;
+
 /// Pairs each name with the text of its file in `examples/`.
 macro_rules! examples {
     ($($name:literal,)*) => { &[$(($name, include_str!(concat!("../../examples/", $name, ".ir")))),*] };
@@ -22,5 +24,6 @@ pub fn find(name: &str) -> Option<&'static str> {
 pub fn hint(word: &str) -> Option<String> {
     let example = word.trim_start_matches("./").trim_start_matches("examples/").trim_end_matches(".ir");
     let name = find(example).and(example.rsplit('/').next())?;
-    Some(format!("`suki-opt new {name} --example {example}` writes that example to {name}/{name}.ir"))
+    let new = CommandLine::new("suki-opt new").arg(name).flag("--example", example);
+    Some(format!("`{new}` writes that example to {name}/{name}.ir"))
 }

@@ -11,6 +11,7 @@ use suki_cost_model::{Target, TunedProfile};
 use suki_ir::limits::TEXT_BYTES_MAX;
 use suki_ir::text::Reading;
 use suki_ir::{Clause, Program, json};
+use suki_supervisor::CommandLine;
 
 /// The environment variable with the name of the program on standard input.
 const STDIN_NAME: &str = "SUKI_STDIN_NAME";
@@ -181,7 +182,8 @@ pub fn target(word: &str) -> Result<Target, Problem> {
             .help(format!("{help}; or use a TOML file as described in cost-model/TARGETS.md")));
     }
     let built_in = Target::names().join(", ");
-    let help = format!("`suki-opt calibrate --out {word}` writes one; the built-in targets are {built_in}");
+    let calibrate = CommandLine::new("suki-opt calibrate").flag("--out", word);
+    let help = format!("`{calibrate}` writes one; the built-in targets are {built_in}");
     let file = text_of(Path::new(word), &help)?;
     Target::read(&file.name, &file.text, &mut used_file).map_err(|error| {
         toml_problem(file, error.line, &error.message, "cost-model/TARGETS.md describes every field of a target")

@@ -10,6 +10,7 @@ use suki_ir::Sources;
 use suki_ir::connectors::written_name;
 use suki_optimizer::alternatives::{Alternative, Change};
 use suki_rewrites::language::condition::Condition;
+use suki_supervisor::CommandLine;
 
 /// The gain from which an edit is a better suggestion than twice as many machines.
 const EDIT_GAIN_MIN: f64 = 1.25;
@@ -207,5 +208,5 @@ fn statements(plan: &CheckedPlan, changes: &[Change]) -> (String, String) {
 fn test_command(sources: &Sources) -> String {
     // Standard input has no name to give to another command.
     let file = sources.files().first().filter(|file| !file.name.starts_with('<'));
-    format!("suki-opt simulate {}", file.map_or("FILE".into(), |file| words::quoted(&file.name)))
+    CommandLine::new("suki-opt simulate").arg(file.map_or("FILE", |file| &file.name)).to_string()
 }

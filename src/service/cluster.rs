@@ -1,5 +1,6 @@
 //! The flags that select a cluster, and the advice for the errors of `suki-deploy`.
 
+use super::advice::{in_cluster, in_context, record, suki_opt};
 use super::supervisor;
 use crate::input::read;
 use crate::problem::{Exit, Problem};
@@ -9,7 +10,7 @@ use std::path::Path;
 use suki_codegen::deploy::Deployment;
 use suki_cost_model::Target;
 use suki_deploy::{Deployed, Error, Kubectl, Lease, LeaseError, ServiceState};
-use suki_supervisor::StopSignal;
+use suki_supervisor::{CommandLine, StopSignal};
 
 /// The cluster and the namespace.
 #[derive(Clone, Debug, clap::Args)]
@@ -27,13 +28,26 @@ pub struct ClusterArgs {
 impl ClusterArgs {
     /// Connects, and checks the `permissions`: pairs of verb and resource.
     pub fn connect(&self, permissions: &[[&str; 2]]) -> Result<Kubectl, Error> {
-        Kubectl::connect(self.context.as_deref(), self.namespace.as_deref(), permissions)
+        record(|subject| {
+            subject.context.clone_from(&self.context);
+            subject.namespace.clone_from(&self.namespace);
+        });
+        Kubectl::connect(self.context.as_deref(), self.namespace.as_deref(), permissions).inspect(record_cluster)
     }
+}
+
+/// Makes advice name the context and the namespace of `kubectl`, because the current ones may change before it is pasted.
+pub fn record_cluster(kubectl: &Kubectl) {
+    record(|subject| {
+        subject.context.clone_from(&kubectl.context);
+        subject.namespace = Some(kubectl.namespace.clone());
+    });
 }
 
 /// Finds a deployment by its name, or by the file that was deployed.
 pub fn find<'a>(kubectl: &'a Kubectl, program: &str) -> Result<Deployed<'a>, Error> {
     let name = if program.ends_with(".ir") { read::stem(Path::new(program)) } else { program.into() };
+    record(|subject| subject.deployment = Some(name.clone()));
     Deployed::find(kubectl, &name)
 }
 
@@ -46,6 +60,7 @@ pub fn lock(
     ui: &Ui,
 ) -> Result<Option<Lease>, Problem> {
     let name = &deployment.name;
+    record(|subject| subject.deployment = Some(name.clone()));
     let on_wait =
         |holder: &str| ui.say(&format!("{name} is locked by {holder}; checking whether that is still running"));
     match Lease::acquire(kubectl, deployment, command, stop, on_wait) {
@@ -70,10 +85,13 @@ impl From<Error> for Problem {
 
 /// Returns the exit code and the fix for an error.
 fn advice(error: &Error) -> (Exit, Option<String>) {
+    let status = |name: &str| in_cluster("suki-opt status").arg(name);
+    let undeploy = |name: &str| in_cluster("suki-opt undeploy").arg(name);
+    let delete = |name: &str| undeploy(name).words("--delete-data");
     let help: String = match error {
         Error::Supervisor(error) => return supervisor::advice(error),
         Error::Rollout { state: ServiceState::Unfinished(_) | ServiceState::Unknown, .. } => {
-            "fix the cause, then deploy either version again; `suki-opt status` shows the processes".into()
+            format!("fix the cause, then deploy either version again; `{}` shows the processes", suki_opt("status NAME"))
         }
         Error::Rollout { error, state: ServiceState::Restoring, .. } if advice(error).1.is_none() => {
             "fix the cause, then repeat the command".into()
@@ -81,36 +99,40 @@ fn advice(error: &Error) -> (Exit, Option<String>) {
         Error::Rollout { error, .. } => return advice(error),
         Error::SharedVolume { .. } => "pass --volume a claim of your own with the access mode ReadWriteMany".into(),
         Error::UsesFiles { action: "upgrade", name, .. } => format!(
-            "deploy the same executables with the same --volume, or start over after `suki-opt undeploy {name} --delete-data`, \
-             which leaves the files"
+            "deploy the same executables with the same --volume, or start over after `{}`, which leaves the files",
+            delete(name)
         ),
         Error::UsesFiles { .. } => "this works only for deployments without --volume".into(),
         Error::Callee { program, .. } => {
             format!("name its deployment with `--callee {program}=NAME`, and pass --without-tls to both programs or to neither")
         }
-        Error::JobRunning(name) => format!("wait for its end, stop it with `suki-opt undeploy {name}`, or choose another --name"),
+        Error::JobRunning(name) => format!("wait for its end, stop it with `{}`, or choose another --name", undeploy(name)),
         Error::JobAppends { name, file } => format!(
-            "`suki-opt status {name}` shows how it has ended; to start over, move `{file}` away and run `suki-opt undeploy {name}` first"
+            "`{}` shows how it has ended; to start over, move `{file}` away and run `{}` first",
+            status(name),
+            undeploy(name)
         ),
         Error::JobFailed { name, .. } => {
-            let help = format!("fix the cause, then deploy it again; `suki-opt undeploy {name}` removes it");
+            let help = format!("fix the cause, then deploy it again; `{}` removes it", undeploy(name));
             return (Exit::Failed, Some(help));
         }
         Error::JobUnfinished { name, error } => {
             let (exit, fix) = advice(error);
             let fix = fix.map(|fix| fix + "; ").unwrap_or_default();
-            return (exit, Some(format!("{fix}`suki-opt status {name}` shows the job, and `suki-opt undeploy {name}` stops it; once it has ended, `deploy` runs it again")));
+            let watch = format!("`{}` shows the job, and `{}` stops it", status(name), undeploy(name));
+            return (exit, Some(format!("{fix}{watch}; once it has ended, `deploy` runs it again")));
         }
         Error::OrphanedClaims { name, .. } => format!(
-            "bring the ConfigMap back, or choose another --name; or delete these claims, with the data in them, by running \
-             `suki-opt undeploy {name} --delete-data`"
+            "bring the ConfigMap back, or choose another --name; or delete these claims, with the data in them, by running `{}`",
+            delete(name)
         ),
         Error::AlreadyDeployed(name) => format!(
-            "choose another --name or --namespace, or delete it with `suki-opt undeploy {name} --delete-data`. If an earlier \
-             restore has installed the backup, deploy without --restore"
+            "choose another --name or --namespace, or delete it with `{}`. If an earlier restore has installed the backup, \
+             deploy without --restore",
+            delete(name)
         ),
         Error::UnfinishedRestore(name) => {
-            format!("repeat it with --restore, or start over after `suki-opt undeploy {name} --delete-data`")
+            format!("repeat it with --restore, or start over after `{}`", delete(name))
         }
         Error::AdoptsUnready { .. } => "wait until it is. If it has lost its volume, delete its StatefulSet and its volume claim \
                                         first; it is then lost, and can be replaced after the upgrade"
@@ -123,11 +145,15 @@ fn advice(error: &Error) -> (Exit, Option<String>) {
         Error::NoBackupSession { .. } => "if an earlier version of suki-opt has deployed the service, deploy it again first; \
                                           `--without CLUSTER/SLOT` leaves out a `#[rejoin]` member"
             .into(),
-        Error::Host { .. } => "`ssh HOST suki-opt --version` must work without a password, as a user who can read DIR. To back up \
-                               without a host, replace its --host with `--without CLUSTER/SLOT`"
-            .into(),
+        Error::Host { host, .. } => format!(
+            "`{}` must work without a password, as a user who can read the data directory. To back up without a host, replace \
+             its --host with `--without CLUSTER/SLOT`",
+            CommandLine::new("ssh").arg(host).words("suki-opt --version")
+        ),
         Error::HostsConflict { .. } => "name each host of one service once, and remove the folders of members that have moved".into(),
-        Error::NoSecret(name) => format!("create it with `kubectl create secret generic {name} --from-env-file=FILE`"),
+        Error::NoSecret(name) => {
+            format!("create it with `{}`", in_cluster("kubectl create secret generic").arg(name).words("--from-env-file=FILE"))
+        }
         Error::NotLinux(_) => "run `deploy` on Linux with the architecture of the nodes: in a container, a virtual machine, or a \
                                pod of the cluster"
             .into(),
@@ -139,11 +165,13 @@ fn advice(error: &Error) -> (Exit, Option<String>) {
             "the image contains executables of this host. Run `deploy` on a host or in a pod with the architecture of the \
              nodes, or add {architecture} nodes"
         ),
-        Error::NoNamespace(name) => format!("create it with `kubectl create namespace {name}`, or choose another --namespace"),
-        Error::NoPullSecret(name) => format!(
-            "create it with `kubectl create secret docker-registry {name} --docker-server=.. --docker-username=.. \
-             --docker-password=..`"
-        ),
+        Error::NoNamespace(name) => {
+            format!("create it with `{}`, or choose another --namespace", in_context("kubectl create namespace").arg(name))
+        }
+        Error::NoPullSecret(name) => {
+            let create = in_cluster("kubectl create secret docker-registry").arg(name);
+            format!("create it with `{}`", create.words("--docker-server=.. --docker-username=.. --docker-password=.."))
+        }
         Error::NoStorageClass { known, .. } if known.is_empty() => {
             "install a storage driver and create a StorageClass; on EKS, the add-on aws-ebs-csi-driver is such a driver".into()
         }
@@ -158,7 +186,7 @@ fn advice(error: &Error) -> (Exit, Option<String>) {
             .into(),
         Error::UnknownContext { context, known } => did_you_mean(context, "contexts", known),
         Error::Forbidden { .. } => "ask its administrator for the role `edit` there, or choose another --namespace".into(),
-        Error::Unreachable { .. } => "check it with `kubectl cluster-info`, or choose another --context".into(),
+        Error::Unreachable { .. } => format!("check it with `{}`, or choose another --context", in_context("kubectl cluster-info")),
         Error::NoPushTool(_) | Error::NoLoadTool { .. } | Error::Load { .. } => {
             "install or repair the tool, or pass your own command with --load".into()
         }
@@ -166,15 +194,14 @@ fn advice(error: &Error) -> (Exit, Option<String>) {
                                    or a command that imports an archive, as in `--load \"ctr --namespace k8s.io images import\"`"
             .into(),
         Error::NotDeployed { name, known, .. } if !known.is_empty() => did_you_mean(name, "deployments", known),
-        Error::NotDeployed { .. } => "deploy it with `suki-opt deploy FILE`, or choose another --namespace".into(),
+        Error::NotDeployed { .. } => format!("deploy it with `{}`, or choose another --namespace", suki_opt("deploy FILE")),
         Error::Undeployed(name) => {
-            format!("`suki-opt deploy FILE` resumes it, and `suki-opt undeploy {name} --delete-data` deletes the data")
+            format!("`{}` resumes it, and `{}` deletes the data", suki_opt("deploy FILE"), delete(name))
         }
         Error::NameTaken { .. } => "choose another --name or --namespace".into(),
         Error::ForeignObjects { selector, .. } => format!(
-            "choose another --name or --namespace. To hand an object over to this deployment, run `kubectl label --overwrite \
-             OBJECT {}`",
-            selector.replace(',', " ")
+            "choose another --name or --namespace. To hand an object over to this deployment, run `{}`",
+            in_cluster("kubectl label --overwrite OBJECT").args(selector.split(','))
         ),
         Error::EarlierClaims { .. } => "copy each claim to its new name, as \"Volume claims with earlier names\" in UPGRADING.md \
                                         describes; or delete the claims to start without their data"

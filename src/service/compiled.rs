@@ -11,11 +11,11 @@ use serde::Deserialize;
 use std::fs::File;
 use std::io::Read;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Command;
 use suki_codegen::{Manifest, Source, compiled_annex, compiled_manifest};
 use suki_ir::state::{CHECKER_VERSION, plan_file};
 use suki_ir::{Diagnostic, Program};
-use suki_supervisor::{RESUMED_VARIABLE, RunDirectory};
+use suki_supervisor::{RESUMED_VARIABLE, RunDirectory, Tie};
 
 /// The magic numbers of executables: ELF, 64-bit Mach-O, and a universal binary of macOS.
 const MAGIC: [&[u8; 4]; 3] = [b"\x7fELF", b"\xcf\xfa\xed\xfe", b"\xca\xfe\xba\xbe"];
@@ -166,9 +166,9 @@ fn check_again(described: &Described) -> Result<(), Problem> {
 
 fn describe(command: &mut Command, data: Option<&Path>) -> Result<Described, Problem> {
     command.envs(data.map(|data| (RESUMED_VARIABLE, data)));
-    let path = PathBuf::from(command.stdin(Stdio::null()).get_program());
+    let path = PathBuf::from(command.get_program());
     let failed = |why| Problem::could_not_run(format!("{} {why}", path.display()));
-    let said = command.output().map_err(|error| failed(format!("does not start: {}", reason(&error))))?;
+    let said = command.output_tied().map_err(|error| failed(format!("does not start: {}", reason(&error))))?;
     if !said.status.success() {
         let words = String::from_utf8_lossy(&said.stderr).lines().map(str::to_string).collect();
         return Err(failed("does not say which program it is".into()).notes(words));

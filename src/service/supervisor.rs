@@ -1,30 +1,36 @@
 //! Converts flags for `suki-supervisor`, and presents its progress and its errors on the terminal.
 
+use super::advice::suki_opt;
 use crate::args::When;
 use crate::problem::{Exit, Problem};
-pub use crate::report::words::quoted;
 use crate::text::did_you_mean;
 use crate::ui::Ui;
 use std::cell::RefCell;
 use suki_supervisor::backup::Failure;
 use suki_supervisor::run::fixed_identity;
-use suki_supervisor::{Context, Error, Flush, Outlook, Progress, RunDirectory, StopSignal};
+use suki_supervisor::{CommandLine, Context, Error, Flush, Outlook, Progress, RunDirectory, StopSignal};
 
 /// The exit code of a process that its peers refuse.
 const FENCED: i32 = 4;
 
-/// The way from a fixed cluster to one whose members can be replaced.
-pub const ADOPT_REJOIN: &str = "declare the cluster as `#[rejoin] #[slots(7)] #[durable]` (in Rust: `rejoin, slots = 7, durable`) with \
-                                the same size, and upgrade with `suki-opt migrate DIR --to FILE --live` or `suki-opt upgrade DIR FILE`, \
-                                or deploy it again. That keeps the state, and works while a member is lost. See \"Runbook\" in the manual";
+/// Returns the way from a fixed cluster to one whose members can be replaced.
+pub fn adopt_rejoin() -> String {
+    format!(
+        "declare the cluster as `#[rejoin] #[slots(7)] #[durable]` (in Rust: `rejoin, slots = 7, durable`) with the same size, and \
+         upgrade with `{}` or `{}`, or deploy it again. That keeps the state, and works while a member is lost. See \"Runbook\" in \
+         the manual",
+        suki_opt("migrate DIR --to FILE --live"),
+        suki_opt("upgrade DIR FILE")
+    )
+}
 
-/// Returns the advice for a `member` that is lost, or else failing. `service` are the arguments that name its service.
-pub fn member_advice(service: &str, member: &str, can_rejoin: bool, is_lost: bool) -> String {
+/// Returns the advice for a `member` that is lost, or else failing.
+pub fn member_advice(member: &str, can_rejoin: bool, is_lost: bool) -> String {
     let repair = if is_lost { "mount its volume" } else { "fix the cause" };
     if !can_rejoin {
-        return format!("{repair}. To replace it, {ADOPT_REJOIN}");
+        return format!("{repair}. To replace it, {}", adopt_rejoin());
     }
-    format!("{repair}, or replace it with `suki-opt member replace {service} {member}`")
+    format!("{repair}, or replace it with `{}`", suki_opt("member replace SERVICE").arg(member))
 }
 
 /// Returns a context that reports to `ui`.
@@ -42,15 +48,16 @@ pub fn context(dir: RunDirectory, stop: &StopSignal, ui: &Ui) -> Context {
             Progress::Restarting { failure, outlook } => {
                 let help = match outlook {
                     Outlook::Indefinite => "it restarts until the cause is fixed; the other processes keep running",
-                    Outlook::Quarantined => {
-                        "it restarts; `suki-opt quarantine list DIR` shows the message, and whether it is held"
-                    }
+                    Outlook::Quarantined => &format!(
+                        "it restarts; `{}` shows the message, and whether it is held",
+                        suki_opt("quarantine list SERVICE")
+                    ),
                     Outlook::Limited => "it restarts twice; if the cause remains, all processes stop",
                 };
                 ui.warning(failure, help);
             }
-            Progress::MemberLost { member, why, data, can_rejoin } => {
-                let help = member_advice(&quoted(data), member, can_rejoin, true);
+            Progress::MemberLost { member, why, can_rejoin, .. } => {
+                let help = member_advice(member, can_rejoin, true);
                 ui.warning(&format!("{member} is lost: {why}; the service runs without it"), &help);
             }
             Progress::Migration(report) => ui.say(&ui.render(report)),
@@ -75,9 +82,10 @@ pub fn advice(error: &Error) -> (Exit, Option<String>) {
     let help = match error {
         Error::SameDirectory(_) => "give --serve and --data different directories",
         Error::DirectoryInUse { .. } => "stop that run, or choose another directory for --serve",
-        Error::DataInUse(_) => {
-            "stop that run, or choose another directory for --data; `suki-opt migrate DIR --to FILE --live` changes a running service"
-        }
+        Error::DataInUse(_) => &format!(
+            "stop that run, or choose another directory for --data; `{}` changes a running service",
+            suki_opt("migrate DIR --to FILE --live")
+        ),
         Error::Listen { .. } => "choose another port; `--http 0` selects a free one and prints it",
         Error::Exited { status, .. } if status.code() == Some(FENCED) => {
             "its peers know a later state of it. Put its folder back, or restore a backup of the whole service. If it is a \
@@ -101,15 +109,21 @@ pub fn advice(error: &Error) -> (Exit, Option<String>) {
             return (Exit::Failed, streams.iter().any(lacks_field).then(|| help.into()));
         }
         Error::MembersChanged { .. } => {
-            let help = "a new member would lack the state that the others rely on. Keep the declared member counts: a `#[rejoin]` \
-                        cluster changes its size with `suki-opt member scale`. Or start empty with another --data or --name";
-            return (Exit::Failed, Some(help.into()));
+            let help = format!(
+                "a new member would lack the state that the others rely on. Keep the declared member counts: a `#[rejoin]` \
+                 cluster changes its size with `{}`. Or start empty with another --data or --name",
+                suki_opt("member scale SERVICE CLUSTER=N")
+            );
+            return (Exit::Failed, Some(help));
         }
-        Error::FixedMemberLost { .. } => return (Exit::Failed, Some(format!("mount its volume, or {ADOPT_REJOIN}"))),
-        Error::NotServing(_) => {
-            "start it with `suki-opt run FILE --data DIR` and --http or --serve, which works while members are lost. Processes \
-             that you start yourself can only be listed, and need --admin and a membership file"
+        Error::FixedMemberLost { .. } => {
+            return (Exit::Failed, Some(format!("mount its volume, or {}", adopt_rejoin())));
         }
+        Error::NotServing(_) => &format!(
+            "start it with `{}` and --http or --serve, which works while members are lost. Processes that you start yourself \
+             can only be listed, and need --admin and a membership file",
+            suki_opt("run FILE --data DIR")
+        ),
         Error::TooFewMembers { .. } => {
             "mount their volumes or fix the causes; if their state is gone, use `suki-opt restore`"
         }
@@ -129,8 +143,11 @@ pub fn advice(error: &Error) -> (Exit, Option<String>) {
         Error::NoClients(flag) => return (Exit::CouldNotRun, Some(format!("remove {flag}"))),
         Error::InvalidLoad(_) => "use counts and rates above 0, times from 0, and a share from 0 to 1",
         Error::NotDrained { in_flight, .. } if in_flight.iter().any(|it| it.ends_with("has no stored state")) => {
-            "only the folder of a receiver shows that its messages have arrived. If that folder is missing, put it back. If the \
-             location is not durable, this data cannot be migrated: `suki-opt state DIR` prints it"
+            &format!(
+                "only the folder of a receiver shows that its messages have arrived. If that folder is missing, put it back. If the \
+             location is not durable, this data cannot be migrated: `{}` prints it",
+                suki_opt("state DIR")
+            )
         }
         Error::NotDrained { .. } => {
             "the program keeps sending with clients and timers stopped. First upgrade to a version with the same plan and \
@@ -144,26 +161,30 @@ pub fn advice(error: &Error) -> (Exit, Option<String>) {
             "no data is lost. Restore DIR/programs from a backup; or start the previous version of the program, built with the \
              previous suki-opt, stop it with SIGTERM, and retry"
         }
-        Error::CrashWhileDraining(_) => {
+        Error::CrashWhileDraining(_) => &format!(
             "upgrade first to a version that only fixes the panic, with the same plan and messages (after an update of \
-             suki-opt, fix a copy of DIR/plan.ir and run it with `--plan source`); or drop the message with `suki-opt \
-             quarantine list DIR` and `suki-opt quarantine skip DIR ID`"
-        }
+             suki-opt, fix a copy of DIR/plan.ir and run it with `--plan source`); or drop the message with `{}` and `{}`",
+            suki_opt("quarantine list SERVICE"),
+            suki_opt("quarantine skip SERVICE ID")
+        ),
         Error::OtherPlan => "restart the service with `suki-opt run`, or deploy it again",
         Error::NoRollback(_) => "an upgrade keeps the previous state in DIR/before only until the next upgrade",
         Error::Running(_) => "stop the service, then repeat the command",
         Error::Commit { .. } => "fix the cause and repeat the command; it resumes where it stopped",
-        Error::NoService(_) => {
-            "--live needs a running `suki-opt run FILE --data DIR --http PORT`; for a stopped service, use `upgrade` or --out"
-        }
+        // The file of this command is the new version, but the previous one must be running.
+        Error::NoService(data) => &format!(
+            "--live needs a running `{}`; for a stopped service, use `upgrade` or --out",
+            CommandLine::new("suki-opt run FILE").flag("--data", data).words("--http PORT")
+        ),
         Error::SwitchInterrupted { has_begun: false, .. } => "repeat the command to switch",
         Error::SwitchInterrupted { has_begun: true, .. } => {
             "no acknowledged request is lost. Its `run` prints whether the switch has succeeded; if not, repeat this command"
         }
-        Error::ServiceStopped { .. } => {
-            "no acknowledged request is lost. Start the new version with `suki-opt run FILE --data DIR` and --http or --serve, \
-             which first completes the migration"
-        }
+        Error::ServiceStopped { .. } => &format!(
+            "no acknowledged request is lost. Start the new version with `{}` and --http or --serve, which first completes the \
+             migration",
+            suki_opt("run FILE --data DIR")
+        ),
         Error::SwitchUnfinished(_) => {
             "the plan change is unfinished, but no state is lost: `migrate --live` with either plan completes it, and so does \
              the next `run` or `upgrade`"
@@ -204,18 +225,23 @@ fn backup_advice(failure: &Failure) -> (Exit, Option<String>) {
             let help = format!("replace the member first, or add `--without {}`", members.join(" --without "));
             return (Exit::CouldNotRun, Some(help));
         }
-        Failure::CannotOmit(_) => "write CLUSTER/SLOT, as `suki-opt member list DIR` prints it",
-        Failure::Inconsistent(_) => {
-            "the directory of a process was lost, or replaced by a copy; `suki-opt state DIR` still prints the state"
-        }
-        Failure::Diverged(_) => {
-            "`suki-opt state DIR` prints each replica. Fix the method, then overwrite these keys with a call, or replace the member \
-             that differs. `--without CLUSTER/SLOT` leaves it out of the backup"
-        }
+        Failure::CannotOmit(_) => &format!("write CLUSTER/SLOT, as `{}` prints it", suki_opt("member list SERVICE")),
+        Failure::Inconsistent(_) => &format!(
+            "the directory of a process was lost, or replaced by a copy; `{}` still prints the state",
+            suki_opt("state DIR")
+        ),
+        Failure::Diverged(_) => &format!(
+            "`{}` prints each replica. Fix the method, then overwrite these keys with a call, or replace the member that \
+             differs. `--without CLUSTER/SLOT` leaves it out of the backup",
+            suki_opt("state DIR")
+        ),
         Failure::NoBackup(_) => "pass the directory that `suki-opt backup` has written",
         Failure::LaterFormat { .. } => "use that version of suki-opt",
         Failure::Damaged { .. } => return (Exit::Failed, Some("copy it again, or use another backup".into())),
-        Failure::NotStartable(_) => "`suki-opt restore BACKUP --data DIR` creates a data directory from it",
+        Failure::NotStartable(backup) => &format!(
+            "`{}` creates a data directory from it",
+            CommandLine::new("suki-opt restore").arg(backup).words("--data DIR")
+        ),
     };
     (Exit::CouldNotRun, Some(help.into()))
 }

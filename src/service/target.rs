@@ -1,11 +1,12 @@
 //! The arguments that name a service: a data directory, or a deployment on Kubernetes.
 
+use super::advice;
 use super::cluster::ClusterArgs;
-use super::supervisor::quoted;
 use crate::problem::Problem;
 use std::path::PathBuf;
 use suki_deploy::Kubectl;
 use suki_deploy::hosts::Host;
+use suki_supervisor::CommandLine;
 
 /// A service on this host or on Kubernetes.
 #[derive(Debug, clap::Args)]
@@ -33,27 +34,17 @@ impl Target {
             ));
         }
         if self.cluster.context.is_some() || self.cluster.namespace.is_some() {
+            let flag = CommandLine::new("--deployed").arg(&self.service);
             return Err(Problem::could_not_run("--context and --namespace require --deployed")
-                .help(format!("write `--deployed {}` for a service on Kubernetes", quoted(&self.service))));
+                .help(format!("write `{flag}` for a service on Kubernetes")));
         }
+        advice::record_paths(Some(&self.service), None);
         Ok(None)
     }
 
     /// Returns the name of the deployment.
     pub fn name(&self) -> String {
         self.service.to_string_lossy().into()
-    }
-
-    /// Returns the arguments that name the service in another command, quoted for a shell.
-    pub fn arguments(&self) -> String {
-        let flags = [("--context", &self.cluster.context), ("--namespace", &self.cluster.namespace)];
-        let flags = flags.iter().filter_map(|(flag, value)| Some(format!(" {flag} {}", quoted(value.as_ref()?))));
-        format!(
-            "{}{}{}",
-            if self.deployed { "--deployed " } else { "" },
-            quoted(&self.service),
-            flags.collect::<String>()
-        )
     }
 }
 
@@ -68,6 +59,7 @@ pub struct Hosts {
 impl Hosts {
     /// Returns the data directory of `target` on each host.
     pub fn of<'a>(&'a self, target: &'a Target) -> Vec<Host<'a>> {
+        advice::record(|subject| subject.hosts.clone_from(&self.host));
         self.host.iter().map(|name| Host { name, data: &target.service }).collect()
     }
 }

@@ -230,6 +230,17 @@ impl Ui {
         });
     }
 
+    /// Asks a `question` on the terminal, and returns whether the answer is yes. Returns `None` without a terminal.
+    pub fn confirm(&self, question: &str) -> Option<bool> {
+        if !std::io::stdin().is_terminal() || !std::io::stderr().is_terminal() {
+            return None;
+        }
+        write!(std::io::stderr(), "{question} [y/N] ").ok()?;
+        let mut answer = String::new();
+        std::io::stdin().read_line(&mut answer).ok()?;
+        Some(matches!(answer.trim().to_lowercase().as_str(), "y" | "yes"))
+    }
+
     fn talk(&self, text: &str) {
         let mut err = std::io::stderr().lock();
         // Nobody is left to hear that nobody hears.

@@ -12,6 +12,7 @@ use suki_driver::{CheckedPlan, ChosenRegion, RegionChoice};
 use suki_ir::LocationKind;
 use suki_ir::view::in_short;
 use suki_optimizer::{Goal, Objective, Stop};
+use suki_supervisor::CommandLine;
 
 /// Characters of a reason, or of one line of advice.
 const REASON_CHARACTERS_MAX: usize = 88;
@@ -471,7 +472,8 @@ fn closing(planned: &CheckedPlan, report: &Report) -> String {
     let name = if report.program.starts_with('<') { "FILE" } else { &report.program };
     // With a verdict, the plan is the program itself.
     let start = if verdict.is_empty() { "print it: --emit ir; " } else { verdict };
-    format!("{INDENT}{start}diagram: --emit html=p.html; details: suki-opt explain {name}")
+    let explain = CommandLine::new("suki-opt explain").arg(name);
+    format!("{INDENT}{start}diagram: --emit html=p.html; details: {explain}")
 }
 
 #[cfg(test)]

@@ -35,6 +35,7 @@ mod recheck;
 mod shards;
 mod simulate;
 mod spellings;
+mod stand_ins;
 #[path = "../support/mod.rs"]
 mod support;
 mod terraform;

@@ -1,6 +1,7 @@
 //! The invariants of ARCHITECTURE.md, as far as the text of the sources shows them.
 
 mod closure_text;
+mod commands;
 mod defaults;
 mod documentation;
 mod imports;

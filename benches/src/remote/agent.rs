@@ -34,8 +34,6 @@ const CONNECT_TIME_MAX: Duration = Duration::from_secs(5);
 pub fn serve(mut out: impl Write) -> io::Result<()> {
     let (lines, requests) = channel();
     std::thread::spawn(move || io::stdin().lines().map_while(Result::ok).try_for_each(|line| lines.send(line)));
-    // The startup files of the shell may have left a line unfinished.
-    writeln!(out)?;
     let mut agent = Agent::default();
     while let Ok(line) = requests.recv_timeout(SILENCE_MAX) {
         let reply = agent.handle(serde_json::from_str(&line)?).map_err(|error| error.to_string());

@@ -6,12 +6,11 @@ use crate::archive::{pack, unpack};
 use crate::{Error, Result};
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::path::Path;
-use std::process::Child;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 use suki_supervisor::backup::{PAUSE_MAX, Volume};
-use suki_supervisor::{IoContext, POLL_INTERVAL, StopSignal};
+use suki_supervisor::{IoContext, POLL_INTERVAL, StopSignal, TiedChild};
 
 /// The greeting. It has the version of the dialogue.
 const READY: &str = "suki-cut-1";
@@ -68,18 +67,21 @@ pub fn serve(data: &Path, input: impl Read + Send + 'static, mut output: impl Wr
 pub struct Session {
     pod: String,
     /// The command that runs `suki-opt pod cut` there.
-    transport: Child,
+    transport: TiedChild,
     replies: Receiver<String>,
     /// The thread that passes the replies on, and then unpacks the archive.
     reader: Option<JoinHandle<io::Result<()>>>,
 }
 
 impl Session {
-    /// Starts the dialogue with a pod, whose files will go to the directory `to`. The first [`reply`](Self::reply) is its greeting.
-    pub fn start(mut transport: Child, pod: String, to: &Path) -> Self {
-        let (output, to, (sender, replies)) = (transport.stdout.take(), to.to_path_buf(), channel());
+    /// Starts the dialogue with a pod that writes to `output`. Its files will go to the directory `to`.
+    ///
+    /// The first [`reply`](Self::reply) is its greeting.
+    pub fn start(transport: TiedChild, output: impl Read + Send + 'static, pod: String, to: &Path) -> Self {
+        let to = to.to_path_buf();
+        let (sender, replies) = channel();
         let reader = std::thread::spawn(move || {
-            let mut output = BufReader::new(output.ok_or(io::ErrorKind::BrokenPipe)?);
+            let mut output = BufReader::new(output);
             for (number, line) in output.by_ref().lines().enumerate() {
                 match line? {
                     line if number == 0 && line != READY => return Err(io::Error::other("it speaks another protocol")),

@@ -8,6 +8,7 @@ use crate::{Error, Result};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use suki_supervisor::Tie;
 
 /// The libraries that glibc before 2.34 loads at run time to resolve host names, which `ldd` does not list.
 const LOADED_BY_NAME: [&str; 3] = ["libnss_dns.so.2", "libnss_files.so.2", "libresolv.so.2"];
@@ -19,7 +20,7 @@ pub fn of(executable: &Path) -> Result<BTreeMap<PathBuf, PathBuf>> {
         output,
     };
     // `ldd` fails for a static executable, so its exit status is ignored.
-    let output = Command::new("ldd").arg(executable).env("LC_ALL", "C").env_remove("LD_PRELOAD").output();
+    let output = Command::new("ldd").arg(executable).env("LC_ALL", "C").env_remove("LD_PRELOAD").output_tied();
     let output = output.map_err(|error| failed(vec![format!("ldd: {}", suki_supervisor::reason(&error))]))?;
     let mut found = parse(&String::from_utf8_lossy(&output.stdout)).map_err(failed)?;
     if let Some(c_library) = found.get(&Path::new(LIB).join("libc.so.6")).cloned() {

@@ -174,9 +174,10 @@ impl<'a> Rollout<'a> {
     /// Fails unless the base has a StatefulSet for each recorded member, and none is lost. No member can be replaced during a rollout.
     fn check_sets(&self, target: &Target, all: &Workloads) -> Result<()> {
         if let Some(pod) = all.pods.iter().find(|pod| objects::is_lost(pod)) {
-            let why =
-                "its member is lost; run `suki-opt member replace --deployed`, and write the base again with --context";
-            return Err(self.refusal("roll out", &objects::id(pod), why));
+            let replace = self.kubectl.advice("suki-opt member replace --deployed").arg(&self.deployment.name);
+            let replace = replace.words("CLUSTER/SLOT");
+            let why = format!("its member is lost; run `{replace}`, and write the base again with --context");
+            return Err(self.refusal("roll out", &objects::id(pod), &why));
         }
         let is_applied = |set: &Value| {
             let own = all.set(name_of(set)).filter(|own| version(own) == Some(&self.id));

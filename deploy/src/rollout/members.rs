@@ -140,11 +140,13 @@ impl Rollout<'_> {
         for cluster in self.clusters() {
             let slots = self.members.slots(&cluster);
             for at in slots.keys().filter(|at| self.is_absent(&cluster.root(**at))) {
-                self.note(&format!("{} is down; `suki-opt member list --deployed` shows why", cluster.member(*at)));
+                let list = self.kubectl.advice("suki-opt member list --deployed").arg(&self.deployment.name);
+                self.note(&format!("{} is down; `{list}` shows why", cluster.member(*at)));
             }
             if slots.values().any(|slot| slot.phase != Phase::Active) {
                 let (name, count) = (cluster.name(), slots.values().filter(|it| it.phase != Phase::Retiring).count());
-                let command = format!("suki-opt member scale --deployed {} {name}={count}", self.deployment.name);
+                let scale = self.kubectl.advice("suki-opt member scale --deployed").arg(&self.deployment.name);
+                let command = scale.arg(format!("{name}={count}"));
                 self.note(&format!("a change of members is unfinished; `{command}` completes it"));
             }
         }

@@ -61,8 +61,9 @@ mod tests {
         let is_named = |ready: Option<&str>| {
             let node =
                 ready.map(|status| json!({ "status": { "conditions": [{ "type": "Ready", "status": status }] } }));
-            let why = super::super::terminating(&json!({ "spec": { "nodeName": "worker-2" } }), |_| node);
-            why.ends_with("`kubectl delete node worker-2`")
+            let kubectl = crate::Kubectl { context: Some("test".into()), namespace: "shop".into() };
+            let why = super::super::terminating(&kubectl, &json!({ "spec": { "nodeName": "worker-2" } }), |_| node);
+            why.ends_with("`kubectl delete node worker-2 --context test --namespace shop`")
         };
         assert_eq!([Some("True"), Some("Unknown"), None].map(is_named), [false, true, false]);
     }

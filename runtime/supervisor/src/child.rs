@@ -1,15 +1,15 @@
 //! Child processes that never outlive their supervisor.
 //!
-//! Each child has its own process group, and is killed when dropped. If the supervisor itself is killed, the child sees its
-//! standard input close, and exits.
+//! Each child has its own process group, and is killed when dropped. If the supervisor itself is killed, a child with `--scratch`
+//! sees its standard input close, removes that directory and exits. Any other child is ended by its [`Tie`].
 
-use crate::{Error, FAST_POLL, Progress, Result};
-use rustix::process::{Pid, Signal, kill_process, kill_process_group};
+use crate::{Error, FAST_POLL, Progress, Result, Tie, TiedChild};
+use rustix::process::{Signal, kill_process, kill_process_group};
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
 use std::os::unix::process::{CommandExt, ExitStatusExt};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, ExitStatus, Stdio};
+use std::process::{Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
 /// The number of log lines in an error.
@@ -60,7 +60,7 @@ pub struct ChildProcess {
     /// Its name in messages.
     pub name: String,
     /// The underlying handle.
-    pub child: Child,
+    pub child: TiedChild,
     pub(crate) log: PathBuf,
     /// The length of the log that has been forwarded.
     forwarded: u64,
@@ -70,14 +70,24 @@ pub struct ChildProcess {
 
 impl ChildProcess {
     /// Starts `command`, and redirects its standard error to the file `log`.
-    pub fn spawn(name: String, command: Command, log: PathBuf) -> io::Result<Self> {
+    pub fn spawn(name: String, mut command: Command, log: PathBuf) -> io::Result<Self> {
+        let child = command.stdin(Stdio::piped()).stderr(File::create(&log)?).process_group(0).spawn_tied()?;
+        Ok(Self::new(name, child, log))
+    }
+
+    /// Starts a `command` that has the flag `--scratch`, like [`ChildProcess::spawn`].
+    pub(crate) fn spawn_with_scratch(name: String, command: Command, log: PathBuf) -> io::Result<Self> {
         Self::spawn_with_input(name, command, log, Stdio::piped())
     }
 
-    /// Starts `command` like [`ChildProcess::spawn`]. `input` must close when the supervisor exits.
+    /// Starts a `command` like [`ChildProcess::spawn_with_scratch`]. `input` must close when the supervisor exits.
     pub(crate) fn spawn_with_input(name: String, mut command: Command, log: PathBuf, input: Stdio) -> io::Result<Self> {
         let child = command.stdin(input).stderr(File::create(&log)?).process_group(0).spawn()?;
-        Ok(Self { name, child, log, forwarded: 0, started_at: Instant::now(), status: None })
+        Ok(Self::new(name, TiedChild::by_input(child), log))
+    }
+
+    fn new(name: String, child: TiedChild, log: PathBuf) -> Self {
+        Self { name, child, log, forwarded: 0, started_at: Instant::now(), status: None }
     }
 
     /// Returns its exit status, if it has exited.
@@ -120,7 +130,7 @@ impl ChildProcess {
     /// Makes it ignore clients, timers and other fault domains. The signal would kill its own children, so they do not get it.
     pub(crate) fn isolate(&mut self) {
         if self.exit_status().is_none() {
-            let _ = kill_process(Pid::from_child(&self.child), Signal::USR1);
+            let _ = kill_process(self.child.pid(), Signal::USR1);
         }
     }
 
@@ -129,7 +139,7 @@ impl ChildProcess {
         // The ID of a reaped process may have been reused.
         if self.exit_status().is_none() {
             // This fails only if it has just exited, which the next poll reports.
-            let _ = kill_process_group(Pid::from_child(&self.child), signal);
+            let _ = kill_process_group(self.child.pid(), signal);
         }
     }
 

@@ -81,7 +81,7 @@ struct Process {
 fn spawn(name: &str, executable: &Path, kind: &str, args: &ProcessArgs, log: PathBuf) -> Result<ChildProcess> {
     let mut command = child::command(executable, Some(kind));
     command.args(args.to_args());
-    ChildProcess::spawn(name.into(), command, log).context("start", name)
+    ChildProcess::spawn_with_scratch(name.into(), command, log).context("start", name)
 }
 
 impl Process {

@@ -13,6 +13,7 @@ pub mod addresses;
 pub mod admin;
 pub mod backup;
 mod child;
+mod command_line;
 mod directory;
 mod error;
 mod gateway;
@@ -25,9 +26,11 @@ mod restart;
 pub mod run;
 mod service;
 mod signal;
+mod tie;
 mod warnings;
 
 pub use child::{ChildProcess, describe_exit};
+pub use command_line::CommandLine;
 pub use directory::{CLIENT, RunDirectory, check_folders, check_unused, executables, install, socket_directory};
 pub use directory::{store_manifest, store_plan, stored_manifest, stored_plan};
 pub use error::{Error, IoContext, Result, reason};
@@ -42,6 +45,7 @@ use std::time::Duration;
 pub use suki_physical::Ending;
 pub use suki_physical::manifest::{Manifest, ProcessEntry, ResourceRequest};
 pub use suki_runtime_base::{Flush, disk, file_lock};
+pub use tie::{Tie, TiedChild};
 pub use warnings::Warning;
 
 /// The environment variable with which a Rust program tells `suki-opt` that the user has called the program, not `suki-opt`.

@@ -19,7 +19,7 @@ pub mod upgrade;
 
 use crate::directory::{check_folders, entry, lock_file, process_directories};
 use crate::members::{Cluster, folders};
-use crate::{Context, Error, IoContext, Manifest, Progress, Result, admin, child, in_parallel};
+use crate::{Context, Error, IoContext, Manifest, Progress, Result, Tie, admin, child, in_parallel};
 use flags::Results;
 pub use flags::StreamChanges;
 pub use foreign_log::snapshot_foreign_log;
@@ -27,7 +27,6 @@ pub use report::{MigrationReport, Row};
 use serde::de::DeserializeOwned;
 use std::collections::BTreeSet;
 use std::path::Path;
-use std::process::Stdio;
 use std::time::Duration;
 use suki_runtime_base::ProcessArgs;
 pub use suki_runtime_base::control::Outcome;
@@ -297,7 +296,7 @@ fn lock(data: &Path, processes: &[StoredProcess]) -> Result<Vec<FileLock>> {
 
 /// Runs an executable to completion, and parses the JSON that it prints.
 fn query<T: DeserializeOwned>(executable: &Path, kind: &str, args: &[String]) -> Result<T> {
-    let output = child::command(executable, Some(kind)).args(args).stdin(Stdio::null()).output();
+    let output = child::command(executable, Some(kind)).args(args).output_tied();
     let output = output.context("start", executable)?;
     if !output.status.success() {
         return Err(Error::Migrate(String::from_utf8_lossy(&output.stderr).trim().into()));

@@ -10,7 +10,7 @@ use crate::text::counted;
 use crate::ui::Ui;
 pub use file::HostsFile;
 use serde::Serialize;
-use ssh::{Ssh, Upload};
+use ssh::{Ssh, Transfer, Upload};
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::path::Path;
@@ -85,14 +85,6 @@ impl Probed {
         let entries = Vec::from_iter(file.servers.iter().chain(&file.clients));
         if !ui.is_short() {
             ui.say(&format!("probing the {} hosts in {}", entries.len(), file.name));
-        }
-        let unreachable = "`ssh HOST true` must succeed without a password or a question";
-        let systems =
-            in_parallel(&entries, LOGINS_MAX, |it| ssh::system(&it.ssh, asked)).map_err(explained(unreachable))?;
-        let own = format!("Linux {}", std::env::consts::ARCH);
-        if let Some((entry, system)) = entries.iter().zip(systems).find(|(_, system)| *system != own) {
-            let why = format!("{} runs {system}, but the executables are built for {own}", entry.ssh);
-            return Err(Problem::could_not_run(why).help("run `bench` on a machine with the system of the hosts"));
         }
         let agent = Upload::new("/proc/self/exe".as_ref())?;
         copy(&file, &[&agent], asked)?;
@@ -236,11 +228,21 @@ fn installed(side: &Generated, target: &Target, uploads: &mut BTreeMap<String, U
     })
 }
 
-/// Copies `files` to all hosts.
+/// Copies `files` to all hosts, with one login for each. Refuses a host whose system cannot run them.
 fn copy(file: &HostsFile, files: &[&Upload], asked: &StopSignal) -> Result<(), Problem> {
     let entries = Vec::from_iter(file.servers.iter().chain(&file.clients));
-    let help = format!("the executables are copied to ~/{} on each host, which must be writable", remote::STORE);
-    in_parallel(&entries, LOGINS_MAX, |it| ssh::copy(&it.ssh, files, asked)).map(drop).map_err(explained(&help))
+    let unreachable = "`ssh HOST true` must succeed without a password or a question";
+    let unwritable = format!("the executables are copied to ~/{} on each host, which must be writable", remote::STORE);
+    let own = format!("Linux {}", std::env::consts::ARCH);
+    let copy_to = |entry: &&file::Entry| {
+        let transfer = Transfer::open(&entry.ssh, files, asked).map_err(explained(unreachable))?;
+        if transfer.system != own {
+            let why = format!("{} runs {}, but the executables are built for {own}", entry.ssh, transfer.system);
+            return Err(Problem::could_not_run(why).help("run `bench` on a machine with the system of the hosts"));
+        }
+        transfer.copy().map_err(explained(&unwritable))
+    };
+    in_parallel(&entries, LOGINS_MAX, copy_to).map(drop)
 }
 
 fn problem(error: Error) -> Problem {

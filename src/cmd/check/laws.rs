@@ -2,10 +2,11 @@
 
 use crate::problem::{Problem, reason};
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 use suki_codegen::{Laws, laws};
 use suki_ir::text::Reading;
+use suki_supervisor::{Tie, TiedChild};
 
 /// How long the tests of one program may take, in seconds; a merge that does not end is wrong too.
 const SECONDS_MAX: u64 = 60;
@@ -33,7 +34,7 @@ fn compile(laws: &Laws, folder: &Path) -> Result<(), Problem> {
     let mut rustc = crate::build::cargo::rustc_command();
     // As generated code is compiled: numbers wrap.
     rustc.args(["--edition", "2024", "-Copt-level=1", "-Cdebuginfo=0", "-Coverflow-checks=off", "-Awarnings", "-o"]);
-    let ended = rustc.arg(folder.join("laws")).arg(&file).output().map_err(|error| {
+    let ended = rustc.arg(folder.join("laws")).arg(&file).output_tied().map_err(|error| {
         cannot(&format!("cannot start rustc: {}", reason(&error)))
             .help("install a Rust toolchain from https://rustup.rs")
     })?;
@@ -51,7 +52,7 @@ fn run(folder: &Path) -> Result<String, Problem> {
     let output = std::fs::File::create(folder.join("output")).map_err(|error| cannot(&reason(&error)))?;
     let mut command = Command::new(folder.join("laws"));
     command.stdin(Stdio::null()).stdout(output).stderr(Stdio::null());
-    let mut child = command.spawn().map_err(|error| cannot(&reason(&error)))?;
+    let mut child = command.spawn_tied().map_err(|error| cannot(&reason(&error)))?;
     let ended = waited(&mut child);
     let output = std::fs::read_to_string(folder.join("output")).map_err(|error| cannot(&reason(&error)))?;
     match ended {
@@ -65,7 +66,7 @@ fn run(folder: &Path) -> Result<String, Problem> {
 }
 
 /// Whether it ended well; none when it had to be ended.
-fn waited(child: &mut Child) -> Option<bool> {
+fn waited(child: &mut TiedChild) -> Option<bool> {
     let start = Instant::now();
     while start.elapsed() < Duration::from_secs(SECONDS_MAX) {
         match child.try_wait() {

@@ -9,7 +9,7 @@ use crate::output::Output;
 use crate::problem::Problem;
 use crate::service::cluster;
 use crate::service::compiled::Compiled;
-use crate::service::supervisor::{self, quoted};
+use crate::service::supervisor;
 use crate::ui::Ui;
 use serde_json::{Value, json};
 use std::os::unix::process::CommandExt;
@@ -20,7 +20,7 @@ use suki_codegen::Manifest;
 use suki_codegen::deploy::Deployment;
 use suki_deploy::image::{self, BIN};
 use suki_deploy::{Base, Error, ImageLoader, Kubectl, Patches, Rollout, RolloutOptions};
-use suki_supervisor::{CLIENT, IoContext, RunDirectory, StopSignal, StreamChanges};
+use suki_supervisor::{CLIENT, CommandLine, IoContext, RunDirectory, StopSignal, StreamChanges, Tie};
 
 /// The file in the image with the manifest and the text of the plan. They are too long for a variable.
 const PLAN_FILE: &str = "suki-plan.json";
@@ -77,13 +77,16 @@ impl Args {
         base.deliver(&image, loader, &scratch.path().join("image.tar"))?;
         drop(step);
         Output::BASE.write(dir, &base.files(manifest, cluster.as_ref(), dir)?.into_iter().collect(), ui)?;
-        let namespace = base.deployment.namespace.as_ref().map(|name| format!(" -n {name}")).unwrap_or_default();
+        let in_cluster =
+            |words, namespace| CommandLine::new(words).in_cluster(self.cluster.context.as_deref(), namespace);
+        // The base has its namespace.
+        let apply = in_cluster("kubectl apply", None).flag("-k", dir);
+        let describe = in_cluster("kubectl describe service", base.deployment.namespace.as_deref());
         ui.say(&format!(
-            "wrote a base with the image {}\n`kubectl apply -k {}` starts job/{}, and `kubectl describe{namespace} service {}` shows its result",
+            "wrote a base with the image {}\n`{apply}` starts job/{}, and `{}` shows its result",
             image.name,
-            quoted(dir),
             base.job_name(),
-            base.deployment.name
+            describe.arg(&base.deployment.name)
         ));
         Ok(())
     }
@@ -102,7 +105,7 @@ fn find_kubectl() -> Result<PathBuf, Problem> {
 
 /// Fails unless an executable is kubectl under any name. A launcher such as `snap` selects another program by that name.
 fn check_standalone(file: &Path) -> Result<(), Problem> {
-    let output = Command::new(file).arg0("renamed").args(["version", "--client"]).env_clear().output();
+    let output = Command::new(file).arg0("renamed").args(["version", "--client"]).env_clear().output_tied();
     if output.is_ok_and(|it| it.status.success() && String::from_utf8_lossy(&it.stdout).contains("Client Version")) {
         return Ok(());
     }
@@ -124,7 +127,7 @@ fn invalid(what: &str, error: &serde_json::Error) -> Problem {
 pub fn roll_out(ui: &Ui) -> Result<(), Problem> {
     let settings = std::env::var(Base::VARIABLE).unwrap_or_default();
     let mut base: Base = serde_json::from_str(&settings).map_err(|error| invalid(Base::VARIABLE, &error))?;
-    let kubectl = Kubectl::connect(None, None, &[])?;
+    let kubectl = Kubectl::connect(None, None, &[]).inspect(cluster::record_cluster)?;
     let result = follow(&mut base, &kubectl, ui);
     let describe =
         |it: &Problem| [std::slice::from_ref(&it.message), &it.notes, it.help.as_slice()].concat().join("\n");

@@ -4,7 +4,7 @@
 
 use super::Args;
 use crate::problem::Problem;
-use crate::service::supervisor::quoted;
+use crate::service::advice;
 use crate::text::did_you_mean;
 use crate::ui::Ui;
 use clap::parser::ValueSource;
@@ -118,6 +118,10 @@ impl Args {
             return self.merge(&[]).map(|(args, _)| args).map_err(Problem::could_not_run);
         }
         let name = Deployment::new(self.name.as_deref().unwrap_or(program), "").name;
+        advice::record(|subject| {
+            subject.deployment = Some(name.clone());
+            subject.file = Some(self.file.clone());
+        });
         let kubectl = self.cluster.connect(&[])?;
         let stored = stored_flags(&kubectl, &name)?;
         for unset in self.unset.iter().filter(|it| *it != ALL && !stored.iter().any(|word| selects(it, word))) {
@@ -131,7 +135,9 @@ impl Args {
             // The value of a variable may be confidential.
             let show = |word: &String| match split(word) {
                 ("env", Some(variable)) => format!("--env={variable}=.."),
-                _ => word.split_once('=').map_or(word.clone(), |(flag, value)| format!("{flag}={}", quoted(value))),
+                _ => word.split_once('=').map_or(word.clone(), |(flag, value)| {
+                    format!("{flag}={}", suki_supervisor::CommandLine::quote(value))
+                }),
             };
             let shown = retained.iter().map(show).collect::<Vec<_>>().join(" ");
             ui.say(&format!("using the flags that {name} remembers: {shown}; `--unset FLAG` removes one"));

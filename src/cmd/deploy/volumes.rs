@@ -17,9 +17,9 @@ pub fn warn(kubectl: &Kubectl, deployment: &Deployment, manifest: &Manifest, ui:
     };
     let smaller = select(&|claim| bytes(&claim.size) < bytes(disk));
     if let Some(first) = smaller.first() {
-        let names = smaller.iter().map(|claim| claim.name.as_str()).collect::<Vec<_>>().join(" ");
+        let names = smaller.iter().map(|claim| claim.name.as_str());
         let patch = serde_json::json!({ "spec": { "resources": { "requests": { "storage": disk } } } });
-        let command = format!("kubectl patch pvc -n {} {names} -p '{patch}'", kubectl.namespace);
+        let command = kubectl.advice("kubectl patch pvc").args(names).flag("-p", patch.to_string());
         ui.warning(
             &ignored(&format!("--disk {disk}"), &smaller, &first.size),
             &format!("if the storage class allows expansion, run `{command}`"),

@@ -5,7 +5,7 @@
 
 use crate::problem::Problem;
 use crate::ui::Ui;
-use rustix::process::{Pid, Signal, WaitOptions, kill_process, wait};
+use rustix::process::{Signal, WaitOptions, kill_process, wait};
 use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus};
@@ -14,7 +14,7 @@ use suki_codegen::deploy::{LOST_EXIT_CODE, MEMBER_RECORD};
 use suki_deploy::image::BIN;
 use suki_supervisor::members::{Identity, Slot, folders};
 use suki_supervisor::migration::snapshot_foreign_log;
-use suki_supervisor::{IoContext, POLL_INTERVAL, StopSignal};
+use suki_supervisor::{IoContext, POLL_INTERVAL, StopSignal, Tie};
 
 /// The exit code of a process that has lost another one of its fault domain.
 const DOMAIN_LOST: i32 = 3;
@@ -137,7 +137,7 @@ impl Args {
     /// Runs the process once, and passes a stop signal on to it.
     fn run(&self, stop: &StopSignal) -> suki_supervisor::Result<ExitStatus> {
         let program = &self.command[0];
-        let mut child = Command::new(program).args(&self.command[1..]).spawn().context("start", program)?;
+        let mut child = Command::new(program).args(&self.command[1..]).spawn_tied().context("start", program)?;
         while stop.received().is_none() {
             match child.try_wait().context("wait for", program)? {
                 Some(status) => return Ok(status),
@@ -145,7 +145,7 @@ impl Args {
             }
         }
         // It may have exited just now.
-        let _ = kill_process(Pid::from_child(&child), Signal::TERM);
+        let _ = kill_process(child.pid(), Signal::TERM);
         child.wait().context("wait for", program)
     }
 }

@@ -7,6 +7,7 @@ use crate::build::scratch::Scratch;
 use crate::build::{cache, generate, workspace};
 use crate::input::read;
 use crate::problem::{Problem, reason};
+use crate::service::advice;
 use crate::service::counters::Counted;
 use crate::service::{cluster, supervisor};
 use crate::text::Text;
@@ -19,6 +20,7 @@ use suki_supervisor::{Migration, RunDirectory, StopSignal, executables};
 
 /// Copies, builds, counts, writes.
 pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
+    advice::record_paths(args.data.as_deref(), Some(&args.file));
     let asked = StopSignal::listen()?;
     let source = read::source(&args.file)?;
     let program = read::usable(&source, "profile", ui)?;
@@ -70,8 +72,10 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
 fn copy(data: &Path, to: &Path) -> Result<String, Problem> {
     let problem = |error: std::io::Error| Problem::could_not_run(format!("{}: {}", data.display(), reason(&error)));
     let text = std::fs::read_to_string(data.join(PLAN)).map_err(|error| {
-        problem(error)
-            .help("start it again with this version of `suki-opt run FILE --data DIR`, which records the plan there")
+        problem(error).help(format!(
+            "start it again with this version of `{}`, which records the plan there",
+            advice::suki_opt("run FILE --data DIR")
+        ))
     })?;
     suki_supervisor::migration::files::copy(data, to, false)?;
     Ok(text)
@@ -82,8 +86,10 @@ fn fetch(name: &str, args: &Args, to: &Path) -> Result<String, Problem> {
     let kubectl = args.cluster.connect(&[["list", "pods"], ["create", "pods/exec"]])?;
     let found = cluster::find(&kubectl, name)?;
     let Some(text) = found.plan.clone() else {
-        return Err(Problem::could_not_run(format!("cannot determine which plan of {name} is running"))
-            .help("run `suki-opt deploy` again: this version records the plan in the cluster"));
+        return Err(Problem::could_not_run(format!("cannot determine which plan of {name} is running")).help(format!(
+            "run `{}` again: this version records the plan in the cluster",
+            advice::suki_opt("deploy FILE")
+        )));
     };
     found.download(to)?;
     Ok(text)

@@ -73,8 +73,9 @@ impl Server {
             &[CLOSURE_SERVER.to_string()],
         )?;
         drop(building);
-        // The server ends with its standard input, and nobody looks at signals while states are explored.
-        asked.make_fatal();
+        // Nothing polls for signals while states are explored, so the listener ends here.
+        asked.check()?;
+        drop(asked);
         let mut command = Command::new(folder.executable(CLOSURE_SERVER));
         command.stdout(Stdio::piped());
         let started = ChildProcess::spawn(CLOSURE_SERVER.into(), command, folder.log(CLOSURE_SERVER));

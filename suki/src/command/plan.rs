@@ -8,6 +8,7 @@ use std::io::Write;
 use std::path::Path;
 use std::process::{Command, ExitCode, Stdio};
 use suki_runtime::log;
+use suki_supervisor::{CommandLine, Tie};
 
 /// Names another `suki-opt` than that in the path.
 const OPTIMIZER: &str = "SUKI_OPT";
@@ -53,7 +54,7 @@ pub(super) fn find(flow: &Flow, flags: &[String], emit: &str) -> Result<String, 
     let mut command = optimizer();
     command.args(["-", "--for-rust", "--emit", &emit]).args(flags).env(STDIN_NAME, &flow.name).stdin(Stdio::piped());
     command.envs(std::env::current_exe().ok().filter(|_| can_count(flow)).map(|own| (COUNTER, own)));
-    let mut child = command.spawn().map_err(|error| missing(&command, &error))?;
+    let mut child = command.spawn_tied().map_err(|error| missing(&command, &error))?;
     if let Some(mut input) = child.stdin.take() {
         // If it ends early, it says itself why.
         let _ = input.write_all(flow.program.to_string().as_bytes());
@@ -76,10 +77,10 @@ pub(super) fn plan(flow: &Flow, flags: &[String]) -> Result<(), Failure> {
     // Says now what would only be found when it runs.
     Kept::read(flow)?.map_or(Ok(()), |kept| kept.executable(flow).map(drop))?;
     log::product(&format!("wrote {}; commit it with the source, and run it with `cargo run -- run`", path.display()));
-    let name = &flow.name;
-    log::product(&format!(
-        "for an explanation: `cargo run -- ir > {name}.ir`, then `suki-opt explain {name}.ir --for-rust`"
-    ));
+    let file = format!("{}.ir", flow.name);
+    let print = CommandLine::new("cargo run -- ir >").arg(&file);
+    let explain = CommandLine::new("suki-opt explain").arg(&file).words("--for-rust");
+    log::product(&format!("for an explanation: `{print}`, then `{explain}`"));
     Ok(())
 }
 
@@ -98,7 +99,7 @@ pub(super) fn store(path: &Path, text: &str) -> std::io::Result<()> {
 pub(super) fn recheck(path: &Path, text: &str) -> Result<Option<String>, Failure> {
     let mut command = optimizer();
     command.arg("recheck").arg("--").arg(path).stdin(Stdio::piped()).stdout(Stdio::piped());
-    let ended = command.spawn().and_then(|mut child| {
+    let ended = command.spawn_tied().and_then(|mut child| {
         // If it ends early, it reports the cause itself.
         let _ = child.stdin.take().map(|mut input| input.write_all(text.as_bytes()));
         child.wait_with_output()

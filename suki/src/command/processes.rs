@@ -63,8 +63,9 @@ pub(super) fn install(
     let report = |progress: Progress<'_>| match progress {
         Progress::Restarting { failure, .. } => log::plain(&format!("warning: {failure}; it restarts")),
         Progress::RequestFailed(failure) => log::plain(&format!("warning: {failure}")),
-        Progress::MemberLost { member, why, .. } => {
-            log::plain(&format!("warning: {member} is lost: {why}; `cargo run -- member list DIR` prints the fix"));
+        Progress::MemberLost { member, why, data, .. } => {
+            let list = suki_supervisor::CommandLine::new("cargo run -- member list").arg(data);
+            log::plain(&format!("warning: {member} is lost: {why}; `{list}` prints the fix"));
         }
         Progress::Note(text) | Progress::Output(text) => log::plain(text),
         Progress::Migration(report) if report.is_possible() => {

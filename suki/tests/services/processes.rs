@@ -131,7 +131,7 @@ fn state_timers_idempotency_keys_and_clients_survive_an_upgrade_and_a_restore() 
         assert!(text.contains(r#""Tally":{"a":{"bonus":7,"sum":6}}"#), "{text}");
         running.stop(Signal::TERM);
         let text = call(&running, 2, "migrate data --live").text();
-        assert!(text.contains("`cargo run -- run --data DIR --http PORT`"), "{text}");
+        assert!(text.contains("`cargo run -- run --data data --http PORT`"), "{text}");
         std::fs::remove_dir_all(running.folder.join("data")).expect("it exists");
         let text = call(&running, 2, "restore backup --data data").succeeds().text();
         assert!(text.contains("/data keeps") && !text.contains("incomplete-"), "{text}");

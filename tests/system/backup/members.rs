@@ -38,7 +38,7 @@ fn a_resized_store_is_restored_without_a_lost_member() {
     let summary = backup(&[&[&*data, &out], &without[..]].concat());
     assert_eq!(summary["processes"], json!(["nodes/0/0", "nodes/2/0", "nodes/3/0"]));
 
-    tool(&["restore", &out, "--data", &restored]).exits(0, "member replace DIR nodes/4");
+    tool(&["restore", &out, "--data", &restored]).exits(0, &format!("member replace {restored} nodes/4"));
     let mut service = serve(file, &restored);
     assert_eq!([read(&service, 1), read(&service, 2)], [1_001, 1_002]);
     for member in ["nodes/1", "nodes/4"] {

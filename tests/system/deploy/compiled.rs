@@ -96,6 +96,6 @@ fn a_program_in_rust_goes_on_with_its_state_on_kubernetes() {
     assert!(served["processes"].as_u64() > Some(3), "{served}");
     assert_eq!(order(), [5, 30]);
 
-    assert_eq!(cluster.suki_opt(&["undeploy", "shop", "--delete-data"]).code, 0);
+    assert_eq!(cluster.suki_opt(&["undeploy", "shop", "--delete-data", "--yes"]).code, 0);
     assert_eq!(uids(), before);
 }

@@ -267,7 +267,7 @@ fn a_service_in_rust_is_rolled_by_kubectl_and_administered_on_kubernetes() {
 
     cluster.suki_opt(&["admin", "keys", "--deployed", "tally", "--key", "a"]).prints(0, &["\"total\":7"]);
     cluster.suki_opt(&["admin", "retry", "--deployed", "tally", "failed/7/42"]).exits(1, "cannot retry failed/7/42");
-    assert_eq!(cluster.suki_opt(&["undeploy", "tally", "--delete-data"]).code, 0);
+    assert_eq!(cluster.suki_opt(&["undeploy", "tally", "--delete-data", "--yes"]).code, 0);
     let kinds = "all,networkpolicies,serviceaccounts,rolebindings,roles";
     assert_eq!(cluster.kubectl(&["get", kinds, "-l", "app.kubernetes.io/name=tally", "-o", "name"]), "");
 }

@@ -97,8 +97,13 @@ fn flags_that_do_not_change_existing_volumes_are_reported() {
     let cluster = StandIn::new("disk");
     cluster.cluster().objects.push(json!({ "kind": "StorageClass", "metadata": { "name": "fast" } }));
     check(&deploy(&cluster, &[]), &[], &["new volumes"]);
-    let words =
-        ["--disk 20Gi applies only", "has 10Gi", "kubectl patch pvc -n default data-app-", "class fast applies"];
+    let words = [
+        "--disk 20Gi applies only",
+        "has 10Gi",
+        "kubectl patch pvc data-app-",
+        " --namespace default`",
+        "class fast applies",
+    ];
     check(&deploy(&cluster, &["--disk", "20Gi", "--storage-class", "fast"]), &words, &[]);
 
     // The claims have been expanded, and their templates have not.

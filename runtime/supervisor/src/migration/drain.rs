@@ -222,8 +222,8 @@ impl Migration<'_> {
         // A message in flight may violate a guard. The migration examines the state afterwards.
         command.args(args.to_args()).env(DRAINING, "1");
         command.envs((timers == Timers::Stopped).then_some((TIMERS_STOPPED, "1")));
-        let child =
-            ChildProcess::spawn(name.clone(), command, dir.log(&format!("{name}/old"))).context("start", name)?;
+        let child = ChildProcess::spawn_with_scratch(name.clone(), command, dir.log(&format!("{name}/old")))
+            .context("start", name)?;
         Ok((child, socket))
     }
 

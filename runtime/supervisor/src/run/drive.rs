@@ -145,8 +145,8 @@ fn command(dir: &RunDirectory, flags: &[String]) -> Command {
 
 /// Starts the load driver; its lines come from a thread.
 fn start(command: Command, dir: &RunDirectory) -> Result<(ChildProcess, Receiver<String>)> {
-    let mut client =
-        ChildProcess::spawn(CLIENT.into(), command, dir.log(CLIENT)).context("start", "the load driver")?;
+    let mut client = ChildProcess::spawn_with_scratch(CLIENT.into(), command, dir.log(CLIENT))
+        .context("start", "the load driver")?;
     let (lines, received) = channel();
     if let Some(stdout) = client.child.stdout.take() {
         // It ends with the process.

@@ -9,12 +9,12 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read, Seek, Write};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Stdio};
+use std::process::Command;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::time::{Duration, Instant};
 use suki_benches::Error;
 use suki_benches::remote::{Connection, STORE};
-use suki_supervisor::{POLL_INTERVAL, StopSignal};
+use suki_supervisor::{POLL_INTERVAL, StopSignal, TiedChild};
 
 /// The time within which a host must reply. It is shorter than the silence that ends an agent, so the other hosts outlast it.
 const REPLY_TIME_MAX: Duration = Duration::from_secs(20);
@@ -46,7 +46,7 @@ impl Upload {
 /// A running command on a host. Dropping it closes its input.
 pub struct Ssh<'a> {
     host: &'a str,
-    child: RefCell<Child>,
+    child: RefCell<TiedChild>,
     lines: Receiver<String>,
     errors: File,
     asked: &'a StopSignal,
@@ -55,35 +55,26 @@ pub struct Ssh<'a> {
 impl<'a> Ssh<'a> {
     /// Starts the agent, which is the `program` that the host has stored.
     pub fn agent(host: &'a str, program: &Upload, asked: &'a StopSignal) -> Result<Self, Error> {
-        Self::start(host, &format!("exec {STORE}/{} pod bench", program.name), Stdio::piped(), asked)
+        Self::start(host, &format!("exec {STORE}/{} pod bench", program.name), asked)
     }
 
     /// Starts a `script`, which has no single quote.
-    fn start(host: &'a str, script: &str, input: Stdio, asked: &'a StopSignal) -> Result<Self, Error> {
+    fn start(host: &'a str, script: &str, asked: &'a StopSignal) -> Result<Self, Error> {
         let errors = tempfile::tempfile().map_err(Error::file(std::env::temp_dir()))?;
+        let redirected = errors.try_clone().map_err(Error::file(std::env::temp_dir()))?;
         // The login shell may have another syntax, and starts in `/` if the home directory is missing.
-        let mut ssh = suki_deploy::hosts::ssh(host, &format!("exec sh -c 'cd && {script}'"));
-        // Ctrl-C does not reach its process group, so this process can wait until the host has cleaned up.
-        let child = errors.try_clone().and_then(|errors| ssh.stdin(input).stderr(errors).process_group(0).spawn());
-        let mut child = child.map_err(|source| Error::Start { program: "ssh".into(), source })?;
-        let (output, (sender, lines)) = (BufReader::new(child.stdout.take().expect("it is a pipe")), channel());
+        let line = format!("sh -c 'cd && {script}'");
+        let configure = |ssh: &mut Command| {
+            // Ctrl-C does not reach its process group, so this process can wait until the host has cleaned up.
+            ssh.stderr(redirected).process_group(0);
+        };
+        let started = suki_deploy::hosts::ssh::Ssh::start(host, &line, configure);
+        let ssh = started.map_err(|source| Error::Start { program: "ssh".into(), source })?;
+        let output = BufReader::new(ssh.output);
+        let (sender, lines) = channel();
         let read = output.split(b'\n').map_while(Result::ok).map(|line| String::from_utf8_lossy(&line).into_owned());
         std::thread::spawn(move || { read }.try_for_each(|line| sender.send(line)));
-        Ok(Self { host, child: child.into(), lines, errors, asked })
-    }
-
-    /// Runs a `script` that prints one line, and returns that line. Only a script with an `input` may take any time.
-    fn ask(host: &str, script: &str, input: Option<File>, asked: &StopSignal) -> Result<String, Error> {
-        // The startup files of the shell may print other lines.
-        const MARK: &str = "suki-reply:";
-        let limit = if input.is_some() { Duration::MAX } else { REPLY_TIME_MAX };
-        let script = format!("reply=$({script}) && echo {MARK}$reply");
-        let ssh = Ssh::start(host, &script, input.map_or_else(Stdio::null, Stdio::from), asked)?;
-        loop {
-            if let Some((_, reply)) = ssh.line_within(limit)?.split_once(MARK) {
-                return Ok(reply.into());
-            }
-        }
+        Ok(Self { host, child: ssh.process.into(), lines, errors, asked })
     }
 
     fn line_within(&self, limit: Duration) -> Result<String, Error> {
@@ -146,26 +137,62 @@ impl Drop for Ssh<'_> {
     }
 }
 
-/// Returns the operating system and the architecture of a host, as `uname -sm` prints them.
-pub fn system(host: &str, asked: &StopSignal) -> Result<String, Error> {
-    Ssh::ask(host, "uname -sm", None, asked)
+/// One login that copies files to the [`STORE`] of a host.
+///
+/// The host requests each file that it lacks by name, and gets nothing else until it has stored that file. A `head` that reads ahead
+/// therefore loses no bytes.
+pub struct Transfer<'a> {
+    ssh: Ssh<'a>,
+    files: &'a [&'a Upload],
+    /// The operating system and the architecture of the host, as `uname -sm` prints them.
+    pub system: String,
 }
 
-/// Copies the `files` that a host lacks, and removes those that no measurement has used for some days.
-pub fn copy(host: &str, files: &[&Upload], asked: &StopSignal) -> Result<(), Error> {
-    let names = Vec::from_iter(files.iter().map(|it| it.name.as_str())).join(" ");
-    let script = format!(
-        "mkdir -p {STORE} && cd {STORE} && for name in {names}; do if test -x $name; then touch $name; else echo $name; fi; done \
-         && find . -maxdepth 1 -type f -mtime +{UNUSED_DAYS_MAX} -exec rm -f {{}} +"
-    );
-    let missing = Ssh::ask(host, &script, None, asked)?;
-    for Upload { path, bytes, name } in files.iter().filter(|it| missing.contains(&it.name)) {
+impl<'a> Transfer<'a> {
+    /// The line with which the host reports that it has all files.
+    const COMPLETE: &'static str = "complete";
+
+    /// Logs in, and reads the system of the host. Nothing changes there before [`Transfer::copy`].
+    pub fn open(host: &'a str, files: &'a [&'a Upload], asked: &'a StopSignal) -> Result<Self, Error> {
+        let entries = Vec::from_iter(files.iter().map(|it| format!("{}:{}", it.name, it.bytes))).join(" ");
         // An interrupted copy must not get the name of a complete one.
+        let receive = "echo $name && part=$(mktemp part.XXXXXX) && head -c $bytes >$part && test $(wc -c <$part) -eq $bytes \
+                       && chmod +x $part && mv $part $name || { rm -f $part; exit 1; }";
+        let complete = Self::COMPLETE;
         let script = format!(
-            "cd {STORE} && part=$(mktemp part.XXXXXX) && {{ cat >$part && test $(wc -c <$part) -eq {bytes} && chmod +x $part \
-             && mv $part {name} || {{ rm -f $part; false; }}; }}"
+            "uname -sm && read -r start && mkdir -p {STORE} && cd {STORE} || exit 1; \
+             for entry in {entries}; do name=${{entry%:*}}; bytes=${{entry#*:}}; \
+             if test -x $name; then touch $name; else {receive}; fi; done; \
+             find . -maxdepth 1 -type f -mtime +{UNUSED_DAYS_MAX} -exec rm -f {{}} + && echo {complete}"
         );
-        Ssh::ask(host, &script, Some(File::open(path).map_err(Error::file(path))?), asked)?;
+        let ssh = Ssh::start(host, &script, asked)?;
+        let system = ssh.receive()?;
+        Ok(Self { ssh, files, system })
     }
-    Ok(())
+
+    /// Copies the files that the host lacks, and removes those that no measurement has used for some days.
+    pub fn copy(self) -> Result<(), Error> {
+        let Self { ssh, files, .. } = self;
+        ssh.send("start")?;
+        let mut input = ssh.child.borrow_mut().stdin.take().expect("it has just been written to");
+        let (sender, queue) = channel::<Vec<u8>>();
+        // A write may block for long, so another thread does it, and this one notices Ctrl-C.
+        std::thread::spawn(move || queue.iter().try_for_each(|contents| input.write_all(&contents)));
+        let mut limit = REPLY_TIME_MAX;
+        loop {
+            let line = ssh.line_within(limit)?;
+            if line == Self::COMPLETE {
+                return Ok(());
+            }
+            let unexpected = || Error::Side(format!("{} gave an unexpected reply: {line}", ssh.host));
+            let Upload { path, bytes, .. } = files.iter().find(|it| it.name == line).ok_or_else(unexpected)?;
+            let contents = std::fs::read(path).map_err(Error::file(path))?;
+            if contents.len() != *bytes {
+                return Err(Error::file(path)(io::Error::other("it has changed during the measurement")));
+            }
+            // If a write has failed, the connection has ended, and the next line reports that.
+            let _ = sender.send(contents);
+            limit = Duration::MAX;
+        }
+    }
 }
