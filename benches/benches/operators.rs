@@ -7,7 +7,7 @@
 use criterion::measurement::WallTime;
 use criterion::{BenchmarkGroup, Criterion, criterion_group, criterion_main};
 use std::hint::black_box;
-use suki_runtime::op::{Delta, Groups, Join, Keyed, Quorum, Side, Unique, UniqueJoin};
+use suki_runtime::op::{Delta, Groups, Join, Keyed, Quorum, Repeat, Side, Unique, UniqueJoin};
 
 /// Keys in the state at the same time.
 const KEYS: u64 = 1_000;
@@ -29,8 +29,8 @@ fn joins(criterion: &mut Criterion) {
     let mut unique = UniqueJoin::new();
     // The right side of a key comes a thousand keys later and removes the left one.
     each(&mut group, "unique/both sides", |number| {
-        black_box(unique.left(number + KEYS, [number; 3]));
-        black_box(unique.right(number, number));
+        black_box(unique.left(number + KEYS, [number; 3], Repeat::Violation("unique")));
+        black_box(unique.right(number, number, Repeat::Violation("unique")));
     });
     let mut join = Join::new();
     each(&mut group, "repeated/a pair", |number| {

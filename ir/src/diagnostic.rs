@@ -1,12 +1,15 @@
 //! Errors and warnings about a text, with a code each.
 
 use crate::Span;
+use serde::{Deserialize, Serialize};
 
 /// One error or warning.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Diagnostic {
     /// What rule of the language is broken.
     pub code: Code,
+    /// The severity of its code, except that a predicted loss is a warning until a front end [refuses](Self::refusing_loss) it.
+    pub severity: Severity,
     /// The headline.
     pub message: String,
     /// The culprit.
@@ -33,12 +36,22 @@ pub struct Word {
 impl Diagnostic {
     /// A diagnostic with a headline only.
     pub fn new(code: Code, span: Span, message: impl Into<String>) -> Self {
-        Self { code, message: message.into(), span, word: None, label: String::new(), notes: Vec::new(), help: None }
+        Self {
+            code,
+            severity: code.initial_severity(),
+            message: message.into(),
+            span,
+            word: None,
+            label: String::new(),
+            notes: Vec::new(),
+            help: None,
+        }
     }
 
     /// Says it more exactly than the code it was made with.
     pub fn code(mut self, code: Code) -> Self {
         self.code = code;
+        self.severity = code.initial_severity();
         self
     }
 
@@ -72,9 +85,23 @@ impl Diagnostic {
         self
     }
 
+    /// Turns a predicted loss into an error, whose help names the attribute that accepts it. Returns any other diagnostic unchanged.
+    ///
+    /// Only front ends call this. Plans and stored programs have no such attributes, and must remain valid.
+    #[must_use]
+    pub fn refusing_loss(mut self) -> Self {
+        if self.code.is_loss() {
+            let code = self.code.as_str();
+            let accept = format!("to accept the loss, write `#[accept({code})]` before this statement");
+            self.severity = Severity::Error;
+            self.help = Some(self.help.map_or_else(|| accept.clone(), |help| format!("{help}\n{accept}")));
+        }
+        self
+    }
+
     /// Whether the program cannot be used.
     pub fn is_error(&self) -> bool {
-        self.code.severity() == Severity::Error
+        self.severity == Severity::Error
     }
 }
 
@@ -90,8 +117,8 @@ pub enum Severity {
 macro_rules! codes {
     ($($(#[$doc:meta])* $name:ident = $code:literal, $severity:ident;)*) => {
         /// The rules of the language that a text can break.
-        #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-        pub enum Code { $($(#[$doc])* $name,)* }
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
+        pub enum Code { $($(#[$doc])* #[serde(rename = $code)] $name,)* }
 
         impl Code {
             /// All codes.
@@ -116,6 +143,25 @@ macro_rules! codes {
 }
 
 impl Code {
+    /// The errors that predict lost or repeated elements. `#[accept(..)]` on a statement accepts one of them.
+    pub const LOSSES: [Code; 6] = [
+        Code::VolatileState,
+        Code::RestsOnLoss,
+        Code::NoRetries,
+        Code::UnreadLate,
+        Code::LostItems,
+        Code::EarlyWatermark,
+    ];
+
+    /// Returns whether it is one of the [`Code::LOSSES`].
+    pub fn is_loss(self) -> bool {
+        Code::LOSSES.contains(&self)
+    }
+
+    fn initial_severity(self) -> Severity {
+        if self.is_loss() { Severity::Warning } else { self.severity() }
+    }
+
     /// Whether it is about what a program has nowhere, so that nothing can be said while a part of it is missing.
     pub(crate) fn is_of_the_whole(self) -> bool {
         matches!(self, Code::NoOutput | Code::BadWorkload)
@@ -161,7 +207,7 @@ codes! {
     AffinityConflict = "S0018", Error;
     /// A stream that nothing reads.
     Unused = "S0019", Warning;
-    /// State that is never freed, or that a watermark frees too early.
+    /// State that is never freed.
     Unbounded = "S0020", Warning;
     /// A program without output.
     NoOutput = "S0021", Error;
@@ -182,9 +228,9 @@ codes! {
     /// A `recover` of another type than what is written.
     RecoverType = "S0029", Error;
     /// State that a restart of its location forgets.
-    VolatileState = "S0030", Warning;
+    VolatileState = "S0030", Error;
     /// An operator that needs every element, on a stream that may lose some.
-    RestsOnLoss = "S0031", Warning;
+    RestsOnLoss = "S0031", Error;
     /// A key or an order by a type that has none.
     NoKeyType = "S0032", Error;
     /// A message type that contains itself.
@@ -320,7 +366,7 @@ codes! {
     /// State or an effect at a lazy location that cannot be restored from a prefix of the log.
     LazyState = "S0101", Error;
     /// Clients of a `#[rejoin]` cluster that do not retry, or retries that a `#[unique]` input does not declare.
-    NoRetries = "S0102", Warning;
+    NoRetries = "S0102", Error;
     /// A flow that takes the founders of a cluster for all its members.
     CountsFounders = "S0103", Warning;
     /// Streams of different scopes at one operator, or a scope that is not entered from its parent.
@@ -336,7 +382,7 @@ codes! {
     /// An operator or a location that cannot be part of a scope.
     NotInScope = "S0109", Error;
     /// A `window` whose late elements are dropped.
-    UnreadLate = "S0110", Warning;
+    UnreadLate = "S0110", Error;
     /// An epoch with both durable and volatile participants.
     PartlyDurable = "S0111", Warning;
     /// An operator that does not fit the kind of its scope, or an epoch without an entry.
@@ -344,7 +390,9 @@ codes! {
     /// A `write_to` in a loop, or at several instances.
     WrongWriter = "S0113", Error;
     /// A volatile state at a lazy location that reads a `source_iter`.
-    LostItems = "S0114", Warning;
+    LostItems = "S0114", Error;
     /// Finite sources whose end does not reach an epoch or the end of the program.
     BlockedEnd = "S0115", Warning;
+    /// A watermark that is the unordered output of its own operator.
+    EarlyWatermark = "S0116", Error;
 }

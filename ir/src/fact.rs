@@ -1,6 +1,6 @@
 //! What the author states about a stream for the optimizer's sake.
 
-use crate::Program;
+use crate::{Code, Program};
 use serde::{Deserialize, Serialize};
 
 /// The first name in the determinant of an `#[agree]`.
@@ -50,6 +50,8 @@ pub enum Fact {
     Synced,
     /// `#[volatile]`: at a lazy location, the elements of this stream and the state of its operator need not survive a crash.
     Volatile,
+    /// `#[accept(S0031)]`: the author accepts the losses that this code predicts for the operators of this statement.
+    Accept(Code),
 }
 
 /// The fields that a `#[unique]`, `#[fd]` or `#[agree]` names.
@@ -72,6 +74,11 @@ impl Fact {
         matches!(self, Fact::Fd { determinant, .. } if determinant.first().is_some_and(|name| name == ALL_MEMBERS))
     }
 
+    /// Returns whether the fact is an `#[accept]`.
+    pub fn is_acceptance(&self) -> bool {
+        matches!(self, Fact::Accept(_))
+    }
+
     /// Returns the fields that the fact constrains, if it is about the values of elements.
     pub(crate) fn constrained(&self) -> Option<Constrained<'_>> {
         let (attribute, determinant, dependent) = match self {
@@ -85,11 +92,14 @@ impl Fact {
 }
 
 impl Program {
-    /// Returns the program without its `#[agree]` facts. Programs that differ only in these have the same plans and stored state.
+    /// Returns the program without `#[agree]` and `#[accept]`, which only checks read. Programs that differ only in these have the
+    /// same plans and stored state.
     #[must_use]
     pub fn without_agreement(&self) -> Program {
         let mut program = self.clone();
-        program.operators.iter_mut().for_each(|operator| operator.facts.retain(|fact| !fact.is_agreement()));
+        for operator in &mut program.operators {
+            operator.facts.retain(|fact| !fact.is_agreement() && !fact.is_acceptance());
+        }
         program
     }
 }

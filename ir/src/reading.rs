@@ -1,6 +1,6 @@
 //! Reading a program with its files: its syntax by `text`, what follows from it by `check`.
 
-use crate::check::{implicitly_lossy_hop, infer_whole, is_own_growth};
+use crate::check::{implicitly_lossy_hop, infer_whole, is_own_growth, without_acceptances};
 use crate::positions::written_out;
 use crate::source::Sources;
 use crate::text::{self, Load, Read};
@@ -48,7 +48,13 @@ pub fn read_with_earlier_flows(name: &str, text: &str, load: &mut Load) -> Readi
     read_sources(sources, load)
 }
 
-fn read_sources(mut sources: Sources, load: &mut Load) -> Reading {
+fn read_sources(sources: Sources, load: &mut Load) -> Reading {
+    // A predicted loss becomes an error last, because the program must be complete despite it.
+    let reading = checked(sources, load);
+    Reading { diagnostics: reading.diagnostics.into_iter().map(Diagnostic::refusing_loss).collect(), ..reading }
+}
+
+fn checked(mut sources: Sources, load: &mut Load) -> Reading {
     let Read { program, mut diagnostics, lacks_names, shards, notes } = text::parsed(&mut sources, load);
     let (streams, found) = infer_whole(&program);
     let is_partial = diagnostics.iter().any(Diagnostic::is_error);
@@ -63,7 +69,8 @@ fn read_sources(mut sources: Sources, load: &mut Load) -> Reading {
     };
     diagnostics.extend(found.iter().filter(|found| !is_hidden(found)).cloned().map(placed));
     if !shards.is_empty() && !diagnostics.iter().any(Diagnostic::is_error) {
-        match sharding::expand(written_out(program.clone()), &shards) {
+        // Facts affect the names in an expansion, and stored data depends on those.
+        match sharding::expand(written_out(without_acceptances(program.clone())), &shards) {
             Ok(expanded) => {
                 let expanded = expanded.with_record_of(written_out(program.clone()), notes);
                 let (streams, more) = infer_whole(&expanded);

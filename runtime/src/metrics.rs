@@ -13,7 +13,7 @@ use std::fmt::{Display, Write as _};
 /// A monotonic counter: name, description, value.
 type Total = (&'static str, &'static str, u64);
 
-fn totals(net: &Net) -> [Total; 14] {
+fn totals(net: &Net) -> [Total; 15] {
     let counters = &net.cx.counters;
     [
         ("cpu_ns", "CPU time of the process", process_cpu_ns()),
@@ -30,6 +30,7 @@ fn totals(net: &Net) -> [Total; 14] {
         ("clients_overflowed", "connections closed because their client did not read", counters.clients_overflowed),
         ("reconnects", "reconnections to peers", counters.reconnects),
         ("crashed", "peers declared crashed", counters.crashed),
+        ("false_facts", "elements whose key contradicts a #[unique] fact", counters.false_facts),
     ]
 }
 

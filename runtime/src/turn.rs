@@ -3,6 +3,7 @@
 //! The caller then commits the turn as its [`Storage`](crate::net::Storage) requires.
 
 use crate::net::Net;
+use crate::op::violation;
 use crate::{Flush, Node, answers};
 
 /// Passes pending stages, changes of members and the process's own messages to the node, runs it, and queues its notices.
@@ -15,6 +16,9 @@ pub(crate) fn step(node: &mut dyn Node, net: &mut Net) {
     // A reply that leaves at once must not overtake the rows before it.
     answers::buffering(net.cx.flush != Flush::Each, || node.turn(net));
     net.send_notices();
+    if violation::is_pending() {
+        report_violations(net);
+    }
     net.cx.counters.turns += 1;
     if net.cx.storage.is_durable() {
         assert_eq!(net.cx.counters.writes, writes, "a durable process sends nothing during a turn");
@@ -23,5 +27,15 @@ pub(crate) fn step(node: &mut dyn Node, net: &mut Net) {
             node.persisted();
             net.again();
         }
+    }
+}
+
+/// Counts the false facts that operators have met in this turn, and logs each stream once.
+#[cold]
+fn report_violations(net: &mut Net) {
+    for (stream, count) in violation::take() {
+        net.cx.counters.false_facts += count;
+        let why = format!("`{stream}` has received a key again, although `#[unique(..)]` excludes that");
+        net.cx.log.once("false_fact", &[("why", &why)]);
     }
 }

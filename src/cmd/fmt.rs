@@ -71,7 +71,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
 /// Prints a program, which must be one, in another form.
 fn convert(file: &Path, form: Form, ui: &Ui) -> Result<(), Problem> {
     let source = read::source(file)?;
-    let program = read::usable(&source, "convert", ui)?;
+    let program = suki_ir::check::with_losses_accepted(&read::usable(&source, "convert", ui)?);
     deliver(
         &source,
         ui,

@@ -70,7 +70,12 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
         Problem::failed(format!("no plan for {} meets all constraints", front.program))
             .help("the table shows the plans that were found")
     })?;
-    args.ir.as_ref().map_or(Ok(()), |path| write(path, &chosen.text))
+    args.ir.as_ref().map_or(Ok(()), |path| write(path, &readable(&chosen.text)))
+}
+
+/// Returns the text of a `plan` with the attributes that accept its losses.
+fn readable(plan: &str) -> String {
+    suki_ir::check::with_losses_accepted(&suki_ir::parse(plan).0).to_string()
 }
 
 /// Plans for all budgets, those that answer sooner, and the one that `search` asks for.
@@ -103,7 +108,7 @@ fn deliver(args: &Args, front: &Front, ui: &Ui) -> Result<(), Problem> {
     let mut files = Vec::new();
     for point in &front.points {
         let name = format!("{}-machines-{:.0}-per-s", point.machines, point.per_s());
-        files.push((format!("{name}.ir"), point.text.clone()));
+        files.push((format!("{name}.ir"), readable(&point.text)));
         if let Some(certificate) = &point.certificate {
             let json = serde_json::to_string(certificate).map_err(|error| Problem::failed(error.to_string()))?;
             files.push((format!("{name}.certificate"), json));

@@ -26,7 +26,7 @@ pub fn diagnostic(sources: &Sources, diagnostic: &Diagnostic) -> String {
         .collect();
     json!({
         "reason": "diagnostic",
-        "level": level(diagnostic.code.severity()),
+        "level": level(diagnostic.severity),
         "code": diagnostic.code.as_str(),
         "message": diagnostic.message,
         "file": located(sources, diagnostic.span).map(|(file, _)| file.name.as_str()),

@@ -1,6 +1,6 @@
 //! The explanation and the advice for a watermark that is not known to wait for earlier keys.
 
-use crate::support::{scratch, suki_opt};
+use crate::support::{read, scratch, suki_opt, with_stdin};
 
 /// Returns the output of `command` for a program whose watermark trails its quorum by a fixed distance.
 fn report(command: &str, vote_ns: u32, count_ns: u32) -> String {
@@ -16,8 +16,20 @@ fn report(command: &str, vote_ns: u32, count_ns: u32) -> String {
     );
     let file = scratch(&format!("trailing_{vote_ns}.ir"), text);
     let run = suki_opt(&[command, file.to_str().expect("the path is UTF-8")]);
-    assert!(run.code == 0 && !run.stderr.contains("S0020"), "{run:?}");
+    assert!(run.code == 0 && !run.stderr.contains("S0020") && !run.stderr.contains("S0116"), "{run:?}");
     Vec::from_iter(run.stdout.split_whitespace()).join(" ")
+}
+
+#[test]
+fn a_watermark_that_drops_keys_is_planned_only_if_it_is_accepted() {
+    let text = read("tests/errors/early_watermark.ir");
+    with_stdin(&["plan", "-"], text.as_bytes()).exits(1, "#[accept(S0116)]");
+    let accepted = text.replace("let finished", "#[accept(S0116)]\nlet finished");
+    for form in ["ir", "json"] {
+        let plan = with_stdin(&["plan", "-", "--emit", form], accepted.as_bytes()).succeeds().stdout;
+        assert!(plan.contains("S0116"), "{plan}");
+        with_stdin(&["check", "-"], plan.as_bytes()).succeeds();
+    }
 }
 
 #[test]

@@ -99,9 +99,11 @@ pub fn disguised(program: &Program, identifiers: &BTreeSet<String>, items: Items
 /// Parses and checks a program.
 pub fn checked(text: &str) -> Program {
     let reading = suki_ir::read("case.ir", text, &mut |_| Err("the tests have no files".into()));
-    let errors = Vec::from_iter(reading.diagnostics.iter().filter(|it| it.is_error()).map(|it| {
-        format!("{}: {}", it.message, text.get(it.span.start as usize..it.span.end as usize).unwrap_or_default())
-    }));
+    // Generated programs lose elements on purpose.
+    let errors =
+        Vec::from_iter(reading.diagnostics.iter().filter(|it| it.is_error() && !it.code.is_loss()).map(|it| {
+            format!("{}: {}", it.message, text.get(it.span.start as usize..it.span.end as usize).unwrap_or_default())
+        }));
     assert!(errors.is_empty(), "{errors:#?}");
     reading.program
 }

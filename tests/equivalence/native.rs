@@ -94,5 +94,10 @@ fn statement(line: &str) -> String {
         line = line.replace("().until(", "_until(").replace(").until(", ", ");
         line = line.replace(".join(", ".join_until(").replace(".quorum(", ".quorum_until(");
     }
+    // Fragments lose elements on purpose.
+    if ["let ", "#[", "clients.output("].iter().any(|start| line.starts_with(start)) {
+        let accepted = suki_ir::Code::LOSSES.map(|code| format!("#[accept({})] ", code.as_str()));
+        line.insert_str(0, &accepted.concat());
+    }
     line
 }

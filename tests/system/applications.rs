@@ -147,7 +147,7 @@ fn clients_are_redirected() {
     };
     assert_eq!([put(1, IDEMPOTENT), put(2, &[]), put(1, IDEMPOTENT), put(3, IDEMPOTENT)], [200, 200, 200, 422]);
     check_json(&served, "POST /requests", r#"{"op": {"Get": 1000000}}"#, 200, &[("value", json!(2))]);
-    assert!(served.gateway().send("GET /openapi.json", &[], "").body.contains("Idempotency-Key"));
+    assert!(served.gateway().send("GET /openapi.json", &[], "").body.contains("\"Idempotency-Key\""));
     check_json(&served, "GET /health", "", 200, &[("healthy", json!(true))]);
     stop(served);
 }

@@ -64,6 +64,27 @@ fn a_script_warns_of_answers_that_never_come() {
     assert_eq!(run.stderr.matches("warning: the script").count(), 2, "{run:?}");
 }
 
+/// Two orders with one number are in flight together, and a third reuses the number later.
+#[test]
+fn a_repeated_unique_key_is_reported_and_gets_no_foreign_reply() {
+    let text = r#"struct Order { number: u64, customer: u64 }
+        process shop; process billing; external clients;
+        #[unique(number)]
+        let orders: (ClientId, Order) = clients.input::<Vec<Order>>("orders").send(shop)
+            .flat_map(|(client, orders)| orders.into_iter().map(move |order| (client, order)));
+        let receipts = orders.map(|(_, order)| order).send(billing).map(|order| (order.number, order.customer)).send(shop);
+        let replies = orders.map(|(client, order)| (order.number, client)).join(receipts);
+        clients.output("receipts", replies.map(|(_, reply)| reply));"#;
+    let lines = [
+        r#"{"port":"orders","client":1,"value":[{"number":7,"customer":10},{"number":7,"customer":11}],"wait":true}"#,
+        r#"{"port":"orders","client":2,"value":[{"number":7,"customer":20}]}"#,
+    ];
+    let (file, script) = (scratch("repeated.ir", text), scratch("repeated.jsonl", lines.join("\n")));
+    let run = run(&mut runner(&[utf8(&file), "--plan", "source", "--script", utf8(&script)]));
+    assert_eq!((run.code, run.stdout.as_str()), (1, "{\"port\":\"receipts\",\"client\":2,\"value\":20}\n"), "{run:?}");
+    assert!(run.stderr.contains("`replies` has received a key again"), "{run:?}");
+}
+
 #[test]
 fn a_script_fails_if_a_process_cannot_decode_its_request() {
     let text = r#"struct Odd(#[serde(skip_serializing, deserialize_with = "serde::Deserialize::deserialize")] u64, u8);

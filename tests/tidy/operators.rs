@@ -24,7 +24,9 @@ const SOUND_DEFAULTS: [(&str, &[&str]); 3] = [
     (
         "They ask for an operator by its name, for its own parameters.",
         &[
+            "ir/src/check/bound.rs::passes_copies",
             "ir/src/check/bound.rs::quorum_frees",
+            "ir/src/check/bound.rs::streams_with_copies",
             "verification/src/states.rs::persists_partial_results",
             "verification/src/states.rs::readers",
             "verification/src/states.rs::unmatched",

@@ -137,7 +137,14 @@ impl Writer {
         let reply = if replies.len() > 1 { Some(json!({ "anyOf": replies })) } else { replies.pop() };
         let mut operation = self.call(&input.operation, reply);
         operation["requestBody"] = json!({ "required": true, "content": content(body) });
-        if accepts_idempotency_key(interface.program, &input.name) { self.idempotent(operation) } else { operation }
+        if accepts_idempotency_key(interface.program, &input.name) {
+            return self.idempotent(operation);
+        }
+        operation["responses"]["400"] = self.failed(
+            "not applied: the request is invalid, or has the header Idempotency-Key, which this input cannot honor; \
+             for a body, the error gives the position",
+        );
+        operation
     }
 
     fn method(&mut self, method: &Method) -> Value {

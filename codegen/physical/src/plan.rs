@@ -3,7 +3,7 @@
 use crate::stages::{Lowered, lower};
 use crate::{BuildSideRule, Edge, Evaluation, Schedule, Stages, Storage, TickPlan, Topology, operators};
 use std::cell::LazyCell;
-use suki_ir::check::{Constraint, Transparency, Vocabulary, constraints};
+use suki_ir::check::{Constraint, Transparency, Vocabulary, constraints, streams_with_copies};
 use suki_ir::dataflow::Dataflow;
 use suki_ir::durability::Durability;
 use suki_ir::{Kind, LocationId, LocationKind, Op, OperatorId, Program, Shape, Stream, TickId, Ty};
@@ -27,6 +27,8 @@ pub struct PhysicalPlan {
     pub(crate) durability: Durability,
     /// By operator: the result of [`has_window`](Self::has_window).
     windows: Vec<bool>,
+    /// By operator: whether its result may have copies although all facts are true.
+    copies: Vec<bool>,
 }
 
 impl PhysicalPlan {
@@ -63,7 +65,14 @@ impl PhysicalPlan {
     ) -> Self {
         let (durability, (topology, ticks, schedule)) = (Durability::of(&program, &streams), Default::default());
         let windows = windows(&program, &streams);
-        let mut plan = Self { program, streams, topology, ticks, stages, schedule, dataflow, durability, windows };
+        let is_freeing_quorum =
+            |id: OperatorId| dataflow.frees[id.index()] && matches!(program.operator(id).op, Op::Quorum { .. });
+        let copies = match program.operator_ids().any(is_freeing_quorum) {
+            true => streams_with_copies(&program),
+            false => vec![false; program.operators.len()],
+        };
+        let mut plan =
+            Self { program, streams, topology, ticks, stages, schedule, dataflow, durability, windows, copies };
         (plan.topology, plan.ticks) = (Topology::of(&plan), TickPlan::of(&plan, rule));
         plan
     }
@@ -81,6 +90,13 @@ impl PhysicalPlan {
     /// Returns whether a join can drop a pair after it has matched, or a quorum a key after all members have voted.
     pub fn frees(&self, id: OperatorId) -> bool {
         self.dataflow.frees[id.index()]
+    }
+
+    /// Returns whether an operator that [frees](Self::frees) its state may get a key again at the input `position`, although all
+    /// facts are true. Otherwise a repeated key is a violation, which the operator reports.
+    pub fn allows_repeats(&self, id: OperatorId, position: usize) -> bool {
+        let stream = if matches!(self.op(id), Op::Quorum { .. }) { id } else { self.input(id, position) };
+        self.copies[stream.index()]
     }
 
     /// Returns whether an operator is a quorum that may look its keys up by their positions, instead of hashing them.

@@ -46,7 +46,8 @@ impl Transducer<'_> {
         let passes = self.passes(id, 2, &lent);
         if self.plan.frees(id) {
             let passes = passes.map(|passes| quote!(#passes &&));
-            return quote!(#bind if #passes let Some(#joined) = self.#field.#side(#key, #value) { #next });
+            let repeat = self.repeat(id, position);
+            return quote!(#bind if #passes let Some(#joined) = self.#field.#side(#key, #value, #repeat) { #next });
         }
         let pairs = quote!(self.#field.#side(#key, #value); while let Some(#joined) = self.#field.pop() { #next });
         if let Some(passes) = passes { quote!(#bind if #passes { #pairs }) } else { quote!(#bind #pairs) }
@@ -70,7 +71,9 @@ impl Transducer<'_> {
         let [member, vote, found, stored] = ["member", "vote", "key", "new_key"].map(|role| self.variable(id, role));
         let (name, call) = (self.result(id), self.call(id, "", key, &[quote!(#vote)]));
         let next = self.emit(id, &Element::owned(&name));
-        let (frees, check) = (self.plan.frees(id), self.check_key(id, 0, &quote!(#stored)));
+        let repeat = self.repeat(id, 0);
+        let frees = if self.plan.frees(id) { quote!(Some(#repeat)) } else { quote!(None) };
+        let check = self.check_key(id, 0, &quote!(#stored));
         let bind = if self.clones_argument(key) {
             let whole = self.take(element, ty);
             quote!(let (#member, #found) = #whole;)
@@ -86,6 +89,15 @@ impl Transducer<'_> {
         let position = self.variable(id, "position");
         let vote = vote(if self.plan.has_window(id) { quote!(&#position) } else { quote!(&()) });
         quote!(#bind let #position = #mark; if self.#low.passes(&#position) && #vote { #next })
+    }
+
+    /// Returns the meaning of a repeated key at the input `position` of an operator that frees its state.
+    fn repeat(&self, id: OperatorId, position: usize) -> TokenStream {
+        if self.plan.allows_repeats(id, position) {
+            return quote!(suki_runtime::op::Repeat::Allowed);
+        }
+        let name = self.plan.names.get(id);
+        quote!(suki_runtime::op::Repeat::Violation(#name))
     }
 
     /// Returns the number of members that can vote. It is read from the type that rustc inferred for the votes.

@@ -96,12 +96,28 @@ fn quorum_frees(known: &Known, id: OperatorId) -> bool {
     wanted >= members && (keys.votes_once(graph, vocabulary, types, id, key) || ignores_copies(known, id))
 }
 
+/// Returns whether an operator turns the copy of an element into a copy of its results.
+fn passes_copies(op: &Op) -> bool {
+    matches!(op.kind(), Kind::Stateless | Kind::Move) && *op != Op::Union
+}
+
+/// By operator: whether its result may have copies although all facts are true, because a quorum frees keys for which members may
+/// vote again. Such copies end in joins that free their pairs.
+pub fn streams_with_copies(program: &Program) -> Vec<bool> {
+    let repeating = by_operator(program, |known @ Known { graph, vocabulary, keys, types, .. }, id| {
+        let Op::Quorum { key, .. } = &graph.op(id).op else { return false };
+        quorum_frees(known, id) && !keys.votes_once(graph, vocabulary, types, id, key)
+    });
+    let consumers = program.consumers();
+    let readers = |id: OperatorId| {
+        consumers[id.index()].iter().copied().filter(|reader| passes_copies(&program.operator(*reader).op))
+    };
+    crate::reach::marked(program, program.operator_ids().filter(|id| repeating[id.index()]), readers)
+}
+
 /// Whether all elements of a stream end in joins that free their pairs: a copy finds its partner gone.
 fn ignores_copies(Known { graph, places, keys, .. }: &Known, id: OperatorId) -> bool {
-    let passes = |id: OperatorId| {
-        let op = &graph.op(id).op;
-        matches!(op.kind(), Kind::Stateless | Kind::Move) && *op != Op::Union
-    };
+    let passes = |id: OperatorId| passes_copies(&graph.op(id).op);
     // A partner that comes from a quorum as well may come twice itself.
     let is_single = |side: OperatorId| {
         let before = std::iter::successors(Some(side), |id| graph.input(*id, 0).filter(|_| passes(*id)));

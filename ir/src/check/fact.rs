@@ -34,7 +34,7 @@ pub(super) fn check(graph: &Graph, vocabulary: &Vocabulary, types: &[Ty]) -> Vec
                 Fact::HotKey(share) if !(0.0..=1.0).contains(share) => {
                     diagnostics.push(out_of_range(graph, id, fact, "expected a share from 0 to 1, such as 0.1"));
                 }
-                Fact::Rate(_) | Fact::Bytes(_) | Fact::Keys(_) | Fact::HotKey(_) => {}
+                Fact::Rate(_) | Fact::Bytes(_) | Fact::Keys(_) | Fact::HotKey(_) | Fact::Accept(_) => {}
             }
         }
     }
@@ -97,7 +97,7 @@ fn at_least_once(graph: &Graph, id: OperatorId) -> Option<Diagnostic> {
     )
 }
 
-/// Warns of a `#[unique]` input that the workload retries, unless it has `#[at_least_once]`.
+/// Reports a `#[unique]` input that the workload retries, unless it has `#[at_least_once]`.
 fn undeclared_retries(graph: &Graph, id: OperatorId) -> Option<Diagnostic> {
     let input = graph.input(id, 0).filter(|input| graph.program.is_retried(*input))?;
     let facts = || [input, id].into_iter().flat_map(|id| &graph.op(id).facts);

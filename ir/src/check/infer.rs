@@ -7,9 +7,9 @@ use super::memo::Memo;
 use super::place::Clock;
 use super::vocabulary::Vocabulary;
 use super::{
-    affinity, bound, connector, cycle, dead, durable, element, encoding, expect, fact, helper, import, key_type, log,
-    loss, message, observation, order, place, purity, recover, rejoin, replica, resolve, retries, scope, stalled,
-    timer, unused, watermark, workload,
+    acceptance, affinity, bound, connector, cycle, dead, durable, element, encoding, expect, fact, helper, import,
+    key_type, log, loss, message, observation, order, place, purity, recover, rejoin, replica, resolve, retries, scope,
+    stalled, timer, unused, watermark, workload,
 };
 use crate::limits::DIAGNOSTICS_MAX;
 use crate::{Code, Diagnostic, LocationId, Program, Shape, Stream};
@@ -17,7 +17,7 @@ use crate::{Code, Diagnostic, LocationId, Program, Shape, Stream};
 /// The stream that each operator yields, and everything that is wrong or doubtful about the program.
 ///
 /// The streams can be relied on when no diagnostic is an error. Names in Rust code may be declared elsewhere;
-/// [`read`](crate::read) reports those that nothing declares, too.
+/// [`read`](crate::read) reports those that nothing declares, too. A predicted loss is a warning here, and an error there.
 pub fn infer(program: &Program) -> (Vec<Stream>, Vec<Diagnostic>) {
     infer_by(program, &Vocabulary::of(program).open(), &mut Memo::default())
 }
@@ -116,6 +116,7 @@ pub fn infer_by(program: &Program, vocabulary: &Vocabulary, memo: &mut Memo) -> 
     if !diagnostics.iter().any(Diagnostic::is_error) {
         diagnostics.extend(rejoin::lazy_state(&graph, &streams));
     }
+    acceptance::remove_accepted(&graph, &mut diagnostics);
     (streams, in_textual_order(diagnostics))
 }
 
@@ -127,7 +128,7 @@ fn in_textual_order(mut diagnostics: Vec<Diagnostic>) -> Vec<Diagnostic> {
     if diagnostics.len() <= DIAGNOSTICS_MAX {
         return diagnostics;
     }
-    diagnostics.sort_by_key(|diagnostic| !diagnostic.is_error());
+    diagnostics.sort_by_key(|diagnostic| (!diagnostic.is_error(), !diagnostic.code.is_loss()));
     let more = diagnostics.len() - DIAGNOSTICS_MAX;
     diagnostics.truncate(DIAGNOSTICS_MAX + 1);
     if let Some(last) = diagnostics.pop() {

@@ -32,8 +32,8 @@ fn rejoining_ends<'a>(
     ends.map(|at| program.family(at))
 }
 
-/// Returns the position of the hop if `found` warns of a loss that only `#[rejoin]` causes.
-pub(crate) fn implicitly_lossy_hop(program: &Program, found: &Diagnostic) -> Option<Span> {
+/// Returns the position of the hop if `found` predicts a loss that only `#[rejoin]` causes.
+pub fn implicitly_lossy_hop(program: &Program, found: &Diagnostic) -> Option<Span> {
     let (span, _) = found.notes.first().filter(|_| found.code == Code::RestsOnLoss)?;
     let mut there = program.operators.iter().filter(|operator| operator.span == *span);
     there.all(|operator| !operator.facts.contains(&Fact::Lossy)).then_some(*span)
@@ -48,7 +48,7 @@ fn tolerates(op: &Op) -> bool {
     }
 }
 
-/// Warns of the operators nearest to lossy hops that need every element, each once.
+/// Reports the operators nearest to lossy hops that need every element, each once.
 ///
 /// A program that reads `members` of a `#[rejoin]` cluster learns of each loss there, and is trusted to handle it.
 pub(super) fn check(graph: &Graph, places: &[Place]) -> Vec<Diagnostic> {

@@ -5,6 +5,7 @@
 //! checks that read them. `infer` runs all of them. A pass never stops at an error: what an error leaves
 //! open is unknown, and the unknown is in conflict with nothing, so that no error follows from another.
 //! **Out of scope**: the text, and facts about keys that only the optimizer needs.
+mod acceptance;
 mod affinity;
 mod agreement;
 mod ask;
@@ -60,8 +61,12 @@ mod watermark;
 mod workload;
 
 use crate::{Diagnostic, Program};
+pub use acceptance::with_losses_accepted;
+pub(crate) use acceptance::without_acceptances;
 pub use agreement::missing_agreement;
-pub use bound::{is_own_growth, joins_that_free, keeps_all, operators_that_free, redundant_uniques};
+pub use bound::{
+    is_own_growth, joins_that_free, keeps_all, operators_that_free, redundant_uniques, streams_with_copies,
+};
 pub use closed::{Closedness, closedness, is_determined};
 #[doc(hidden)]
 pub use closure::copies::{PUBLIC_INPUT, may_disclose_input};
@@ -71,7 +76,8 @@ pub use constraint::{Constraint, constraints, declared_constraints};
 pub use dependency::{Dependency, dependencies};
 pub(crate) use infer::infer_whole;
 pub use infer::{infer, infer_by};
-pub(crate) use loss::implicitly_lossy_hop;
+#[doc(hidden)]
+pub use loss::implicitly_lossy_hop;
 pub use memo::Memo;
 #[doc(hidden)]
 pub use retries::retried_streams;

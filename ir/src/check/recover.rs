@@ -9,7 +9,7 @@ use crate::suggest::closest;
 use crate::{Code, Diagnostic, Kind, LocationId, Op, OperatorId, Shape, Span, Ty, unique_ids};
 use std::collections::HashMap;
 
-/// Reports what cannot be recovered, and warns of state that is not.
+/// Reports what cannot be recovered, and state that is not.
 pub(super) fn check(graph: &Graph, places: &[Place], types: &[Ty]) -> Vec<Diagnostic> {
     let recovers = graph.program.operator_ids().filter(|id| graph.op(*id).op.recovers().is_some());
     let recovers: Vec<OperatorId> = recovers.collect();
@@ -80,7 +80,7 @@ impl<'a> Logs<'a> {
     }
 }
 
-/// Warns of state at locations that restart which nothing recovered flows into.
+/// Reports state at locations that restart which nothing recovered flows into.
 fn forgotten(graph: &Graph, places: &[Place], recovers: &[OperatorId]) -> Vec<Diagnostic> {
     let restarting: HashMap<LocationId, OperatorId> =
         recovers.iter().rev().filter_map(|id| Some((places[id.index()].at?, *id))).collect();
@@ -90,7 +90,7 @@ fn forgotten(graph: &Graph, places: &[Place], recovers: &[OperatorId]) -> Vec<Di
     for id in graph.program.operator_ids().filter(|id| !rebuilt.contains(id)) {
         let Some(recover) = places[id.index()].at.and_then(|at| restarting.get(&at)) else { continue };
         let op = &graph.op(id).op;
-        if !keeps(op, places[id.index()].clock) || graph.is_meant(id) {
+        if !keeps(op, places[id.index()].clock) {
             continue;
         }
         let location = places[id.index()].at.map_or("?", |at| graph.location_name(at));
@@ -99,7 +99,7 @@ fn forgotten(graph: &Graph, places: &[Place], recovers: &[OperatorId]) -> Vec<Di
             Diagnostic::new(Code::VolatileState, graph.span(id), message)
                 .label("receives no recovered elements")
                 .note(graph.span(*recover), format!("`{location}` can restart, because it recovers a log"))
-                .help("feed it the recovered elements, or prefix its name with `_` if it may restart empty"),
+                .help("feed it the recovered elements"),
         );
     }
     diagnostics
@@ -114,7 +114,7 @@ fn keeps(op: &Op, clock: Clock) -> bool {
     }
 }
 
-/// Warns of IDs that a restart issues again. Their values depend on the plan, so no other plan can replay the log.
+/// Reports IDs that a restart issues again. Their values depend on the plan, so no other plan can replay the log.
 fn replayed_ids(graph: &Graph, places: &[Place], recovers: &[OperatorId]) -> Vec<Diagnostic> {
     let (replaying, scans) = (unique_ids::replaying(graph.program, recovers), unique_ids::scans(graph.program));
     let warning = |id: &OperatorId| {

@@ -97,7 +97,7 @@ fn quorum(graph: &Graph, types: &[Ty], id: OperatorId) -> Option<Diagnostic> {
     )
 }
 
-/// Warns of the first hop from clients to a `#[rejoin]` cluster, if the workload expects answers and never retries.
+/// Reports the first hop from clients to a `#[rejoin]` cluster, if the workload expects answers and never retries.
 fn retries(graph: &Graph, places: &[Place]) -> Option<Diagnostic> {
     let clauses = &graph.program.workload.as_ref()?.clauses;
     let has = |is: fn(&Clause) -> bool| clauses.iter().any(is);

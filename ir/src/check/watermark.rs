@@ -3,7 +3,7 @@
 //! If key 7 is finished before key 5, a watermark of 7 drops the remaining elements of key 5. That happens whenever elements overtake
 //! each other, and all the time if the operator has partitions. `in_order` avoids it by holding 7 back until 5 is finished.
 //!
-//! Other code may do the same, but no analysis can confirm that. The planner therefore trusts only `in_order`, whereas the warning
+//! Other code may do the same, but no analysis can confirm that. The planner therefore trusts only `in_order`, whereas the error
 //! appears only if the watermark is known to be the position of a result.
 
 use super::closure::lineage::{Path, returned_part};
@@ -52,7 +52,7 @@ pub(super) fn watermark(graph: &Graph, id: OperatorId) -> Option<OperatorId> {
     graph.input(id, operator.inputs.len().checked_sub(1)?)
 }
 
-/// Warns of one of the [`unordered`] operators, if its watermark is the position of a result and its data has no order.
+/// Reports one of the [`unordered`] operators, if its watermark is the position of a result and its data has no order.
 pub(super) fn check(graph: &Graph, places: &[Place], orders: &[Order], id: OperatorId) -> Option<Diagnostic> {
     // Ordered data stays ahead of any watermark that is computed from it.
     data(graph, id).find(|input| orders[input.index()] == Order::None)?;
@@ -60,7 +60,7 @@ pub(super) fn check(graph: &Graph, places: &[Place], orders: &[Order], id: Opera
     let (mut open, mut seen) = (vec![(watermark, Path::new())], HashSet::new());
     while let Some((stream, path)) = open.pop() {
         if stream == id && path == position {
-            return Some(warning(graph, id, watermark));
+            return Some(report(graph, id, watermark));
         }
         if seen.insert(stream)
             && let Some(path) = copied_from(graph, places, stream, path)
@@ -98,10 +98,10 @@ fn copied_from(graph: &Graph, places: &[Place], id: OperatorId, path: Path) -> O
     }
 }
 
-fn warning(graph: &Graph, id: OperatorId, watermark: OperatorId) -> Diagnostic {
+fn report(graph: &Graph, id: OperatorId, watermark: OperatorId) -> Diagnostic {
     let results = graph.describe(id);
     let message = format!("`until` may drop unfinished keys: the watermark of {results} is its own unordered output");
-    Diagnostic::new(Code::Unbounded, graph.span(id), message)
+    Diagnostic::new(Code::EarlyWatermark, graph.span(id), message)
         .label("a later key may be finished before an earlier one")
         .note(graph.span(watermark), "this watermark does not wait for earlier keys")
         .help(format!(

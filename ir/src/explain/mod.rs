@@ -168,6 +168,7 @@ pages! {
     S0113: wrong_writer,
     S0114: lost_items,
     S0115: blocked_end,
+    S0116: early_watermark,
 }
 
 #[cfg(test)]

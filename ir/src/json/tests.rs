@@ -177,7 +177,7 @@ fn errors_say_where() {
     check(
         "/operators/1/facts",
         json!([{"fact": "odd"}]),
-        "`operators[1]`: unknown variant `odd`, expected one of `rate`, `selectivity`, `bytes`, `in_flight`, `fd`, `unique`, `routed`, `fixed_address`, `balanced`, `at_least_once`, `lossy`, `piggyback`, `keys`, `hot_key`, `synced`, `volatile`",
+        "`operators[1]`: unknown variant `odd`, expected one of `rate`, `selectivity`, `bytes`, `in_flight`, `fd`, `unique`, `routed`, `fixed_address`, `balanced`, `at_least_once`, `lossy`, `piggyback`, `keys`, `hot_key`, `synced`, `volatile`, `accept`",
     );
     check("/locations/0/count", json!("3"), "`locations[0].count`: a location of this kind has no such field");
     check(

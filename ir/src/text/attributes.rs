@@ -13,7 +13,7 @@ use crate::suggest::closest;
 use crate::{Code, Diagnostic, Fact, Span, Wishes};
 
 /// What may stand on a `let` or an output, with how it is written.
-const FACTS: [(&str, &str); 18] = [
+const FACTS: [(&str, &str); 19] = [
     ("rate", "#[rate(1.0)]"),
     ("selectivity", "#[selectivity(0.5)]"),
     ("bytes", "#[bytes(64)]"),
@@ -31,6 +31,7 @@ const FACTS: [(&str, &str); 18] = [
     ("hot_key", "#[hot_key(0.1)]"),
     ("synced", "#[synced]"),
     ("volatile", "#[volatile]"),
+    ("accept", "#[accept(S0031)]"),
     (shards::ATTRIBUTE, "#[shards(60, |request| request.key)]"),
 ];
 /// What may stand on a location, with how it is written.
@@ -177,6 +178,7 @@ impl Reader {
             "piggyback" => Some(attribute.bare(Fact::Piggyback)?),
             "synced" => Some(attribute.bare(Fact::Synced)?),
             "volatile" => Some(attribute.bare(Fact::Volatile)?),
+            "accept" => Some(Fact::Accept(attribute.loss()?)),
             shards::ATTRIBUTE => self.declare_shards(&attribute).map(|()| None)?,
             _ => return Err(unknown(&attribute.name, FACTS.iter().map(|(name, _)| *name), "a stream")),
         };
@@ -233,6 +235,18 @@ impl<'a> Attribute<'a> {
         let found = text(&mut cursor).filter(|text| !text.is_empty());
         self.finished(&cursor)?;
         found.ok_or_else(|| self.malformed(cursor.end()))
+    }
+
+    /// Reads the code of a predicted loss.
+    fn loss(&self) -> Result<Code, Diagnostic> {
+        let mut cursor = self.arguments()?;
+        let name = cursor.word().ok_or_else(|| self.malformed(self.span))?;
+        self.finished(&cursor)?;
+        Code::find(&name.text).filter(|code| code.is_loss()).ok_or_else(|| {
+            let codes = Code::LOSSES.map(Code::as_str).join(", ");
+            wrong(name.span, format!("`{}` cannot be accepted", name.text))
+                .help(format!("`#[accept]` takes the code of a predicted loss: one of {codes}"))
+        })
     }
 
     /// Reads `(a, b) -> c`, and passes both sides to `fact`.
@@ -344,7 +358,7 @@ pub(super) fn repeats(facts: &[Fact], fact: &Fact) -> bool {
 }
 
 fn is_single(fact: &Fact) -> bool {
-    !matches!(fact, Fact::Fd { .. } | Fact::Unique(_))
+    !matches!(fact, Fact::Fd { .. } | Fact::Unique(_) | Fact::Accept(_))
 }
 
 fn same_kind(a: &Fact, b: &Fact) -> bool {

@@ -88,7 +88,7 @@ pub fn parse(text: &str) -> (Program, Vec<Diagnostic>) {
     // Shards are expanded only in a program that has passed the checks.
     if !shards.is_empty() {
         let Reading { program, mut diagnostics, .. } = read("", text, &mut none);
-        diagnostics.retain(Diagnostic::is_error);
+        diagnostics.retain(|found| found.is_error() && !found.code.is_loss());
         return (usable(program, &diagnostics), diagnostics);
     }
     let program = usable(program, &diagnostics);

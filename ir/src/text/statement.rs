@@ -245,5 +245,6 @@ pub(crate) fn fact(fact: &Fact) -> String {
         Fact::Piggyback => "#[piggyback]".into(),
         Fact::Synced => "#[synced]".into(),
         Fact::Volatile => "#[volatile]".into(),
+        Fact::Accept(code) => format!("#[accept({})]", code.as_str()),
     }
 }

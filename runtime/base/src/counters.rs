@@ -49,6 +49,8 @@ pub struct Counters {
     pub reconnects: u64,
     /// Peers declared failed.
     pub crashed: u64,
+    /// Elements whose key contradicts a `#[unique]` fact.
+    pub false_facts: u64,
 }
 
 impl Counters {

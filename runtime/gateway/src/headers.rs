@@ -7,8 +7,6 @@ use hyper::{Request, StatusCode, Uri, Version};
 use std::net::{Ipv4Addr, SocketAddr};
 
 pub const IDEMPOTENCY_KEY: &str = "idempotency-key";
-/// The response header which states that the input has ignored the idempotency key.
-pub const KEY_IGNORED: &str = "idempotency-key-ignored";
 pub const TRACEPARENT: &str = "traceparent";
 /// The length of a `traceparent` of version 0.
 const TRACEPARENT_BYTES: usize = 55;
@@ -132,7 +130,6 @@ impl Origins {
         let mut added = HeaderMap::from_iter([(header::VARY, HeaderValue::from_static("Origin"))]);
         if let Some(origin) = headers.get(header::ORIGIN).filter(|origin| self.allows(origin)) {
             added.insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, origin.clone());
-            added.insert(header::ACCESS_CONTROL_EXPOSE_HEADERS, HeaderValue::from_static(KEY_IGNORED));
             if is_preflight {
                 let asked = headers.get(header::ACCESS_CONTROL_REQUEST_HEADERS).cloned();
                 added.extend(asked.map(|asked| (header::ACCESS_CONTROL_ALLOW_HEADERS, asked)));

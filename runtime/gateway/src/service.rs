@@ -83,7 +83,7 @@ pub struct Caller(pub String);
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Metadata {
-    /// The header `Idempotency-Key`, if the target [honors](Service::honors_idempotency_key) it.
+    /// The header `Idempotency-Key`. Only a target that [honors](Service::honors_idempotency_key) it is called with one.
     pub idempotency_key: Option<String>,
     /// The [`Caller`].
     pub caller: Option<String>,
@@ -123,7 +123,7 @@ pub trait Service: Send + Sync {
 
     /// Returns whether calls of `target` with the same idempotency key are applied once. By default, only methods are.
     ///
-    /// Otherwise the gateway ignores the key, and states that in its response.
+    /// Otherwise the gateway refuses a request that has a key, with status 400.
     fn honors_idempotency_key(&self, target: &Target, _body: &str) -> bool {
         matches!(target, Target::Method { .. })
     }

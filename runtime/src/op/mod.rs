@@ -8,6 +8,7 @@ pub mod aggregate;
 pub mod barrier;
 mod dealer;
 mod delta;
+pub(crate) mod earlier;
 mod groups;
 mod in_order;
 mod initial;
@@ -20,7 +21,15 @@ mod side;
 mod unique;
 mod unique_join;
 mod until;
+pub(crate) mod violation;
 
+pub(crate) struct Forgets;
+impl Forgets {
+    pub(crate) fn replace(&self, _: bool) -> bool {
+        earlier::SEMANTICS.replace(earlier::Semantics::Current) != earlier::Semantics::Current
+    }
+}
+pub(crate) const FORGETS_ALWAYS: Forgets = Forgets;
 pub use dealer::Dealer;
 pub use delta::Delta;
 pub use groups::Groups;
@@ -28,9 +37,9 @@ pub use groups::Groups;
 pub use in_order::InOrder;
 pub use join::Join;
 pub use keyed::Keyed;
-pub(crate) use quorum::{FORGETS_ALWAYS, IGNORED_A_REPEAT};
 pub use quorum::{Many, Quorum, Voters};
 pub use side::Side;
 pub use unique::Unique;
 pub use unique_join::UniqueJoin;
 pub use until::{Forget, Until};
+pub use violation::Repeat;

@@ -1,19 +1,11 @@
 //! Produces each key once, when enough members have sent it.
 
-use super::Forget;
+use super::earlier::Semantics;
+use super::{Forget, Repeat};
 use crate::sequence::Window;
 use foldhash::HashMap;
 use std::any::Any;
-use std::cell::Cell;
 use std::hash::Hash;
-
-thread_local! {
-    /// Whether quorums of all members forget completed keys, as all of them did in earlier releases. Set only to replay a log
-    /// that such a release wrote.
-    pub(crate) static FORGETS_ALWAYS: Cell<bool> = const { Cell::new(false) };
-    /// Whether a quorum has ignored a vote that an earlier release would have counted.
-    pub(crate) static IGNORED_A_REPEAT: Cell<bool> = const { Cell::new(false) };
-}
 
 /// A set of members.
 pub trait Voters: Default {
@@ -138,7 +130,7 @@ impl<K: Hash + Eq + Clone, V: Voters> Quorum<K, V> {
     /// Counts the vote of a member; returns the key if this vote completes the quorum.
     #[inline]
     pub fn vote(&mut self, key: K, member: u32) -> Option<K> {
-        self.vote_at(&(), key, member, false, |_| {})
+        self.vote_at(&(), key, member, None, |_| {})
     }
 
     /// Counts a vote like [`Quorum::vote`], but frees the key once all members have voted for it.
@@ -146,10 +138,11 @@ impl<K: Hash + Eq + Clone, V: Voters> Quorum<K, V> {
     /// Another full round of votes returns the key again. The caller must know that none follows, or that it has no effect.
     #[inline]
     pub fn vote_and_free(&mut self, key: K, member: u32) -> Option<K> {
-        self.vote_at(&(), key, member, true, |_| {})
+        self.vote_at(&(), key, member, Some(Repeat::Allowed), |_| {})
     }
 
-    /// Counts a vote for a key at `position`, and calls `check` if the key is new. `frees` selects [`Quorum::vote_and_free`].
+    /// Counts a vote for a key at `position`, and calls `check` if the key is new. `frees` selects [`Quorum::vote_and_free`], and
+    /// states what a second vote of one member means.
     ///
     /// Equal keys must have equal positions, so pass `&()` unless their equality is derived. The methods without a position do not find
     /// the keys that this one has added.
@@ -160,10 +153,12 @@ impl<K: Hash + Eq + Clone, V: Voters> Quorum<K, V> {
         position: &P,
         key: K,
         member: u32,
-        frees: bool,
+        frees: Option<Repeat<'_>>,
         check: impl FnOnce(&K),
     ) -> Option<K> {
-        let (position, frees) = (number(position), frees || FORGETS_ALWAYS.get());
+        let position = number(position);
+        let repeat = frees.unwrap_or(Repeat::Allowed);
+        let frees = frees.is_some() || Semantics::QuorumsForget.applies();
         if frees && self.wanted <= 1 && self.members <= 1 {
             check(&key);
             return Some(key);
@@ -185,9 +180,15 @@ impl<K: Hash + Eq + Clone, V: Voters> Quorum<K, V> {
             return result;
         };
         if self.wanted >= self.members && voters.count() >= self.wanted {
-            IGNORED_A_REPEAT.set(true);
+            Semantics::QuorumsForget.would_differ();
         }
-        if !voters.add(member) || voters.count() != self.wanted {
+        if !voters.add(member) {
+            if repeat != Repeat::Allowed {
+                repeat.record();
+            }
+            return None;
+        }
+        if voters.count() != self.wanted {
             return None;
         }
         if frees && self.wanted >= self.members {
@@ -225,7 +226,7 @@ mod tests {
             for step in 0..2_000 {
                 let (key, member) = (((step / 5 + rng.below(4)) * spacing, rng.below(8) == 0), rng.below(3) as u32);
                 let mut is_new = false;
-                let found = windowed.vote_at(&key.0, key, member, frees, |_| is_new = true);
+                let found = windowed.vote_at(&key.0, key, member, frees.then_some(Repeat::Allowed), |_| is_new = true);
                 assert_eq!(is_new, !hashed.contains(&key));
                 assert_eq!(found, if frees { hashed.vote_and_free(key, member) } else { hashed.vote(key, member) });
                 if step % 300 == 0 {
@@ -244,6 +245,16 @@ mod tests {
         let mut quorum = Quorum::<u64>::new(3, 3);
         assert_eq!([0, 1, 2].map(|member| quorum.vote_and_free(7, member)), [None, None, Some(7)]);
         assert_eq!(quorum.keys(), 0);
+    }
+
+    #[test]
+    fn a_second_vote_is_reported_if_a_fact_excludes_it() {
+        for (repeat, reports) in [(Repeat::Allowed, None), (Repeat::Violation("ready"), Some(1))] {
+            let mut quorum = Quorum::<u64>::new(2, 2);
+            let found = [0, 0, 1].map(|member| quorum.vote_at(&(), 7, member, Some(repeat), |_| {}));
+            assert_eq!(found, [None, None, Some(7)]);
+            assert_eq!(crate::op::violation::take().remove("ready"), reports);
+        }
     }
 
     #[test]

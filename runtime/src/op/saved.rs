@@ -122,6 +122,16 @@ impl<K: Name, L: Data, R: Data> Table for UniqueJoin<K, L, R> {
         self.open.iter().try_for_each(|(key, side)| match side {
             unique_join::Side::Left(left) => to.add(&(key, [left], [(); 0])),
             unique_join::Side::Right(right) => to.add(&(key, [(); 0], [right])),
+            // An entry with several elements would be taken for that of a `Join`.
+            unique_join::Side::Conflict(conflict) => {
+                let lefts = conflict.lefts.chunks(1).map(|left| (key, left, &conflict.rights[..0]));
+                let rights = conflict.rights.chunks(1).map(|right| (key, &conflict.lefts[..0], right));
+                let mut entries = Vec::from_iter(lefts.chain(rights));
+                if conflict.lefts.len() < conflict.rights.len() {
+                    entries.reverse();
+                }
+                entries.iter().try_for_each(|entry| to.add(entry))
+            }
         })
     }
 
@@ -131,8 +141,8 @@ impl<K: Name, L: Data, R: Data> Table for UniqueJoin<K, L, R> {
 
     fn add(&mut self, (key, lefts, rights): Self::Entry) {
         match (lefts.into_iter().next(), rights.into_iter().next()) {
-            (Some(left), None) => drop(self.open.insert(key, unique_join::Side::Left(left))),
-            (None, Some(right)) => drop(self.open.insert(key, unique_join::Side::Right(right))),
+            (Some(left), None) => self.restore(key, unique_join::Side::Left(left)),
+            (None, Some(right)) => self.restore(key, unique_join::Side::Right(right)),
             (Some(_), Some(_)) | (None, None) => {}
         }
     }

@@ -24,6 +24,7 @@ impl Scope {
             crate::environment::locals(),
             crate::guard::locals(),
             crate::notice::locals(),
+            crate::op::violation::locals(),
             crate::rejoin::locals(),
             crate::service_metrics::locals(),
             crate::status::locals(),

@@ -7,7 +7,7 @@ use std::io::{BufRead, BufReader};
 use std::path::Path;
 
 /// Events after which messages are missing.
-const LOSSES: [&str; 3] = ["peer_crashed", "client_does_not_read", "frames_too_large_at_once"];
+const LOSSES: [&str; 4] = ["peer_crashed", "client_does_not_read", "frames_too_large_at_once", "false_fact"];
 /// The prefixes of the events that the user must see without reading a log.
 const SHOWN_EVENTS: &[&str] = &[
     "clock",
@@ -24,6 +24,7 @@ const SHOWN_EVENTS: &[&str] = &[
     "stale_files",
     "carried_elements",
     "no_such_member",
+    "false_fact",
 ];
 
 /// One kind of warning of one process.
@@ -59,7 +60,7 @@ impl Warning {
             "frames_too_large_at_once" => "disconnected a client: too many large messages at once".to_string(),
             "hello_refused" | "refused" => "refused a connection".to_string(),
             "ask_undecided" => "has requests without a reply, whose result is `Undecided`".to_string(),
-            "no_such_member" => "drops elements".to_string(),
+            "no_such_member" | "false_fact" => "drops elements".to_string(),
             "ask_ignores_reply" => "ignores a reply".to_string(),
             "late_elements" | "time_jump" | "carried_elements" => "may have incomplete results".to_string(),
             other => other.replace('_', " "),

@@ -253,6 +253,8 @@ impl Visit<'_> for Refusals {
 /// Returns the constants in the arguments of attributes.
 pub fn constants_in(attributes: &[syn::Attribute]) -> BTreeSet<Ident> {
     let lists = attributes.iter().filter_map(|attribute| attribute.meta.require_list().ok());
+    // The code of an error only looks like a constant.
+    let lists = lists.filter(|list| !list.path.is_ident(words::ACCEPT));
     lists.flat_map(|list| constants_of(Code::Tokens(&list.tokens))).collect()
 }
 

@@ -223,7 +223,7 @@ impl Reader {
             bound(&local.pat, &mut names);
         }
         if names.len() != 1
-            && let Some(fact) = facts.first()
+            && let Some(fact) = facts.iter().find(|fact| names.is_empty() || !fact.path().is_ident(words::ACCEPT))
         {
             let error = syn::Error::new_spanned(fact, "a fact applies to a single stream: bind it in a separate `let`");
             self.fail::<()>(Err(error));

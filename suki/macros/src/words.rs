@@ -22,7 +22,10 @@ const FACTS: &[&str] = &[
     "hot_key",
     "synced",
     "volatile",
+    ACCEPT,
 ];
+/// The attribute that accepts a predicted loss. It applies to a whole statement.
+pub const ACCEPT: &str = "accept";
 /// What can be said of a closure.
 const HINTS: &[&str] = &["commutative", "idempotent", "monotone", "cost_ns", "weight", "public_input"];
 /// What says that a program is a function.

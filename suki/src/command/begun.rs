@@ -46,7 +46,8 @@ pub(super) fn flow(flow: &Flow, build: Build<'_>, plan_files: impl IntoIterator<
         return None;
     }
     let stored = Vec::from_iter(plan_files.into_iter().filter_map(|path| Some(Kept::parse_file(&path).ok()??.0)));
-    if stored.contains(&flow.program) { None } else { stored.iter().find_map(|stored| rebuilt(stored, build)) }
+    let is_unchanged = stored.contains(&flow.program.without_agreement());
+    if is_unchanged { None } else { stored.iter().find_map(|stored| rebuilt(stored, build)) }
 }
 
 fn rebuilt(stored: &Program, build: Build<'_>) -> Option<Flow> {
@@ -80,6 +81,7 @@ mod tests {
 
     #[suki::flow]
     fn visits(worker: Worker, pane: Pane) {
+        #[accept(S0110)]
         let hits = worker.read_from::<(u64, u64, u64)>(suki::csv("hits.csv")).window(pane, |hit| hit.1);
         let all = sessions(hits, pane, 30_000);
         let _lengths = all.map(|visit| (visit.0, visit.1.len())).write_to(suki::csv("lengths"));
@@ -89,7 +91,7 @@ mod tests {
         let (stored, problems) = suki_ir::parse(stored);
         assert!(problems.is_empty(), "{problems:?}");
         let flow = rebuilt(&stored, &|| crate::build(visits));
-        flow.inspect(|flow| assert_eq!(flow.program.to_string(), stored.to_string())).is_some()
+        flow.inspect(|flow| assert_eq!(flow.program.without_agreement().to_string(), stored.to_string())).is_some()
     }
 
     #[test]

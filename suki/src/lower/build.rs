@@ -4,7 +4,7 @@ use super::closure::{Naming, Texts};
 use super::instances::LIBRARY;
 use super::names::Names;
 use super::places::Places;
-use super::statements::Statements;
+use super::statements::{Binding, Statements, split_acceptances};
 use super::{annotate, complete, items, names};
 use crate::clients::{Port, Workload};
 use crate::native::Make;
@@ -169,8 +169,8 @@ fn push(
         operator.span = building.places.of_operator(id);
         operator.written = Some(id.index());
         building.program.operators.push(operator);
-        building.statements.created(&building.program, text::current());
-        let facts = site.map(|site| site.facts.to_vec()).unwrap_or_default();
+        let (losses, facts) = split_acceptances(site.map(|site| site.facts).unwrap_or_default());
+        building.statements.created(&building.program, text::current(), &losses);
         building.parts.push(Part { make, in_epoch: None, element, facts, module });
         id
     });
@@ -362,10 +362,11 @@ pub(crate) fn keyed_by<F>(position: usize, _key: &F) {
 /// A `let` calls a stream `name` and states `facts`.
 pub(crate) fn named(stream: OperatorId, name: &'static str, facts: &[&'static str]) {
     let (function, taken) = (text::current(), text::noted());
+    let (losses, facts) = split_acceptances(facts);
     with(|building| {
         building.naming.note(&taken);
         building.names.named(stream, name, function);
-        building.statements.bound(&building.program, stream, name, function);
+        building.statements.bound(&building.program, Binding { stream, name, call: function, losses });
         if let Some(part) = building.parts.get_mut(stream.index()) {
             part.facts.extend(facts);
         }
@@ -381,7 +382,7 @@ impl Building {
             return Err(Problems(self.problems));
         }
         let notes = Notes {
-            statements: std::mem::take(&mut self.statements).finish(&self.program, &self.later),
+            statements: self.statements.finish(&self.program, &self.later),
             definitions: Vec::from_iter(std::mem::take(&mut self.definitions)),
             closures: std::mem::take(&mut self.naming.written),
             ..Notes::default()
@@ -411,13 +412,22 @@ impl Building {
         }
         let is_in_library = |span| self.parts[Places::operator_of(span)].module.starts_with(super::instances::LIBRARY);
         found.retain(|found| !(suki_ir::check::is_own_growth(&self.program, found) && is_in_library(found.span)));
+        let has_losses = found.iter().any(|found| found.code.is_loss());
+        found.retain(|found| {
+            let is_tolerated = suki_ir::check::implicitly_lossy_hop(&self.program, found).is_some_and(is_in_library);
+            let is_accepted = || self.statements.accepts(OperatorId::new(Places::operator_of(found.span)), found.code);
+            !(found.code.is_loss() && (is_tolerated || is_accepted()))
+        });
         let (errors, warnings): (Vec<Problem>, Vec<Problem>) =
-            found.into_iter().map(|found| self.places.problem(&found)).partition(Problem::is_error);
+            found.into_iter().map(|found| self.places.problem(&found.refusing_loss())).partition(Problem::is_error);
         if !errors.is_empty() {
             return Err(Problems(errors));
         }
         // Operators may have other numbers in the text: their places tell which they were.
-        let program = suki_ir::canonicalize(self.program).with_record(notes);
+        let program = suki_ir::canonicalize(self.program);
+        // The text has other statements than the function, so it gets attributes of its own.
+        let program = if has_losses { suki_ir::check::with_losses_accepted(&program) } else { program };
+        let program = program.with_record(notes);
         let before: Vec<usize> = program.operators.iter().map(|operator| Places::operator_of(operator.span)).collect();
         let makes = before.iter().filter_map(|at| Some(self.parts.get(*at)?.make.clone())).collect();
         let Building { workload, places, services, naming, .. } = self;

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use suki_ir::written::{Statement, WrittenClosure};
-use suki_ir::{Op, OperatorId, Program};
+use suki_ir::{Code, Op, OperatorId, Program};
 
 /// One call of a flow function.
 struct Call {
@@ -33,7 +33,32 @@ pub(super) struct Statements {
     /// The name of the statement that has claimed a part, and the number of that statement.
     claims: BTreeMap<Part, (String, usize)>,
     /// The `let`s of streams that are defined later.
-    promised: Vec<(OperatorId, &'static str, Option<usize>)>,
+    promised: Vec<Binding>,
+    /// The parts whose statement accepts a loss.
+    accepted: BTreeSet<(Part, Code)>,
+}
+
+/// A `let` of a stream.
+pub(super) struct Binding {
+    pub stream: OperatorId,
+    pub name: &'static str,
+    /// The call that it belongs to.
+    pub call: Option<usize>,
+    /// The losses that it accepts.
+    pub losses: Vec<Code>,
+}
+
+/// Divides the attributes of a statement into the losses that it accepts, and its other facts.
+///
+/// A malformed `#[accept]` stays among the facts, whose parser reports it.
+pub(super) fn split_acceptances(attributes: &[&'static str]) -> (Vec<Code>, Vec<&'static str>) {
+    let loss = |attribute: &str| {
+        let text: String = attribute.split_whitespace().collect();
+        Code::find(text.strip_prefix("#[accept(")?.strip_suffix(")]")?).filter(|code| code.is_loss())
+    };
+    let losses = attributes.iter().filter_map(|attribute| loss(attribute)).collect();
+    let facts = attributes.iter().copied().filter(|attribute| loss(attribute).is_none()).collect();
+    (losses, facts)
 }
 
 impl Statements {
@@ -49,30 +74,54 @@ impl Statements {
         }
     }
 
-    /// Records that the running `call` has created the last operator of `program`.
-    pub fn created(&mut self, program: &Program, call: Option<usize>) {
+    /// Records that the running `call` has created the last operator of `program`, in a statement that accepts `losses`.
+    pub fn created(&mut self, program: &Program, call: Option<usize>, losses: &[Code]) {
         let id = OperatorId::new(self.creators.len());
         self.creators.push(call);
+        self.accept(program, id, call, losses);
         if let Op::Output { port, .. } = &program.operator(id).op {
             self.claim(program, id, Statement::output(port), call);
         }
     }
 
-    /// Records that a `let` of the running `call` binds `stream`.
-    pub fn bound(&mut self, program: &Program, stream: OperatorId, name: &'static str, call: Option<usize>) {
+    /// Records a `let`.
+    pub fn bound(&mut self, program: &Program, binding: Binding) {
+        let Binding { stream, name, call, .. } = binding;
         if stream.index() < self.creators.len() {
+            self.accept(program, stream, call, &binding.losses);
             self.claim(program, stream, name.into(), call);
         } else {
-            self.promised.push((stream, name, call));
+            self.promised.push(binding);
         }
     }
 
     /// Returns the statement of each operator. `later` has the definition of each stream that was promised.
-    pub fn finish(mut self, program: &Program, later: &BTreeMap<OperatorId, OperatorId>) -> Vec<Arc<Statement>> {
-        for (promise, name, call) in std::mem::take(&mut self.promised) {
-            later.get(&promise).into_iter().for_each(|stream| self.claim(program, *stream, name.into(), call));
+    pub fn finish(&mut self, program: &Program, later: &BTreeMap<OperatorId, OperatorId>) -> Vec<Arc<Statement>> {
+        for binding in std::mem::take(&mut self.promised) {
+            if let Some(stream) = later.get(&binding.stream) {
+                self.bound(program, Binding { stream: *stream, ..binding });
+            }
         }
         program.operator_ids().map(|id| Arc::new(self.statement(id))).collect()
+    }
+
+    /// Returns whether the statement of an operator accepts `loss`, or a statement that calls its flow does.
+    pub fn accepts(&self, id: OperatorId, loss: Code) -> bool {
+        let creator = self.creators.get(id.index()).copied().flatten();
+        let mut parts = self.callers(creator).map(Part::Call).chain([Part::Operator(id)]);
+        parts.any(|part| self.accepted.contains(&(part, loss)))
+    }
+
+    /// Records `losses` for the parts that lead to `stream`, and that no earlier statement has claimed.
+    fn accept(&mut self, program: &Program, stream: OperatorId, call: Option<usize>, losses: &[Code]) {
+        let mut open = Vec::from_iter((!losses.is_empty()).then_some(stream));
+        let mut seen = BTreeSet::new();
+        while let Some(id) = open.pop() {
+            let part = self.part(id, call).filter(|part| !self.claims.contains_key(part) && seen.insert(id));
+            let Some(part) = part else { continue };
+            self.accepted.extend(losses.iter().map(|loss| (part, *loss)));
+            open.extend(&program.operator(id).inputs);
+        }
     }
 
     fn claim(&mut self, program: &Program, stream: OperatorId, name: String, call: Option<usize>) {

@@ -12,6 +12,7 @@ use suki_ir::state::{Guarded, is_spread, names};
 use suki_ir::{Closure, Span};
 use suki_physical::Partitions;
 use suki_runtime::guard::{Guard, Step, Visitor, numbers, path_text, visit};
+use suki_runtime::op::Repeat;
 use suki_runtime::unique_ids::Partition;
 use suki_runtime::value::{Shown, Value};
 
@@ -122,7 +123,25 @@ impl Visitor for TableCheck<'_> {
     }
 }
 
+/// The name under which an operator reports a repeated key, unless the program may send copies to it.
+pub(super) struct RepeatGuard(Option<String>);
+
+impl RepeatGuard {
+    /// Returns the meaning of a repeated key.
+    #[inline]
+    pub(super) fn repeat(&self) -> Repeat<'_> {
+        self.0.as_deref().map_or(Repeat::Allowed, Repeat::Violation)
+    }
+}
+
 impl Site<'_, '_> {
+    /// Returns the guard of the input at `position`, for an operator that frees its state.
+    pub(super) fn repeat_guard(&self, position: usize) -> RepeatGuard {
+        let plan = self.builder.plan;
+        let name = || names(&plan.program, &[], suki_calls::identifier).swap_remove(self.id.index());
+        RepeatGuard((!plan.allows_repeats(self.id, position)).then(name))
+    }
+
     fn guard(&self) -> Guard {
         let name = &names(&self.builder.plan.program, &[], suki_calls::identifier)[self.id.index()];
         let place = self.builder.makes[self.id.index()].as_ref().and_then(|make| make.at);

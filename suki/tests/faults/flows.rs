@@ -119,6 +119,7 @@ impl Forgetful {
 
 #[suki::flow]
 pub fn numbered(desk: Desk, pane: Pane) {
+    #[accept(S0110)]
     let rows =
         desk.read_from::<String>(suki::lines("../tests/faults/times.txt")).window(pane, |it| it.parse().unwrap_or(0));
     let _numbers =

@@ -120,7 +120,7 @@ fn a_method_gets_the_caller_from_middleware_and_the_trace_context() {
 }
 
 #[test]
-fn hand_written_flows_honor_a_key_or_report_that_they_ignore_it() {
+fn hand_written_flows_honor_a_key_or_refuse_it() {
     let nodes = [Embedded::start(store).expect("it starts"), Embedded::start(board).expect("it starts")];
     block_on(async {
         let app = App::connect(store, &nodes[0]).await;
@@ -133,15 +133,15 @@ fn hand_written_flows_honor_a_key_or_report_that_they_ignore_it() {
         assert_eq!((status, &retried["value"]), (200, &json!(null)));
         assert_eq!(write("third", KEY).await.0, 422);
         let honored = app.send("POST /requests", KEY, r#"{"key": "k", "op": {"Write": "first"}}"#).await;
-        assert!(honored.status().is_success() && !honored.headers().contains_key("idempotency-key-ignored"));
+        assert!(honored.status().is_success());
         assert_eq!(write("fourth", &[]).await.1["value"], "second");
 
         let app = App::connect(board, &nodes[1]).await;
-        for (headers, is_ignored) in [(KEY, true), (&[("idempotency-key", "")], true), (&[], false)] {
+        for (headers, is_refused) in [(KEY, true), (&[("idempotency-key", "")], true), (&[], false)] {
             let response = app.send("POST /notes", headers, r#"{"noteText": "a"}"#).await;
-            assert!(response.status().is_success(), "{response:?}");
-            assert_eq!(response.headers().contains_key("idempotency-key-ignored"), is_ignored);
+            assert_eq!(response.status().as_u16() == 400, is_refused, "{response:?}");
+            assert_eq!(response.status().is_success(), !is_refused, "{response:?}");
         }
-        assert!(!app.text("GET /openapi.json", &[], "").await.1.contains("Idempotency-Key"));
+        assert!(!app.text("GET /openapi.json", &[], "").await.1.contains("\"Idempotency-Key\""));
     });
 }

@@ -155,3 +155,38 @@ fn each_problem_has_its_place_and_a_mend() {
         std::fs::read_to_string(path).expect("`SUKI_BLESS=1 cargo test --workspace --test programs` writes it");
     assert!(found == expect, "{found}");
 }
+
+#[suki::flow]
+fn numbered(sent: Stream<(ClientId, u64), Leader>) -> Stream<(ClientId, u64), Leader> {
+    let all = sent.scan(|| 0u64, |last, (client, n), out| out.push((client, std::mem::replace(last, n))));
+    all.map(|(client, n)| (client, n + 1))
+}
+
+#[suki::flow]
+fn loses(leader: Leader, clients: Clients) {
+    #[accept(S0031)]
+    let asked = clients.input::<u64>("requests").send(leader).arrival_order();
+    #[lossy]
+    let sent = asked.send(leader);
+    let replies = numbered(sent);
+    clients.output("replies", replies);
+}
+
+#[suki::flow]
+fn accepts_its_loss(leader: Leader, clients: Clients) {
+    let asked = clients.input::<u64>("requests").send(leader).arrival_order();
+    #[lossy]
+    let sent = asked.send(leader);
+    #[accept(S0031)]
+    let replies = numbered(sent);
+    clients.output("replies", replies);
+}
+
+#[test]
+fn an_acceptance_covers_its_statement_and_the_flows_that_it_calls() {
+    let refused = problem(loses);
+    assert!(refused.contains("error: `scan` needs every element") && refused.contains("#[accept(S0031)]"), "{refused}");
+    assert_eq!(problem(accepts_its_loss), "");
+    let text = suki::build(accepts_its_loss).expect("it is valid").program.to_string();
+    assert_eq!(suki_ir::read("flow", &text, &mut |_| Err(String::new())).diagnostics, [], "{text}");
+}

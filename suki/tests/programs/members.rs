@@ -69,6 +69,7 @@ fn clusters_know_their_sizes() {
 #[suki::flow]
 fn incarnations(front: Front, nodes: Nodes, clients: Clients) {
     let asked = clients.input::<u64>("asked").send(front);
+    #[accept(S0031)]
     let checked = asked.broadcast(nodes).arrival_order().scan(
         || self_incarnation().id,
         |id, asked, out| {
@@ -143,6 +144,7 @@ struct Workers;
 #[suki::flow]
 fn dealt(front: Front, workers: Workers, clients: Clients) {
     let jobs = clients.input::<u64>("jobs").send(front).arrival_order();
+    #[accept(S0031)]
     clients.output("results", jobs.round_robin(workers).send(front).map(|(_, result)| result));
     clients.drive("jobs", |i, _| i);
     clients.answer("jobs", "results", |job: &u64, result: &u64| job == result);

@@ -229,6 +229,7 @@ fn everything(store: Store, backups: Backups, clients: Clients, round: Round) {
         .snapshot(round)
         .keys();
     let beats = store.interval(Duration::from_millis(100)).batch(round);
+    #[accept(S0030)]
     let first = beats.first().filter_if_none(beats.defer_tick().last());
     let start = round.first_tick().filter_if_some(first);
     let fresh = counted.anti_join(largest).delta().sort().enumerate();

@@ -57,6 +57,7 @@ fn split_files_keep_their_rows_and_their_order_across_kills() {
 fn a_job_whose_last_windows_cannot_close_is_refused() {
     let text = r#"process p; process q; epoch pane at q: windows(1s);
         #[lossy] let times = p.read_from::<u64>(json_lines("Cargo.toml")).send(q);
+        #[accept(S0110)]
         let _all = times.window(pane, |time| *time).write_to(stdout());"#;
     let file = folder("blocked-end", &[("job.ir", text.as_bytes())]).join("job.ir");
     suki_opt(&["run", &file.to_string_lossy()]).fails("last windows of `pane` would never close");

@@ -39,7 +39,8 @@ fn a_split_counter_is_refused_until_it_is_dropped() {
 
 /// Makes `data` keep a `plan` of `source` for so many machines, with a certificate.
 fn store_plan(data: &Path, source: &str, plan: &str, machines: u32, certificate: &Value) {
-    let hash = format!("{:016x}", suki_ir::hash_text(suki_ir::HASH_START, &suki_ir::parse(source).0.to_string()));
+    let source = suki_ir::parse(source).0.without_agreement();
+    let hash = format!("{:016x}", suki_ir::hash_text(suki_ir::HASH_START, &source.to_string()));
     let origin = json!({"program": hash, "flags": {"max_machines": machines}, "certificate": certificate});
     harness::write(data.join("plan.ir"), format!("{plan}\n// ---- Origin, format 1: {origin}\n"));
 }
@@ -55,7 +56,9 @@ fn a_plan_that_syncs_too_little_is_replaced_with_its_data() {
         let request = json!({"order": item + 100, "item": item, "is_write": is_write});
         service.call(&request)["found"] == true
     };
-    let mut service = serve(&plan, &data);
+    // The release that made this plan needed no `#[accept]`. The data directory gets the plan without them below.
+    let accepted = suki_ir::check::with_losses_accepted(&suki_ir::parse(&read(&plan)).0);
+    let mut service = serve(&scratch("unsynced_plan.ir", accepted.to_string()), &data);
     assert!((0..20).all(|item| is_found(&service, item, true)));
     service.stop(Signal::INT);
     let certificate = serde_json::from_str(&read(&certificate)).expect("it is JSON");

@@ -118,7 +118,7 @@ fn unread_late(graph: &Graph, id: OperatorId, ends: &[bool]) -> Option<Diagnosti
         let message = format!("late elements of `{}` are dropped", graph.tick_name(*tick));
         Diagnostic::new(Code::UnreadLate, graph.span(id), message)
             .label("nothing reads `late()` of this stream")
-            .help("name this stream `w` and read `w.late()`, or write `let _late = w.late();` to drop them")
+            .help("name this stream `w` and read `w.late()`")
     })
 }
 

@@ -1,5 +1,6 @@
 //! Tables of texts with what the checks say of them.
 
+mod acceptance;
 mod closures;
 mod commutative;
 mod data;

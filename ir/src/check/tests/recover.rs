@@ -52,7 +52,7 @@ fn state_that_a_restart_forgets() {
             S0030 `unique` loses its state when `leader` restarts
             at unique() -- receives no recovered elements
             see recover::<(ClientId, Request)>("log") -- `leader` can restart, because it recovers a log
-            help: feed it the recovered elements, or prefix its name with `_` if it may restart empty
+            help: feed it the recovered elements
         "#,
     );
     check(
@@ -61,14 +61,14 @@ fn state_that_a_restart_forgets() {
             S0030 `defer_tick` loses its state when `leader` restarts
             at defer_tick(|| 0u64) -- receives no recovered elements
             see recover::<(ClientId, Request)>("log") -- `leader` can restart, because it recovers a log
-            help: feed it the recovered elements, or prefix its name with `_` if it may restart empty
+            help: feed it the recovered elements
             S0038 deferred elements of `batch.count()` may wait forever
             at defer_tick(|| 0u64) -- `t` runs again only when more input arrives
             help: let a timer run the tick: add `.union(leader.interval(10ms).batch(t).filter_map(|()| None))` to a collection in it
         "#,
     );
     check(
-        r#"let _log = sorted.persist_to("log"); let old = leader.recover::<(ClientId, Request)>("log"); let _x = old.union(sorted); let _seen = sorted.unique();"#,
+        r#"let _log = sorted.persist_to("log"); let old = leader.recover::<(ClientId, Request)>("log"); let _x = old.union(sorted); #[accept(S0030)] let _seen = sorted.unique();"#,
         "",
     );
 }

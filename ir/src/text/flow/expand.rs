@@ -20,7 +20,7 @@ use crate::text::literal::check_units;
 use crate::text::names::Entity;
 use crate::text::reader::Reader;
 use crate::written::Statement;
-use crate::{Code, Diagnostic, Span, Tick, TickId};
+use crate::{Code, Diagnostic, Fact, Span, Tick, TickId};
 use std::collections::HashMap;
 use std::sync::Arc;
 
@@ -92,14 +92,21 @@ impl<'a, 't> Expander<'a, 't> {
     }
 
     /// Expands one binding. What it would have named is broken when an error has been reported.
-    fn binding(&mut self, binding: Binding, depth: usize) {
+    fn binding(&mut self, mut binding: Binding, depth: usize) {
         if !has_calls(&binding.chain) && binding.names.len() <= 1 {
             self.expanded.push(binding);
             return;
         }
         let names: Vec<String> = binding.names.iter().map(|name| name.text.clone()).collect();
+        let accepted: Vec<Fact> = binding.facts.extract_if(.., |fact| fact.is_acceptance()).collect();
+        let first = self.expanded.len();
         if self.named(binding, depth).is_none() {
             names.into_iter().for_each(|name| self.reader.names.mark_broken(name));
+        }
+        // The statements of a flow belong to the statement that calls it.
+        for inner in &mut self.expanded[first..] {
+            let new: Vec<Fact> = accepted.iter().filter(|fact| !inner.facts.contains(fact)).cloned().collect();
+            inner.facts.extend(new);
         }
     }
 

@@ -280,7 +280,7 @@ fn attributes() {
     check("#[rat(1)]", "S0087 rat: unknown attribute `rat` on a stream (did you mean `rate`?)");
     check(
         "#[x]",
-        "S0087 x: unknown attribute `x` on a stream (expected one of `rate`, `selectivity`, `bytes`, `in_flight`, `fd`, `agree`, `unique`, `routed`, `fixed_address`, `balanced`, `at_least_once`, `lossy`, `piggyback`, `keys`, `hot_key`, `synced`, `volatile`, `shards`)",
+        "S0087 x: unknown attribute `x` on a stream (expected one of `rate`, `selectivity`, `bytes`, `in_flight`, `fd`, `agree`, `unique`, `routed`, `fixed_address`, `balanced`, `at_least_once`, `lossy`, `piggyback`, `keys`, `hot_key`, `synced`, `volatile`, `accept`, `shards`)",
     );
     check("#[rate]", "S0014 #[rate]: malformed `#[rate]` attribute (write it as `#[rate(1.0)]`)");
     check("#[rate()]", "S0014 ): malformed `#[rate]` attribute (write it as `#[rate(1.0)]`)");

@@ -5,7 +5,7 @@ use crate::disk::File;
 use crate::keep::sections::{self, Writer};
 use crate::keep::tests::{described, written};
 use crate::keep::{Parts, Share};
-use crate::op::{Groups, Join, Keyed, Quorum, Unique, UniqueJoin, Until};
+use crate::op::{Groups, Join, Keyed, Quorum, Repeat, Unique, UniqueJoin, Until};
 use std::collections::BTreeMap;
 use tempfile::TempDir;
 
@@ -210,7 +210,28 @@ fn both_joins_have_one_form() {
     let parts = &mut Parts::load(&mut loading);
     parts.of(&OPEN);
     parts.table("open", &mut unique, |_| Share::All).expect("it fits");
-    assert_eq!([1, 2, 3].map(|key| unique.right(key, ())), [Some((1, (7, ()))), None, Some((3, (7, ())))]);
+    assert_eq!(
+        [1, 2, 3].map(|key| unique.right(key, (), Repeat::Allowed)),
+        [Some((1, (7, ()))), None, Some((3, (7, ())))]
+    );
+}
+
+#[test]
+fn a_snapshot_retains_the_conflict_of_a_repeated_key() {
+    static PAIRS: Stream = described("pairs", "join", "", "");
+    let keep = |parts: &mut Parts<'_>, join: &mut UniqueJoin<u64, u8, u8>| {
+        parts.of(&PAIRS);
+        parts.rows("", join, &|_| Share::All)
+    };
+    let repeat = Repeat::Violation("pairs");
+    let mut old = UniqueJoin::new();
+    assert_eq!([old.right(7, 1, repeat), old.right(7, 2, repeat), old.left(7, 1, repeat)], [None; 3]);
+    let mut loading = Loading::take_over(vec![written(|parts| keep(parts, &mut old))], 0, &[&PAIRS]);
+    let mut new = UniqueJoin::new();
+    keep(&mut Parts::load(&mut loading), &mut new).expect("the types fit");
+    assert_eq!(loading.misfit(), None);
+    assert_eq!([new.left(7, 2, repeat), new.left(7, 3, repeat)], [None; 2]);
+    assert_eq!(new.right(7, 3, repeat), Some((7, (3, 3))));
 }
 
 #[test]

@@ -46,8 +46,11 @@ fn symmetric<K: Key, V: Element, W: Element>(site: &mut Site<'_, '_>, bound: imp
     let next = Rc::new(site.outlet::<(K, (V, W))>());
     if site.builder.plan.frees(site.id) {
         let join = Sides { state: site.lasting(UniqueJoin::<K, V, W>::new()), bound, next };
-        join.input(site, 0, UniqueJoin::contains, UniqueJoin::left, |_| None);
-        join.input(site, 1, UniqueJoin::contains, UniqueJoin::right, |_| None);
+        let [on_left, on_right] = [0, 1].map(|position| site.repeat_guard(position));
+        let left = move |state: &mut UniqueJoin<K, V, W>, key, value| state.left(key, value, on_left.repeat());
+        let right = move |state: &mut UniqueJoin<K, V, W>, key, value| state.right(key, value, on_right.repeat());
+        join.input(site, 0, UniqueJoin::contains, left, |_| None);
+        join.input(site, 1, UniqueJoin::contains, right, |_| None);
         join.bound.connect(site, 2, join.state);
     } else {
         let join = Sides { state: site.lasting(Join::<K, V, W>::new()), bound, next };

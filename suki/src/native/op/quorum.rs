@@ -1,6 +1,7 @@
 //! `quorum`: each key once, when enough members have sent it.
 
 use crate::native::data::{Element, Key};
+use crate::native::guard::RepeatGuard;
 use crate::native::kept::{Partitioner, Saved, rows};
 use crate::native::make::{Make, Type};
 use crate::native::push::End;
@@ -71,13 +72,15 @@ fn connect<C: 'static, V: Element, K: Key, S: Voters + 'static>(
     key: Arc<impl Fn(&V) -> K + 'static>,
     site: &mut Site<'_, '_>,
 ) {
-    let (next, frees, guard) = (site.outlet(), site.builder.plan.frees(site.id), site.key_guard(0));
+    let (next, guard) = (site.outlet(), site.key_guard(0));
+    let on_repeat = site.builder.plan.frees(site.id).then(|| site.repeat_guard(0));
     let has_window = site.builder.plan.has_window(site.id);
     bound.clone().connect(site, 1, votes.clone());
     let vote = move |(member, vote): &(MemberId<C>, V), net: &mut Net| {
         let (key, member) = (key(vote), member.index());
         let Some(position) = bound.position(&key) else { return };
         let check = |key: &K| guard.check(key, || true);
+        let frees = on_repeat.as_ref().map(RepeatGuard::repeat);
         let reached = if has_window {
             votes.borrow_mut().vote_at(&position, key, member, frees, check)
         } else {
