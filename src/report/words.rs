@@ -193,13 +193,6 @@ pub fn in_a_row(words: &[String]) -> String {
     }
 }
 
-/// Quotes an argument for a shell.
-pub fn quoted(argument: impl AsRef<std::path::Path>) -> String {
-    let text = argument.as_ref().display().to_string();
-    let is_plain = text.chars().all(|it| it.is_ascii_alphanumeric() || "/._-".contains(it));
-    if is_plain { text } else { format!("'{}'", text.replace('\'', "'\\''")) }
-}
-
 /// Describes what the author gives up with an `unordered()` after `operator`.
 pub fn unordered_promise(program: &Program, operator: OperatorId) -> String {
     let mut promise = format!("the output order of `{}` does not matter", written_name(&program.operator(operator).op));

@@ -2,7 +2,6 @@
 
 use super::cell::label;
 use super::report::{Cell, Report, SPEED_UNKNOWN, Side};
-use crate::report::words::quoted;
 use crate::text::counted;
 use crate::ui::chart::{Chart, Line};
 use crate::ui::number::{bytes, core_share, grouped, per_s, time};
@@ -11,6 +10,7 @@ use comfy_table::presets;
 use std::fmt::Write;
 use suki_benches::run::{Quotas, Role};
 use suki_cost_model::{Gateway, RoleUsage, role_includes};
+use suki_supervisor::CommandLine;
 
 const SIDES: [&str; 6] = ["side", "machines", "throughput", "per machine", "single request", "peak memory"];
 const ROLES: [&str; 8] =
@@ -342,11 +342,9 @@ fn notes(report: &Report) -> Vec<String> {
             (false, costs) => format!("found with --rates {} and {}", cell.rates, counted(costs, "measured cost")),
         };
         let commands = cell.plan_file.iter().flat_map(|plan| {
-            let plan = quoted(plan);
-            [
-                format!("to verify it: suki-opt verify {} --plan {plan}", quoted(&report.file)),
-                format!("to run it: suki-opt run {plan} --plan source --flush {}", cell.flush),
-            ]
+            let verify = CommandLine::new("suki-opt verify").arg(&report.file).flag("--plan", plan);
+            let run = CommandLine::new("suki-opt run").arg(plan).words("--plan source").flag("--flush", cell.flush);
+            [format!("to verify it: {verify}"), format!("to run it: {run}")]
         });
         let plan = format!("{which}: plan {}, {origin}", cell.plan_hash);
         if !notes.contains(&plan) {

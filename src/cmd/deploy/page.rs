@@ -12,7 +12,7 @@ use suki_runtime_base::exposure::PROXY_SECRET;
 /// A program that serves.
 pub struct Served {
     name: String,
-    namespace: String,
+    kubectl: Kubectl,
     processes: usize,
     /// Where HTTP is served within the cluster.
     url: Option<String>,
@@ -45,7 +45,7 @@ fn gateway_secret(deployment: &Deployment, kubectl: &Kubectl) -> Option<String> 
 impl Served {
     /// What there is to say of a deployment whose processes are ready.
     pub fn new(deployment: &Deployment, manifest: &Manifest, kubectl: &Kubectl, changed: usize) -> Self {
-        let namespace = kubectl.namespace.clone();
+        let namespace = &kubectl.namespace;
         let url = deployment.gateway.as_ref().map(|_| format!("http://{}-http.{namespace}.svc", deployment.name));
         Served {
             name: deployment.name.clone(),
@@ -55,7 +55,7 @@ impl Served {
             has_clients: !manifest.ports.is_empty(),
             client_label: deployment.client_label(),
             gateway_secret: gateway_secret(deployment, kubectl),
-            namespace,
+            kubectl: kubectl.clone(),
             image: deployment.image.clone(),
             plan: manifest.hash.clone(),
             secret: (deployment.certificates != Certificates::None).then(|| deployment.client_secret()),
@@ -65,7 +65,8 @@ impl Served {
 
 impl Render for Served {
     fn page(&self, paint: Paint) -> String {
-        let Served { name, namespace, processes, url, changed, .. } = self;
+        let Served { name, kubectl, processes, url, changed, .. } = self;
+        let namespace = &kubectl.namespace;
         let processes = count(*processes, "process", "processes");
         let mut page = paint.bold(&format!("{name} is running in namespace {namespace}: {processes}"));
         page.push_str(if *changed == 0 { ", nothing has changed\n\n" } else { "\n\n" });
@@ -76,7 +77,7 @@ impl Render for Served {
             page.push_str(&format!("            with --tls and the files in the secret {secret}\n"));
         }
         if let Some(url) = url {
-            let forward = format!("kubectl port-forward -n {namespace} service/{name}-http 8080:80");
+            let forward = kubectl.advice("kubectl port-forward").arg(format!("service/{name}-http")).words("8080:80");
             page.push_str(&format!("  HTTP      {url}\n            from this machine: {forward}\n"));
             if let Some(secret) = &self.gateway_secret {
                 page.push_str(&format!("            send the header Suki-Proxy-Secret, with {secret}\n"));
@@ -85,16 +86,17 @@ impl Render for Served {
         if self.has_clients {
             page.push_str(&format!("  network   pods of clients need the label {}=true\n", self.client_label));
         }
-        page.push_str(&format!("  status    suki-opt status {name} -n {namespace}\n"));
+        page.push_str(&format!("  status    {}\n", kubectl.advice("suki-opt status").arg(name)));
         page
     }
 
     fn lines(&self) -> String {
-        format!("{} {}\n", self.name, self.url.as_deref().unwrap_or(&self.namespace))
+        format!("{} {}\n", self.name, self.url.as_deref().unwrap_or(&self.kubectl.namespace))
     }
 
     fn json(&self) -> String {
-        let Served { name, namespace, processes, url, changed, image, plan, secret, .. } = self;
+        let Served { name, kubectl, processes, url, changed, image, plan, secret, .. } = self;
+        let namespace = &kubectl.namespace;
         json::object(&json!({
             "reason": "deployed", "name": name, "namespace": namespace, "processes": processes, "http": url,
             "changed": changed, "image": image, "plan": plan, "secret": secret,

@@ -77,7 +77,7 @@ fn deleting_the_data_deletes_certificates_and_then_their_secrets() {
     };
     let retained = calls(&[]);
     assert!(retained.contains("delete podmonitors") && !retained.contains("delete certificates"), "{retained}");
-    let deleted = calls(&["--delete-data"]);
+    let deleted = calls(&["--delete-data", "--yes"]);
     let steps = ["label --overwrite secret voting-client ", "delete certificates.cert-manager.io -l", "secrets -l"];
     let positions = steps.map(|step| deleted.find(step).unwrap_or_else(|| panic!("{step:?} is missing in {deleted}")));
     assert!(positions.is_sorted() && !deleted.contains("overwrite secret voting-metrics"), "{deleted}");

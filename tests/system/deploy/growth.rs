@@ -114,6 +114,6 @@ fn a_service_follows_its_load_on_kubernetes() {
     // The Service has a new address, but the secret is the first one.
     let address = Endpoint { secret: address.secret, ..cluster.gateway() };
     assert_eq!(called(&address, 1_007, &json!("Get")), Some(7));
-    assert_eq!(cluster.suki_opt(&["undeploy", "store", "--delete-data"]).code, 0);
+    assert_eq!(cluster.suki_opt(&["undeploy", "store", "--delete-data", "--yes"]).code, 0);
     assert_eq!(cluster.kubectl(&["get", "persistentvolumeclaims,secrets", "-o", "name"]), "");
 }

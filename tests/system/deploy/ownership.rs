@@ -56,7 +56,7 @@ fn record(name: &str) -> Value {
 fn undeploy_deletes_only_objects_with_both_labels() {
     let record = record("record");
     let path = path_with("undeploy", Some(&kubectl(&[("get configmap voting ", record)])));
-    run(command(&["undeploy", "voting", "--delete-data"]).env("PATH", &path)).succeeds();
+    run(command(&["undeploy", "voting", "--delete-data", "--yes"]).env("PATH", &path)).succeeds();
     let calls = std::fs::read_to_string(path.join("kubectl.calls")).expect("kubectl was called");
     let deletions: Vec<&str> =
         calls.lines().filter(|call| call.contains(" delete ") && !call.contains("can-i")).collect();
@@ -75,7 +75,7 @@ fn undeploy_with(name: &str, deletes: &str) -> Run {
         {}"#,
         kubectl(&[("get configmap voting ", record)])
     );
-    run(command(&["undeploy", "voting", "--delete-data"]).env("PATH", path_with(name, Some(&script))))
+    run(command(&["undeploy", "voting", "--delete-data", "--yes"]).env("PATH", path_with(name, Some(&script))))
 }
 
 /// With `delete --interactive` in its preferences, kubectl cancels a deletion if its input is closed, and exits with 0.
@@ -99,7 +99,7 @@ fn undeploy_deletes_the_volumes_of_a_deployment_without_its_configmap() {
     let claims = json!({ "items": [{ "kind": "PersistentVolumeClaim", "metadata": { "name": "data" } }] });
     let undeploy = |name: &str, answers: &[(&str, Value)]| {
         let path = path_with(name, Some(&kubectl(answers)));
-        let ended = run(command(&["undeploy", "voting", "--delete-data"]).env("PATH", &path));
+        let ended = run(command(&["undeploy", "voting", "--delete-data", "--yes"]).env("PATH", &path));
         let calls = std::fs::read_to_string(path.join("kubectl.calls")).expect("kubectl was called");
         (ended, calls.contains(&format!("delete persistentvolumeclaims,configmaps,secrets -l {OURS} ")))
     };

@@ -239,7 +239,7 @@ fn long_campaign_resizes_and_restores_a_pool_of_workers_on_kubernetes() {
             step("backup");
         },
     );
-    assert_eq!(cluster.suki_opt(&["undeploy", "pool", "--delete-data"]).code, 0);
+    assert_eq!(cluster.suki_opt(&["undeploy", "pool", "--delete-data", "--yes"]).code, 0);
     assert_eq!(cluster.deploy(&file, &[&flags[..], &["--restore", &backup]].concat())["processes"], 4);
     work(&cluster.gateway(), 1);
 }
