@@ -35,6 +35,15 @@ pub struct Cluster {
     pub logs: PathBuf,
 }
 
+impl Cluster {
+    /// Returns the logs of its latest run.
+    #[must_use]
+    pub fn read_logs(&self) -> String {
+        let specs = self.servers.iter().chain([&self.client]);
+        crate::logs::collect(specs.map(|spec| (spec.name.as_str(), self.logs.join(&spec.name))))
+    }
+}
+
 /// Options of a run.
 pub struct RunOptions<'a> {
     /// Whether processes emulate their quotas themselves, even if there are control groups.

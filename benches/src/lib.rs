@@ -17,6 +17,7 @@ pub mod congestion;
 pub mod cpus;
 pub mod generated;
 pub mod load;
+pub mod logs;
 mod machines;
 pub mod metrics;
 pub mod pairs;
@@ -93,6 +94,14 @@ pub enum Error {
         which: &'static str,
         /// The kinds of errors with their numbers, then examples.
         complaints: Vec<String>,
+    },
+    /// A run without a wrong reply, in which the client has given up waiting for some.
+    #[error("the {which} left {requests} requests unanswered")]
+    Unanswered {
+        /// `base` or `other`.
+        which: &'static str,
+        /// Their number.
+        requests: u64,
     },
     /// The run was stopped.
     #[error("{0}")]

@@ -47,7 +47,7 @@ pub struct Outcome {
     /// Requests sent again after a timeout.
     #[serde(default)]
     pub retried: u64,
-    /// Requests never answered, over the whole run.
+    /// Requests that had no answer when the client stopped waiting. They may be lost, or only late.
     pub lost: u64,
     /// Requests answered twice.
     pub duplicated: u64,
@@ -75,10 +75,22 @@ pub struct Verdict {
 }
 
 impl Outcome {
-    /// Describes lost, repeated and wrong replies, and checks that found a violation.
+    /// Checks that the run of the side `which` has answered every request, and correctly.
+    ///
+    /// # Errors
+    /// Wrong replies take precedence over missing ones.
+    pub fn check(&self, which: &'static str) -> Result<(), Error> {
+        let complaints = self.complaints();
+        if !complaints.is_empty() {
+            return Err(Error::Wrong { which, complaints });
+        }
+        if self.lost > 0 { Err(Error::Unanswered { which, requests: self.lost }) } else { Ok(()) }
+    }
+
+    /// Describes repeated and wrong replies, and checks that found a violation.
     #[must_use]
     pub fn complaints(&self) -> Vec<String> {
-        let counts = [(self.lost, "lost"), (self.duplicated, "duplicated"), (self.wrong, "wrong")];
+        let counts = [(self.duplicated, "duplicated"), (self.wrong, "wrong")];
         let replies = counts.into_iter().filter(|(count, _)| *count > 0);
         let mut complaints: Vec<String> = replies.map(|(count, word)| format!("{count} replies {word}")).collect();
         complaints.extend(self.checks(|verdict| verdict != "holds" && verdict != "unknown"));
@@ -237,8 +249,8 @@ mod tests {
         let verdict = |verdict: &str| Some(Verdict { verdict: verdict.into(), why: Some("too many".into()) });
         let holds = Outcome { linearizable: verdict("holds"), ..Outcome::default() };
         assert_eq!(holds.complaints(), Vec::<String>::new());
-        let unknown = Outcome { atomic: verdict("unknown"), examples: vec!["one".into()], lost: 2, ..holds };
-        assert_eq!(unknown.complaints(), ["2 replies lost", "one"]);
+        let unknown = Outcome { atomic: verdict("unknown"), examples: vec!["one".into()], wrong: 2, ..holds };
+        assert_eq!(unknown.complaints(), ["2 replies wrong", "one"]);
         assert_eq!(unknown.undecided(), ["atomic: unknown, too many"]);
         let violated = Outcome { linearizable: verdict("violated"), ..Outcome::default() };
         assert_eq!(violated.complaints(), ["linearizable: violated, too many"]);

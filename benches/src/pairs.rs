@@ -71,10 +71,7 @@ pub fn compare(
         for (which, run) in [("base", &pair.base), ("other", &pair.other)] {
             // An overloaded program may answer after the driver has stopped waiting. Such a run is never valid.
             let late = if is_overloaded(run) { run.outcome.lost } else { 0 };
-            let complaints = Outcome { lost: run.outcome.lost - late, ..run.outcome.clone() }.complaints();
-            if !complaints.is_empty() {
-                return Err(Error::Wrong { which, complaints });
-            }
+            Outcome { lost: run.outcome.lost - late, ..run.outcome.clone() }.check(which)?;
             if late > 0 {
                 tell(&format!("an overloaded run left {late} requests unanswered"));
             }
@@ -239,6 +236,14 @@ mod tests {
         let mut other = || Ok(Run { outcome: Outcome { wrong: 3, ..Outcome::default() }, ..run(1.0) });
         let error = compare(2, &mut base, &mut other, &|_| vec![], &mut |_| {}).expect_err("it is wrong");
         assert_eq!(error.to_string(), "the other gave incorrect results: 3 replies wrong");
+    }
+
+    #[test]
+    fn a_missing_reply_is_not_reported_as_a_wrong_one() {
+        let mut base = || Ok(Run { outcome: Outcome { lost: 3, ..Outcome::default() }, ..run(1.0) });
+        let error =
+            compare(2, &mut base, &mut || Ok(run(1.0)), &|_| vec![], &mut |_| {}).expect_err("it is incomplete");
+        assert_eq!(error.to_string(), "the base left 3 requests unanswered");
     }
 
     #[test]

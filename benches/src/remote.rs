@@ -106,6 +106,23 @@ impl<C: Connection> Hosts<C> {
         self.stop()
     }
 
+    /// Returns the logs of the latest run, from the hosts that still reply. That run may have ended with an error.
+    #[must_use]
+    pub fn read_logs(&self) -> String {
+        let read = |connection: &C| {
+            connection.send(&serde_json::to_string(&Request::Logs).ok()?).ok()?;
+            loop {
+                // After an error, the reply to an earlier request may still be unread.
+                if let Ok(Reply::Logs(text)) =
+                    serde_json::from_str::<Result<Reply, String>>(&connection.receive().ok()?).ok()?
+                {
+                    return Some(text);
+                }
+            }
+        };
+        self.all().filter_map(|host| read(&host.connection)).collect()
+    }
+
     /// Ends the processes of all hosts, and removes their files.
     fn stop(&self) -> Result<(), Error> {
         ask_all(self.all().map(|it| (&it.connection, Request::Stop))).map(drop)

@@ -5,6 +5,7 @@ mod cell;
 mod costs;
 mod hosts;
 mod kept;
+mod logs;
 mod machine;
 mod measure;
 mod measured;

@@ -72,7 +72,11 @@ fn a_program_that_is_wrong_is_not_measured() {
     let edit = ("map(|(id, (client, ()))| (client, id))", "map(|(id, (client, ()))| (client, id + 1))");
     let file = scratch("off_by_one.ir", changed(&read("examples/voting.ir"), &[edit]));
     let args = [utf8(&file), "--budget", "4", "--flush", "turn", "--clients", "2x2", "--slow-cpu", "--share", "0.1"];
-    run_cleanly(bench(&args).args(["--seconds", "1"])).refuses(1, &["gave incorrect results, so it was not measured"]);
+    let out = harness::Folder::new();
+    let phrases = ["gave incorrect results, so it was not measured", "the logs of the source are in"];
+    run_cleanly(bench(&args).args(["--seconds", "1", "--out", &out.at("results")])).refuses(1, &phrases);
+    let logs = std::fs::read_to_string(out.join("results/failed-source.log")).expect("the logs are kept");
+    assert!(logs.contains("==> leader-0-0 <==") && logs.contains("listening"), "{logs}");
 }
 
 /// Keeps a plan for 30 clients, and then compares it with itself without a compiler, at a rate that it cannot serve.

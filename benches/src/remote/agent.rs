@@ -58,6 +58,8 @@ struct Agent {
     servers: Vec<Process>,
     drivers: Vec<Driver>,
     sample: Option<Snapshot>,
+    /// The logs of the run that was stopped last.
+    last_logs: String,
 }
 
 /// A load driver, whose output goes to a file.
@@ -84,7 +86,13 @@ impl Agent {
             }
             Request::Poll => return self.poll(),
             Request::Sample => return self.sample(),
-            Request::Stop => *self = Self::default(),
+            Request::Stop => {
+                let logs = self.logs();
+                *self = Self::default();
+                self.last_logs = logs;
+            }
+            Request::Logs if self.folders.is_some() => return Ok(Reply::Logs(self.logs())),
+            Request::Logs => return Ok(Reply::Logs(std::mem::take(&mut self.last_logs))),
         }
         Ok(Reply::Done)
     }
@@ -127,6 +135,12 @@ impl Agent {
         let log = File::create(&log).map_err(Error::file(log))?;
         let spec = Spec { name, role: String::new(), program, args, quota: None, host: None, admin };
         Process::start(spec, Isolation::SlowCpu, None, [out, log.into()])
+    }
+
+    fn logs(&self) -> String {
+        let processes = self.servers.iter().chain(self.drivers.iter().map(|driver| &driver.process));
+        let names = processes.map(|process| process.spec.name.as_str());
+        crate::logs::collect(names.map(|name| (name, log_path(self.folders.as_ref(), name))))
     }
 
     /// Fails if a server has exited.

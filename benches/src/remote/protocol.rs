@@ -24,6 +24,8 @@ pub(super) enum Request {
     /// Asks for the usage of the servers since the previous sample.
     Sample,
     Stop,
+    /// Asks for the logs of the current run, or of the last one after [`Request::Stop`].
+    Logs,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -33,6 +35,7 @@ pub(super) enum Reply {
     IsConnected(bool),
     Outputs(Vec<Output>),
     Sample(Sample),
+    Logs(String),
 }
 
 /// The properties of a host.

@@ -2,12 +2,14 @@
 
 use super::arguments::{Clients, Offered};
 use super::hosts::Session;
+use super::logs::FailedLogs;
 use super::measured::{Details, Measured};
 use super::progress::{Progress, Runs};
 use super::saturation::{self, Trial};
 use super::side::Sides;
 use super::{Args, Cell, Purpose, cell, page, report};
 use crate::problem::Problem;
+use crate::text::counted;
 use crate::ui::Ui;
 use std::cell::RefCell;
 use suki_benches::cluster::{RunOptions, measure_with_memory};
@@ -63,8 +65,23 @@ pub fn all<'a>(
                         drivers: 1,
                     });
                     let sides = [source, plan];
-                    One { args, purpose, name, cell, sides, remote, clients, rate_per_s, asked, progress, remaining }
-                        .measure()?
+                    let failed_logs = FailedLogs::default();
+                    One {
+                        args,
+                        purpose,
+                        name,
+                        cell,
+                        sides,
+                        remote,
+                        clients,
+                        rate_per_s,
+                        asked,
+                        progress,
+                        ui,
+                        remaining,
+                        failed_logs,
+                    }
+                    .measure()?
                 }
             };
             progress.print(&format!("at most {}", page::summary(&report::Cell::new(args, &one))));
@@ -101,8 +118,10 @@ struct One<'a, 'b> {
     rate_per_s: Option<f64>,
     asked: &'b StopSignal,
     progress: &'b Progress<'b>,
+    ui: &'b Ui,
     /// The number of comparisons after this one.
     remaining: usize,
+    failed_logs: FailedLogs,
 }
 
 impl<'a> One<'a, '_> {
@@ -197,7 +216,9 @@ impl<'a> One<'a, '_> {
         self.progress.print(&format!("{}: checking the histories with one load driver", self.name));
         let mut checked = Vec::new();
         for (side, clients) in self.clients(None).into_iter().enumerate() {
-            let run = remote.session.hosts.measure(remote.sides[side], &self.load(clients, self.args.seconds()), 1)?;
+            let run = remote.session.hosts.measure(remote.sides[side], &self.load(clients, self.args.seconds()), 1);
+            self.failed_logs.retain(side, run.as_ref().map(|it| &it.run), || remote.session.hosts.read_logs());
+            let run = run?;
             check(side, &run.run.outcome)?;
             if !run.is_divisible {
                 self.progress
@@ -326,12 +347,16 @@ impl<'a> One<'a, '_> {
     /// Runs one side, and also returns its peak memory.
     fn run(&self, side: usize, quota: Option<Quota>, load: &Load) -> Result<(Run, Option<u64>), Error> {
         if let Some(Remote { session, sides, drivers }) = self.remote {
-            return session.hosts.measure(sides[side], load, drivers).map(|it| (it.run, it.memory_bytes));
+            let measured = session.hosts.measure(sides[side], load, drivers);
+            self.failed_logs.retain(side, measured.as_ref().map(|it| &it.run), || session.hosts.read_logs());
+            return measured.map(|it| (it.run, it.memory_bytes));
         }
-        let mut side = self.sides[side].clone();
-        let slow_cpu = self.args.slow_cpu || side.mode_mut().slow_cores;
-        let (cluster, _scratch) = side.cluster(quota, load)?;
-        measure_with_memory(&cluster, &RunOptions { slow_cpu, stop: &|| self.asked.received() })
+        let mut generated = self.sides[side].clone();
+        let slow_cpu = self.args.slow_cpu || generated.mode_mut().slow_cores;
+        let (cluster, _scratch) = generated.cluster(quota, load)?;
+        let measured = measure_with_memory(&cluster, &RunOptions { slow_cpu, stop: &|| self.asked.received() });
+        self.failed_logs.retain(side, measured.as_ref().map(|(run, _)| run), || cluster.read_logs());
+        measured
     }
 
     fn load(&self, clients: Clients, seconds: f64) -> Load {
@@ -396,10 +421,23 @@ impl<'a> One<'a, '_> {
     }
 
     fn problem(&self, error: Error) -> Problem {
+        let side = |which| self.args.sides()[usize::from(which != "base")];
+        let logs = self.failed_logs.save(self.args, self.ui);
         match error {
             Error::Wrong { which, complaints } => {
-                let which = self.args.sides()[usize::from(which != "base")];
-                Problem::failed(format!("the {which} gave incorrect results, so it was not measured")).notes(complaints)
+                let why = format!("the {} gave incorrect results, so it was not measured", side(which));
+                Problem::failed(why).notes([complaints, logs].concat())
+            }
+            Error::Unanswered { which, requests } => {
+                let why = format!(
+                    "the {} left {} unanswered, so it was not measured",
+                    side(which),
+                    counted(requests as usize, "request")
+                );
+                let note = "no reply was wrong, but replies had ceased, so the load driver stopped waiting".into();
+                let help =
+                    "lower the load with --clients or --rate: if requests stay unanswered then, the program loses them";
+                Problem::failed(why).notes([vec![note], logs].concat()).help(help)
             }
             Error::File { .. }
             | Error::Start { .. }
@@ -408,13 +446,12 @@ impl<'a> One<'a, '_> {
             | Error::Client { .. }
             | Error::Quota(_)
             | Error::Side(_)
-            | Error::Stopped(_) => Problem::could_not_run(error.to_string()),
+            | Error::Stopped(_) => Problem::could_not_run(error.to_string()).notes(logs),
         }
     }
 }
 
-/// Fails if the `outcome` of a side has incorrect results.
+/// Fails if the `outcome` of a side has incorrect or missing replies.
 fn check(side: usize, outcome: &Outcome) -> Result<(), Error> {
-    let complaints = outcome.complaints();
-    if complaints.is_empty() { Ok(()) } else { Err(Error::Wrong { which: ["base", "other"][side], complaints }) }
+    outcome.check(["base", "other"][side])
 }
