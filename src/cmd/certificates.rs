@@ -12,6 +12,7 @@ use serde::Serialize;
 use std::path::{Path, PathBuf};
 use suki_codegen::{Identity, Manifest, identities, metrics_identity};
 use suki_deploy::certificates::{directory, files};
+use suki_runtime_base::data_directory::private;
 
 /// Create or renew the TLS certificates with which a program's processes and clients authenticate each other
 ///
@@ -38,6 +39,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     let is_renewed = args.out.join("ca").exists();
     let (files, days) = files(&args.out, &identities, args.days)?;
     Output::CERTIFICATES.write(&args.out, &files.into_iter().collect(), ui)?;
+    private::protect(&args.out, has_keys, &[]).map_err(|error| Problem::cannot_write(&args.out, &error))?;
     if days < args.days {
         ui.warning(
             &format!("the certificates are valid for only {days} days, because their authority expires then"),
@@ -46,6 +48,11 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     }
     let out = args.out.display().to_string();
     ui.show(&Made { folder: out, is_renewed, days, certificates: identities.iter().map(Entry::of).collect() })
+}
+
+/// Returns whether an entry of the output directory is the authority, the directory of an identity, or the record of these.
+fn has_keys(entry: &Path) -> bool {
+    ["ca.key", "tls.key"].iter().any(|key| entry.join(key).exists()) || entry.ends_with(".suki-certificates")
 }
 
 /// Returns the identities of a program or a generated workspace.

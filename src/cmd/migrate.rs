@@ -5,6 +5,7 @@ use crate::service::advice;
 use crate::service::migration::NewProgram;
 use crate::ui::Ui;
 use std::path::PathBuf;
+use suki_runtime_base::{data_directory, disk};
 
 /// Migrate the state in DIR to another plan or version, either into a new directory or in a running service
 ///
@@ -50,7 +51,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
         Problem::could_not_run(format!("cannot write the migrated state to {}: {why}", out.display()))
             .help("--out must be an empty or a new directory")
     };
-    match std::fs::read_dir(out).map(|mut entries| entries.next().is_some()) {
+    match disk::list(out).map(|entries| !entries.iter().all(|entry| data_directory::private::is_incidental(entry))) {
         Ok(true) => return Err(problem("it is not empty")),
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => return Err(problem(&reason(&error))),
         Ok(false) | Err(_) => {}
@@ -67,6 +68,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     }
     checked?;
     if !report.is_own {
+        data_directory::protect(out);
         ui.say(&format!("success: the migrated state is in {}", out.display()));
     }
     Ok(())

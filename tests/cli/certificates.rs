@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-/// All files below a folder, with their text and mode.
+/// All files below a folder except `.gitignore`, with their text and mode.
 fn files(folder: &Path) -> BTreeMap<PathBuf, (String, u32)> {
     let mut found = BTreeMap::new();
     for entry in std::fs::read_dir(folder).expect("it is there").flatten() {
@@ -14,7 +14,7 @@ fn files(folder: &Path) -> BTreeMap<PathBuf, (String, u32)> {
         if path.is_dir() {
             assert_eq!(mode, 0o700, "{path:?}");
             found.extend(files(&path));
-        } else {
+        } else if !path.ends_with(".gitignore") {
             found.insert(path.clone(), (std::fs::read_to_string(&path).expect("it is text"), mode));
         }
     }
@@ -42,6 +42,21 @@ fn everybody_has_a_certificate_and_keys_are_kept_secret() {
         let secret = text.lines().nth(1).expect("it is PEM");
         assert!(!made.stdout.contains(secret) && !renewed.stdout.contains(secret), "{path:?} is shown");
     }
+}
+
+#[test]
+fn git_ignores_the_keys_and_nothing_else() {
+    let project = empty_folder("certificates-ignored");
+    write(project.join("notes.txt"), "");
+    let ignored = |out: &str| {
+        let program = root().join("examples/voting.ir").display().to_string();
+        run(command(&["certificates", &program, "--out", out]).current_dir(&project)).succeeds_quietly();
+        std::fs::read_to_string(project.join(out).join(".gitignore")).expect("it was written")
+    };
+    assert_eq!(ignored("tls"), "*\n");
+    assert!(!project.join("tls/client/.gitignore").exists(), "it would become a key of a Secret");
+    let beside_notes = ignored(".");
+    assert!(beside_notes.contains("/ca\n/client\n") && !beside_notes.contains('*'), "{beside_notes}");
 }
 
 #[test]

@@ -103,6 +103,12 @@ pub fn sync_file_system(dir: &Path) -> io::Result<()> {
     Ok(())
 }
 
+/// Returns whether the thread has entered a simulated disk.
+pub(crate) fn is_simulated() -> bool {
+    if_simulated!(_disk => true);
+    false
+}
+
 /// The properties of a file or directory.
 #[derive(Clone, Copy, Debug)]
 pub struct Metadata {

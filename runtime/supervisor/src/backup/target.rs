@@ -4,6 +4,7 @@ use super::{Failure, check_finished};
 use crate::directory::entries;
 use crate::{IoContext, Result};
 use std::path::{Path, PathBuf};
+use suki_runtime_base::data_directory::private;
 use suki_runtime_base::disk::{self, File};
 use suki_runtime_base::file_lock::FileLock;
 
@@ -23,17 +24,20 @@ pub struct Target {
 }
 
 impl Target {
-    /// Creates the directory with access for its owner only, or accepts an empty one.
+    /// Creates the directory or accepts an empty one, and makes it private.
     pub fn claim(path: &Path) -> Result<Target> {
         let is_new = !disk::exists(path);
         disk::create_private_dir_all(path).context("create", path)?;
         let lock = FileLock::where_supported(File::open(path).context("open", path)?);
         check_finished(path)?;
-        if entries(path)?.iter().any(|entry| !entry.ends_with("lost+found")) {
+        if entries(path)?.iter().any(|entry| !private::is_incidental(entry)) {
             return Err(Failure::NotEmpty(path.into()).into());
         }
         let lock = lock.ok_or_else(|| Failure::Unfinished(path.into()))?;
-        Ok(Target { path: path.into(), owned: Vec::new(), is_new, _lock: lock })
+        let ignore_file = Some(path.join(private::IGNORE_FILE)).filter(|file| !disk::exists(file));
+        let target = Target { path: path.into(), owned: Vec::from_iter(ignore_file), is_new, _lock: lock };
+        private::protect(path, |_| true, &[]).context("protect", path)?;
+        Ok(target)
     }
 
     /// Returns the path for a new entry, which is removed after a failure.

@@ -8,12 +8,13 @@ use crate::{IoContext, Result};
 use std::fs::{File, Metadata};
 use std::io::{self, Read};
 use std::path::Path;
+use suki_runtime_base::data_directory::private::IGNORE_FILE;
 pub use suki_runtime_base::disk::sync_file_system as sync_disk;
 
 /// How often a directory is scanned while its files keep disappearing.
 const SCANS_MAX: usize = 100;
 /// The entries of a data directory that are not state.
-const NOT_STATE: [&str; 12] = [
+const NOT_STATE: [&str; 13] = [
     NEXT,
     BEFORE,
     MARKER,
@@ -26,6 +27,7 @@ const NOT_STATE: [&str; 12] = [
     RETIRED,
     request::DIRECTORY,
     "lost+found",
+    IGNORE_FILE,
 ];
 
 /// A file or directory as it was during a scan.
