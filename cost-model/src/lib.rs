@@ -52,6 +52,7 @@ pub mod scopes;
 mod shares;
 mod target;
 mod throughput_limit;
+#[path = "../embedded/toml_error.rs"]
 mod toml_error;
 mod turn_rate;
 mod usage;

@@ -168,4 +168,18 @@ mod tests {
         check("\nhash_ns = -1", 2);
         check("[streams.votes]\ncpu_ns = { map = -1 }", 1);
     }
+
+    #[test]
+    fn a_space_that_toml_forbids_is_named() {
+        let check = |text: &str, expect: &str| {
+            for message in [Profile::parse(text).unwrap_err().message, crate::Target::parse(text).unwrap_err().message]
+            {
+                assert!(message.contains(expect), "{message}");
+            }
+        };
+        check("hash_ns =\u{a0}3", "no-break space (U+00A0)");
+        check("\n\u{a0}hash_ns = 3", "no-break space (U+00A0)");
+        check("hash_ns = 3\u{202f}000", "U+202F");
+        check("hsah_ns = \"\u{a0}\" # \u{a0}", "unknown field");
+    }
 }

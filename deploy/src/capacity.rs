@@ -249,6 +249,7 @@ pub fn fit(deployment: &mut Deployment, manifest: &Manifest, demand: &Demand, no
         Some((pod.process.clone()?, first_on(node).map_or(pod, |first| &all[first]).process.clone()?))
     });
     deployment.machines = machines.collect();
+    deployment.has_known_nodes = true;
     let is_schedulable = |divisor: &u32| {
         demand.request(deployment, *divisor);
         let requests = pods(deployment, manifest, demand);

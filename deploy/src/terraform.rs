@@ -52,7 +52,9 @@ impl Pool {
     /// Returns the name of the Terraform resource.
     fn key(&self) -> String {
         let zone = self.zone.as_ref().map_or(String::new(), |zone| format!("_{zone}"));
-        identifier(&format!("{}_{}{}{zone}", self.program, self.machine, self.suffix))
+        // An identifier cannot begin with a digit.
+        let prefix = if self.program.starts_with(|first: char| first.is_ascii_digit()) { "_" } else { "" };
+        identifier(&format!("{prefix}{}_{}{}{zone}", self.program, self.machine, self.suffix))
     }
 
     /// Returns the name of the pool in its cluster.

@@ -16,6 +16,8 @@ pub const PREFIX_RUN_MAX: usize = 64;
 pub const CHAIN_OPERATORS_MAX: usize = 1_000;
 /// How deep flows may use one another.
 pub const FLOW_DEPTH_MAX: usize = 64;
+/// Types that the aliases within one alias may add to it. A larger alias is left to rustc.
+pub const ALIAS_GROWTH_MAX: usize = 256;
 /// Operators that all uses of flows add up to, and likewise all uses of `recent`.
 pub const EXPANDED_OPERATORS_MAX: usize = 200_000;
 /// Bytes that all uses of flows add up to.

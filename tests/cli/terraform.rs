@@ -27,6 +27,18 @@ fn pools(file: &Path, target: &str, kind: &str) -> Vec<Value> {
 }
 
 #[test]
+fn a_resource_name_begins_with_no_digit() {
+    let file = emit(&voting("2pc", ""), "gcp-n2-standard-4").succeeds().json();
+    assert!(file["resource"]["google_container_node_pool"]["_2pc_n2_standard_4"].is_object(), "{file}");
+}
+
+#[test]
+fn the_implied_planning_flags_are_named() {
+    let run = emit(&voting("nodes-implied", ""), "gcp-n2-standard-4").succeeds();
+    assert!(run.stderr.contains("planning with --durable and --tls"), "{run:?}");
+}
+
+#[test]
 fn there_is_a_node_for_each_machine() {
     let nodes = |file: &str, target: &str, machines: &str| {
         let made = suki_opt(&[file, "--target", target, "--max-machines", machines, "--emit", "terraform"]);

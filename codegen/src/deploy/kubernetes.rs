@@ -51,8 +51,10 @@ pub struct Deployment {
     pub cpu_milli: BTreeMap<String, u32>,
     /// The CPU request of each gateway, in thousandths of a core.
     pub gateway_cpu_milli: u32,
-    /// For each process, the first process of the node that it should run on. Empty if the nodes are unknown.
+    /// For each process, the first process of the node that it should run on.
     pub machines: BTreeMap<String, String>,
+    /// Whether [`Self::machines`] is fitted to the nodes of a cluster. Otherwise there may be fewer nodes than it needs.
+    pub has_known_nodes: bool,
     /// The type of machine for processes that wish for none; none: any.
     pub machine: Option<String>,
     /// The memory request of each process that declares none, in MiB.
@@ -129,6 +131,7 @@ impl Deployment {
             cpu_milli: BTreeMap::new(),
             gateway_cpu_milli: CPU_MILLI,
             machines: BTreeMap::new(),
+            has_known_nodes: false,
             machine: None,
             memory_mib: None,
             environment: Environment::default(),

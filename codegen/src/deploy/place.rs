@@ -188,7 +188,7 @@ impl Deployment {
         let members = related().map(|kind| kind.members).max().unwrap_or(1);
         let (mut near, mut far) = (Vec::new(), Vec::new());
 
-        let weight = Some(if self.machines.is_empty() { SPREAD_WEIGHT } else { MACHINE_WEIGHT });
+        let weight = Some(if self.has_known_nodes { MACHINE_WEIGHT } else { SPREAD_WEIGHT });
         let others = [expression(COMPONENT, "In", &["instance"]), expression(MACHINE_LABEL, "NotIn", &[&machine])];
         far.push((weight, self.term(FaultDomain::Node, &others)));
         if manifest.instances().filter(|other| self.machine_label(manifest, other) == machine).count() > 1 {

@@ -31,6 +31,24 @@ fn every_node_is_used_and_members_share_one_only_if_they_must() {
     }
 }
 
+/// The scheduler adds a weight for each pod, so several pods of the same member must weigh less than one of another member.
+#[test]
+fn planned_machines_have_a_low_weight_until_the_nodes_are_known() {
+    let mut plan = suki_ir::parse(VOTING).0;
+    suki_ir::machines::assign(&mut plan, |_, _| 4);
+    let manifest = suki_codegen::compiled_manifest(&plan, suki_codegen::Source { name: "v.ir", text: VOTING });
+    let mut deployment = Deployment { plan: Some(plan.to_string()), ..Deployment::new("v", "v:1") };
+    deployment.machines = deployment.planned_machines(&manifest);
+    let weight = |deployment: &Deployment| {
+        let rules = &deployment.sets(&manifest)[0]["spec"]["template"]["spec"]["affinity"]["podAntiAffinity"];
+        rules["preferredDuringSchedulingIgnoredDuringExecution"][0]["weight"].as_u64()
+    };
+    assert_eq!(weight(&deployment), Some(10));
+    let node = Node { name: "node".into(), labels: json!({}), free_cores: 64.0, free_mib: 1e6 };
+    fit(&mut deployment, &manifest, &Demand::default(), &Nodes { all: vec![node], can_grow: false });
+    assert_eq!(weight(&deployment), Some(50));
+}
+
 #[test]
 fn the_processes_of_a_planned_machine_get_a_node_together() {
     let mut plan = suki_ir::parse(VOTING).0;

@@ -115,7 +115,7 @@ fn crates_of<'t>(text: &'t str, name: &str) -> Vec<&'t str> {
 }
 
 fn define(item: &Item, span: Span, vocabulary: &Vocabulary) -> Option<(String, Definition)> {
-    // The vocabulary resolves renamed imports, but neither chains of aliases nor generic ones.
+    // The vocabulary resolves renamed imports and aliases, but no generic ones.
     let readings = |written: &syn::Type| [vocabulary.ty(written), ty(written)];
     let (name, own) = match item {
         Item::Struct(item) => (&item.ident, Arguments::of(&item.attrs)),

@@ -1,6 +1,6 @@
 //! Names in Rust code: each is declared by the program, imported by it, or there for every program.
 
-use super::vocabulary::{Vocabulary, parsed};
+use super::vocabulary::{Vocabulary, aliases, parsed};
 use crate::connectors::ALL_FUNCTIONS;
 use crate::membership::CHANGE;
 use crate::suggest::closest;
@@ -63,9 +63,9 @@ pub(super) fn in_type(vocabulary: &Vocabulary, ty: &syn::Type) -> Vec<Missing> {
     missing(vocabulary, suki_names::Code::Type(ty), |finder| finder.visit_type(ty))
 }
 
-/// Reports the names in items that are nowhere.
+/// Reports the names in items that are nowhere, and a cycle of aliases.
 pub(super) fn check(program: &Program, vocabulary: &Vocabulary) -> Vec<Diagnostic> {
-    let mut diagnostics = Vec::new();
+    let mut diagnostics = Vec::from_iter(aliases::cycle(program));
     if vocabulary.is_open {
         return diagnostics;
     }

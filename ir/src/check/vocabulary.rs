@@ -1,5 +1,7 @@
 //! The Rust items of a program, read as far as checks and costs need them.
 
+pub(super) mod aliases;
+
 use super::constant::constants;
 use super::field::FieldSearch;
 use super::signature::{Signature, erased, generics, read_functions};
@@ -110,6 +112,7 @@ impl Vocabulary {
             vocabulary.read_aliases(item);
         }
         vocabulary.read_runtime_types(program, &items);
+        vocabulary.resolve_aliases();
         if crate::ask::is_used(program) {
             vocabulary.imported.extend([crate::ask::STATE, crate::ask::UNDECIDED].map(String::from));
         }
@@ -220,7 +223,7 @@ impl Vocabulary {
         path.segments.iter().enumerate().map(name).collect()
     }
 
-    /// Replaces aliases; once, so that one that names itself does no harm.
+    /// Replaces aliases by their resolved types.
     pub(super) fn expanded(&self, ty: Ty) -> Ty {
         if self.aliases.is_empty() {
             return ty;

@@ -25,6 +25,19 @@ fn an_expansion_reads_back_as_itself() {
     assert_eq!(for_simulation(&program).to_string(), program.to_string().replace("u64 = 4;", "u64 = 2;"));
 }
 
+#[test]
+fn an_attribute_may_end_with_a_comma() {
+    assert_eq!(
+        expanded(&START.replace("request.key)]", "request.key,)] #[rate(2.0,)]")),
+        expanded(&START.replace("let x", "#[rate(2.0)] let x"))
+    );
+}
+
+#[test]
+fn an_agreement_that_checks_nothing_is_refused() {
+    check_error(&START.replace("let x", "#[agree((key, name) -> key)] let x"), "#[agree", "checks nothing");
+}
+
 /// Stored state is refused if this text changes.
 #[test]
 fn the_function_of_a_key_never_changes() {

@@ -258,7 +258,16 @@ impl<'a> Attribute<'a> {
         }
         let dependent = fields(&mut cursor).ok_or_else(|| self.malformed(cursor.span()))?;
         self.finished(&cursor)?;
-        Ok(fact(determinant, dependent))
+        let is_trivial = dependent.iter().all(|field| determinant.contains(field));
+        let fact = fact(determinant, dependent);
+        if is_trivial && fact.is_agreement() {
+            let error = wrong(
+                self.span,
+                "this `#[agree]` checks nothing, because its left side has all fields of its right side",
+            );
+            return Err(error.help("name the fields on which the members must agree, as in `#[agree(slot -> value)]`"));
+        }
+        Ok(fact)
     }
 
     fn bare<T>(&self, stated: T) -> Result<T, Diagnostic> {
@@ -268,8 +277,11 @@ impl<'a> Attribute<'a> {
         }
     }
 
+    /// Checks that at most a trailing comma remains.
     fn finished(&self, cursor: &Cursor) -> Result<(), Diagnostic> {
-        if cursor.is_empty() { Ok(()) } else { Err(self.malformed(cursor.span())) }
+        let mut rest = *cursor;
+        rest.punct(",");
+        if rest.is_empty() { Ok(()) } else { Err(self.malformed(cursor.span())) }
     }
 
     fn malformed(&self, at: Span) -> Diagnostic {

@@ -91,13 +91,12 @@ impl<'t> Tokens<'t> {
         }
     }
 
-    /// Reports a line comment that takes the rest of a text whose lines end with CR alone.
+    /// Reports a line comment that continues after a CR, where editors show a new line.
     fn swallowed_lines(&self, comment: Lexeme) -> Option<Diagnostic> {
         let end = comment.span.start as usize + self.text[at(comment)].trim_end().find('\r')?;
-        let has_one_line = || !self.text[end..].trim_end().contains('\n') && !self.text[..end].contains('\n');
-        (comment.kind == Lexical::LineComment && has_one_line()).then(|| {
-            Diagnostic::new(Code::NoToken, self.place(at(comment).start..end), "lines end with CR alone")
-                .label("this comment takes the rest of the file")
+        (comment.kind == Lexical::LineComment).then(|| {
+            Diagnostic::new(Code::NoToken, self.place(at(comment).start..end), "a line ends with CR alone")
+                .label("this comment also takes the next line")
                 .help("save the file with LF or CRLF line ends")
         })
     }

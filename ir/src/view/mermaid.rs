@@ -46,6 +46,7 @@ fn escaped(text: &str) -> String {
             '"' => escaped.push_str("#quot;"),
             '<' => escaped.push_str("#lt;"),
             '>' => escaped.push_str("#gt;"),
+            '&' => escaped.push_str("#amp;"),
             '#' => escaped.push_str("#35;"),
             '`' => escaped.push_str("#96;"),
             other => escaped.push(other),

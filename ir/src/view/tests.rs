@@ -58,6 +58,13 @@ fn texts_have_every_operator_and_stream() {
     assert!(!text.contains("id < 9"), "{text}");
 }
 
+#[test]
+fn an_entity_in_a_name_stays_text() {
+    let picture = picture(&VOTING.replace("\"replies\"", "\"a&lt;b\""));
+    assert!(dot::dot(&picture).contains("a&amp;lt;b"));
+    assert!(mermaid::mermaid(&picture).contains("a#amp;lt;b"));
+}
+
 fn overlap(a: &Rect, b: &Rect) -> bool {
     let apart = a.x + a.width <= b.x + 0.01 || b.x + b.width <= a.x + 0.01;
     !(apart || a.y + a.height <= b.y + 0.01 || b.y + b.height <= a.y + 0.01)

@@ -2,6 +2,8 @@
 
 mod directory;
 mod fixed;
+#[doc(hidden)]
+pub mod toml_error;
 
 use crate::{Address, AddressError, Place, Plan};
 use std::io;

@@ -436,9 +436,10 @@ fn the_number_of_errors_is_limited() {
 
 #[test]
 fn a_comment_does_not_swallow_lines_that_end_with_cr() {
-    let error = "S0065 // one: lines end with CR alone (save the file with LF or CRLF line ends)";
+    let error = "S0065 // one: a line ends with CR alone (save the file with LF or CRLF line ends)";
     check_text("process p;\r// one\rprocess q;\r", error);
-    for text in ["// one\r\nprocess p;\r\n", "/* a\rb */\rprocess p; // one\r", "process p;\n// a\rb\n"] {
+    check_text("process p;\n// one\rprocess q;\n", error);
+    for text in ["// one\r\nprocess p;\r\n", "/* a\rb */\rprocess p; // one\r"] {
         check_all(text, &[]);
     }
 }

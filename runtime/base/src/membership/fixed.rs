@@ -1,7 +1,7 @@
 //! A TOML file with the table `[addresses]` and a line `"process/member/part" = "host:port"` or `"unix:PATH"` for each
 //! process.
 
-use super::MembershipError;
+use super::{MembershipError, toml_error};
 use crate::Address;
 use crate::limits::MEMBERSHIP_BYTES_MAX;
 use serde::Deserialize;
@@ -32,8 +32,10 @@ impl Fixed {
         let mut text = String::new();
         let file = crate::disk::File::open(path).map_err(io)?;
         file.take(MEMBERSHIP_BYTES_MAX).read_to_string(&mut text).map_err(io)?;
-        let file: File = toml::from_str(&text)
-            .map_err(|error| MembershipError::Text { path: path.into(), text: error.to_string() })?;
+        let file: File = toml::from_str(&text).map_err(|error| {
+            let (line, why) = toml_error::line_and_message(&text, &error);
+            MembershipError::Text { path: path.into(), text: format!("line {line}: {why}") }
+        })?;
         let mut addresses = BTreeMap::new();
         for (name, text) in file.addresses {
             let address = text.parse().map_err(|error| MembershipError::Address { path: path.into(), error })?;

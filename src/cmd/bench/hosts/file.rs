@@ -6,6 +6,7 @@ use crate::text::Text;
 use serde::Deserialize;
 use std::net::IpAddr;
 use std::path::Path;
+use suki_runtime_base::membership::toml_error;
 use toml::{Spanned, Value};
 
 const DEFAULT_PORT: u16 = 7000;
@@ -53,8 +54,8 @@ impl HostsFile {
         let problem = |offset, why: &str| {
             Problem::could_not_run(why.trim().replace('\n', " ")).at(Line::at(name, text, offset)).help(HELP)
         };
-        let fields: Fields =
-            toml::from_str(text).map_err(|error| problem(error.span().map_or(0, |it| it.start), error.message()))?;
+        let fields: Fields = toml::from_str(text)
+            .map_err(|error| problem(error.span().map_or(0, |it| it.start), &toml_error::message(text, &error)))?;
         let mut seen = Vec::new();
         let mut entries = |list: Spanned<Vec<Spanned<Value>>>| {
             if list.as_ref().is_empty() {
@@ -114,6 +115,7 @@ mod tests {
             ("'a',\n'a'", 4, "a is listed twice"),
             ("'c'", 1, "c is listed twice"),
             ("'-oProxyCommand=x'", 3, "no destination"),
+            ("'a',\u{a0}'b'", 3, "no-break space"),
             ("'a b'", 3, "no destination"),
             ("7", 3, "a destination for ssh, or a table"),
             ("{ ssh = 'a', adress = '10.0.0.1' }", 3, "unknown field `adress`"),

@@ -1,0 +1,1 @@
+../../runtime/base/src/membership/toml_error.rs
