@@ -76,11 +76,6 @@ pub struct Search {
     #[serde(skip)]
     pub counter: Option<PathBuf>,
 
-    /// Whether the plan is for `--as library`, whose user chooses the build profile.
-    #[arg(skip)]
-    #[serde(skip)]
-    pub for_library: bool,
-
     /// When processes write to the network: once per `turn` of the event loop, which is the default of generated processes,
     /// or for `each` message [default: turn; with --emit rust, upgrade and migrate --out: each]
     #[arg(long, value_name = "WHEN")]

@@ -164,39 +164,22 @@ fn compile(
     ui: &Ui,
 ) -> Result<(), Problem> {
     let mut building = Building::start(there, Place::DependentCache, asked, ui, |cache| {
-        let (mut folders, mut profiles) = (Vec::new(), String::new());
-        for plan @ Plan { name, key, program, text, .. } in plans {
+        let mut folders = Vec::new();
+        for plan @ Plan { key, program, text, .. } in plans {
             let folder = plan.workspace();
             let mut files = generate::simulated(&suki_ir::shards::for_simulation(program), text, cache, ui)?;
             let mut crates = cache::share(cache, &mut files);
             cache::mark(&folder, &mut files);
-            profiles.push_str(&overflow_checks(&files, *name == "source"));
             crates.push((folder.clone(), files));
             cache::write_shared(&crates, ui)?;
             folders.push((key.as_str(), folder));
         }
         let folders: Vec<(&str, &Path)> = folders.iter().map(|(name, folder)| (*name, folder.as_path())).collect();
-        let mut files = suki_codegen::simulations(&folders);
-        files.entry("Cargo.toml".into()).or_default().push_str(&profiles);
-        Ok(files)
+        Ok(suki_codegen::simulations(&folders))
     })?;
     building.is_durable = is_durable;
     let texts: Vec<&Text> = plans.iter().map(|plan| &plan.text).collect();
     Ok(folder.install(&building.build(&texts, build, "the simulation: ", asked, ui)?, &[SIMULATION.to_string()])?)
-}
-
-/// Returns the profile settings that turn overflow checks on or off in the crates with the author's code.
-///
-/// In the source they find the author's bugs. A plan may compute a closure on elements that the source drops, so it has none.
-fn overflow_checks(files: &suki_codegen::Files, are_on: bool) -> String {
-    let settings = ["closures", "messages"].into_iter().filter_map(|name| {
-        let manifest = files.get(&format!("{name}/Cargo.toml"))?;
-        let version = manifest.lines().find_map(|line| line.strip_prefix("version = "))?.trim_matches('"');
-        let setting =
-            |profile| format!("\n[profile.{profile}.package.\"{name}@{version}\"]\noverflow-checks = {are_on}\n");
-        Some(["dev", "release"].map(setting).concat())
-    });
-    settings.collect()
 }
 
 fn simulate(

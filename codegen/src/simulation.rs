@@ -12,7 +12,7 @@ use std::path::Path;
 pub(crate) const NAME: &str = "simulated";
 /// The build profile of simulations: panics are caught and reported.
 pub(crate) const PROFILE: &str =
-    "\n[profile.release]\ncodegen-units = 4\nopt-level = 2\n\n[profile.dev]\ndebug = false\n";
+    "\n[profile.release]\ncodegen-units = 4\nopt-level = 2\noverflow-checks = true\n\n[profile.dev]\ndebug = false\n";
 /// What runs all seeds is compiled once for all programs: it may take longer.
 const SIMULATOR_PROFILE: &str = "\n[profile.dev.package.suki-simulator]\nopt-level = 1\n";
 pub(crate) const SIMULATOR: &str = "suki-simulator = { path = \"../simulator\" }\n";

@@ -25,11 +25,11 @@ const TLS: &str = "# TCP connections with certificates, for `--tls`.\ntls = [\"s
 /// executables instead.
 const WORKSPACE: &str = "\n[workspace.lints]\n\n[profile.release]\ncodegen-units = 4\n\n\
     [profile.dev]\ndebug = false\n\n\
-    # A plan may compute a closure earlier than its program does, so arithmetic wraps in every profile.\n\
-    [profile.dev.package.closures]\noverflow-checks = false\n\n\
-    [profile.dev.package.messages]\noverflow-checks = false\n\n\
     # What is measured: the fastest code, built at leisure.\n\
     [profile.measure]\ninherits = \"release\"\nlto = \"fat\"\ncodegen-units = 1\n";
+
+/// The members that have no code of the program.
+const EMBEDDED: [&str; 4] = ["connectors", "runtime", "simulator", "suki-gateway"];
 
 /// The setting that programs with `suki_runtime::poison` must not have, because guards catch panics.
 const ABORT: &str = "panic = \"abort\"\n";
@@ -139,21 +139,34 @@ pub(crate) fn files(plan: &Plan, form: Form) -> Files {
         members.push(closure_server::NAME.into());
     }
     members.sort();
+    let checks = overflow_checks(&members);
     let members: Vec<String> = members.iter().map(|member| format!("\"{member}\"")).collect();
     let head = format!("[workspace]\nresolver = \"3\"\nmembers = [{}]\n", members.join(", "));
     let panics = matches!(form, Form::Simulation | Form::Closures { .. });
     let with_abort = |header: &str| WORKSPACE.replace(header, &format!("{header}{ABORT}"));
     let profile = match (panics, uses_guards(plan.written())) {
         (true, _) => format!("\n[workspace.lints]\n{}", simulation::PROFILE),
-        (false, true) => WORKSPACE.into(),
+        (false, true) => format!("{WORKSPACE}{checks}"),
         // The user's event loop has no panic hook.
-        (false, false) if form == Form::Library => with_abort("[profile.release]\n"),
-        (false, false) => with_abort("[profile.measure]\n"),
+        (false, false) if form == Form::Library => with_abort("[profile.release]\n") + &checks,
+        (false, false) => with_abort("[profile.measure]\n") + &checks,
     };
     let server = if matches!(form, Form::Closures { .. }) { closure_server::PROFILE } else { "" };
     add("Cargo.toml".into(), format!("{head}{profile}{server}"));
     runtime::enable_used_modules(&mut files);
     files
+}
+
+/// Returns the settings that check for overflow in all `members` but the embedded ones.
+///
+/// `closures` and `messages` would not suffice: functions such as `Iterator::sum` follow the crate into which they are inlined.
+fn overflow_checks(members: &[String]) -> String {
+    let generated = members.iter().filter(|member| !EMBEDDED.contains(&member.as_str()));
+    let settings: String = generated.map(|name| format!("\"{name}\".overflow-checks = true\n")).collect();
+    format!(
+        "\n# An overflow in the program's code is a panic. A workspace that takes these crates needs the same settings.\n\
+         [profile.dev.package]\n{settings}\n[profile.release.package]\n{settings}"
+    )
 }
 
 /// Whether a program may use `suki_runtime::poison`, by a path or an import.

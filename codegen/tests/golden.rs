@@ -219,6 +219,16 @@ fn applications_say_what_clients_do_not_know() {
 }
 
 #[test]
+fn only_the_crates_of_the_program_check_for_overflow() {
+    for library in [false, true] {
+        let manifest = &generated(VOTING, library)["Cargo.toml"];
+        let (_, release) = manifest.split_once("[profile.release.package]").expect("it is there");
+        let is_checked = |name: &str| release.contains(&format!("\"{name}\".overflow-checks = true"));
+        assert_eq!(["closures", "messages", "leader", "runtime"].map(is_checked), [true, true, true, false]);
+    }
+}
+
+#[test]
 fn programs_with_and_without_guards_share_the_release_profile() {
     let release = |text: &str, library: bool| {
         let manifest = &generated(text, library)["Cargo.toml"];

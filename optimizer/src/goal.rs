@@ -30,8 +30,6 @@ pub struct Goal {
     pub prove: bool,
     /// If true, the plan may use only the program's own closures, and fields as keys, because the closures are already compiled.
     pub keeps_closures: bool,
-    /// True if another project builds the generated code, perhaps with overflow checks. Implied by `keeps_closures`.
-    pub checks_overflow: bool,
     /// A handle that cancels the search. Without one, the search ends after a fixed amount of work.
     pub interrupt: Option<Interrupt>,
 }
@@ -49,7 +47,6 @@ impl Default for Goal {
             fixed_addresses: false,
             prove: false,
             keeps_closures: false,
-            checks_overflow: false,
             interrupt: None,
         }
     }

@@ -244,8 +244,7 @@ fn search(
     let barriers = OnceCell::new();
     let encoded = |conditions| {
         let conditions = for_target(conditions, target);
-        // The merges that compiled programs can use are also those that overflow only where the source does.
-        let keeps_closures = goal.keeps_closures || goal.checks_overflow;
+        let keeps_closures = goal.keeps_closures;
         let scope = Scope { keeps_closures, with_keys: true, is_busy: &|id| rates.of(id).total >= RATE_MIN };
         let combiners = Combiners::of((program, streams), (scope, conditions), &|it| {
             traffic::partial_rates(it, &rates, written.estimate, target)
@@ -253,7 +252,6 @@ fn search(
         let states = (suki_ir::state::named_states(written.program, written.streams), target.has_exact_states());
         let mut encoded = encode_with_states(program, streams, conditions, combiners, states);
         (encoded.keeps_closures, encoded.has_gateway) = (goal.keeps_closures, target.has_gateway());
-        encoded.checks_overflow = goal.checks_overflow;
         if target.is_legacy() {
             encoded.ignore_positions();
         }

@@ -51,6 +51,8 @@ thread_local! {
     static KEY: RefCell<String> = const { RefCell::new(String::new()) };
     /// The argument of [`contained`], until the guard takes it.
     static CONTAINED: Cell<Option<bool>> = const { Cell::new(None) };
+    /// Whether a guard has caught an arithmetic overflow.
+    static HAS_OVERFLOWED: Cell<bool> = const { Cell::new(false) };
 }
 
 /// Names the running method of a service in the log of a panic on this thread, until it is dropped.
@@ -168,6 +170,21 @@ pub fn catch_message<T>(function: impl FnOnce() -> T) -> Result<T, String> {
     attempt(function).map_err(|panic| message(&*panic).into())
 }
 
+/// Calls a function like [`catch_message`]. Returns `None` if it overflows, even under a guard of its own.
+pub(crate) fn unless_overflow<T>(function: impl FnOnce() -> T) -> Option<Result<T, String>> {
+    HAS_OVERFLOWED.set(false);
+    let result = catch_message(function);
+    (!HAS_OVERFLOWED.get()).then_some(result)
+}
+
+/// Records a caught panic if it is an overflow, which only its message shows.
+#[cold]
+fn note_overflow(payload: &dyn Any) {
+    if message(payload).ends_with(" with overflow") {
+        HAS_OVERFLOWED.set(true);
+    }
+}
+
 /// Returns the text in the payload of a panic.
 pub(crate) fn message(payload: &dyn Any) -> &str {
     let text = payload.downcast_ref::<&str>().copied();
@@ -226,7 +243,10 @@ fn attempt<T>(function: impl FnOnce() -> T) -> Result<T, Box<dyn Any + Send>> {
         result => result,
     };
     IS_GUARDED.set(was_guarded);
-    result.inspect_err(|_| notice::truncate(reported))
+    result.inspect_err(|panic| {
+        note_overflow(&**panic);
+        notice::truncate(reported);
+    })
 }
 
 impl<S> Deref for Guarded<S> {

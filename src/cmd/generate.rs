@@ -22,7 +22,7 @@ pub struct Args {
     #[arg(value_name = "DIR")]
     directory: PathBuf,
 
-    /// Kind of workspace; a library may get another plan, because its user may check for overflows [default: programs]
+    /// Kind of workspace [default: programs]
     #[arg(long = "as", value_name = "WHAT")]
     form: Option<Form>,
 

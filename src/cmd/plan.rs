@@ -113,9 +113,12 @@ fn once(args: &Args, emits: &[Emit], ui: &Ui) -> Result<(), Problem> {
     }
     let has = |kind: Product| emits.iter().any(|emit| emit.kind == kind);
     let mut search = if has(Product::Rust) { args.search.for_emitted_code() } else { args.search.clone() };
-    search.for_library = args.form == Some(Form::Library);
     if has(Product::Terraform) {
-        // The nodes are for what `deploy` runs.
+        if !(search.durable && search.tls) {
+            ui.say(
+                "planning with --durable and --tls, because the nodes of `--emit terraform` are for what `deploy` runs",
+            );
+        }
         (search.durable, search.tls) = (true, true);
     }
     let file = FileRequest::read(args.file(), &search, ui)?;

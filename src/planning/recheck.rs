@@ -17,7 +17,7 @@ use suki_ir::check::{keeps_all, unordered_watermarks};
 use suki_ir::state::{Annex, Stamp, is_spread, names, split_plan_file};
 use suki_ir::{AffinityKind, Fact, Kind, LocationId, Op, Program, dataflow};
 use suki_rewrites::{Certificate, Layouts};
-use suki_verification::check_with_layouts;
+use suki_verification::{Permissions, check_with_layouts};
 
 /// A stored plan that the checker does not accept.
 pub struct Unproved {
@@ -72,7 +72,7 @@ pub fn recheck(
     stored: &Program,
     known: Option<Certificate>,
 ) -> Result<Result<Certificate, Unproved>, Problem> {
-    if let Some(known) = known.filter(|known| objections(source, stored, known).is_none()) {
+    if let Some(known) = known.filter(|known| objections(source, stored, known, false).is_none()) {
         return Ok(Ok(known));
     }
     let options = options_of(source, stored);
@@ -97,6 +97,16 @@ pub fn recheck(
 /// # Errors
 /// Returns the checker's objections to the `known` certificate, if it has got that far.
 pub fn proof(source: &Program, stored: &Program, known: Option<Certificate>) -> Result<Certificate, Vec<String>> {
+    proof_assuming(source, stored, known, false)
+}
+
+/// Returns a certificate like [`proof`]. With `wrapping`, the `known` one may assume that arithmetic wraps.
+pub fn proof_assuming(
+    source: &Program,
+    stored: &Program,
+    known: Option<Certificate>,
+    wrapping: bool,
+) -> Result<Certificate, Vec<String>> {
     let is_written =
         |line: &&String| !suki_physical::describes_state(line) && !suki_ir::machines::describes_machines(line);
     let docs = |of: &Program| Vec::from_iter(of.docs.iter().filter(is_written).cloned());
@@ -106,7 +116,7 @@ pub fn proof(source: &Program, stored: &Program, known: Option<Certificate>) -> 
         return Err(Vec::new());
     }
     let source = if source.is_placed() { &source.without_placement() } else { source };
-    let refusals = match known.map(|known| (objections(source, stored, &known), known)) {
+    let refusals = match known.map(|known| (objections(source, stored, &known, wrapping), known)) {
         Some((None, known)) => return Ok(known),
         Some((Some(refusals), _)) => refusals,
         None => Vec::new(),
@@ -117,12 +127,13 @@ pub fn proof(source: &Program, stored: &Program, known: Option<Certificate>) -> 
 }
 
 /// Returns the checker's objections to a `certificate`, or `None` if it accepts it. This needs no planning.
-fn objections(source: &Program, stored: &Program, certificate: &Certificate) -> Option<Vec<String>> {
+fn objections(source: &Program, stored: &Program, certificate: &Certificate, wrapping: bool) -> Option<Vec<String>> {
     let options = options_of(source, stored);
     let (Ok(request), Ok(permissions)) = (Request::new(source, &options), permissions(source, &options.goal.colocate))
     else {
         return Some(Vec::new());
     };
+    let permissions = Permissions { wrapping, ..permissions };
     let refusals = check_with_layouts(request.program(), stored, certificate, &layouts(stored), &permissions).err()?;
     Some(refusals.iter().map(ToString::to_string).collect())
 }

@@ -213,7 +213,6 @@ pub fn goal(search: &Search) -> Goal {
         fixed_addresses: search.fixed_addresses,
         prove: search.prove,
         keeps_closures: search.for_rust,
-        checks_overflow: search.for_library,
         ..Goal::default()
     }
 }

@@ -46,7 +46,11 @@ pub fn rebuild_if_needed(
     let (plan, text) = plan_text(&plan, Text::new(file.display().to_string(), ""), "run", ui)?;
     let (folder, context) = (cache::folder(file, "previous", None), migration.context);
     let mut building = Building::start(folder.clone(), Place::Cache, &context.stop, ui, |cache| {
-        generate::with(&plan, &text, cache, ui, suki_codegen::rust)
+        let mut files = generate::with(&plan, &text, cache, ui, suki_codegen::rust)?;
+        // The executables that wrote the logs let arithmetic wrap.
+        let manifest = files.entry("Cargo.toml".into()).or_default();
+        *manifest = manifest.replace("overflow-checks = true", "overflow-checks = false");
+        Ok(files)
     })?;
     building.is_durable = true;
     let names = Vec::from_iter(workspace::manifest(&folder)?.processes.into_iter().map(|kind| kind.name));

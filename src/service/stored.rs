@@ -57,8 +57,10 @@ pub struct Stored {
 
 impl Stored {
     /// Returns the source that the stored plan `basis` stands for, if the checker accepts it as a plan for `program`.
+    ///
+    /// The plan may assume that arithmetic wraps, because no other program can continue its states.
     pub fn source_in(basis: &str, program: &Program) -> Option<Program> {
-        let plan = Self::parse(basis, program, &Flags::new()).ok()??.plan;
+        let plan = Self::parse_assuming(basis, program, &Flags::new(), true).ok()??.plan;
         Some(suki_ir::canonicalize(suki_ir::locks::remove(&plan).without_placement()))
     }
 
@@ -76,6 +78,10 @@ impl Stored {
     }
 
     fn parse(text: &str, program: &Program, asked: &Flags) -> Result<Option<Self>, Replaced> {
+        Self::parse_assuming(text, program, asked, false)
+    }
+
+    fn parse_assuming(text: &str, program: &Program, asked: &Flags, wrapping: bool) -> Result<Option<Self>, Replaced> {
         let origin = Origin::of(text);
         let is_same_program = origin.as_ref().map(|origin| origin.program == hash(program));
         let (flags, certificate, basis) = origin.map(|it| (it.flags, it.certificate, it.basis)).unwrap_or_default();
@@ -95,7 +101,7 @@ impl Stored {
         if certificate.is_none() && plan.without_agreement() == program.without_agreement() {
             return Ok(Some(Stored { plan, flags, certificate, basis }));
         }
-        match recheck::proof(program, &plan, certificate) {
+        match recheck::proof_assuming(program, &plan, certificate, wrapping) {
             Ok(certificate) => Ok(Some(Stored { plan, flags, certificate: Some(certificate), basis })),
             Err(refusals) if is_same_program.is_some() => Err(Replaced(match refusals.first() {
                 Some(why) => format!("the current checker refuses it: {why}"),

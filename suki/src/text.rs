@@ -106,6 +106,11 @@ inventory::collect!(Transparent);
 pub struct Marker(pub fn() -> &'static str);
 inventory::collect!(Marker);
 
+/// The name of a package that has a flow or a service, and is compiled without overflow checks.
+#[derive(Debug)]
+pub struct Unchecked(pub &'static str);
+inventory::collect!(Unchecked);
+
 /// The settings of a location, taken from its attribute.
 #[derive(Clone, Debug)]
 pub struct Declaration {

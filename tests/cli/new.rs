@@ -66,6 +66,7 @@ fn a_new_crate_has_the_name_everywhere() {
         "{manifest}"
     );
     assert!(manifest.contains(concat!("rust-version = \"", env!("CARGO_PKG_RUST_VERSION"), "\"")), "{manifest}");
+    assert!(manifest.contains("[profile.release]\noverflow-checks = true"), "{manifest}");
     // `suki/tests/programs` compiles and runs the program itself.
     assert!(![program, manifest, read("README.md")].iter().any(|text| text.contains("PROGRAM_NAME")));
     let other = run(command(&["new", "--rust", "other", "--suki", "https://example.org/suki"]).current_dir(&folder));

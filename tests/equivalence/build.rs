@@ -21,7 +21,6 @@ const HARNESS_FILES: [(&str, &str); 4] = [
 /// The flags for every crate, which link the libraries and the harness. The harness is reused until it or a library changes.
 static FLAGS: LazyLock<Vec<String>> = LazyLock::new(|| {
     let mut flags = artifacts::link_flags(&LIBRARIES);
-    // An application may build generated code with overflow checks.
     flags.extend(["-Coverflow-checks=on", "-Cstrip=symbols"].map(String::from));
     let modified = artifacts::library("suki").metadata().and_then(|it| it.modified()).ok();
     flags.push(link_harness(&HARNESS_FILES, &flags, modified));

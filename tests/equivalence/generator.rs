@@ -10,8 +10,6 @@ use std::collections::BTreeSet;
 
 /// One of this many seeds is a Rust program, which takes longer to compile.
 const NATIVE_EVERY: u64 = 10;
-/// One of this many seeds is planned for a build with overflow checks. These include the Rust programs.
-const LIBRARY_EVERY: u64 = 5;
 const ROW: &str = "struct Row { client: ClientId, id: u64, key: u64, value: u64 }";
 const COST: &str = "«¦#[cost_ns(20_000)] ¦#[cost_ns(3_000)] »";
 
@@ -82,7 +80,6 @@ impl Case {
         let mut case = Case { seed: recipe.seed, spare_machines: recipe.spare_machines, ..Case::default() };
         case.items.insert(ROW.into());
         case.properties.extend((recipe.seed % NATIVE_EVERY == NATIVE_EVERY - 1).then_some("native"));
-        case.properties.extend((recipe.seed % LIBRARY_EVERY == LIBRARY_EVERY - 1).then_some("library"));
         let (mut at, mut arrived) = (String::new(), String::new());
         for (number, (role, gene)) in (1..).zip(&recipe.genes) {
             let fragment = gene.select(role, &case.properties);

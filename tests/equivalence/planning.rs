@@ -43,7 +43,6 @@ pub fn plan(case: &Case, text: String) -> Result<Option<Planned>, String> {
     let machines: u32 = source.location_ids().map(|id| source.members(id)).sum();
     let mut options = Options::default().within(machines + case.spare_machines);
     options.goal.keeps_closures = case.has("native");
-    options.goal.checks_overflow = case.has("library");
     options.goal.flush = if case.seed.is_multiple_of(7) { Flush::Turn } else { Flush::Each };
     let checked = suki_driver::plan(&source, &options).map_err(|error| format!("no plan: {error}"))?;
     if let Some(refused) = checked.refused().first() {

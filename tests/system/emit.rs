@@ -270,9 +270,9 @@ fn a_library_is_for_a_loop_of_ones_own() {
     assert_eq!(String::from_utf8_lossy(&ended.stdout), "[(10, 0), (11, 1), (12, 2)]\n", "{ended:?}");
 }
 
-/// The user of a library chooses its profile, so no closure may overflow earlier than in the program.
+/// No closure may overflow earlier than in the program.
 #[test]
-fn a_library_computes_no_overflowing_key_early() {
+fn no_overflowing_key_is_computed_early() {
     let routes_by_block = |form: &str| {
         let to = format!("ir,rust={}", fresh(&format!("blocks-{form}")).display());
         let text = r#"process front; process site; external clients;
@@ -283,5 +283,5 @@ fn a_library_computes_no_overflowing_key_early() {
         let file = scratch("blocks.ir", text).display().to_string();
         run(&mut cached(&[&file, "--emit", &to, "--as", form])).prints(0, &["helper"]).stdout.matches("- 1").count() > 1
     };
-    assert_eq!(["programs", "library"].map(routes_by_block), [true, false]);
+    assert_eq!(["programs", "library"].map(routes_by_block), [false, false]);
 }

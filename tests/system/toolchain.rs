@@ -6,11 +6,12 @@ use harness::write;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// Replies whether panics unwind, and with a difference that panics if overflows are checked.
+/// Replies whether panics unwind, and whether an overflow is one. `sum` follows the setting of the crate into which it is inlined.
 const PROGRAM: &str = r#"process server;
 external clients;
 let numbers = clients.input::<u8>("n").send(server);
-clients.output("out", numbers.map(|(client, n)| (client, (cfg!(panic = "unwind"), n - 4))));
+clients.output("out", numbers.map(|(client, n)| (client, (cfg!(panic = "unwind"), panics(|| n - 4) && panics(|| [n, 255].into_iter().sum())))));
+fn panics(compute: impl FnOnce() -> u8) -> bool { suki_runtime::poison::catch(compute).is_none() }
 "#;
 
 /// Returns a directory with the program and its script.
@@ -30,8 +31,15 @@ fn runner(folder: &Path, cache: &Path) -> Command {
 #[test]
 fn a_global_profile_does_not_change_panics() {
     let mut runner = runner(&project("toolchain-profile"), &cache());
-    let ran = run(runner.env("CARGO_PROFILE_DEV_PANIC", "abort").env("CARGO_PROFILE_DEV_OVERFLOW_CHECKS", "true"));
-    assert!(ran.code == 0 && ran.stdout.contains("[true,255]"), "{ran:?}");
+    let ran = run(runner.env("CARGO_PROFILE_DEV_PANIC", "abort").env("CARGO_PROFILE_DEV_OVERFLOW_CHECKS", "false"));
+    assert!(ran.code == 0 && ran.stdout.contains("[true,true]"), "{ran:?}");
+}
+
+#[test]
+fn a_release_build_checks_for_overflow() {
+    let mut command = command(&["run", "settings.ir", "--plan", "source", "--build", "release", "--script", "script"]);
+    let ran = run(command.current_dir(project("toolchain-release")).env("SUKI_CACHE", cache()));
+    assert!(ran.code == 0 && ran.stdout.contains("[true,true]"), "{ran:?}");
 }
 
 /// Panics unwind in the profiles `dev` and `release`, so only a hook can end the executable.

@@ -26,6 +26,9 @@ use suki_subset::Subset;
 pub struct Permissions {
     /// Groups of locations of the source whose fault domains may be merged.
     pub colocate: Vec<Vec<LocationId>>,
+    /// Whether arithmetic may be assumed to wrap, as releases up to 0.1.7 did. Such a plan has the states of its source, but may panic
+    /// where the source does not.
+    pub wrapping: bool,
 }
 
 /// What was checked.
@@ -112,7 +115,7 @@ fn verdict(
         && certificate.variables.is_empty()
         && certificate.instances.is_empty();
     if is_by_origins && (source.has_scopes() || plan.has_scopes()) {
-        let equated = scopes::check(source, plan, certificate).map_err(limited)?;
+        let equated = scopes::check(source, plan, certificate, permissions).map_err(limited)?;
         return Ok((Checked { instances: 0, placements: plan.operators.len() }, equated));
     }
     let Some([outer, inner]) = scopes::halves(source, plan, certificate)? else {
@@ -125,8 +128,8 @@ fn verdict(
         permissions,
     )
     .map_err(|it| renumbered(it, &outer.ids))?;
-    let within =
-        scopes::check(source, &inner.plan, &inner.certificate).map_err(|it| renumbered(limited(it), &inner.ids))?;
+    let within = scopes::check(source, &inner.plan, &inner.certificate, permissions)
+        .map_err(|it| renumbered(limited(it), &inner.ids))?;
     let equated = [(around, outer.ids), (within, inner.ids)].into_iter().flat_map(|(pairs, ids)| {
         pairs.into_iter().filter_map(move |(id, original)| Some((*ids.get(id.index())?, original)))
     });
@@ -204,7 +207,7 @@ fn verdict_with(
     (certificate, layouts): Claims<'_>,
     permissions: &Permissions,
 ) -> Result<(Checked, Equated), Vec<Refusal>> {
-    if let Some(combined) = combiner::apply(source, plan, certificate)? {
+    if let Some(combined) = combiner::apply(source, plan, certificate, permissions)? {
         let (checked, mut equated) =
             verdict_with(&combined.program, (plan, barriers), (&combined.certificate, layouts), permissions)?;
         combined.check_order(plan)?;
@@ -260,7 +263,7 @@ fn verdict_with(
         loses_order: lost_orders((plan, certificate), &plan_streams, planned, memo)?,
     };
     scopes::check_pinned(&source_view, &plan_view).map_err(|refusal| vec![refusal])?;
-    let subset = Subset::of(source);
+    let subset = Subset::of(source).with_wrapping(permissions.wrapping);
     let (twins, equated) = check_equivalence(&source_view, &plan_view, &subset, certificate, &mut refusals)
         .unwrap_or_else(|refusal| {
             // A program that has no terms still means the same as itself.

@@ -95,7 +95,12 @@ impl<'a> Tree<'a> {
 }
 
 /// Applies the instances of the rule to `source`. Returns `None` if the certificate has none.
-pub fn apply(source: &Program, plan: &Program, certificate: &Certificate) -> Result<Option<Combined>, Vec<Refusal>> {
+pub fn apply(
+    source: &Program,
+    plan: &Program,
+    certificate: &Certificate,
+    permissions: &crate::Permissions,
+) -> Result<Option<Combined>, Vec<Refusal>> {
     let Some(first) = certificate.instances.iter().position(|instance| instance.rule == RULE) else { return Ok(None) };
     let refuse = |index, reason: &str| vec![Refusal::Instance { index, rule: RULE.into(), reason: reason.into() }];
     let vocabulary = Vocabulary::of(source).open();
@@ -116,7 +121,7 @@ pub fn apply(source: &Program, plan: &Program, certificate: &Certificate) -> Res
         source,
         streams: &streams,
         readers: source.consumers(),
-        subset: Subset::of(source),
+        subset: Subset::of(source).with_wrapping(permissions.wrapping),
         closedness: closedness(source, &vocabulary, &mut Memo::default()),
         first_elements: first_elements(&view),
         synchronized: synchronized_paths(&view),
@@ -240,7 +245,7 @@ fn mergeable<'a>(
     let fields = match &source.operator(id).op {
         Op::Max | Op::Min => None,
         Op::Reduce(step) => {
-            require(subset.is_associative(step.text(), value, key.map(Closure::text), false), NOT_MERGEABLE)?;
+            require(subset.is_associative(step.text(), value, key.map(Closure::text)), NOT_MERGEABLE)?;
             None
         }
         Op::Count => Some((None, sum)),
@@ -250,6 +255,10 @@ fn mergeable<'a>(
         }
         _ => return Err("it is no known aggregate"),
     };
+    if let Op::Reduce(step) | Op::Fold { step, .. } = &source.operator(id).op {
+        let may_overflow = subset.partial_result_may_overflow(step.text(), value);
+        require(!may_overflow, "a partial sum of signed numbers may overflow where the program does not")?;
+    }
     Ok(Aggregate { id, key, fields })
 }
 

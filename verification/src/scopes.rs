@@ -47,6 +47,7 @@ pub fn check(
     source: &Program,
     plan: &Program,
     certificate: &Certificate,
+    permissions: &crate::Permissions,
 ) -> Result<Vec<(OperatorId, OperatorId)>, Vec<Refusal>> {
     let written = well_formed::streams_in_scopes(Side::Source, source)?;
     let streams = well_formed::streams_in_scopes(Side::Plan, plan)?;
@@ -54,7 +55,8 @@ pub fn check(
     if !refusals.is_empty() {
         return Err(refusals);
     }
-    let (vocabulary, subset) = (Vocabulary::of(source).open(), Subset::of(source));
+    let vocabulary = Vocabulary::of(source).open();
+    let subset = Subset::of(source).with_wrapping(permissions.wrapping);
     let claims = Claims {
         source,
         plan,
@@ -392,6 +394,7 @@ impl Claims<'_> {
 pub fn binding_facts(operator: &Operator) -> impl Iterator<Item = &Fact> {
     operator.facts.iter().filter(|fact| match fact {
         Fact::Rate(_) | Fact::Selectivity(_) | Fact::Bytes(_) | Fact::Keys(_) | Fact::HotKey(_) => false,
+        Fact::Accept(_) => false,
         // Clients only reach root processes, so they have one address anyway.
         Fact::Routed | Fact::FixedAddress | Fact::Balanced => false,
         Fact::InFlight(_) | Fact::Fd { .. } | Fact::Unique(_) | Fact::AtLeastOnce | Fact::Lossy => true,

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 /// The version of the certificate checker. Raise it when the checker begins to refuse plans that it accepted before.
 ///
 /// Version 1 wrote no stamps.
-pub const CHECKER_VERSION: u32 = 6;
+pub const CHECKER_VERSION: u32 = 7;
 
 /// The line between the program and its plan.
 const BETWEEN: &str = "// ---- The plan.\n";

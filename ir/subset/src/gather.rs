@@ -69,6 +69,8 @@ pub struct Gathering {
     pub(crate) event: String,
     /// The variants, whose *kind* is their position, counted from 1.
     pub(crate) variants: Vec<(String, Vec<Merge>)>,
+    /// Whether the sums of the source wrap.
+    pub(crate) wraps: bool,
 }
 
 fn canonical(text: &str) -> String {
@@ -92,7 +94,7 @@ impl Gathering {
             for Merge { path, monoid } in own {
                 let [merged, part] = ["merged", "part"]
                     .map(|name| path.iter().rev().fold(name.to_string(), |inner, step| step.pattern(&inner)));
-                let statement = monoid.statement();
+                let statement = monoid.statement(self.wraps);
                 merges += &format!("if let ({kind}, {merged}, {part}) = (kind, &mut *result, other) {{ {statement} }}");
             }
         }

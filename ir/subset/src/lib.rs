@@ -91,13 +91,26 @@ pub struct Subset {
     /// The vocabulary of a program that may have long arrays.
     long_arrays: Option<suki_ir::check::Vocabulary>,
     closures: RefCell<FxHashMap<String, Rc<Result<Function, Unknown>>>>,
+    wraps: bool,
 }
 
 impl Subset {
     /// Reads the items of `program`.
     pub fn of(program: &Program) -> Self {
         let items = Items::of(program);
-        Self { long_arrays: arrays::vocabulary_if_long(program, &items), items, closures: RefCell::default() }
+        let long_arrays = arrays::vocabulary_if_long(program, &items);
+        Self { long_arrays, items, closures: RefCell::default(), wraps: false }
+    }
+
+    /// Sets whether arithmetic is assumed to wrap. That holds only for the plans that releases up to 0.1.7 have stored.
+    #[must_use]
+    pub fn with_wrapping(self, wraps: bool) -> Self {
+        Self { wraps, ..self }
+    }
+
+    /// Returns whether arithmetic is [assumed to wrap](Self::with_wrapping).
+    pub fn wraps(&self) -> bool {
+        self.wraps
     }
 
     /// Returns a reader of closures for a stream with elements of type `element`.
@@ -261,22 +274,23 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Checks that a closure of one parameter returns a result for every element, if overflow checks are off.
+    /// Checks that a closure of one parameter returns a result for every element.
     ///
     /// # Errors
-    /// Returns the first expression that may panic, may not end, or is not listed.
+    /// Returns the first expression that may panic, may not end, or is not listed, or else the first one that may overflow.
     pub fn total(&self, closure: &str, passed: Passed) -> Result<(), Unknown> {
         let (_, failures) = self.evaluate(closure, passed, &Value::Element)?;
-        failures.partial.map_or(Ok(()), Err)
+        let overflow = failures.overflow.filter(|_| !self.subset.wraps);
+        failures.partial.or(overflow).map_or(Ok(()), Err)
     }
 
-    /// Checks that a closure of one parameter returns a result for every element, even if overflow checks are on.
+    /// Checks that a closure of one parameter returns a result for every element on which its arithmetic does not overflow.
     ///
     /// # Errors
-    /// Fails like [`total`](Self::total), and for arithmetic that may overflow.
-    pub fn total_with_overflow_checks(&self, closure: &str, passed: Passed) -> Result<(), Unknown> {
+    /// Returns the first expression that may panic in another way, may not end, or is not listed.
+    pub fn total_except_overflow(&self, closure: &str, passed: Passed) -> Result<(), Unknown> {
         let (_, failures) = self.evaluate(closure, passed, &Value::Element)?;
-        failures.partial.or(failures.overflow).map_or(Ok(()), Err)
+        failures.partial.map_or(Ok(()), Err)
     }
 
     /// Checks that a value is known, and that equal values of its type have equal encodings.

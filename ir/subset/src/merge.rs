@@ -42,7 +42,7 @@ impl Subset {
         operations(&store).filter(|merges| merges.iter().all(is_neutral))
     }
 
-    /// Returns whether a `fold` cannot panic if overflow checks are off, because it only combines fields of its accumulator with
+    /// Returns whether a `fold` can panic only if a sum overflows, because it only combines fields of its accumulator with
     /// constants and with fields of the element.
     pub fn is_total_fold(&self, init: &str, step: &str, accumulator: &Ty) -> bool {
         let starts = self.with(init, |init| {
@@ -65,8 +65,8 @@ impl Subset {
     /// Returns whether the step of a `reduce` is associative, and leaves the result of the closure `key` unchanged.
     ///
     /// The step either selects one of its arguments by comparing them, or combines each field with the same field of the other
-    /// argument. With `overflow_checks`, signed sums are refused: a partial sum may overflow although no prefix does.
-    pub fn is_associative(&self, step: &str, element: &Ty, key: Option<&str>, overflow_checks: bool) -> bool {
+    /// argument.
+    pub fn is_associative(&self, step: &str, element: &Ty, key: Option<&str>) -> bool {
         let Some(Store { operations, writes, defaults, selects, computes, .. }) = self.execute(step, element) else {
             return false;
         };
@@ -80,16 +80,23 @@ impl Subset {
             let is_choice = place.path.is_empty() && matches!(combine, Combine::Max | Combine::Min);
             own.next().and_then(|write| fields_of(write.operand.as_ref()?)).is_some_and(|operand| operand == place.path)
                 && own.next().is_none()
-                && !(overflow_checks && is_signed(&place.ty) && *combine == Combine::Add)
                 && (is_choice || key.as_ref().is_none_or(|key| ignores(key, &place.path)))
         };
         operations.iter().all(is_lawful)
     }
 
+    /// Returns whether a partial result of a `fold` or `reduce` may overflow although the result of no prefix does.
+    ///
+    /// That needs `+` or `-` on a signed number. A partial sum of unsigned numbers is at most the whole sum.
+    pub fn partial_result_may_overflow(&self, step: &str, accumulator: &Ty) -> bool {
+        let is_signed_sum =
+            |(place, combine): &(store::Place, Combine)| is_signed(&place.ty) && *combine == Combine::Add;
+        !self.wraps && self.execute(step, accumulator).is_some_and(|store| store.operations.iter().any(is_signed_sum))
+    }
+
     /// Returns whether a program in Rust can merge the partial results of a `fold`, which it does through serde.
     ///
-    /// Each merge converts the whole accumulator, so its size must be fixed. Signed numbers may only be compared, because a partial
-    /// sum may overflow although no prefix does.
+    /// Each merge converts the whole accumulator, so its size must be fixed. Signed numbers may only be compared.
     pub fn merges_as_data(&self, step: &str, accumulator: &Ty) -> bool {
         let is_safe = |(place, combine): &(store::Place, Combine)| {
             !is_signed(&place.ty) || matches!(combine, Combine::Max | Combine::Min)

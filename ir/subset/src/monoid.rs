@@ -60,10 +60,11 @@ impl Monoid {
         self.is_idempotent() || is_zero(value)
     }
 
-    /// Returns a statement that merges `*part` into `*merged`.
-    pub(crate) fn statement(self) -> &'static str {
+    /// Returns a statement that merges `*part` into `*merged`. A sum panics on overflow, unless it `wraps`.
+    pub(crate) fn statement(self, wraps: bool) -> &'static str {
         match self {
-            Monoid::Sum => "*merged = merged.wrapping_add(*part);",
+            Monoid::Sum if wraps => "*merged = merged.wrapping_add(*part);",
+            Monoid::Sum => "*merged += *part;",
             Monoid::SaturatingSum => "*merged = merged.saturating_add(*part);",
             Monoid::Max => "if *part > *merged { *merged = part.clone(); }",
             Monoid::Min => "if *part < *merged { *merged = part.clone(); }",

@@ -88,6 +88,7 @@ pub struct Sharing<'a> {
     variants: Vec<Variant>,
     accumulators: Vec<Accumulator>,
     may_overflow: bool,
+    wraps: bool,
     misorders_ids: bool,
     may_copy_ids: bool,
 }
@@ -110,7 +111,7 @@ impl Sharing<'_> {
         &self.accumulators
     }
 
-    /// Returns whether a partial sum may overflow although the sum of the source does not. That is harmless unless overflow checks are on.
+    /// Returns whether a partial sum may overflow although the sum of the source does not.
     pub fn may_overflow(&self) -> bool {
         self.may_overflow
     }
@@ -147,7 +148,8 @@ impl Sharing<'_> {
             variants.extend(emits.once.then(|| (variant.name.clone(), variant.merges.clone())));
         }
         let event = self.component.map_or("&x".into(), |at| format!("&x.{at}"));
-        variants.iter().any(|(_, merges)| !merges.is_empty()).then_some(Gathering { event, variants })
+        let has_merges = variants.iter().any(|(_, merges)| !merges.is_empty());
+        has_merges.then_some(Gathering { event, variants, wraps: self.wraps })
     }
 
     /// Returns whether `element` is certainly of a keyed variant.
@@ -341,6 +343,7 @@ impl<'a> Reader<'a> {
             variants,
             accumulators: state.accumulators(),
             may_overflow,
+            wraps: self.subset.wraps || Updates::wrap(&updated),
             misorders_ids,
             may_copy_ids: state.may_share_ids(&self.subset.items),
         })

@@ -229,7 +229,12 @@ fn a_destructor_gets_no_partial_value() {
 
 #[test]
 fn only_unsigned_additions_overflow_where_the_source_does() {
-    for (frequent, expect) in [("s.n += k", false), ("s.n -= k", true), ("s.signed += 1", true)] {
+    for (frequent, expect) in [
+        ("s.n += k", false),
+        ("s.n -= k", true),
+        ("s.signed += 1", true),
+        ("s.signed = s.signed.wrapping_add(1)", false),
+    ] {
         assert_eq!(with_sharing(frequent, "s.last = k", |sharing| sharing.may_overflow()), Some(expect), "{frequent}");
     }
 }

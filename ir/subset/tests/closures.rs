@@ -331,7 +331,8 @@ fn an_order_that_cannot_be_derived_is_not_total() {
 #[test]
 fn total_closures() {
     let subset = subset("");
-    let total = |body: &str| subset.over(&Ty::path("Ask")).total(&format!("|x| {body}"), Passed::ByReference);
+    let total =
+        |body: &str| subset.over(&Ty::path("Ask")).total_except_overflow(&format!("|x| {body}"), Passed::ByReference);
     for body in [
         "x.a / WIDTH + x.b % SHARDS as u64",
         "bucket(x.a, 16)",
@@ -373,7 +374,7 @@ fn total_closures() {
     ] {
         assert!(total(body).is_err(), "{body}");
     }
-    let checked = |body| subset.over(&Ty::path("Ask")).total_with_overflow_checks(body, Passed::ByValue).is_ok();
+    let checked = |body| subset.over(&Ty::path("Ask")).total(body, Passed::ByValue).is_ok();
     assert!(checked("|x| (x.a.wrapping_add(1) >> 3) % 7"));
     assert!(!["|x| x.a + 1", "|x| -x.signed", "|x| x.a << x.b", "|x| hash(&x.name)"].into_iter().any(checked));
 }

@@ -121,8 +121,7 @@ fn initial_values_and_items_can_prevent_a_merge() {
 
 #[test]
 fn a_reduce_treats_both_arguments_alike() {
-    let is_associative =
-        |body| subset("").is_associative(&format!("|s, t| {{ {body}; }}"), &Ty::path("S"), None, false);
+    let is_associative = |body| subset("").is_associative(&format!("|s, t| {{ {body}; }}"), &Ty::path("S"), None);
     for (accepted, refused) in [
         ("let S { a, .. } = t; s.a = plus(a, s.a)", "let S { b: a, .. } = t; s.a = plus(a, s.a)"),
         ("s.a += t.a; s.set.extend(t.set)", "s.a += t.a; s.a += t.a"),

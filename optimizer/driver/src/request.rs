@@ -266,7 +266,7 @@ pub fn known_price(price_per_hour_max: Option<f64>, target: &Target) -> Result<(
 /// Fails if a location does not exist, or if the program separates two locations of a group.
 pub fn permissions(program: &Program, colocate: &[Vec<String>]) -> Result<Permissions, PlanError> {
     let groups = colocate.iter().map(|names| mergeable(program, names));
-    Ok(Permissions { colocate: groups.collect::<Result<_, PlanError>>()? })
+    Ok(Permissions { colocate: groups.collect::<Result<_, PlanError>>()?, wrapping: false })
 }
 
 /// Resolves `names` to locations, and checks that they may share their processes.

@@ -69,19 +69,17 @@ pub(crate) fn spreads(view: View<'_>, element: &Ty, key: &Key) -> bool {
         true => view.graph.analysis.lineage.is_projection(view.program(), key, element),
         false => view.graph.analysis.lineage.subset().can_serialize_key(element, || key.to_closure_text()),
     };
-    is_allowed
-        && !(view.checks_overflow && may_overflow(view, element, key))
-        && view.graph.analysis.lineage.can_route(key, element)
+    is_allowed && !may_overflow(view, element, key) && view.graph.analysis.lineage.can_route(key, element)
 }
 
-/// Returns whether computing `key` may panic in a build with overflow checks.
-pub(crate) fn may_overflow(view: View<'_>, element: &Ty, key: &Key) -> bool {
+/// Returns whether computing `key` may overflow.
+fn may_overflow(view: View<'_>, element: &Ty, key: &Key) -> bool {
     match key {
         Key::Path(_) => false,
         Key::Tuple(keys) => keys.iter().any(|key| may_overflow(view, element, key)),
         Key::Closure(key) => {
             let reader = view.graph.analysis.lineage.subset().over(element);
-            reader.total_with_overflow_checks(key.text(), suki_subset::Passed::ByReference).is_err()
+            reader.total(key.text(), suki_subset::Passed::ByReference).is_err()
         }
     }
 }

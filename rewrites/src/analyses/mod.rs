@@ -104,8 +104,6 @@ pub struct Encoded {
     pub conditions: Conditions,
     /// True if plans may use only the closures that the program already has. Partitioning keys must then be fields.
     pub keeps_closures: bool,
-    /// True if closures may be compiled with overflow checks, so that arithmetic can panic. Implied by `keeps_closures`.
-    pub checks_overflow: bool,
     /// True if requests come through a gateway. A gateway is a single client, so partitioning by `ClientId` spreads no work.
     pub has_gateway: bool,
     /// The groups of locations whose helpers may be fused, so that a `send` by an unchanged key stays in its process.
@@ -139,18 +137,8 @@ impl Encoded {
     #[inline]
     pub(crate) fn view(&self) -> View<'_> {
         let Self { graph, classes, definitions, vocabulary, .. } = self;
-        let Self { written, conditions, keeps_closures, checks_overflow, has_gateway, .. } = *self;
-        View {
-            graph,
-            written,
-            classes,
-            definitions,
-            vocabulary,
-            conditions,
-            keeps_closures,
-            checks_overflow,
-            has_gateway,
-        }
+        let Self { written, conditions, keeps_closures, has_gateway, .. } = *self;
+        View { graph, written, classes, definitions, vocabulary, conditions, keeps_closures, has_gateway }
     }
 
     /// Returns whether some plan makes `one` durable, perhaps by fusion, while `other` need not be.

@@ -11,7 +11,7 @@ use rustc_hash::FxHashMap;
 use std::rc::Rc;
 use suki_ir::check::{Closedness, Transparency, Vocabulary, stage_type};
 use suki_ir::{Op, Program, Ty};
-use suki_subset::{Passed, Reader, Value};
+use suki_subset::{Passed, Value};
 
 /// The facts about the types of a program.
 pub(crate) struct TypeFacts {
@@ -69,9 +69,7 @@ impl Types<'_> {
             let reader = self.view.graph.analysis.lineage.subset().over(element);
             let passed =
                 if matches!(stage, Op::Filter(_) | Op::KeyBy(_)) { Passed::ByReference } else { Passed::ByValue };
-            let may_overflow = self.view.keeps_closures || self.view.checks_overflow;
-            let check = if may_overflow { Reader::total_with_overflow_checks } else { Reader::total };
-            stage.closures().iter().all(|closure| check(&reader, closure.text(), passed).is_ok())
+            stage.closures().iter().all(|closure| reader.total(closure.text(), passed).is_ok())
         };
         let find = || {
             let next = |ty: Ty, stage| is_total(stage, &ty).then(|| stage_type(self.view.vocabulary, stage, &ty));

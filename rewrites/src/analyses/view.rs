@@ -22,7 +22,6 @@ pub(crate) struct View<'a> {
     pub vocabulary: &'a Vocabulary,
     pub conditions: Conditions,
     pub keeps_closures: bool,
-    pub checks_overflow: bool,
     pub has_gateway: bool,
 }
 

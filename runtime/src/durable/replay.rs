@@ -9,11 +9,15 @@ use crate::net::{Net, Target};
 use crate::quarantine::Screening;
 use crate::turn::step;
 use crate::turn_log::{Entry, Head, MAGIC, SAID_BYTES, refused};
-use crate::{Node, Recovered, ServeError, answers};
+use crate::{Node, Recovered, ServeError, answers, poison};
 use std::path::Path;
 
 /// The reason for refusing a log that was written under another `#[durable]` attribute.
 pub const CHANGED_STORAGE: &str = "it was written with a different kind of durability. Migrate it with `suki-opt upgrade`, or start the program that wrote it";
+
+/// The reason for refusing a log with an overflow that its writer may not have checked.
+const WRAPPED: &str = "the program overflows, which the release that wrote this log let wrap. Migrate it with `suki-opt upgrade`, which \
+                       replays it with the executable in DIR/programs; or start that release, and stop it with SIGTERM";
 
 /// A process whose state is being computed.
 pub struct Replay<'a> {
@@ -29,6 +33,8 @@ pub struct Replay<'a> {
     pub has_same_forms: bool,
     /// Whether another executable or plan has begun the last file.
     pub is_foreign: bool,
+    /// Whether the writer of the last file may have let arithmetic wrap.
+    pub may_have_wrapped: bool,
 }
 
 impl Replay<'_> {
@@ -75,12 +81,18 @@ impl Replay<'_> {
             }
             self.turns += 1;
             let replay = if self.net.cx.storage.is_lazy() { lazy::replay } else { replay };
-            return replay(self.node, self.net, block)
-                .map_err(|why| BlockError::Refused(format!("turn {}: {why}", self.turns)));
+            let mut run = || replay(self.node, self.net, block);
+            // A guard would undo a request that the writer has acknowledged, and any other panic would recur at each start.
+            let replayed = match self.may_have_wrapped {
+                true => poison::unless_overflow(run).map_or_else(|| Err(WRAPPED.into()), Result::flatten),
+                false => run(),
+            };
+            return replayed.map_err(|why| BlockError::Refused(format!("turn {}: {why}", self.turns)));
         }
         let head = Head::decode(block).map_err(BlockError::Refused)?;
         head.fits(self.net.cx.plan, self.net.cx.me, self.has_same_forms).map_err(BlockError::Refused)?;
         self.is_foreign = !head.is_current(self.net.cx.plan);
+        self.may_have_wrapped = !head.writer().checks_overflow;
         if let Some(lazy) = self.net.cx.storage.lazy_mut() {
             lazy.has_other_plan = head.plan() != self.net.cx.plan.hash || (self.is_foreign && self.node.is_opaque());
         }

@@ -49,6 +49,7 @@ pub fn settle(plan: &'static Plan, process: u16, options: &Options, mut node: Bo
         turns: 0,
         has_same_forms: false,
         is_foreign: false,
+        may_have_wrapped: false,
     };
     if let Some(number) = extent.snapshot {
         replay.snapshot(&folder.state(number))?;

@@ -10,7 +10,7 @@ use crate::keep::{KeepError, Parts, check_complete};
 use crate::log::Level;
 use crate::net::Net;
 use crate::turn_log::{Head, LogWriter, MAGIC, Settling, TurnLog, first_block, refused};
-use crate::{Node, Options, Recovered, ServeError, quarantine, start_record};
+use crate::{Node, Options, Recovered, ServeError, data_directory, quarantine, start_record};
 use std::path::Path;
 use tokio::time::Instant;
 
@@ -52,10 +52,20 @@ pub(crate) fn open(
     }
     let lock = folder.lock();
     let lock = block_file::open_locked(&lock).map_err(|error| refused(&lock, error))?;
+    data_directory::protect(data);
     let mut extent = folder.extent()?;
     net.make_durable(node.hops());
     let started = Instant::now();
-    let mut replay = Replay { node, net, recovered, head: None, turns: 0, has_same_forms: false, is_foreign: false };
+    let mut replay = Replay {
+        node,
+        net,
+        recovered,
+        head: None,
+        turns: 0,
+        has_same_forms: false,
+        is_foreign: false,
+        may_have_wrapped: false,
+    };
     if let Some(number) = extent.snapshot {
         replay.snapshot(&folder.state(number))?;
     }

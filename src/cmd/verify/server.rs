@@ -11,7 +11,7 @@ use std::collections::HashMap;
 use std::io::{BufReader, Read, Write};
 use std::path::{Path, PathBuf};
 use std::process::{ChildStdin, ChildStdout, Command, Stdio};
-use suki_codegen::{CLOSURE_SERVER, Files};
+use suki_codegen::CLOSURE_SERVER;
 use suki_ir::{Op, OperatorId, Program};
 use suki_meaning::{InterpretError, Value, bytes};
 use suki_supervisor::{ChildProcess, RunDirectory, StopSignal};
@@ -65,8 +65,7 @@ impl Server {
         let workspace = cache::folder(file, &format!("{role}-closures"), None);
         let building = Building::start(workspace.clone(), Place::Cache, &asked, ui, |cache| {
             let emit: generate::Emit = |program, types, options| suki_codegen::closures(program, types, options.source);
-            let files = generate::with(&program, source, cache, ui, emit)?;
-            Ok(if role == "plan" { wrapping(files) } else { files })
+            generate::with(&program, source, cache, ui, emit)
         })?;
         folder.install(
             &building.build(&[source], profile, "the closure server: ", &asked, ui)?,
@@ -193,16 +192,4 @@ pub fn why_lacks_serde(problem: &Problem, program: &Program, source: &Text, ui: 
     };
     let culprit = culprit().unwrap_or_else(|| "the type of a stream or a state".into());
     format!("{culprit} lacks serde, which only the interpreter needs")
-}
-
-/// Lets the arithmetic of the author's code wrap, as it does in processes. A plan may call a closure on elements that its source drops.
-fn wrapping(mut files: Files) -> Files {
-    let manifest = files.entry("Cargo.toml".into()).or_default();
-    for table in ["closures", "messages"].map(|name| format!("\n[profile.dev.package.{name}]\n")) {
-        if !manifest.contains(&table) {
-            manifest.push_str(&table);
-        }
-        *manifest = manifest.replace(&table, &format!("{table}overflow-checks = false\n"));
-    }
-    files
 }

@@ -2,7 +2,7 @@
 
 use crate::calls;
 use crate::closure::{self, Scopes};
-use crate::{connector, definitions, self_id, words};
+use crate::{connector, definitions, overflow, self_id, words};
 use proc_macro2::{Span, TokenStream};
 use quote::{ToTokens, quote, quote_spanned};
 use suki_names::{Kind, Namespace};
@@ -39,6 +39,7 @@ pub fn expand(arguments: &TokenStream, item: TokenStream) -> syn::Result<TokenSt
     }
     let calls = calls::expand(&function);
     let reached = definitions::expand(&function);
+    let unchecked = overflow::record();
     let (scopes, parameters) = (Scopes::of(&function), parameters(&function));
     let mut reader = Reader { scopes, parameters, sites: Vec::new(), calls: 0, facts: Vec::new(), errors: None };
     reader.visit_block_mut(&mut function.block);
@@ -50,6 +51,7 @@ pub fn expand(arguments: &TokenStream, item: TokenStream) -> syn::Result<TokenSt
         0,
         parse_quote! {
             let _flow = {
+                #unchecked
                 static SITES: &[::suki::text::Site] = &[#(#sites),*];
                 let entered = ::suki::text::enter(::core::concat!(::core::module_path!(), "::", #name), ::core::module_path!(), &[#(#docs),*], SITES);
                 static REACHED: &[::suki::text::Reached] = &[#(#reached),*];

@@ -13,6 +13,7 @@ mod definitions;
 mod equality;
 mod flow;
 mod form;
+mod overflow;
 mod place;
 mod scope;
 mod self_id;

@@ -80,7 +80,8 @@ fn conversion(input: ParseStream<'_>) -> syn::Result<(LitInt, Expr)> {
 /// Returns the block unchanged, followed by the generated items or by the errors.
 pub fn expand(arguments: TokenStream, item: TokenStream) -> TokenStream {
     let generated = generate(arguments, &item).unwrap_or_else(Error::into_compile_error);
-    quote!(#item #generated)
+    let unchecked = crate::overflow::record();
+    quote!(#item #generated #unchecked)
 }
 
 /// Returns the name of the type that the block is for.

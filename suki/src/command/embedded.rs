@@ -93,13 +93,13 @@ impl Embedded {
 
     fn start_nodes(&mut self, flow: &Flow, data: Option<&Path>) -> Result<(), Failure> {
         let failed = |what: &str, error: std::io::Error| Failure::new(format!("could not {what}: {error}"), "");
+        super::require_overflow_checks()?;
         let executable = as_written(flow)?;
         let (is_durable, data) = (data.is_some(), data.map_or_else(|| self.scratch.join("data"), Path::to_path_buf));
         let data = std::path::absolute(data).map_err(|error| failed("resolve the data directory", error))?;
-        for directory in [&self.addresses, &data] {
-            suki_runtime::data_directory::create(directory)
-                .map_err(|error| failed(&format!("create {}", directory.display()), error))?;
-        }
+        let not_created = |directory: &Path, error| failed(&format!("create {}", directory.display()), error);
+        std::fs::create_dir_all(&self.addresses).map_err(|error| not_created(&self.addresses, error))?;
+        suki_runtime::data_directory::create(&data).map_err(|error| not_created(&data, error))?;
         // Clients would otherwise use the plan beside the source.
         let published = std::fs::write(self.addresses.join(source::name(flow)), Kept::text_of(flow, &executable));
         published.map_err(|error| failed("publish the plan", error))?;

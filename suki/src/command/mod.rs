@@ -17,6 +17,7 @@ mod source;
 mod verify;
 
 use crate::native::Executable;
+use crate::text::Unchecked;
 use crate::{Flow, Protocol, simulation};
 pub(crate) use application::{clients, published_name};
 pub use embedded::Embedded;
@@ -81,6 +82,10 @@ fn start(build: begun::Build<'_>) -> ExitCode {
             return ExitCode::from(FAILED);
         }
     };
+    let asks_for_help = std::env::args().nth(1).is_some_and(|verb| ["help", "--help", "-h"].contains(&verb.as_str()));
+    if !asks_for_help && let Err(failure) = require_overflow_checks() {
+        return failed(failure);
+    }
     if let Some(role) = processes::role() {
         let flow = begun::flow(&flow, build, std::env::var_os(source::PLAN).map(Into::into)).unwrap_or(flow);
         return processes::serve(&flow, &role).unwrap_or_else(failed);
@@ -140,6 +145,19 @@ fn start(build: begun::Build<'_>) -> ExitCode {
         other => Err(Failure::new(format!("unknown command `{other}`"), help::COMMANDS)),
     };
     done.map_or_else(failed, |()| ExitCode::SUCCESS)
+}
+
+/// Fails if the arithmetic of a flow or a service would wrap, and so could give a wrong answer.
+fn require_overflow_checks() -> Result<(), Failure> {
+    let Some(Unchecked(package)) = inventory::iter::<Unchecked>.into_iter().next() else { return Ok(()) };
+    let message = format!(
+        "the package `{package}` is compiled without overflow checks, so an overflow would give a wrong answer"
+    );
+    let help = format!(
+        "add these lines to the Cargo.toml of the workspace, with the name of the profile that you build:\n\n\
+         [profile.release.package.{package}]\noverflow-checks = true"
+    );
+    Err(Failure::new(message, help))
 }
 
 /// Fails if the flags have `--build`, which selects the profile in which `suki-opt` compiles an `.ir` program.
@@ -205,6 +223,7 @@ fn chosen_by(
 /// It has no plan, or one that does not fit.
 pub(crate) fn executable(flow: &Flow, is_planned: bool) -> Result<Executable, String> {
     let words = |failure: Failure| format!("{}\n{}", failure.message, failure.help);
+    require_overflow_checks().map_err(words)?;
     if !is_planned {
         return as_written(flow).map_err(words);
     }

@@ -112,21 +112,8 @@ fn is_durable(seed: u64) -> bool {
     seed % 4 != 3
 }
 
-/// Ends the program without a result if a plan has panicked where a generated process would wrap.
-///
-/// A batch has overflow checks, as clients and libraries may, so such a run shows nothing.
-fn skip_overflow(why: &str) {
-    if why.ends_with("with overflow") && !std::env::args().any(|it| it == "library") {
-        print!("0");
-        std::process::exit(0);
-    }
-}
-
 fn expect_no_violation(name: &str, report: Result<Report, String>) {
     if let Some(failed) = report.expect("the flags are valid").violations.first() {
-        if name == "plan" {
-            skip_overflow(&failed.why);
-        }
         fail(&format!("{name} {}: {}, in schedule {}", failed.oracle, failed.why, failed.seed));
     }
 }

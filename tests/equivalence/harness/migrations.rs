@@ -5,10 +5,9 @@
 
 use crate::clients::Clients;
 use crate::laws::{CLIENTS, Row};
-use crate::{Properties, Subject, expect_same, fail, skip_overflow, sorted_replies};
+use crate::{Properties, Subject, expect_same, fail, sorted_replies};
 use std::cell::RefCell;
 use std::collections::VecDeque;
-use std::panic::AssertUnwindSafe;
 use std::rc::Rc;
 use suki_runtime::client::program::{Collected, Program};
 use suki_runtime::client::workload::Workload;
@@ -145,10 +144,6 @@ pub fn compare(subjects: &'static [Subject], properties: Properties, seed: u64) 
     }
     let plans = Vec::from_iter(subjects.iter().chain(&subjects[..1]));
     let expected = replies(&plans[..1], REQUESTS * plans.len() as u64, properties, seed);
-    let actual = std::panic::catch_unwind(AssertUnwindSafe(|| replies(&plans, REQUESTS, properties, seed)));
-    let actual = actual.unwrap_or_else(|panic| {
-        skip_overflow(panic.downcast_ref::<&str>().copied().unwrap_or_default());
-        std::panic::resume_unwind(panic)
-    });
+    let actual = replies(&plans, REQUESTS, properties, seed);
     expect_same(expected, &actual, true, &format!("with migrations, in schedule {seed}"));
 }

@@ -104,6 +104,27 @@ fn poison_requests_and_kills_do_not_stop_a_service() {
         let logs: Vec<_> = files.filter(|file| file.file_name().to_string_lossy().starts_with("turns.")).collect();
         let [log] = &logs[..] else { panic!("{process} has {logs:?}") };
         let snapshot = log.file_name().to_string_lossy().replace("turns", "state");
-        assert!(data.join(process).join(snapshot).exists() && log.metadata().is_ok_and(|found| found.len() < 200));
+        assert!(data.join(process).join(snapshot).exists() && log.metadata().is_ok_and(|found| found.len() < 217));
     }
+}
+
+/// The first version wraps, as all builds up to 0.1.7 did. It is killed, so that the overflows are only in its log.
+#[test]
+#[ignore = "slow: builds its own programs"]
+fn an_overflow_in_the_log_of_the_previous_version_survives_an_upgrade() {
+    let version =
+        |statement: &str| scratch("overdrawn.ir", SUMS.replace("*sum += 1000;\n    *sum += 100 / by;", statement));
+    let (data, wrapped) = (fresh("overdrawn"), 5u64.wrapping_neg());
+    let mut service = serve(version("*sum = sum.wrapping_sub(by);"), &data);
+    assert_eq!((add(&service, 5, true), add(&service, 5, false)), (Some(wrapped), Some(wrapped)));
+    service.signal(Signal::STOP, "--admin");
+    service.crash();
+
+    let service = serve(version("*sum -= by;"), &data);
+    assert_eq!((add(&service, 0, true), add(&service, 0, false)), (Some(wrapped), Some(wrapped)));
+    let listed = run(&mut command(&["quarantine", "list", utf8(&data), "--message-format", "json"])).json();
+    assert_eq!(listed["messages"], json!([]));
+    let overdraft = json!({ "by": u64::MAX, "is_guarded": true }).to_string();
+    let response = Pending::send(service.gateway(), "requests", &overdraft).response().expect("it answers");
+    assert!(response.status == 500 && response.body.contains("had no effect"), "{response:?}");
 }

@@ -122,9 +122,7 @@ impl Placing<'_> {
                 subset.can_gather() && expected.iter().map(meaning).eq(barrier.gathering.iter().map(meaning));
             return require(is_merged, "the partial results of a rare event are not merged for each version");
         }
-        let is_total = |filter: &Closure| {
-            self.keys.reader().total_with_overflow_checks(filter.text(), Passed::ByReference).is_ok()
-        };
+        let is_total = |filter: &Closure| self.keys.reader().total(filter.text(), Passed::ByReference).is_ok();
         let all_emit = |event: &Value| match unmuted {
             Some(filter) => self.keys.borrowed(filter.text(), event),
             None => Value::boolean(emitters == Emitters::All),
@@ -138,6 +136,8 @@ impl Placing<'_> {
     /// Checks that the `frequent` operands of a scan fit one division of its state.
     fn divides(&self, sharing: &Sharing<'_>, frequent: &[OperatorId]) -> Result<(), String> {
         require(!sharing.misorders_ids(), "steps that read one entry of a copied table could issue descending IDs")?;
+        let may_overflow = sharing.may_overflow() && !self.keys.subset.wraps();
+        require(!may_overflow, "a partial total may overflow where the program does not")?;
         require(!sharing.may_copy_ids(), "a copied field has an unknown type, which may contain a `UniqueIds`")?;
         for operand in frequent {
             self.scattered(*operand)?;

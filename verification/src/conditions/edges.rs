@@ -23,10 +23,7 @@ impl Placing<'_> {
             | Op::Broadcast { key: Some(key), .. }
             | Op::Demux { key: Some(key), .. } => {
                 self.clients_do_not_change(id, input)?;
-                self.spread_by(id, key)?;
-                // An application builds the client library with its own profile.
-                let is_client = self.view.program.location(self.stream(input).at).kind == LocationKind::External;
-                if is_client { self.keys.cannot_overflow(key.text()) } else { Ok(()) }
+                self.spread_by(id, key)
             }
             Op::Exchange { key, .. } => self.spread_by(id, key),
             Op::Replicate { .. } => match self.distribution(id) {

@@ -109,12 +109,6 @@ impl<'a> Keys<'a> {
         self.subset.over(element).are_exclusive(one, other)
     }
 
-    /// Checks that a key cannot panic even in a build with overflow checks.
-    pub fn cannot_overflow(&self, key: &str) -> Result<(), String> {
-        let total = self.reader.borrow().total_with_overflow_checks(key, Passed::ByReference);
-        total.map_err(|unknown| format!("clients cannot compute the key: {unknown}"))
-    }
-
     /// Returns the result of a closure that borrows `argument`.
     pub fn borrowed(&self, closure: &str, argument: &Value) -> Value {
         self.reader.borrow().result(closure, Passed::ByReference, argument)

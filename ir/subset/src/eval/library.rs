@@ -43,7 +43,7 @@ pub(super) enum Shape {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Needs {
     Nothing,
-    /// It panics on overflow if overflow checks are on.
+    /// It panics on overflow.
     Overflow,
     /// Its argument must be a positive constant.
     Positive,

@@ -68,7 +68,7 @@ enum Operand<'a> {
 pub(crate) struct Failures {
     /// An expression that may panic, may not end, or is not known.
     pub partial: Option<Unknown>,
-    /// An expression that panics only if overflow checks are on.
+    /// An expression that panics only if it overflows.
     pub overflow: Option<Unknown>,
 }
 

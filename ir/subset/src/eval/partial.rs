@@ -309,6 +309,7 @@ impl<'a> Evaluator<'a> {
                 if !is_unsigned(ty) {
                     self.note_overflow();
                 }
+                self.note_arithmetic("+");
                 (Monoid::Sum, ty.clone())
             }
             // Of equal items, either may be the result.

@@ -24,14 +24,19 @@ pub(crate) struct Updates {
     may_overflow: bool,
     /// Whether a sum is updated by a `wrapping_` method, after which a partial sum may exceed the whole sum.
     wraps: bool,
-    /// Whether a partial sum is an operand of arithmetic that panics on overflow, if overflow checks are on.
+    /// Whether a partial sum is an operand of arithmetic that panics on overflow.
     is_checked: bool,
 }
 
 impl Updates {
     /// Returns whether a partial sum may overflow although the whole sum does not, given the updates of all variants of a step.
     pub fn may_overflow(all: &[Updates]) -> bool {
-        all.iter().any(|it| it.may_overflow) || all.iter().any(|it| it.wraps) && all.iter().any(|it| it.is_checked)
+        all.iter().any(|it| it.may_overflow) || Self::wrap(all) && all.iter().any(|it| it.is_checked)
+    }
+
+    /// Returns whether the sums of a step wrap on purpose, so that their merges must wrap too.
+    pub fn wrap(all: &[Updates]) -> bool {
+        all.iter().any(|it| it.wraps)
     }
 }
 
@@ -169,7 +174,7 @@ impl Evaluator<'_> {
         if is_everywhere && partial.is_none() && !monoid.allows_copies_of(&operand.value) {
             return Err(unknown::REPEATED_UPDATE.at(expr));
         }
-        if monoid == Monoid::Sum && (update.operation == Some("-") || !is_unsigned(&ty)) {
+        if update.operation == Some("-") || update.operation == Some("+") && !is_unsigned(&ty) {
             self.note_overflow();
         }
         self.note_arithmetic(update.operation.unwrap_or_default());

@@ -83,9 +83,8 @@ pub(crate) fn reasons(plan: &CheckedPlan) -> &Reasons {
             (encoded.rejections(space), encoded.barrier_obstacles(&rate, &|id| !is_harmless[id.index()]))
         };
         let (rejections, barriers) = inspect((program, profile, target), goal, look).ok().flatten().unwrap_or_default();
-        let (keeps_closures, is_busy) =
-            (goal.keeps_closures || goal.checks_overflow, |id| rate(id) >= combiner::RATE_MIN);
-        let scope = combiner::Scope { keeps_closures, with_keys: true, is_busy: &is_busy };
+        let is_busy = |id| rate(id) >= combiner::RATE_MIN;
+        let scope = combiner::Scope { keeps_closures: goal.keeps_closures, with_keys: true, is_busy: &is_busy };
         let combiners = combiner::obstacles(program, &source.streams, scope, plan.certificate());
         let memo = Memo::of(program);
         let of_closure = |operator: OperatorId| {

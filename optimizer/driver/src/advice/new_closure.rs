@@ -36,7 +36,7 @@ pub fn new_closure(plan: &CheckedPlan) -> Option<NewClosure> {
     {
         return None;
     }
-    let free = plan.request().plan_if_any(&Goal { keeps_closures: false, checks_overflow: false, ..goal.clone() });
+    let free = plan.request().plan_if_any(&Goal { keeps_closures: false, ..goal.clone() });
     let free = free.ok().flatten()?;
     let gain = Some(free.after().throughput_per_s / plan.after().throughput_per_s).filter(|gain| *gain >= GAIN_MIN)?;
     let (program, mut known) = (free.program(), closures(plan.source()));

@@ -157,6 +157,5 @@ impl<'a> Finder<'a> {
 ///
 /// A barrier that needs new code remains if there is no other, so that the rule reports the reason.
 fn first_usable(view: View<'_>, all: &[SharedScan]) -> Option<SharedScan> {
-    let safe = all.iter().filter(|it| !(view.checks_overflow && it.may_overflow) || view.keeps_closures);
-    safe.min_by_key(|it| view.keeps_closures && it.needs_new_code()).cloned()
+    all.iter().min_by_key(|it| view.keeps_closures && it.needs_new_code()).cloned()
 }

@@ -21,6 +21,7 @@ pub(super) enum Obstacle {
     IdOrder,
     UnknownField,
     SeveralPositions,
+    MayOverflow,
     NotRare,
     /// The events that change the shared state are the more frequent ones. The analysis ends up there if a sweep is not valid: it then
     /// shares the swept table instead of partitioning it.
@@ -80,6 +81,10 @@ impl Obstacle {
             Obstacle::SeveralPositions => (
                 "has a sweep that reaches other entries through different parts of its key",
                 "give each table that the sweep accesses an index of its own",
+            ),
+            Obstacle::MayOverflow => (
+                "has a total whose part at one partition may overflow although the total does not",
+                "only add unsigned numbers, and count decrements in a second total; or use `wrapping_add` and `wrapping_sub` throughout",
             ),
             Obstacle::NotRare | Obstacle::Reversed => (
                 "has a shared state that is predicted to change at least as often as it is read",

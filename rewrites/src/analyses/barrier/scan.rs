@@ -28,9 +28,8 @@ pub(crate) struct SharedScan {
     /// The classes of the frequent and then the rare operands, where they differ from those streams.
     pub derived: Vec<Option<Id>>,
     pub results: Results,
-    /// True if it has accumulators. `may_overflow` is true if one of them may overflow where the source does not.
+    /// True if it has accumulators.
     accumulates: bool,
-    pub(super) may_overflow: bool,
     pub keys: Rc<Entries>,
 }
 
@@ -168,20 +167,9 @@ impl Finder<'_> {
         };
         let keys = Rc::new(Entries { keys: keys.keys.iter().filter(has_layout).cloned().collect() });
         require(!keys.keys.is_empty(), Obstacle::SeveralPositions)?;
-        let (accumulates, may_overflow) = (!sharing.accumulators().is_empty(), sharing.may_overflow());
-        Ok(SharedScan {
-            scan,
-            order,
-            union,
-            derived_union: None,
-            frequent,
-            rare,
-            derived,
-            results,
-            accumulates,
-            may_overflow,
-            keys,
-        })
+        require(!sharing.may_overflow(), Obstacle::MayOverflow)?;
+        let accumulates = !sharing.accumulators().is_empty();
+        Ok(SharedScan { scan, order, union, derived_union: None, frequent, rare, derived, results, accumulates, keys })
     }
 
     fn results(

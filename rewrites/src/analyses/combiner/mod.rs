@@ -166,13 +166,13 @@ fn merge(
         Op::Max | Op::Min => Ok(Merge::Same),
         Op::Count => Ok(Merge::Sum),
         Op::Reduce(step) => {
-            let is_associative = |key, checks| subset.is_associative(step.text(), value, key, checks);
-            require(is_associative(None, false), Obstacle::ReduceStep)?;
-            require(is_associative(key, false), Obstacle::ChangesKey)?;
-            require(is_associative(key, is_compiled), Obstacle::Compiled).map(|()| Merge::Same)
+            require(subset.is_associative(step.text(), value, None), Obstacle::ReduceStep)?;
+            require(subset.is_associative(step.text(), value, key), Obstacle::ChangesKey)?;
+            require(!subset.partial_result_may_overflow(step.text(), value), Obstacle::SignedSum).map(|()| Merge::Same)
         }
         Op::Fold { init, step } => match subset.fold_merges(init.text(), step.text(), value) {
             Some(fields) if *value == Ty::path("u64") && fields.values().eq([&Combine::Add]) => Ok(Merge::Sum),
+            Some(_) if subset.partial_result_may_overflow(step.text(), value) => Err(Obstacle::SignedSum),
             Some(fields) => {
                 let layouts = std::cell::LazyCell::new(|| suki_ir::projection::Layouts::of(program));
                 let is_data = || {

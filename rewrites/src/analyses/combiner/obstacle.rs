@@ -18,6 +18,7 @@ pub(super) enum Obstacle {
     InitialValue,
     ReduceStep,
     ChangesKey,
+    SignedSum,
     Compiled,
     Path,
     Rare,
@@ -70,6 +71,10 @@ impl Obstacle {
             Obstacle::ChangesKey => {
                 ("has a step that may change its key", "use fields as the key, and leave them unchanged in the step")
             }
+            Obstacle::SignedSum => (
+                "adds signed numbers, whose partial sum may overflow although the whole sum does not",
+                "use `wrapping_add`, or add the positive and the negative numbers in two unsigned fields",
+            ),
             Obstacle::Compiled => (
                 "needs a new closure or a signed sum in its combiner, which a program in Rust cannot get",
                 "use one aggregate for each stream, no filter inside the tick, and unsigned sums in a plain tuple or struct",

@@ -140,7 +140,6 @@ pub fn encode_with_states(
         definitions: encoder.definitions,
         conditions,
         keeps_closures: false,
-        checks_overflow: false,
         has_gateway: false,
         fusable: Vec::new(),
         colocated: Vec::new(),

@@ -58,9 +58,7 @@ impl Scopes {
     /// Analyzes the scopes of `source`, and adds the classes of their other forms.
     pub(crate) fn add_to(encoded: &mut Encoded, source: &Program) -> Self {
         let vocabulary = encoded.vocabulary.clone().open();
-        let space =
-            Space::of(source, encoded.streams(), &vocabulary, encoded.keeps_closures || encoded.checks_overflow)
-                .into_owned();
+        let space = Space::of(source, encoded.streams(), &vocabulary, encoded.keeps_closures).into_owned();
         let (mut classes, mut channels) = (BTreeMap::new(), FxHashMap::default());
         let domain = |id: OperatorId| source.family(space.streams[id.index()].at);
         for id in Vec::from_iter(source.operator_ids().filter(|id| encoded.is_inside[id.index()])) {

@@ -176,8 +176,7 @@ impl<'a> Space<'a> {
                 && readers[id.index()].is_empty()
                 && streams[input.index()].shape == Shape::Collection
                 && matches!(self.allowed[input.index()], Allowed { can_send: true, spreading_key: Some(_), .. });
-            self.allowed[id.index()].crossed =
-                self.hop_before(id).filter(|_| is_closed(id) && self.is_total(id, keeps_closures));
+            self.allowed[id.index()].crossed = self.hop_before(id).filter(|_| is_closed(id) && self.is_total(id));
             let is_aggregate = self.op(id).kind() == Kind::Aggregate && !is_history[id.index()];
             if is_aggregate && tolerates_disorder && is_closed(input) && survives(id) {
                 let merge = combiner::merge_in_epoch((source, streams), self.lineage.subset(), id, keeps_closures);
@@ -236,17 +235,14 @@ impl<'a> Space<'a> {
     }
 
     /// Returns whether an operator yields at most one element for each, and cannot panic.
-    fn is_total(&self, id: OperatorId, has_overflow_checks: bool) -> bool {
+    fn is_total(&self, id: OperatorId) -> bool {
         let (closure, passed) = match self.op(id) {
             Op::Map(closure) | Op::FilterMap(closure) => (closure, Passed::ByValue),
             Op::Filter(closure) | Op::KeyBy(closure) => (closure, Passed::ByReference),
             op => return *op == Op::Unordered,
         };
         let reader = self.lineage.subset().over(&self.streams[self.inputs(id)[0].index()].element);
-        match has_overflow_checks {
-            true => reader.total_with_overflow_checks(closure.text(), passed).is_ok(),
-            false => reader.total(closure.text(), passed).is_ok(),
-        }
+        reader.total(closure.text(), passed).is_ok()
     }
 
     /// Returns whether a stream that may borrow from `cross_singleton` could end up in two stages, which generated code cannot

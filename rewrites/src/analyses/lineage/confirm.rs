@@ -97,7 +97,9 @@ impl Memo {
             Key::Path(_) => is_hashable(),
             Key::Tuple(keys) => keys.iter().all(|key| self.can_route(key, element)),
             Key::Closure(closure) => self.confirmed.routes.get(&(closure.clone(), element.clone()), || {
-                is_hashable() && self.subset().over(element).total(closure.text(), Passed::ByReference).is_ok()
+                // A stored plan may have a key that can overflow, and its layout must stay known. New plans avoid such keys.
+                let reader = self.subset().over(element);
+                is_hashable() && reader.total_except_overflow(closure.text(), Passed::ByReference).is_ok()
             }),
         }
     }

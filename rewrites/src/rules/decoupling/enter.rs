@@ -11,8 +11,8 @@
 //!     let received = valid.send(store); // from each partition to the root process of `store`
 //! ```
 
+use crate::analyses::Encoded;
 use crate::analyses::keys::within_group_key;
-use crate::analyses::{Encoded, keys};
 use crate::language::condition::Condition;
 use crate::language::{Demand, Implementation, Need, Offer};
 use crate::rules::placement::{may_send, operators};
@@ -70,13 +70,6 @@ pub(crate) fn arrivals(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
             && encoded.conditions.hold(Condition::ClientsDoNotChange)
         {
             encoded.reject(demand, Rejection::FixedAddress);
-            continue;
-        }
-        // An application builds the client library with its own profile.
-        if external
-            && let Distribution::Hash(key) = &demand.place.distribution
-            && keys::may_overflow(encoded.view(), &encoded.graph[demand.stream].data.stream().element, key)
-        {
             continue;
         }
         // A member's own order is kept where some state depends on it.

@@ -28,18 +28,26 @@ pub struct Writer {
     pub codec: String,
     /// The fingerprint of the partition hash.
     pub partitioning: u64,
+    /// Whether an overflow in the program's code is certain to have panicked. Releases up to 0.1.7 let it wrap.
+    #[serde(default)]
+    pub checks_overflow: bool,
 }
 
 impl Writer {
     /// Describes the running executable.
     pub fn current() -> Writer {
-        Writer { executable: executable_fingerprint(), codec: CODEC.into(), partitioning: route::fingerprint() }
+        Writer {
+            executable: executable_fingerprint(),
+            codec: CODEC.into(),
+            partitioning: route::fingerprint(),
+            checks_overflow: true,
+        }
     }
 
     /// Describes the writer of a head in the first format, which records none. Such a head is itself encoded with the codec, so
     /// only a build with the same codec gets this far.
     pub fn unrecorded() -> Writer {
-        Writer { executable: None, codec: CODEC.into(), partitioning: route::FIRST_FINGERPRINT }
+        Writer { executable: None, codec: CODEC.into(), partitioning: route::FIRST_FINGERPRINT, checks_overflow: false }
     }
 
     /// Checks that this build uses the same codec.

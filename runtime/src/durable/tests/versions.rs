@@ -38,6 +38,11 @@ fn crashed(name: &str, plan: &'static Plan, head: impl Fn(&Head) -> Vec<u8>) -> 
     running.add(1, 5);
     let state = running.state();
     drop(running);
+    replace_head(&folder, head);
+    (folder, state)
+}
+
+fn replace_head(folder: &Folder, head: impl Fn(&Head) -> Vec<u8>) {
     let (path, mut blocks) = (folder.file("turns.0"), Vec::new());
     let read = block_file::read(&File::open(&path).expect("it is there"), MAGIC, false, &mut |block| {
         let block = if blocks.is_empty() { head(&Head::decode(&block).expect("it is a head")) } else { block };
@@ -48,7 +53,6 @@ fn crashed(name: &str, plan: &'static Plan, head: impl Fn(&Head) -> Vec<u8>) -> 
     std::fs::remove_file(&path).expect("it is there");
     let mut file = BlockFile::begin(&path, MAGIC, &mut blocks[0]).expect("it is new");
     blocks[1..].iter_mut().for_each(|block| file.append(block).expect("it can be written"));
-    (folder, state)
 }
 
 fn inspected(plan: &Plan, folder: &Folder) -> Result<Inspection, ServeError> {
@@ -92,6 +96,51 @@ fn the_log_of_another_executable_is_never_extended() {
         let found = inspected(&PLAN, &folder).expect("it can be read");
         assert!(!found.has_other_writer && found.processes[0].program.as_ref().is_some_and(|path| *path != kept));
     }
+}
+
+/// Subtracts each number from a balance, and sends nothing, so that no checksum shows another result.
+#[derive(Default)]
+struct Balance<const WRAPS: bool, const IS_GUARDED: bool>(u64);
+
+impl<const WRAPS: bool, const IS_GUARDED: bool> Node for Balance<WRAPS, IS_GUARDED> {
+    fn receive(&mut self, _: u16, _: Sender, payload: &[u8]) -> Result<(), WireError> {
+        let amount: u64 = decode(payload)?;
+        let rest = || if WRAPS { self.0.wrapping_sub(amount) } else { self.0.strict_sub(amount) };
+        self.0 = if IS_GUARDED { crate::poison::catch(rest).unwrap_or(self.0) } else { rest() };
+        Ok(())
+    }
+
+    fn turn(&mut self, _: &mut Net) {}
+}
+
+/// Returns the folder of a process that has crashed after it has withdrawn 5 from 0.
+fn overdrawn<N: Node + Default>() -> Folder {
+    let folder = Folder::roomy("overdrawn");
+    Running::<N>::with(&PLAN, &folder.options()).expect("it is new").add(1, 5);
+    folder
+}
+
+#[test]
+fn an_overflow_that_has_wrapped_is_neither_undone_nor_quarantined() {
+    let folder = overdrawn::<Balance<true, false>>();
+    replace_head(&folder, written_by(|writer| writer.checks_overflow = false));
+    let plain = Running::<Balance<false, false>>::with(&PLAN, &folder.options()).err();
+    let guarded = Running::<Balance<false, true>>::with(&PLAN, &folder.options()).err();
+    for refusal in [plain, guarded] {
+        let refusal = refusal.expect("it must not start").to_string();
+        assert!(refusal.contains("turn 1: the program overflows"), "{refusal}");
+    }
+    assert!(!folder.file("quarantine").exists());
+    let writer = Running::<Balance<true, false>>::with(&PLAN, &folder.options()).expect("the log is whole");
+    assert_eq!(writer.node.0, 5u64.wrapping_neg());
+}
+
+#[test]
+fn an_overflow_that_a_guard_has_caught_is_replayed() {
+    let folder = overdrawn::<Balance<false, true>>();
+    replace_head(&folder, written_by(|writer| writer.executable = Some(1)));
+    let running = Running::<Balance<false, true>>::with(&PLAN, &folder.options()).expect("its writer had checks");
+    assert_eq!(running.node.0, 0);
 }
 
 #[test]

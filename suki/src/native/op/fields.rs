@@ -13,7 +13,7 @@ pub(in crate::native) type Parts = BTreeMap<FieldPath, Combine>;
 /// Merges `partial` into `merged`.
 ///
 /// # Panics
-/// Panics if the type lacks one of the parts, which a plan for Rust rules out, or if a sum overflows under overflow checks.
+/// Panics if the type lacks one of the parts, which a plan for Rust rules out, or if a sum overflows.
 pub(super) fn merge<A: Element>(parts: &Parts, merged: &mut A, partial: &A) {
     let bytes = |path: &[String]| Some(Picks::One(path.to_vec()).encoded(partial)?.len());
     let result = to_value(merged).ok().zip(to_value(partial).ok()).and_then(|(mut merged, partial)| {
@@ -79,7 +79,7 @@ impl Merge<'_> {
 
     fn bits(&self, a: u128, b: u128) -> Option<u128> {
         Some(match self.combine {
-            Combine::Add => a + b,
+            Combine::Add => a.strict_add(b),
             Combine::WrappingAdd => a.wrapping_add(b),
             Combine::SaturatingAdd => a.saturating_add(b),
             Combine::Xor => a ^ b,

@@ -32,7 +32,6 @@ pub struct Planned {
     /// Whether each message needs a write of its own. By default, each turn needs one.
     flush_each: bool,
     fixed_addresses: bool,
-    checks_overflow: bool,
     front_end: FrontEnd,
     /// Claims about the plan: `QUANTITY OPERATOR NUMBER`, or `QUANTITY` for `> 0`, or `!QUANTITY` for `== 0`.
     expect: Vec<String>,
@@ -112,7 +111,6 @@ impl Run<'_> {
                 machines_max: case.machines.or(Some(20)),
                 flush: if case.flush_each { Flush::Each } else { Flush::Turn },
                 fixed_addresses: case.fixed_addresses,
-                checks_overflow: case.checks_overflow,
                 keeps_closures: self.keeps_closures,
                 ..Goal::default()
             };
@@ -168,7 +166,7 @@ impl Run<'_> {
             ("relative_throughput", "") => self.relative(|outcome| outcome.after.throughput_per_s),
             ("own_watermark", "") => {
                 let mut found = suki_ir::check(&read(self.text).0).into_iter();
-                f64::from(found.any(|it| it.code == Code::Unbounded && it.message.contains("its own unordered output")))
+                f64::from(found.any(|it| it.code == Code::EarlyWatermark))
             }
             ("possible_barrier", rare) => {
                 let (program, streams) = read(self.text);
