@@ -95,7 +95,7 @@ impl Program {
     /// Returns the program without `#[agree]` and `#[accept]`, which only checks read. Programs that differ only in these have the
     /// same plans and stored state.
     #[must_use]
-    pub fn without_agreement(&self) -> Program {
+    pub fn without_inert_facts(&self) -> Program {
         let mut program = self.clone();
         for operator in &mut program.operators {
             operator.facts.retain(|fact| !fact.is_agreement() && !fact.is_acceptance());

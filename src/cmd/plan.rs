@@ -19,6 +19,7 @@ use deliver::Made;
 use std::path::{Path, PathBuf};
 use suki_driver::costed::Cost;
 use suki_driver::{CheckedPlan, CostedProgram, explain, front};
+use suki_ir::check::with_losses_accepted;
 use suki_ir::{Program, view};
 
 /// Find a plan that spreads a program over more machines, and print its summary or generate its code
@@ -140,8 +141,8 @@ fn product(kind: Product, plan: &CheckedPlan, file: &FileRequest, args: &Args, u
         Product::Ir if plan.goal().keeps_closures => {
             recheck::stamped(&read::program(&file.source()).program, plan.program(), Some(plan.certificate()))
         }
-        Product::Ir => suki_ir::text::wrap_long_lines(&format!("{:#}", plan.program())),
-        Product::Json => suki_ir::json::write(plan.program()),
+        Product::Ir => suki_ir::text::wrap_long_lines(&format!("{:#}", with_losses_accepted(plan.program()))),
+        Product::Json => suki_ir::json::write(&with_losses_accepted(plan.program())),
         Product::Certificate => plan.certificate_json() + "\n",
         Product::Egraph => plan.egraph_json().map_err(|error| file.problem(error))? + "\n",
         Product::Cost => ui.render(&[Cost::of("program", &CostedProgram::source(plan)), Cost::of("plan", &costed())]),

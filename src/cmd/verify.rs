@@ -191,7 +191,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
         },
         has_timers: written.operators.iter().any(|it| matches!(it.op, Op::Interval { .. } | Op::Random { .. })),
         expects_answers: simulation::expects_answers(&written),
-        is_plan_source: plan.0.without_agreement() == program.without_agreement(),
+        is_plan_source: plan.0.without_inert_facts() == program.without_inert_facts(),
         suggestion: suki_ir::check::missing_agreement(&written),
         ..Report::default()
     };
@@ -266,7 +266,8 @@ fn interpret(
         return Ok(());
     }
 
-    let plan = Some(without_unused(plan)).filter(|plan| plan.without_agreement() != source.program.without_agreement());
+    let plan =
+        Some(without_unused(plan)).filter(|plan| plan.without_inert_facts() != source.program.without_inert_facts());
     let plan = plan.map(|plan| Server::start(&args.file, "plan", plan, plan_text, args.build, ui)).transpose()?;
     let plan = plan.as_ref().unwrap_or(source);
     match refine(args, Compiled { source, plan }, report, ui) {

@@ -110,7 +110,24 @@ pub fn usable(source: &Text, verb: &str, ui: &Ui) -> Result<Program, Problem> {
 
 /// Reads a program as [`usable`] does, and also returns the number of warnings that it has reported.
 pub fn usable_with_warnings(source: &Text, verb: &str, ui: &Ui) -> Result<(Program, usize), Problem> {
-    let Reading { program, mut diagnostics, sources, .. } = program(source);
+    let mut reading = program(source);
+    // A plan has the losses of its source, which has accepted them. A Rust program has checked its own.
+    if source.planned_from.is_some() || is_generated(source) {
+        reading.diagnostics.retain(|diagnostic| !diagnostic.code.is_loss());
+    }
+    reported(reading, source, verb, ui)
+}
+
+/// Reads a stored plan, or one that is compared with its source, as [`usable`] does. It need not accept its predicted losses.
+pub fn usable_plan(plan: &Text, verb: &str, ui: &Ui) -> Result<Program, Problem> {
+    let mut reading = program(plan);
+    reading.diagnostics.retain(|diagnostic| !diagnostic.code.is_loss());
+    reported(reading, plan, verb, ui).map(|(program, _)| program)
+}
+
+/// Reports the diagnostics of `source`. Returns its program and the number of warnings, unless it has errors.
+fn reported(reading: Reading, source: &Text, verb: &str, ui: &Ui) -> Result<(Program, usize), Problem> {
+    let Reading { program, mut diagnostics, sources, .. } = reading;
     // The author cannot act on warnings about a generated plan.
     diagnostics.retain(|diagnostic| diagnostic.is_error() || source.planned_from.is_none());
     // A Rust program has printed its warnings itself, with their lines in Rust.

@@ -27,7 +27,7 @@ pub fn plan_text(plan: &Program, source: Text, verb: &str, ui: &Ui) -> Result<(P
 /// Reads a plan from `--plan`. It gets the workload of its `source`, so that it cannot weaken its own checks.
 pub fn supplied_plan(text: Text, source: &Program, verb: &str, ui: &Ui) -> Result<(Program, Text), Problem> {
     const SAME_PORTS: &str = "a plan needs the inputs and outputs of its source, with the same types";
-    let plan = read::usable(&text, verb, ui)?;
+    let plan = read::usable_plan(&text, verb, ui)?;
     let input = |operator: &suki_ir::Operator| {
         if let suki_ir::Op::Input { port, .. } = &operator.op { Some(port.clone()) } else { None }
     };

@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 use suki_codegen::{Source, compiled_annex};
 use suki_cost_model::Flush;
 use suki_driver::{CheckedPlan, Options, PlanError, Request, permissions};
-use suki_ir::check::{keeps_all, unordered_watermarks};
+use suki_ir::check::{keeps_all, unordered_watermarks, unpartitioned_locations};
 use suki_ir::state::{Annex, Stamp, is_spread, names, split_plan_file};
 use suki_ir::{AffinityKind, Fact, Kind, LocationId, Op, Program, dataflow};
 use suki_rewrites::{Certificate, Layouts};
@@ -62,6 +62,17 @@ pub fn certificate_in(text: &str) -> Option<Certificate> {
     serde_json::from_value(Annex::split(text).1?.stamp?.certificate?).ok()
 }
 
+/// Returns why a `stored` plan may lose requests that `source` answers, although the checker accepts it.
+///
+/// Releases up to 0.1.6 gave partitions to the locations before a watermark that does not wait for earlier keys.
+pub fn endangered_watermark(source: &Program, stored: &Program) -> Option<String> {
+    let restricted = unpartitioned_locations(source, &suki_ir::infer(source).0);
+    let partitioned = stored.location_ids().filter(|at| stored.parts(*at) > 1);
+    let mut names = partitioned.map(|at| &stored.location(stored.family(at)).name);
+    let name = names.find(|name| source.location_named(name).is_some_and(|at| restricted.contains(&at)))?;
+    Some(format!("it partitions `{name}`, so a watermark may drop unfinished keys"))
+}
+
 /// Checks a `stored` plan for `source`, and returns its certificate: the `known` one, or else a new one.
 ///
 /// # Errors
@@ -72,11 +83,15 @@ pub fn recheck(
     stored: &Program,
     known: Option<Certificate>,
 ) -> Result<Result<Certificate, Unproved>, Problem> {
+    let options = options_of(source, stored);
+    let failed = |error| problem(error, &Text::new(name, source.to_string()), &options);
+    if let Some(why) = endangered_watermark(source, stored) {
+        let replacement = Box::new(suki_driver::plan(source, &options).map_err(failed)?);
+        return Ok(Err(Unproved { why, replacement }));
+    }
     if let Some(known) = known.filter(|known| objections(source, stored, known, false).is_none()) {
         return Ok(Ok(known));
     }
-    let options = options_of(source, stored);
-    let failed = |error| problem(error, &Text::new(name, source.to_string()), &options);
     let best = match find_proof(source, stored, &options).map_err(failed)? {
         Ok(certificate) => return Ok(Ok(certificate)),
         Err(best) => best,
@@ -267,6 +282,14 @@ pub const HANDLER: &str = r#"use std::collections::BTreeMap;
     #[rate(2.0)] let votes: u64 = accepts.broadcast(voters).send(leader).map(|(_, n)| n);
     clients.output("replies", effects.filter_map(|it| match it { Effect::Chosen(client, n) => Some((client, n)), _ => None }));"#;
 
+/// A program whose watermark trails the unordered results of its own quorum.
+#[cfg(test)]
+pub const TRAILING: &str = r#"process p; cluster c[3]; external clients;
+    let votes = clients.input::<u64>("slots").broadcast(c).map(|x| x.1).send(p);
+    let done: u64 = votes.quorum(#[cost_ns(50000)] |slot| *slot, 2).until(marks, |slot| *slot);
+    #[rate(0.0)] let marks: u64 = done.map(|slot| slot.saturating_sub(1_000)).send(p);
+    clients.output("done", done.map(|slot| (ClientId::new(0), slot)));"#;
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -339,6 +362,18 @@ mod tests {
         let stored = valid(&plan.program().to_string()).unwrap();
         assert!(stored.items.len() > source.items.len(), "{stored}");
         assert_eq!(proof(&source, &stored, Some(plan.certificate().clone())).err(), None);
+    }
+
+    #[test]
+    fn a_plan_that_partitions_an_unordered_watermark_is_replaced() {
+        let source = valid(TRAILING).unwrap();
+        let mut options = options_of(&source, &source).within(8);
+        options.target = options.target.for_stored_plans();
+        let stored = suki_driver::plan(&source, &options).unwrap();
+        let checked = recheck("votes.plan", &source, stored.program(), Some(stored.certificate().clone()));
+        let Ok(Err(Unproved { why, replacement })) = checked else { panic!("it is kept:\n{}", stored.program()) };
+        assert!(why.contains("a watermark may drop unfinished keys"), "{why}");
+        assert_eq!(endangered_watermark(&source, replacement.program()), None);
     }
 
     #[test]

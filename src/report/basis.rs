@@ -6,7 +6,7 @@ use suki_ir::{Clause, Fact, HASH_START, Program, hash_text};
 ///
 /// It ignores estimates and the names of streams, so other rates that lead to the same processes give the same hash.
 pub fn plan_hash(plan: &Program) -> String {
-    let mut plan = Program { docs: Vec::new(), workload: None, ..plan.without_agreement() };
+    let mut plan = Program { docs: Vec::new(), workload: None, ..plan.without_inert_facts() };
     for operator in &mut plan.operators {
         (operator.name, operator.annotation) = (None, None);
         operator.facts.retain(|fact| !matches!(fact, Fact::Rate(_) | Fact::Selectivity(_) | Fact::Bytes(_)));

@@ -108,7 +108,7 @@ impl Compiled {
         let text = plan_file(&self.described.name, written, &recheck::stamped(written, plan, None));
         std::fs::write(&file, text).map_err(|error| Problem::cannot_write(&file, &error))?;
         let mut command = Command::new(&self.path);
-        let is_as_written = plan.without_agreement() == written.without_agreement();
+        let is_as_written = plan.without_inert_facts() == written.without_inert_facts();
         command.arg("describe").args(is_as_written.then_some("--as-written")).env("SUKI_PLAN", file);
         Self::of(self.path.clone(), describe(&mut command, self.data.as_deref())?, self.data.as_deref())
     }

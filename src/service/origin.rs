@@ -59,13 +59,13 @@ pub fn is_as_written(text: &str) -> bool {
 pub fn have_same_program(one: &str, other: &str) -> bool {
     match Origin::of(one).zip(Origin::of(other)) {
         Some((one, other)) => one.program == other.program,
-        None => suki_ir::parse(one).0.without_agreement() == suki_ir::parse(other).0.without_agreement(),
+        None => suki_ir::parse(one).0.without_inert_facts() == suki_ir::parse(other).0.without_inert_facts(),
     }
 }
 
-/// Returns the hash that identifies a version of a program. An `#[agree]` only concerns simulations, so it makes no new version.
+/// Returns the hash that identifies a version of a program. Only checks read `#[agree]` and `#[accept]`, so they make no new version.
 pub fn hash(program: &Program) -> String {
-    hash_of_text(&program.without_agreement().to_string())
+    hash_of_text(&program.without_inert_facts().to_string())
 }
 
 /// Returns the hash that identifies a text.

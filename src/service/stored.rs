@@ -67,7 +67,7 @@ impl Stored {
     /// Returns the plan in `data` if it is a plan for `program`, and if `flags` are empty or those that it was made for.
     pub fn read(data: &Path, program: &Program, flags: &Flags, ui: &Ui) -> Result<Option<Self>, Problem> {
         let Some(text) = suki_supervisor::stored_plan(data)? else { return Ok(None) };
-        Ok(Self::parse(&text, program, flags).unwrap_or_else(|Replaced(why)| {
+        Ok(Self::to_run(&text, program, flags).unwrap_or_else(|Replaced(why)| {
             ui.warning(
                 &format!("the plan in {} is replaced: {why}", data.display()),
                 "the state is migrated to a new plan; give the planning flags again to get a similar one. If the checker refuses \
@@ -75,6 +75,16 @@ impl Stored {
             );
             None
         }))
+    }
+
+    /// Parses a stored plan like [`Self::parse`], but replaces one that is proved and may still lose requests.
+    fn to_run(text: &str, program: &Program, asked: &Flags) -> Result<Option<Self>, Replaced> {
+        let stored = Self::parse(text, program, asked)?;
+        let planned = stored.as_ref().filter(|stored| stored.certificate.is_some());
+        match planned.and_then(|stored| recheck::endangered_watermark(program, &stored.plan)) {
+            Some(why) => Err(Replaced(why)),
+            None => Ok(stored),
+        }
     }
 
     fn parse(text: &str, program: &Program, asked: &Flags) -> Result<Option<Self>, Replaced> {
@@ -98,7 +108,7 @@ impl Stored {
         let source = basis.as_ref().map(|basis| Self::source_in(basis, program).ok_or_else(refused)).transpose()?;
         let program = source.as_ref().unwrap_or(program);
         let plan = Program { written: program.written.clone(), ..plan };
-        if certificate.is_none() && plan.without_agreement() == program.without_agreement() {
+        if certificate.is_none() && plan.without_inert_facts() == program.without_inert_facts() {
             return Ok(Some(Stored { plan, flags, certificate, basis }));
         }
         match recheck::proof_assuming(program, &plan, certificate, wrapping) {
@@ -218,6 +228,20 @@ mod tests {
                 "{replaced:?}"
             );
         }
+    }
+
+    #[test]
+    fn a_plan_that_endangers_a_watermark_is_replaced() {
+        let source = program(recheck::TRAILING);
+        let mut options = Options::default().within(8);
+        options.target = options.target.for_stored_plans();
+        let found = suki_driver::plan(&source, &options).expect("it has a plan");
+        let certificate = Some(found.certificate().clone());
+        let text =
+            Stored { plan: found.program().clone(), flags: Flags::new(), certificate, basis: None }.text(&source, &[]);
+        let replaced = Stored::to_run(&text, &source, &Flags::new()).err();
+        assert!(replaced.as_ref().is_some_and(|it| it.0.contains("may drop unfinished keys")), "{replaced:?}");
+        assert!(Stored::source_in(&text, &source).is_some(), "its state can still be migrated");
     }
 
     #[test]

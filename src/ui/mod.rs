@@ -197,7 +197,7 @@ impl Ui {
             MessageFormat::Json => json::diagnostic(sources, diagnostic),
             MessageFormat::Short => {
                 let (name, place) = place::in_file(sources, diagnostic.span);
-                let (level, code) = (level(diagnostic.code.severity()), diagnostic.code.as_str());
+                let (level, code) = (level(diagnostic.severity), diagnostic.code.as_str());
                 let (line, column) = (place.line, place.column);
                 format!("{name}:{line}:{column}: {level}[{code}]: {}", diagnostic.message)
             }

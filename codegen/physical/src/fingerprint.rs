@@ -15,13 +15,13 @@ use suki_ir::{HASH_START, LocationId, Op, OperatorId, hash_text};
 use syn::Expr;
 use syn::visit::Visit;
 
-/// Returns the hash of the canonical text of a plan, without the `#[agree]` facts and the assignment to machines, which no process reads.
+/// Returns the hash of the canonical text of a plan, without `#[agree]`, `#[accept]` and the assignment to machines, which no process reads.
 ///
 /// Release 0.1.5 may have migrated an index of IDs behind a barrier to the wrong partitions. Such a plan therefore has another hash
 /// than in that release, so that its stored state is migrated once more. So has a plan that locks many keys, because the replay of
 /// that release's logs would send other messages than their receivers have logged.
 pub fn plan(plan: &PhysicalPlan) -> u64 {
-    let (written, mut hashed) = (plan.written(), plan.written().without_agreement());
+    let (written, mut hashed) = (plan.written(), plan.written().without_inert_facts());
     hashed.docs.retain(|line| !suki_ir::machines::describes_machines(line));
     let hash = hash_text(HASH_START, &hashed.to_string());
     let is_affected =

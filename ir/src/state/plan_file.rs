@@ -30,7 +30,7 @@ pub struct Stamp {
 impl Stamp {
     /// Creates the stamp for a `plan` that the current checker has accepted.
     pub fn new(source: &Program, plan: &Program) -> Self {
-        let text = |program: &Program| program.without_agreement().to_string();
+        let text = |program: &Program| program.without_inert_facts().to_string();
         let hash = hash_text(hash_text(HASH_START, &text(source)), &text(plan));
         Stamp { checker: CHECKER_VERSION, hash: format!("{hash:016x}"), certificate: None }
     }
@@ -41,9 +41,9 @@ impl Stamp {
     }
 }
 
-/// Returns the text of the plan file of the program called `name`. It omits `#[agree]`, which earlier releases cannot read.
+/// Returns the text of the plan file of the program called `name`. It omits `#[agree]` and `#[accept]`, which earlier releases cannot read.
 pub fn plan_file(name: &str, source: &Program, plan: &str) -> String {
-    let source = source.without_agreement();
+    let source = source.without_inert_facts();
     let about = format!("// How `{name}` is spread over machines. `cargo run -- plan` has written this.");
     format!("{about}\n// Keep it with the source.\n\n{source}\n{BETWEEN}\n{plan}")
 }

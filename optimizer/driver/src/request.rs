@@ -32,7 +32,7 @@ impl Request {
         let mut options = options.clone();
         let replanned = program.is_placed();
         // Some rules do not apply to a stream with a fact, and this one must not affect the plan.
-        let program = program.without_agreement();
+        let program = program.without_inert_facts();
         let mut program = if replanned { program.without_placement() } else { program }.with_facts_at_hops();
         if options.goal.fixed_addresses {
             fix_addresses(&mut program);

@@ -9,6 +9,7 @@ use crate::folder::Folder;
 use crate::keep::{KeepError, Parts, check_complete};
 use crate::log::Level;
 use crate::net::Net;
+use crate::op::earlier::{SEMANTICS, Semantics};
 use crate::turn_log::{Head, LogWriter, MAGIC, Settling, TurnLog, first_block, refused};
 use crate::{Node, Options, Recovered, ServeError, data_directory, quarantine, start_record};
 use std::path::Path;
@@ -97,7 +98,7 @@ pub(crate) fn open(
     }
     let Replay { head, turns, is_foreign, .. } = replay;
     let head = head.unwrap_or_default().next(net.cx.plan);
-    let was_earlier_release = crate::op::FORGETS_ALWAYS.replace(false);
+    let was_earlier_release = SEMANTICS.replace(Semantics::Current) != Semantics::Current;
     if turns == 0 {
         net.again();
     }

@@ -23,13 +23,6 @@ mod unique_join;
 mod until;
 pub(crate) mod violation;
 
-pub(crate) struct Forgets;
-impl Forgets {
-    pub(crate) fn replace(&self, _: bool) -> bool {
-        earlier::SEMANTICS.replace(earlier::Semantics::Current) != earlier::Semantics::Current
-    }
-}
-pub(crate) const FORGETS_ALWAYS: Forgets = Forgets;
 pub use dealer::Dealer;
 pub use delta::Delta;
 pub use groups::Groups;

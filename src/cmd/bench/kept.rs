@@ -137,7 +137,7 @@ pub fn program(folder: &Path) -> Result<Program, Problem> {
 /// Reads the plan of the executables in `folder`, with the workload that they were built with.
 pub fn plan(folder: &Path, ui: &Ui) -> Result<Program, Problem> {
     let text = read::source(&folder.join(PLAN))?;
-    let plan = read::usable(&text, "measure", ui)?;
+    let plan = read::usable_plan(&text, "measure", ui)?;
     // The hash of a Rust program also depends on its types.
     let is_built = if open(folder)?.mode_mut().rust.is_some() {
         recheck::programs(RUST_PROGRAM, &read::text(&folder.join(RUST_PLAN))?.text)?.1 == plan

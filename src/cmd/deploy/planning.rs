@@ -78,8 +78,12 @@ impl Args {
         let file = self.file.display().to_string();
         let plan =
             recheck::valid(text).unwrap_or_else(|| read::program(&Text::new(file.as_str(), text.to_string())).program);
-        if plan.without_agreement() == program.without_agreement() {
+        if plan.without_inert_facts() == program.without_inert_facts() {
             return Ok((plan, None));
+        }
+        if let Some(why) = recheck::endangered_watermark(program, &plan) {
+            return Err(Problem::failed(format!("cannot keep the deployed plan: {why}"))
+                .help("deploy without --keep-plan, which migrates the state to a new plan"));
         }
         let known = Origin::of(text).and_then(|origin| origin.certificate);
         if let Some(certificate) = recheck::valid(text).and_then(|_| recheck::proof(program, &plan, known).ok()) {

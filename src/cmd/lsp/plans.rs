@@ -67,7 +67,7 @@ impl Plans {
 impl Plans {
     /// What the author of a program could state to gain something, if that has been found out already.
     pub fn fix(&self, program: &Program) -> Option<(Arc<CheckedPlan>, Alternative)> {
-        lock(&self.shared.0).fix.clone().filter(|(plan, _)| *plan.source() == program.without_agreement())
+        lock(&self.shared.0).fix.clone().filter(|(plan, _)| *plan.source() == program.without_inert_facts())
     }
 }
 

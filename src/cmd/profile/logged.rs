@@ -35,7 +35,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     drop(live);
     // It lies beside the program: there begin the paths of crates.
     let text = Text::new(args.file.with_file_name(format!("{name}.{PLAN}")).display().to_string(), text);
-    let plan = read::usable(&text, "profile", ui)?;
+    let plan = read::usable_plan(&text, "profile", ui)?;
     let (folder, workspace) = (RunDirectory::new()?, cache::folder(&args.file, "logged", None));
     let mut building = Building::start(workspace.clone(), Place::Cache, &asked, ui, |cache| {
         generate::with(&plan, &text, cache, ui, counting)

@@ -49,7 +49,7 @@ fn parsed<T: serde::de::DeserializeOwned>(file: &Text) -> Result<T, Problem> {
 }
 
 fn program(path: &Path, ui: &Ui) -> Result<Program, Problem> {
-    read::usable(&read::source(path)?, "verify", ui)
+    read::usable_plan(&read::source(path)?, "verify", ui)
 }
 
 fn refused(file: &Text, refusals: &[Refusal]) -> Problem {

@@ -46,7 +46,7 @@ pub(super) fn flow(flow: &Flow, build: Build<'_>, plan_files: impl IntoIterator<
         return None;
     }
     let stored = Vec::from_iter(plan_files.into_iter().filter_map(|path| Some(Kept::parse_file(&path).ok()??.0)));
-    let is_unchanged = stored.contains(&flow.program.without_agreement());
+    let is_unchanged = stored.contains(&flow.program.without_inert_facts());
     if is_unchanged { None } else { stored.iter().find_map(|stored| rebuilt(stored, build)) }
 }
 
@@ -91,7 +91,7 @@ mod tests {
         let (stored, problems) = suki_ir::parse(stored);
         assert!(problems.is_empty(), "{problems:?}");
         let flow = rebuilt(&stored, &|| crate::build(visits));
-        flow.inspect(|flow| assert_eq!(flow.program.without_agreement().to_string(), stored.to_string())).is_some()
+        flow.inspect(|flow| assert_eq!(flow.program.without_inert_facts().to_string(), stored.to_string())).is_some()
     }
 
     #[test]

@@ -36,7 +36,7 @@ impl Kept {
 
     /// Returns the plan file for the processes of `executable`, with its metadata.
     pub fn text_of(flow: &Flow, executable: &Executable) -> String {
-        let text = Self::text(flow, &executable.program().without_agreement().to_string());
+        let text = Self::text(flow, &executable.program().without_inert_facts().to_string());
         executable.annex().map_or_else(|| text.clone(), |annex| annex.appended_to(&text))
     }
 
@@ -145,7 +145,7 @@ impl Kept {
 
 /// Returns whether two programs are equal except for their `#[agree]` facts, on which no plan depends.
 fn is_planned_alike(one: &Program, other: &Program) -> bool {
-    one == other || one.without_agreement() == other.without_agreement()
+    one == other || one.without_inert_facts() == other.without_inert_facts()
 }
 
 /// Whether `flow` uses a library protocol, and `planned` has all of its other operators. A new release may correct a protocol, and
@@ -165,7 +165,7 @@ fn may_differ_in_library(planned: &Program, flow: &Flow) -> bool {
 /// `#[distinct]` attributes and qualified names of types. Earlier releases lowered the same source in that way.
 pub(super) fn differs_only_in_lowering(planned: &Program, now: &Program) -> bool {
     let bare = |program: &Program| {
-        let mut bare = Program { items: Vec::new(), ..program.without_agreement() };
+        let mut bare = Program { items: Vec::new(), ..program.without_inert_facts() };
         bare.operators.iter_mut().for_each(|operator| operator.op = unmarked(&operator.op));
         bare
     };

@@ -39,7 +39,7 @@ fn a_split_counter_is_refused_until_it_is_dropped() {
 
 /// Makes `data` keep a `plan` of `source` for so many machines, with a certificate.
 fn store_plan(data: &Path, source: &str, plan: &str, machines: u32, certificate: &Value) {
-    let source = suki_ir::parse(source).0.without_agreement();
+    let source = suki_ir::parse(source).0.without_inert_facts();
     let hash = format!("{:016x}", suki_ir::hash_text(suki_ir::HASH_START, &source.to_string()));
     let origin = json!({"program": hash, "flags": {"max_machines": machines}, "certificate": certificate});
     harness::write(data.join("plan.ir"), format!("{plan}\n// ---- Origin, format 1: {origin}\n"));

@@ -50,14 +50,14 @@ fn an_acceptance_changes_no_stored_text() {
         let plain = reading([shards, "", ""]).program;
         let accepted = reading([shards, ACCEPT, ACCEPT]).program;
         assert!(!plain.operators.is_empty());
-        assert_eq!(accepted.without_agreement().to_string(), plain.to_string());
+        assert_eq!(accepted.without_inert_facts().to_string(), plain.to_string());
     }
 }
 
 #[test]
 fn a_derived_program_can_be_read_as_text_and_as_json() {
     for shards in ["", "#[shards(4, |request| request.key)]"] {
-        let derived = with_losses_accepted(&reading([shards, ACCEPT, ACCEPT]).program.without_agreement());
+        let derived = with_losses_accepted(&reading([shards, ACCEPT, ACCEPT]).program.without_inert_facts());
         let converted = json::read(&json::write(&derived)).expect("it is valid");
         assert_eq!(converted, derived);
         assert_eq!(errors(&read_text(&converted.to_string())), [""; 0], "{converted}");
