@@ -86,8 +86,9 @@ pub fn text_of(path: &Path, help: &str) -> Result<Text, Problem> {
     let text = String::from_utf8(bytes).map_err(|error| {
         let valid = &error.as_bytes()[..error.utf8_error().valid_up_to()];
         let line = valid.iter().filter(|byte| **byte == b'\n').count() + 1;
-        Problem::could_not_run(format!("could not read {name}: invalid UTF-8 on line {line}"))
-            .help("programs are UTF-8 text")
+        let is_utf16 = matches!(error.as_bytes(), [0xff, 0xfe, ..] | [0xfe, 0xff, ..]);
+        let why = if is_utf16 { "it is encoded as UTF-16".into() } else { format!("invalid UTF-8 on line {line}") };
+        Problem::could_not_run(format!("could not read {name}: {why}")).help("save the file as UTF-8")
     })?;
     Ok(Text::new(name, text))
 }

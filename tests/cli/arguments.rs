@@ -12,6 +12,9 @@ fn files_that_cannot_be_read() {
     suki_opt(&["examples"]).refuses(2, &["could not read examples: is a directory"]);
     let latin = scratch("latin.ir", b"//! ok\n//! caf\xe9\n");
     suki_opt(&[latin.to_str().expect("it is UTF-8")]).refuses(2, &["invalid UTF-8 on line 2"]);
+    let target = scratch("utf16.toml", b"\xff\xfen\0a\0");
+    suki_opt(&[VOTING, "--target", target.to_str().expect("it is UTF-8")])
+        .refuses(2, &["UTF-16", "save the file as UTF-8"]);
     suki_opt(&[]).refuses(2, &["FILE"]);
 }
 

@@ -222,6 +222,8 @@ fn only_the_binary_the_runtime_and_the_benches_do_io() {
         "suki/src/command",
         // A macro gets only the tokens of its own function, so it reads the other modules of the crate itself.
         "suki/macros/src/definitions.rs",
+        // Only the command line of rustc shows whether it checks for overflow.
+        "suki/macros/src/overflow.rs",
         // This file only lists the names of clocks.
         "suki/macros/src/service/nondeterminism.rs",
     ]

@@ -235,6 +235,7 @@ fn mergeable<'a>(
     key: Option<&'a Closure>,
 ) -> Checked<Aggregate<'a>> {
     const NOT_MERGEABLE: &str = "the step is not known to give the same result for partial results";
+    const MAY_OVERFLOW: &str = "a partial sum of signed numbers may overflow where the program does not";
     is_lawful(subset, &streams[id.index()])?;
     let value = match (key, &streams[id.index()].element) {
         (Some(_), Ty::Tuple(pair)) if pair.len() == 2 => &pair[1],
@@ -246,19 +247,17 @@ fn mergeable<'a>(
         Op::Max | Op::Min => None,
         Op::Reduce(step) => {
             require(subset.is_associative(step.text(), value, key.map(Closure::text)), NOT_MERGEABLE)?;
+            require(!subset.partial_result_may_overflow(step.text(), value), MAY_OVERFLOW)?;
             None
         }
         Op::Count => Some((None, sum)),
         Op::Fold { init, step } => {
             let fields = subset.fold_merges(init.text(), step.text(), value).ok_or(NOT_MERGEABLE)?;
+            require(!subset.partial_result_may_overflow(step.text(), value), MAY_OVERFLOW)?;
             Some(((fields != sum || *value != Ty::path("u64")).then_some(init), fields))
         }
         _ => return Err("it is no known aggregate"),
     };
-    if let Op::Reduce(step) | Op::Fold { step, .. } = &source.operator(id).op {
-        let may_overflow = subset.partial_result_may_overflow(step.text(), value);
-        require(!may_overflow, "a partial sum of signed numbers may overflow where the program does not")?;
-    }
     Ok(Aggregate { id, key, fields })
 }
 

@@ -113,7 +113,7 @@ impl<'a> Conditions<'a> {
         let (closure, passed) = match &operator.op {
             Op::Map(f) | Op::FilterMap(f) | Op::FlatMap(f) => (f, Passed::ByValue),
             Op::Filter(f) | Op::KeyBy(f) => (f, Passed::ByReference),
-            // A `reduce` that can be merged only compares and combines fields.
+            // A `reduce` that can be merged only compares and combines fields. Its sums overflow only if those of the source do.
             Op::Unordered | Op::Batch(_) | Op::Persist | Op::Count | Op::Max | Op::Min | Op::Reduce(_) => return Ok(()),
             Op::Fold { init, step } if self.streams[operator.inputs[0].index()].shape == Shape::Collection => {
                 let accumulator = &self.streams[id.index()].element;
