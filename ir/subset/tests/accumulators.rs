@@ -240,6 +240,21 @@ fn only_unsigned_additions_overflow_where_the_source_does() {
 }
 
 #[test]
+fn only_a_table_that_cannot_grow_has_a_safe_difference_of_lengths() {
+    const SWEEP: &str = "s.own.retain(|_, v| *v > k)";
+    for (between, difference, expect) in [
+        (SWEEP, "before - s.own.len()", false),
+        ("s.own.clear(); let after = s.own.len()", "before - after", false),
+        (SWEEP, "s.own.len() - before", true),
+        (SWEEP, "before - s.own.values().filter(|v| **v > 9).count()", true),
+        ("s.own = std::mem::take(&mut s.own)", "before - s.own.len()", true),
+    ] {
+        let rare = format!("let before = s.own.len(); {between}; s.n += ({difference}) as u64");
+        assert_eq!(with_sharing("()", &rare, |sharing| sharing.may_overflow()), Some(expect), "{rare}");
+    }
+}
+
+#[test]
 fn a_partial_sum_that_has_wrapped_around_may_overflow() {
     for (frequent, rare, expect) in [
         ("s.n = s.n.wrapping_sub(k)", "out.push(one(s.n))", false),

@@ -28,12 +28,23 @@ pub(super) struct Partials {
     pub counters: Vec<Counter>,
     /// The elements that the event emits outside sweeps.
     results: Vec<Value>,
+    /// Whether it subtracts a length of a table from an earlier one, which cannot overflow unless that table grows.
+    pub subtracts_lengths: bool,
 }
 
 struct Symbol {
     monoid: Monoid,
     /// The expression that has read it, until it is spent.
     unspent: Option<String>,
+    /// Set if it is the length of a partitioned table.
+    length: Option<Length>,
+}
+
+#[derive(Clone)]
+struct Length {
+    table: String,
+    /// The number of the symbol that the call of `len` has yielded. Later calls have larger ones.
+    read: usize,
 }
 
 /// A `mut` variable that is an accumulator.
@@ -133,9 +144,28 @@ impl Place<'_> {
 
 impl<'a> Evaluator<'a> {
     fn new_partial(&mut self, monoid: Monoid, ty: Type, at: impl ToString) -> Typed {
+        self.new_symbol(Symbol { monoid, unspent: Some(at.to_string()), length: None }, ty)
+    }
+
+    fn new_symbol(&mut self, new: Symbol, ty: Type) -> Typed {
         let symbols = &mut self.global.get_or_insert_default().partials.symbols;
-        symbols.push(Symbol { monoid, unspent: Some(at.to_string()) });
+        symbols.push(new);
         Typed { value: symbol(PARTIAL, symbols.len() - 1, &ty), ty }
+    }
+
+    fn length_of(&self, value: &Value) -> Option<Length> {
+        self.global.as_ref()?.partials.symbols[number_of(PARTIAL, value)?].length.clone()
+    }
+
+    /// Evaluates `source.len()`, if `source` has the entries of a partitioned table, or is a selection.
+    fn length(&mut self, source: &Expr, at: &Expr) -> Evaluated<Option<Typed>> {
+        if self.first_item(source, "iter")?.is_none() {
+            return Ok(None);
+        }
+        let read = self.global.as_ref().map_or(0, |global| global.partials.symbols.len());
+        let length = self.place(source)?.filter(Place::is_table).map(|it| Length { table: it.name().into(), read });
+        let new = Symbol { monoid: Monoid::Sum, unspent: Some(at.to_string()), length };
+        Ok(Some(self.new_symbol(new, Type::Int(Some("usize")))))
     }
 
     fn monoid_of(&self, value: &Value) -> Option<Monoid> {
@@ -207,7 +237,8 @@ impl<'a> Evaluator<'a> {
         while let Some(value) = open.pop() {
             open.extend(value.parts());
             if let (Some(monoid), Value::Operation(_, ty, _)) = (self.monoid_of(value), value) {
-                renamed.push((value, self.new_partial(monoid, ty.clone(), at).value));
+                let copy = Symbol { monoid, unspent: Some(at.to_string()), length: self.length_of(value) };
+                renamed.push((value, self.new_symbol(copy, ty.clone()).value));
             }
         }
         let new = |value: &Value| renamed.iter().find(|(old, _)| *old == value).map(|(_, new)| new.clone());
@@ -287,7 +318,7 @@ impl<'a> Evaluator<'a> {
                 let place = self.place(receiver)?.filter(Place::is_partial);
                 return place.map(|place| self.read_partial(place, expr)).transpose();
             }
-            "len" => self.first_item(receiver, "iter")?.map(|_| (Monoid::Sum, Type::Int(Some("usize")))),
+            "len" => return self.length(receiver, expr),
             "is_empty" => self.first_item(receiver, "iter")?.map(|_| (Monoid::And, Type::Bool)),
             "count" | "sum" | "max" | "min" => self.fold(receiver, name, turbofish.as_ref().unwrap_or(hint), expr)?,
             _ => None,
@@ -343,7 +374,14 @@ impl<'a> Evaluator<'a> {
             (".unwrap_or", [Some(MinOfSome), None]) if is_greatest(&operands[1]) => Min,
             _ => return result,
         };
-        if monoid == Sum && (name == "-" || !is_unsigned(ty) || widths.is_some_and(|(from, to)| to < from)) {
+        let lengths = Vec::from_iter(operands.iter().map(|operand| self.length_of(operand)));
+        let counts_removals = matches!(
+            (name.as_str(), lengths.as_slice()),
+            ("-", [Some(before), Some(after)]) if before.table == after.table && before.read <= after.read
+        );
+        self.global.iter_mut().for_each(|global| global.partials.subtracts_lengths |= counts_removals);
+        let may_be_negative = name == "-" && !counts_removals;
+        if monoid == Sum && (may_be_negative || !is_unsigned(ty) || widths.is_some_and(|(from, to)| to < from)) {
             self.note_overflow();
         }
         if monoid == Sum {

@@ -46,6 +46,8 @@ pub(super) struct Global {
     pub has_counters: bool,
     /// Whether the items of the next pass go to an aggregate.
     pub is_folding: bool,
+    /// Whether it swaps, takes or copies a partitioned table.
+    pub moves_tables: bool,
     pub partials: Partials,
 }
 
@@ -83,7 +85,11 @@ impl<'a> Evaluator<'a> {
     fn apply_global(mut self, step: &Function, state: &'a Part, event: Typed) -> Evaluated<Applied> {
         let [state, out] = [state, OUTPUT].map(|part| Operand::State(Place::behind_reference(part)));
         self.apply_closure(step, vec![state, Operand::Value(event), out])?;
-        let Global { emits, swept, hashed, partials, .. } = self.global.unwrap_or_default();
+        let Global { emits, swept, hashed, moves_tables, partials, .. } = self.global.take().unwrap_or_default();
+        // Sweeps only remove entries. A table can grow by an access to one of its keys, or by taking the entries of another.
+        if partials.subtracts_lengths && (moves_tables || !self.accesses.is_empty()) {
+            self.note_overflow();
+        }
         let link = |access: &Access| {
             Link::of(access.clone(), &swept)
                 .map_err(|why| Link::of(access.clone(), &hashed).map_or(why, |_| unknown::HASH_ORDER.at(&access.text)))

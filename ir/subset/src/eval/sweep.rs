@@ -61,6 +61,7 @@ impl<'a> Evaluator<'a> {
             Expr::Call(..) => {
                 let Some([one, other]) = self.arguments_of("swap", expr) else { return Ok(false) };
                 let (one, other) = (self.place(one)?, self.place(other)?);
+                self.global.iter_mut().for_each(|global| global.moves_tables = true);
                 // Swapping two references would change what their names mean.
                 let are_tables = [one, other].iter().flatten().all(Place::is_borrowed_once);
                 return Ok(self.may_write_shared() && are_tables && self.are_partitioned_alike(one, other));
@@ -181,10 +182,12 @@ impl<'a> Evaluator<'a> {
 
     /// Returns the partitioned table whose entries `expr` moves or copies into a new table.
     pub(super) fn detached(&mut self, expr: &Expr) -> Evaluated<Option<Place<'a>>> {
-        match self.arguments_of("take", expr) {
-            Some([table]) => Ok(self.place(table)?.filter(Place::is_table)),
-            _ => self.called_table(expr, "clone split_off"),
-        }
+        let table = match self.arguments_of("take", expr) {
+            Some([table]) => self.place(table)?.filter(Place::is_table),
+            _ => self.called_table(expr, "clone split_off")?,
+        };
+        self.global.iter_mut().for_each(|global| global.moves_tables |= table.is_some());
+        Ok(table)
     }
 
     fn are_partitioned_alike(&self, one: Option<Place<'a>>, other: Option<Place<'a>>) -> bool {
