@@ -144,9 +144,10 @@ macro_rules! codes {
 
 impl Code {
     /// The errors that predict lost or repeated elements. `#[accept(..)]` on a statement accepts one of them.
-    pub const LOSSES: [Code; 6] = [
+    pub const LOSSES: [Code; 7] = [
         Code::VolatileState,
         Code::RestsOnLoss,
+        Code::KeepsNothing,
         Code::NoRetries,
         Code::UnreadLate,
         Code::LostItems,
@@ -358,7 +359,7 @@ codes! {
     /// A key of a type that nothing states.
     UnknownKey = "S0097", Warning;
     /// Members that confirm what they do not keep.
-    KeepsNothing = "S0098", Warning;
+    KeepsNothing = "S0098", Error;
     /// A `#[rejoin]` cluster that is passed to a flow which needs fixed members.
     FixedMembers = "S0099", Error;
     /// A quorum of the votes of a `#[rejoin]` cluster.

@@ -98,7 +98,7 @@ pub use suki_runtime_base::{
 };
 pub use suki_runtime_base::{de_methods, decode_if_possible, ser_compounds, ser_methods};
 #[doc(hidden)]
-pub use suki_runtime_base::{exposure, inlined_codec};
+pub use suki_runtime_base::{exposure, inlined_codec, json};
 #[cfg(feature = "client")]
 pub use suki_runtime_client as client;
 pub use unique_ids::UniqueIds;

@@ -124,7 +124,9 @@ fn check_paths(args: &RunArgs) -> Result<(), Problem> {
 /// Checks that the flags suit `program`. Returns how it ends, if it has no clients.
 fn check_flags(args: &RunArgs, program: &Program) -> Result<Option<Ending>, Problem> {
     let ending = args.check_ending(Ending::of(program))?;
-    args.check_storage(program.declared_storage()).map_err(|(why, fix)| Problem::could_not_run(why).help(fix))?;
+    args.check_storage(program.declared_storage())
+        .and_then(|()| args.check_restartable(&suki_physical::unmarked_peers(program)))
+        .map_err(|(why, fix)| Problem::could_not_run(why).help(fix))?;
     Ok(ending)
 }
 
@@ -167,6 +169,8 @@ fn generated(args: &Args, choice: &Choice<'_>, asked: &StopSignal, ui: &Ui) -> R
 /// Installs a Rust program.
 fn provided(args: &Args, compiled: Compiled, stored: Record) -> Result<Built, Problem> {
     let ending = check_flags(&args.run, &compiled.program)?;
+    let is_rebuilt = ending.is_some() && compiled.described.has_other_executable;
+    args.run.check_executable(is_rebuilt).map_err(|(why, fix)| Problem::could_not_run(why).help(fix))?;
     let folder = args.run.directory()?;
     if args.run.runs_workload() && ending.is_none() {
         return Err(Problem::could_not_run(format!(

@@ -47,6 +47,9 @@ pub struct Described {
     /// Whether its gateway has `--threads` and `--slow-cpu`, and it has the load drivers that `bench` starts.
     #[serde(default)]
     pub scales_gateway: bool,
+    /// Whether only other executables have written the data directory on which it will run.
+    #[serde(default)]
+    pub has_other_executable: bool,
     /// Whether it can count its rates.
     #[serde(default)]
     counts: bool,

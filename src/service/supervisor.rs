@@ -88,9 +88,9 @@ pub fn advice(error: &Error) -> (Exit, Option<String>) {
         ),
         Error::Listen { .. } => "choose another port; `--http 0` selects a free one and prints it",
         Error::Exited { status, .. } if status.code() == Some(FENCED) => {
-            "its peers know a later state of it. Put its folder back, or restore a backup of the whole service. If it is a \
-             cluster member whose folder is empty or an old copy, move that folder out \
-             of the data directory: the service then runs without it. A location that is not durable can return to durable peers \
+            "a peer has declared it failed, or knows a later state of it. Put its folder back if that is an old copy, or \
+             restore a backup of the whole service. If it is a cluster member, you can move its folder out of the data \
+             directory: the service then runs without it. A location that is not durable can return to durable peers \
              only if it uses `recover` or `#[rejoin]`; see \"Partly durable programs\" in the manual"
         }
         Error::Exited { status, log, .. } if status.success() || log.is_empty() => {
@@ -134,6 +134,7 @@ pub fn advice(error: &Error) -> (Exit, Option<String>) {
         }
         Error::WrongWatermark(_) => "filter out wrong times before `window`, sort the input, or increase `late_after`",
         Error::StillDeferred(_) => "use longer windows, or let the filter of the cycle release its elements earlier",
+        Error::WrongResults { .. } => return (Exit::Failed, None),
         Error::KilledRepeatedly { .. } => "raise --memory or `#[memory_mib(..)]`, or plan for more machines",
         Error::JobFailed { .. } => "fix the cause, then deploy the job again",
         Error::NotRunning(_) => "name a process of an occupied slot",

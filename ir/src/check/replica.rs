@@ -5,16 +5,13 @@ use super::place::Place;
 use crate::{Code, Diagnostic, Kind, Op, OperatorId, is_enumerate};
 use std::collections::BTreeSet;
 
-/// Warns of broadcasts whose receivers answer and keep nothing, while the sender keeps a state made of the same elements.
+/// Reports broadcasts whose receivers answer and keep nothing, while the sender keeps a state made of the same elements.
 pub(super) fn check(graph: &Graph, places: &[Place]) -> Vec<Diagnostic> {
     graph.program.operator_ids().filter_map(|id| keeps_nothing(graph, places, id)).collect()
 }
 
 fn keeps_nothing(graph: &Graph, places: &[Place], id: OperatorId) -> Option<Diagnostic> {
     let Op::Broadcast { to, .. } = &graph.op(id).op else { return None };
-    if graph.is_meant(id) {
-        return None;
-    }
     let there = forward(graph, graph.consumers(id).iter().copied());
     let only_answers = |id: &OperatorId| matches!(graph.op(*id).op.kind(), Kind::Stateless | Kind::Move | Kind::Hop);
     if there.is_empty() || !there.iter().all(only_answers) {
@@ -36,10 +33,7 @@ fn keeps_nothing(graph: &Graph, places: &[Place], id: OperatorId) -> Option<Diag
         )
         .label("they only reply")
         .note(graph.span(store), format!("only `{sender}` has this state"))
-        .help(
-            "store them at the members before they reply, with `.scan(..)` or `.persist_to(\"log\")`; \
-             if the members only need to receive them, prefix the name of the `let` with `_` to silence this warning",
-        ),
+        .help("store them at the members before they reply, with `.scan(..)` or `.persist_to(\"log\")`"),
     )
 }
 

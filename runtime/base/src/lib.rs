@@ -46,6 +46,8 @@ pub mod idempotency;
 pub mod ids;
 #[doc(hidden)]
 pub mod journal;
+#[doc(hidden)]
+pub mod json;
 pub mod limits;
 pub mod load;
 pub mod log;

@@ -35,9 +35,10 @@ pub fn parse_seed<'de, S: DeserializeSeed<'de>>(seed: S, text: &'de str) -> Resu
     json.end().map(|()| element)
 }
 
-/// Formats an element. One without a JSON form, such as a map with compound keys, becomes an object with the cause: see [`failure`].
+/// Formats an element. One without a JSON form, such as NaN or a map with compound keys, becomes an object with the cause: see [`failure`].
 pub fn write<T: Serialize>(element: &T) -> String {
-    serde_json::to_string(element).unwrap_or_else(|error| format!("{NO_JSON}{}}}", write(&error.to_string())))
+    suki_runtime_base::json::to_string(element)
+        .unwrap_or_else(|error| format!("{NO_JSON}{}}}", write(&error.to_string())))
 }
 
 /// Returns the cause if `text` is the object that [`write()`] returns for an element without a JSON form.

@@ -63,15 +63,22 @@ impl JsonLinesConnector {
     /// Appends an element. Returns nothing to log.
     ///
     /// # Panics
-    /// The file cannot be written.
+    /// Panics if the element has no JSON form, or if the file cannot be written.
     pub fn write(&self, element: &(impl Serialize + ?Sized)) -> String {
-        sink::to_file(&self.path, self, |_| line_of(element))
+        // A panic within `to_file` would count as a fault of the file, and not of the message with this element.
+        let line = line_of(element);
+        sink::to_file(&self.path, self, |_| line)
     }
 }
 
 impl sink::Syntax for JsonLinesConnector {
     fn is_torn(&self, line: &[u8]) -> bool {
         is_torn(line)
+    }
+
+    fn is_whole(&self, line: &[u8]) -> bool {
+        // Only a number stays valid when it is cut off.
+        !line.last().is_some_and(u8::is_ascii_digit)
     }
 
     fn can_blank_holes(&self) -> bool {

@@ -125,11 +125,8 @@ fn type_name<T>() -> String {
 
 /// An element as a line of JSON.
 fn line_of(element: &(impl Serialize + ?Sized)) -> Vec<u8> {
-    match serde_json::to_vec(element) {
-        Ok(mut line) => {
-            line.push(b'\n');
-            line
-        }
+    match suki_runtime::json::to_string(element) {
+        Ok(json) => (json + "\n").into_bytes(),
         Err(error) => fail(&format!("an element cannot be written as JSON: {error}")),
     }
 }

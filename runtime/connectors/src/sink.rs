@@ -1,5 +1,6 @@
 //! Programs and files that take elements. A simulation changes nothing outside, so it leaves them out.
 
+mod append;
 mod repair;
 #[cfg(test)]
 pub mod tests;
@@ -9,11 +10,12 @@ pub use repair::Syntax;
 use crate::fail;
 use crate::program::again;
 use crate::running::{Running, Terms};
+use append::{append_whole, undo_interrupted};
 use rustix::fs::FlockOperation;
 use serde::Serialize;
 use std::cell::RefCell;
 use std::collections::HashMap;
-use std::io::{self, Seek, SeekFrom, Write};
+use std::io::{self, Seek, SeekFrom};
 use std::path::Path;
 use std::sync::Arc;
 use suki_runtime::answers::{self, OutputFile, is_simulated};
@@ -46,8 +48,8 @@ pub fn to_program(command: &str, terms: Terms, element: &(impl Serialize + ?Size
     if is_simulated() {
         return String::new();
     }
+    let message = terms.form.message(element);
     answers::answer(|| {
-        let message = terms.form.message(element);
         let mut running = PROGRAMS.with_borrow_mut(|all| all.remove(command));
         if running.is_none() {
             answers::finish_at_end("programs", await_programs);
@@ -139,18 +141,12 @@ fn flush_files() {
     FILES.with_borrow_mut(|all| all.values_mut().for_each(Open::flush));
 }
 
+/// Runs `action` under the lock of a file, after undoing the last write if its process was killed meanwhile.
 fn locked(file: &File, action: impl FnOnce(&File) -> io::Result<()>) -> io::Result<()> {
     file.flock(FlockOperation::LockExclusive)?;
-    let result = action(file);
+    let result = undo_interrupted(file).and_then(|()| action(file));
     file.flock(FlockOperation::Unlock)?;
     result
-}
-
-/// Appends all of `bytes` or nothing: a full disk must not leave a partial row.
-fn append_whole(mut file: &File, bytes: &[u8]) -> io::Result<()> {
-    let before = file.length()?;
-    // Pipes and devices cannot be truncated.
-    file.write_all(bytes).inspect_err(|_| drop(file.set_len(before)))
 }
 
 fn write_first(name: &str, syntax: &dyn Syntax, line: impl FnOnce(bool) -> Vec<u8>) -> io::Result<Open> {

@@ -48,7 +48,7 @@ pub(crate) fn line(element: &(impl Serialize + ?Sized)) -> Vec<u8> {
 
 /// Appends the line of an element to `out`.
 pub(crate) fn append_line(element: &(impl Serialize + ?Sized), out: &mut Vec<u8>) {
-    let json = serde_json::to_string(element)
+    let json = suki_runtime::json::to_string_with_non_finite(element)
         .unwrap_or_else(|error| fail(&format!("an element cannot be written as text: {error}")));
     let mut rest = json.strip_prefix('[').and_then(|items| items.strip_suffix(']')).unwrap_or(&json);
     loop {
@@ -77,6 +77,7 @@ mod tests {
     fn strings_are_plain_and_tuples_have_tabs() {
         assert_eq!(line("a \"b\"\tc"), b"a \"b\"\tc\n");
         assert_eq!(line(&("a", u64::MAX, (1.5, "b"))), b"a\t18446744073709551615\t[1.5,\"b\"]\n");
+        assert_eq!(line(&(f64::NAN, f64::INFINITY, None::<f64>)), b"NaN\tinf\tnull\n");
         assert_eq!(line(&std::collections::BTreeMap::from([("k", 1)])), b"{\"k\":1}\n");
     }
 }

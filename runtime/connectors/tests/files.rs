@@ -235,17 +235,31 @@ fn a_position_without_a_checksum_is_resumed() {
 
 #[test]
 fn a_sink_continues_an_existing_file_or_refuses_it() {
-    let path = file("unended.csv", "\u{feff}ID,Name,Price,Note\n9,Bo,1.5,");
+    let path = file("continued.csv", "\u{feff}ID,Name,Price,Note\n9,Bo,1.5,\n");
     csv(&path).write(&order(1, "Li", 2.5));
     assert_eq!(csv(&path).read::<Order>(), [order(9, "Bo", 1.5), order(1, "Li", 2.5)]);
-    let path = file("unended.jsonl", "9");
-    json_lines(&path).write(&1);
-    assert_eq!(json_lines(&path).read::<u64>(), [9, 1]);
+    let path = file("unended.jsonl", "[9]");
+    json_lines(&path).write(&[1]);
+    assert_eq!(json_lines(&path).read::<[u64; 1]>(), [[9], [1]]);
     for before in ["price,id,note,name\n", "id;name;price;note\n", "id,name,price\n"] {
         let path = file("reordered.csv", before);
         assert!(refused(|| csv(&path).write(&order(1, "Li", 2.5))).contains("its columns are"), "{before}");
         assert_eq!(std::fs::read_to_string(path).expect("it is there"), before);
     }
+}
+
+#[test]
+fn a_sink_refuses_a_last_row_that_may_be_incomplete() {
+    let check = |before: &str, write: fn(&str) -> String| {
+        let path = file("doubtful.txt", before);
+        assert!(refused(|| write(&path)).contains("its last row may be incomplete"), "{before:?}");
+        assert_eq!(std::fs::read_to_string(path).expect("it is there"), before);
+    };
+    for before in ["6,1\n7,12", "7,12\0\0", "7,\"a, ", "7,\"a\n"] {
+        check(before, |path| csv(path).write(&(8, 1)));
+    }
+    check("1\n12", |path| suki_connectors::lines(path).write(&8));
+    check("1\n12", |path| json_lines(path).write(&8));
 }
 
 #[test]
@@ -421,4 +435,12 @@ fn lines_refuses_an_element_with_a_line_break() {
     }
     sink.write("a\tb");
     assert_eq!(std::fs::read_to_string(&path).expect("it exists"), "a\tb\n");
+}
+
+#[test]
+fn json_lines_refuses_a_number_that_json_lacks() {
+    let path = file("non-finite.jsonl", "");
+    let error = refused(|| json_lines(&path).write(&order(1, "a", f64::INFINITY)));
+    assert!(error.contains("it contains the number inf"), "{error}");
+    assert_eq!(std::fs::read_to_string(&path).expect("it exists"), "");
 }

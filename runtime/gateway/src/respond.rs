@@ -325,6 +325,7 @@ mod tests {
         assert_eq!((status.as_u16(), &problem["unknown"]), (502, &json!(true)));
         assert!(problem.to_string().contains("key must be a string"), "{problem}");
         assert!(answered(write(&None::<u8>)).is_ok());
+        assert!(answered(write(&Some(f64::NAN))).is_err());
     }
 
     #[test]

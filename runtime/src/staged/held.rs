@@ -20,7 +20,7 @@ impl Holder {
     fn warn(&self, count: u64, scope: &str, next: &str, net: &Net) {
         let (name, plural) = (&self.name, if count == 1 { "" } else { "s" });
         let why = format!("`{name}` in `{scope}` still defers {count} element{plural}, but no {next} follows");
-        net.log_unless_replayed(Level::Warn, "carried_elements", &why);
+        net.log_unless_replayed(Level::Warn, if self.is_lost { "lost_elements" } else { "carried_elements" }, &why);
     }
 }
 

@@ -134,6 +134,8 @@ pub struct Holder {
     pub operator: u32,
     pub role: u16,
     pub name: String,
+    /// Whether its last elements are certainly missing from a result. Otherwise they may be state.
+    pub is_lost: bool,
 }
 
 /// A [`Holder`] in a local tick.

@@ -99,6 +99,9 @@ pub enum Error {
     WrongWatermark(String),
     #[error("the results of {0} are incomplete: a cycle still defers elements at the limit of windows after the input")]
     StillDeferred(String),
+    /// The `warnings` of the processes report lost elements, or files of an earlier run among the results.
+    #[error("the results of {program} are incomplete or wrong")]
+    WrongResults { program: String, warnings: Vec<String> },
     #[error("{process} was killed {kills} times without progress, probably for lack of memory")]
     KilledRepeatedly { process: String, kills: u32 },
     /// The failure of a job, as the supervisor of another process has reported it.
@@ -122,6 +125,7 @@ impl Error {
             Error::Exited { log: lines, .. }
             | Error::Driver { log: lines }
             | Error::JobFailed { details: lines, .. }
+            | Error::WrongResults { warnings: lines, .. }
             | Error::Connector { message: lines, .. }
             | Error::NoFinalSnapshot { failures: lines, .. }
             | Error::MembersChanged { changes: lines, .. }

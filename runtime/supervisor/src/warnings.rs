@@ -7,7 +7,9 @@ use std::io::{BufRead, BufReader};
 use std::path::Path;
 
 /// Events after which messages are missing.
-const LOSSES: [&str; 4] = ["peer_crashed", "client_does_not_read", "frames_too_large_at_once", "false_fact"];
+const LOSSES: [&str; 3] = ["peer_crashed", "client_does_not_read", "frames_too_large_at_once"];
+/// Events after which results are incomplete or wrong. They also fail a job.
+pub(crate) const WRONG_RESULTS: [&str; 4] = ["false_fact", "no_such_member", "lost_elements", "stale_files"];
 /// The prefixes of the events that the user must see without reading a log.
 const SHOWN_EVENTS: &[&str] = &[
     "clock",
@@ -23,6 +25,7 @@ const SHOWN_EVENTS: &[&str] = &[
     "slow_table",
     "stale_files",
     "carried_elements",
+    "lost_elements",
     "no_such_member",
     "false_fact",
 ];
@@ -40,7 +43,7 @@ pub struct Warning {
     pub why: Option<String>,
     /// The number of occurrences.
     pub count: u64,
-    /// Whether messages were lost.
+    /// Whether messages were lost, or results are wrong.
     pub lost: bool,
 }
 
@@ -60,7 +63,7 @@ impl Warning {
             "frames_too_large_at_once" => "disconnected a client: too many large messages at once".to_string(),
             "hello_refused" | "refused" => "refused a connection".to_string(),
             "ask_undecided" => "has requests without a reply, whose result is `Undecided`".to_string(),
-            "no_such_member" | "false_fact" => "drops elements".to_string(),
+            "no_such_member" | "false_fact" | "lost_elements" => "drops elements".to_string(),
             "ask_ignores_reply" => "ignores a reply".to_string(),
             "late_elements" | "time_jump" | "carried_elements" => "may have incomplete results".to_string(),
             other => other.replace('_', " "),
@@ -96,7 +99,7 @@ pub(crate) fn warning(line: &str) -> Option<Warning> {
     let text = |name: &str| line[name].as_str().map(str::to_string);
     let event = text("event").filter(|_| line["level"] == "warn")?;
     let count = text("count").and_then(|count| count.parse().ok()).unwrap_or(1);
-    let lost = LOSSES.contains(&event.as_str());
+    let lost = LOSSES.contains(&event.as_str()) || WRONG_RESULTS.contains(&event.as_str());
     Some(Warning { process: text("process")?, event, peer: text("peer"), why: text("why"), count, lost })
 }
 
@@ -117,6 +120,7 @@ mod tests {
             line("warn", r#""event":"no_hello""#),
             line("warn", r#""event":"no_hello""#),
             line("warn", r#""event":"refusals_not_shown","count":"40""#),
+            line("warn", r#""event":"no_such_member""#),
             "no line of ours\n".to_string(),
         ];
         std::fs::write(&log, lines.concat()).expect("the folder can be written");
@@ -127,6 +131,7 @@ mod tests {
             ("a/0/0 gave up on b/1/0: its queue is full", true),
             ("a/0/0 no hello (2 times)", false),
             ("a/0/0 refusals not shown (40 times)", false),
+            ("a/0/0 drops elements", true),
         ];
         assert_eq!(found, expected.map(|(words, lost)| (words.to_string(), lost)));
     }

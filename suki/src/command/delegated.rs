@@ -59,7 +59,9 @@ pub(super) fn call(flow: &Flow, verb: &str, flags: &[String]) -> Failure {
 pub(super) fn describe(flow: &Flow, build: Build<'_>, mut arguments: Vec<String>) -> Result<(), Failure> {
     let resume =
         |data: OsString| begun::resume(flow, build, data.as_ref(), arguments.iter().any(|it| it == "--as-written"));
-    let resumed = std::env::var_os(suki_supervisor::RESUMED_VARIABLE).map_or(Ok(None), resume)?;
+    let data = std::env::var_os(suki_supervisor::RESUMED_VARIABLE);
+    let has_other_executable = data.as_ref().is_some_and(|data| begun::has_other_executable(data.as_ref()));
+    let resumed = data.map_or(Ok(None), resume)?;
     let flow = resumed.as_ref().map_or(flow, |(begun, _)| begun);
     if matches!(resumed, Some((_, true))) {
         arguments.push("--as-written".into());
@@ -78,7 +80,7 @@ pub(super) fn describe(flow: &Flow, build: Build<'_>, mut arguments: Vec<String>
         "checker": one.annex().and_then(|annex| annex.stamp.as_ref()).map_or(0, |stamp| stamp.checker),
         "tls": cfg!(feature = "tls"), "optimised": !cfg!(debug_assertions),
         "default_plan": default_plan, "scales_gateway": true, "runtime": runtime,
-        "counts": plan::can_count(flow),
+        "counts": plan::can_count(flow), "has_other_executable": has_other_executable,
     });
     log::product(&described.to_string());
     Ok(())

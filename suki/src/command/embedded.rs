@@ -47,11 +47,25 @@ pub struct Embedded {
 }
 
 impl Embedded {
-    /// Starts `program` with its state in memory. Blocks until all nodes listen.
+    /// Starts a `program` that declares no storage, with its state in memory. Blocks until all nodes listen.
+    ///
+    /// # Errors
+    /// Fails like [`Embedded::start_in_memory`], and if the program has a service, a `#[durable]` location or a log.
+    pub fn start<Places>(program: impl Protocol<Places>) -> Result<Self, Error> {
+        let built = crate::build(program);
+        if let Some(why) = built.as_ref().ok().and_then(|flow| flow.program.declared_storage()) {
+            let fix = "use `Embedded::start_durable` to keep its state, or `Embedded::start_in_memory` to lose it at the stop";
+            return Err(Error::Program(format!("cannot start the program without a data directory: {why}\n{fix}")));
+        }
+        Self::open(built, None)
+    }
+
+    /// Starts `program` with its state in memory, even if it declares storage, as `run --in-memory` does. The state is lost when the
+    /// nodes stop. Blocks until all nodes listen.
     ///
     /// # Errors
     /// Fails if the program is invalid, or if a node cannot start.
-    pub fn start<Places>(program: impl Protocol<Places>) -> Result<Self, Error> {
+    pub fn start_in_memory<Places>(program: impl Protocol<Places>) -> Result<Self, Error> {
         Self::open(crate::build(program), None)
     }
 
@@ -59,7 +73,7 @@ impl Embedded {
     /// recovered their state and listen.
     ///
     /// # Errors
-    /// Fails like [`Embedded::start`], and if `data` is in use or was written by another version or plan.
+    /// Fails like [`Embedded::start_in_memory`], and if `data` is in use or was written by another version or plan.
     pub fn start_durable<Places>(program: impl Protocol<Places>, data: impl AsRef<Path>) -> Result<Self, Error> {
         Self::open(crate::build(program), Some(data.as_ref()))
     }

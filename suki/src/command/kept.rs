@@ -42,8 +42,7 @@ impl Kept {
 
     /// Reads the plan like [`Kept::read`], and has `suki-opt` check it again if its stamp is stale or a release has changed the text.
     ///
-    /// Stores the result: the same plan with a new stamp, or a new plan. Without `suki-opt` the plan is used unchecked, with a
-    /// warning.
+    /// Stores the result: the same plan with a new stamp, or a new plan. Fails if that check is needed and `suki-opt` is missing.
     pub fn read_checked(flow: &Flow) -> Result<Option<Self>, Failure> {
         let path = source::plan(flow);
         let Some((planned, kept)) = Self::parse_file(&path)? else { return Ok(None) };
@@ -57,7 +56,13 @@ impl Kept {
             let text = Self::text(flow, &plan.to_string());
             kept.annex.as_ref().map_or_else(|| text.clone(), |annex| annex.appended_to(&text))
         };
-        if needs_check && let Some(checked) = plan::recheck(&path, &stored())? {
+        if needs_check {
+            let checked = match plan::recheck(&path, &stored()) {
+                Ok(checked) => checked,
+                // The author may have changed the program, and then needs to see the differences.
+                Err(_) if !fits && !is_respelled => return kept.fitting(flow, &path, &planned).map(Some),
+                Err(failure) => return Err(failure),
+            };
             let text = format!("{}{}", if kept.is_default { DEFAULT } else { "" }, Self::text(flow, &checked));
             if let Err(error) = plan::store(&path, &text) {
                 log::plain(&format!(
@@ -79,7 +84,7 @@ impl Kept {
         }
         let plan = respelled(&kept.plan, &begun.program, &flow.program);
         let checked = plan::recheck(&source::plan(flow), &Self::text(flow, &plan.to_string()))?;
-        Ok(checked.is_none_or(|checked| suki_ir::parse(Annex::split(&checked).0).0 == plan))
+        Ok(suki_ir::parse(Annex::split(&checked).0).0 == plan)
     }
 
     /// The plan of a program; none if it has none.

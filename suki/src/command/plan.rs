@@ -92,11 +92,11 @@ pub(super) fn store(path: &Path, text: &str) -> std::io::Result<()> {
         .inspect_err(|_| drop(std::fs::remove_file(&beside)))
 }
 
-/// Has `suki-opt` check the `text` of the plan file at `path`. Returns the stamped plan to use, or warns if it cannot be asked.
+/// Has `suki-opt` check the `text` of the plan file at `path`. Returns the stamped plan to use.
 ///
 /// # Errors
-/// Fails if the plan is not proved and no other one is found.
-pub(super) fn recheck(path: &Path, text: &str) -> Result<Option<String>, Failure> {
+/// Fails if `suki-opt` is missing or crashes, or if the plan is not proved and no other one is found.
+pub(super) fn recheck(path: &Path, text: &str) -> Result<String, Failure> {
     let mut command = optimizer();
     command.arg("recheck").arg("--").arg(path).stdin(Stdio::piped()).stdout(Stdio::piped());
     let ended = command.spawn_tied().and_then(|mut child| {
@@ -105,14 +105,16 @@ pub(super) fn recheck(path: &Path, text: &str) -> Result<Option<String>, Failure
         child.wait_with_output()
     });
     let name = path.display();
-    let why = match ended {
-        Ok(ended) if ended.status.success() => return Ok(Some(String::from_utf8_lossy(&ended.stdout).into_owned())),
+    let Failure { message, help, .. } = match ended {
+        Ok(ended) if ended.status.success() => return Ok(String::from_utf8_lossy(&ended.stdout).into_owned()),
         Ok(ended) if ended.status.code() == Some(FAILED.into()) => {
             return Err(Failure::new(format!("cannot use {name}: it failed validation"), super::kept::AGAIN));
         }
-        Ok(ended) => format!("suki-opt failed with {}", ended.status),
-        Err(error) => missing(&command, &error).message,
+        Ok(ended) => Failure::new(format!("suki-opt failed with {}", ended.status), "install a working suki-opt"),
+        Err(error) => missing(&command, &error),
     };
-    log::plain(&format!("warning: using {name} although the current checker has not validated it: {why}"));
-    Ok(None)
+    Err(Failure::new(
+        format!("cannot use {name} until the current checker has validated it: {message}"),
+        format!("{help}; or run without the plan with `--as-written`"),
+    ))
 }

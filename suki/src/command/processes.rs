@@ -120,6 +120,7 @@ impl From<Error> for Failure {
             Error::UnknownProcess { known, .. } => &format!("the program has: {}", known.join(", ")),
             _ => "",
         };
-        Failure::new([vec![error.to_string()], error.details()].concat().join("\n"), help)
+        let message = [vec![error.to_string()], error.details()].concat().join("\n");
+        if matches!(error, Error::WrongResults { .. }) { Failure::check(message) } else { Failure::new(message, help) }
     }
 }

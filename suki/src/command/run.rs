@@ -14,8 +14,6 @@ use suki_supervisor::{Ending, Error, Flush, StopSignal};
 const ABOUT: &str =
     "Runs all processes on this machine: as a service, under the program's workload, or until its files end.";
 const PLAN: &str = "`source` ignores the stored plan; `optimised` ignores only the plan that --data keeps";
-const OTHER_EXECUTABLE: &str = "warning: another executable has begun this job. A changed function or constant applies only to the \
-    remaining input, even within an epoch; to start again, choose another --data";
 
 /// The defaults that differ from those of `suki-opt run`.
 const DEFAULTS: [(&str, &str); 3] = [("seconds", "3"), ("connections", "1"), ("outstanding", "32")];
@@ -71,7 +69,9 @@ fn parse(arguments: Vec<String>) -> Result<(RunArgs, ArgMatches), Failure> {
 pub(super) fn run(flow: &Flow, build: Build<'_>, arguments: Vec<String>) -> Result<(), Failure> {
     let (args, matches) = parse(arguments)?;
     let ending = args.check_ending(Ending::of(&flow.program))?;
-    args.check_storage(flow.program.declared_storage()).map_err(|(why, fix)| Failure::new(why, fix))?;
+    args.check_storage(flow.program.declared_storage())
+        .and_then(|()| args.check_restartable(&suki_physical::unmarked_peers(&flow.program)))
+        .map_err(|(why, fix)| Failure::new(why, fix))?;
     if let Some(why) = ending.and_then(|_| suki_ir::scope::unclosed_windows(&flow.program)) {
         return Err(Failure::new(why, "`suki-opt explain S0115` shows the fix"));
     }
@@ -79,9 +79,8 @@ pub(super) fn run(flow: &Flow, build: Build<'_>, arguments: Vec<String>) -> Resu
     if let Some(id) = workload_ids().into_iter().find(is_given).filter(|_| ending.is_some()) {
         return Err(Error::NoClients(format!("--{}", id.replace('_', "-"))).into());
     }
-    if ending.is_some() && args.data.as_deref().is_some_and(begun::has_other_executable) {
-        log::plain(OTHER_EXECUTABLE);
-    }
+    let is_rebuilt = ending.is_some() && args.data.as_deref().is_some_and(begun::has_other_executable);
+    args.check_executable(is_rebuilt).map_err(|(why, fix)| Failure::new(why, fix))?;
     let resume = |data| begun::resume(flow, build, data, args.which() == Some(Which::Source));
     let resumed = args.data.as_deref().map_or(Ok(None), resume)?;
     let (flow, (one, is_planned)) = match &resumed {

@@ -37,12 +37,7 @@ fn certified(flow: &Flow) -> Result<(Executable, String), Failure> {
         let (_, new) = Kept::parse(&path, &Kept::text(flow, &plan::find(flow, &[], "ir=")?))?;
         return Ok((new.executable(flow)?, "a new plan, which was not stored".into()));
     };
-    let Some(checked) = plan::recheck(&path, &Kept::text(flow, &stored.plan.to_string()))? else {
-        return Err(Failure::check(format!(
-            "cannot verify {}: the certificate of its plan was not checked",
-            flow.name
-        )));
-    };
+    let checked = plan::recheck(&path, &Kept::text(flow, &stored.plan.to_string()))?;
     if Kept::parse(&path, &Kept::text(flow, &checked))?.1.plan != stored.plan {
         return Err(Failure::check(format!("{} failed: the checker has no proof for {}", flow.name, path.display())));
     }

@@ -45,3 +45,11 @@ fn a_directory_in_use_or_of_another_program_is_refused() {
     let error = Embedded::start_durable(crate::board::board, &*data).expect_err("it has other state").to_string();
     assert!(error.contains("belongs to another program or plan"), "{error}");
 }
+
+#[test]
+fn a_program_that_declares_storage_needs_a_directory_or_consent() {
+    for refused in [Embedded::start(store), Embedded::start(crate::jobq::services())] {
+        let error = refused.expect_err("its state would be lost").to_string();
+        assert!(error.contains("is declared durable") && error.contains("`Embedded::start_in_memory`"), "{error}");
+    }
+}

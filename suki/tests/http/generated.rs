@@ -38,7 +38,8 @@ fn check(program: &str, script: &str) {
     let sources = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/http/generated");
     std::fs::copy(sources.join(program), folder.join(program)).expect("it exists");
     let services = jobq::services().with::<Cart>().with::<Inventory>().with::<Orders>().with::<Gallery>();
-    let nodes = [Embedded::start(services).expect("it starts"), Embedded::start(store).expect("it starts")];
+    let nodes =
+        [Embedded::start_in_memory(services).expect("it starts"), Embedded::start_in_memory(store).expect("it starts")];
     block_on(async {
         let apps = [App::connect(services, &nodes[0]).await, App::connect(store, &nodes[1]).await];
         let mut shell = Command::new("sh");

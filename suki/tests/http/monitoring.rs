@@ -12,7 +12,7 @@ use tracing::{Event, Metadata, Subscriber};
 
 #[test]
 fn metrics_show_calls_the_leader_and_the_replicas() {
-    let nodes = Embedded::start(store).expect("it starts");
+    let nodes = Embedded::start_in_memory(store).expect("it starts");
     block_on(async {
         let app = App::connect(store, &nodes).await;
         assert_eq!(app.json("POST /requests", &[], json!({ "key": "k", "op": { "Write": "v" } })).await.0, 200);

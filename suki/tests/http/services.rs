@@ -14,7 +14,7 @@ const KEY: &[(&str, &str)] = &[("idempotency-key", "order 17")];
 
 #[test]
 fn a_retry_through_another_gateway_is_applied_once() {
-    let nodes = Embedded::start(jobq::services()).expect("it starts");
+    let nodes = Embedded::start_in_memory(jobq::services()).expect("it starts");
     block_on(async {
         let apps = [App::connect(jobq::services(), &nodes).await, App::connect(jobq::services(), &nodes).await];
         let enqueue = "POST /Queue/a%2Fb/enqueue";
@@ -50,7 +50,7 @@ fn idempotency_keys_and_timers_survive_a_restart() {
 
 #[test]
 fn the_document_has_only_public_methods_and_their_types() {
-    let nodes = Embedded::start(jobq::services()).expect("it starts");
+    let nodes = Embedded::start_in_memory(jobq::services()).expect("it starts");
     let (_, document) = block_on(async {
         App::connect(jobq::services(), &nodes).await.json("GET /openapi.json", &[], json!(null)).await
     });
@@ -76,7 +76,7 @@ fn a_benchmark_over_http_is_refused() {
 
 #[test]
 fn invalid_calls_get_their_status_and_errors_are_counted() {
-    let nodes = Embedded::start(jobq::services()).expect("it starts");
+    let nodes = Embedded::start_in_memory(jobq::services()).expect("it starts");
     block_on(async {
         let app = App::connect(jobq::services(), &nodes).await;
         let long = "k".repeat(256);
@@ -100,7 +100,7 @@ fn invalid_calls_get_their_status_and_errors_are_counted() {
 
 #[test]
 fn a_method_gets_the_caller_from_middleware_and_the_trace_context() {
-    let (recorder, nodes) = (recorder(), Embedded::start(Gallery::service()).expect("it starts"));
+    let (recorder, nodes) = (recorder(), Embedded::start_in_memory(Gallery::service()).expect("it starts"));
     block_on(async {
         let open = App::connect(Gallery::service(), &nodes).await;
         let authenticated = App(open.0.clone().layer(axum::middleware::map_request(async |mut request: Request| {
@@ -121,7 +121,7 @@ fn a_method_gets_the_caller_from_middleware_and_the_trace_context() {
 
 #[test]
 fn hand_written_flows_honor_a_key_or_refuse_it() {
-    let nodes = [Embedded::start(store).expect("it starts"), Embedded::start(board).expect("it starts")];
+    let nodes = [Embedded::start_in_memory(store).expect("it starts"), Embedded::start(board).expect("it starts")];
     block_on(async {
         let app = App::connect(store, &nodes[0]).await;
         let write = async |value: &str, headers| {

@@ -24,7 +24,11 @@ fn check(arguments: &[&str], variables: &[(&str, &str)], code: i32, parts: &[&st
 fn plan(name: &str, change: impl Fn(&str) -> String) -> PathBuf {
     let text = run(&["ir"], &[]).text();
     let path = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(name);
-    write_plan(&path, change(&text), plan_of(&suki_ir::parse(&text).0, 6));
+    let program = suki_ir::parse(&text).0;
+    let plan = plan_of(&program, 6).to_string();
+    let mut annex = suki_codegen::compiled_annex(&suki_ir::parse(&plan).0, suki_codegen::Source { name, text: "" });
+    annex.stamp = Some(suki_ir::state::Stamp::new(&program, &suki_ir::parse(&plan).0));
+    write_plan(&path, change(&text), annex.appended_to(&plan));
     path
 }
 
@@ -37,6 +41,16 @@ fn a_program_runs_as_written_and_as_planned() {
     check(&flags, &planned, 0, &["begin, as planned, 7 processes", "0 lost, 0 duplicated"]);
     check(&["simulate", "--seeds", "5"], &planned, 0, &["begin, as planned: 5 seeds, no violations"]);
     check(&["simulate", "--seeds", "5", "--as-written"], &planned, 0, &["begin, as written: 5 seeds"]);
+}
+
+#[test]
+fn a_plan_of_an_older_checker_does_not_run_unchecked() {
+    let path = plan("stale.plan", str::to_string);
+    let stamp = format!("\"checker\":{}", suki_ir::state::CHECKER_VERSION);
+    harness::write(&path, std::fs::read_to_string(&path).expect("it exists").replace(&stamp, "\"checker\":1"));
+    let variables = [("SUKI_PLAN", path.to_str().expect("it is UTF-8")), ("SUKI_OPT", "/nowhere/suki-opt")];
+    check(&["run"], &variables, 2, &["until the current checker has validated it", "`SUKI_OPT`", "`--as-written`"]);
+    check(&["run", "--as-written", "--requests", "5"], &variables, 0, &["0 lost"]);
 }
 
 #[test]

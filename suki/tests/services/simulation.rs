@@ -149,8 +149,10 @@ fn the_plan_gains_3x_on_20_machines_and_survives_faults() {
     assert_eq!(at_clients, BTreeSet::from(["input"]));
 
     let path = format!("{}/checkout.plan", env!("CARGO_TARGET_TMPDIR"));
-    std::fs::write(&path, suki_ir::state::plan_file("checkout", &program, &planned.to_string()))
-        .expect("it can be written");
+    let [source, stored] = [&program, planned].map(|it| suki_ir::parse(&it.to_string()).0);
+    let mut annex = suki_codegen::compiled_annex(&stored, suki_codegen::Source { name: "checkout", text: "" });
+    annex.stamp = Some(suki_ir::state::Stamp::new(&source, &stored));
+    harness::write(&path, annex.appended_to(&suki_ir::state::plan_file("checkout", &program, &planned.to_string())));
     let mut simulate = Command::new(env!("CARGO_BIN_EXE_suki-checkout"));
     simulate.args(["simulate", "--seeds", "3"]).env("SUKI_PLAN", path).env("SUKI_OPT", "/nowhere");
     harness::run(&mut simulate).prints(0, &["as planned: 3 seeds, no violations"]);

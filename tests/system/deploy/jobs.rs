@@ -56,11 +56,13 @@ fn a_job_ends_when_all_of_its_processes_have_finished() {
 
 #[test]
 fn the_summary_of_a_job_has_the_warnings_from_before_and_after_a_restart() {
-    let [stale, routine, slow] = ["stale_files", "no_hello", "slow_table"]
+    let [stale, jump, routine, slow] = ["stale_files", "time_jump", "no_hello", "slow_table"]
         .map(|event| format!("echo '{}' >&2", json!({ "level": "warn", "process": "b", "event": event })));
-    let script = format!("[ -e once ] || {{ touch once; {stale}; kill -9 $$; }}; {routine}; {slow}; touch done");
-    let expected = "4 rows read, 1 epoch\nwarning: b slow table\nwarning: b stale files";
+    let script = format!("[ -e once ] || {{ touch once; {jump}; kill -9 $$; }}; {routine}; {slow}; touch done");
+    let expected = "4 rows read, 1 epoch\nwarning: b slow table\nwarning: b may have incomplete results";
     assert_eq!(common_result("job-warnings", &script), Ok(expected.into()));
+    let expected = "the results of the job are incomplete or wrong: warning: b stale files";
+    assert_eq!(common_result("job-stale", &script.replace(&jump, &stale)), Err(expected.into()));
     for (first, may_repeat) in [("echo row", true), ("true", false)] {
         let script = format!("[ -e once ] || {{ touch once; {first}; kill -9 $$; }}; echo row; touch done");
         assert_eq!(common_result("job-repeats", &script).map(|it| it.contains("may repeat rows")), Ok(may_repeat));

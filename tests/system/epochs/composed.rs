@@ -127,10 +127,14 @@ fn check_migrations(back_end: BackEnd, name: &str, commands: impl Fn(&Path) -> V
     }
     feed(&folder, &times);
     fs::remove_file(folder.join("more")).expect("it exists");
-    let finished = run(last.args(["--data", "state"]));
+    last.args(["--data", "state"]);
+    if name == "rebuilt" {
+        run(&mut last).exits(2, "another executable has begun it");
+        last.arg("--new-executable");
+    }
+    let finished = run(&mut last);
     assert!(finished.code == 0 && folder.join("state/before").exists(), "{finished:?}");
     assert!(!finished.stderr.contains("files of an earlier run"), "{finished:?}");
-    assert_eq!(finished.stderr.contains("another executable has begun"), name == "rebuilt", "{finished:?}");
     assert_eq!(published(&folder, &OUTPUTS), expected);
     // The table had ended before the first migration.
     write(folder.join("table.csv"), "0,10\n");

@@ -118,6 +118,7 @@ fn elements_that_are_deferred_at_the_end_are_reported_in_every_scope() {
         let _ticks = rows.defer_tick().union(values).all_ticks().batch(job).write_to(csv("ticks.csv"));"#;
     let folder = folder("held", &[("job.ir", text.as_bytes())]);
     let finished = crate::support::run(cached(&["run", "job.ir", "--build", "dev"]).current_dir(folder));
+    assert!(finished.code == 1 && finished.stderr.contains("are incomplete or wrong"), "{finished:?}");
     for held in [
         "`all` in `job` still defers 2",
         "`some` in `atom` still defers 1",

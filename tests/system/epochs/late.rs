@@ -41,15 +41,17 @@ fn a_run_replaces_the_late_elements_of_an_earlier_one() {
     assert_eq!(fs::read_to_string(folder.join("late.jsonl")).expect("it exists"), late);
 }
 
-/// Runs `lookup` with these scripts. Returns the rows of all files, and whether it has warned of an earlier run.
+/// Runs `lookup` with these scripts. Returns the rows of all files, and whether files of an earlier run have failed the job.
 #[track_caller]
 fn lookup(folder: &Path, table: &str, events: &str) -> (String, bool) {
     for (name, script) in [("table.sh", table), ("events.sh", events)] {
         fs::write(folder.join(name), script).expect("it can be written");
     }
-    let finished = Rust.finish("lookup", folder).succeeds();
+    let finished = Rust.finish("lookup", folder);
+    let is_stale = finished.stderr.contains("files of an earlier run");
+    assert_eq!(finished.code, i32::from(is_stale), "{finished:?}");
     let rows = Vec::from_iter(published(folder, &["joined"]).into_values());
-    (rows.join(" "), finished.stderr.contains("files of an earlier run"))
+    (rows.join(" "), is_stale)
 }
 
 #[test]
@@ -62,7 +64,7 @@ fn a_table_is_never_idle_and_does_not_start_event_time() {
 #[test]
 fn window_files_of_an_earlier_run_are_superseded_or_reported() {
     let folder = folder("stale", &[]);
-    for (event, rows, warns) in [
+    for (event, rows, fails) in [
         ("1,500", "500,7", false),
         ("1,501", "501,7", false),
         ("2,500", "", false),
@@ -70,6 +72,6 @@ fn window_files_of_an_earlier_run_are_superseded_or_reported() {
         ("2,300", "500,7", true),
         ("1,700", "500,7 700,7", true),
     ] {
-        assert_eq!(lookup(&folder, "echo [1,7]", &format!("echo [{event}]")), (rows.into(), warns), "{event}");
+        assert_eq!(lookup(&folder, "echo [1,7]", &format!("echo [{event}]")), (rows.into(), fails), "{event}");
     }
 }

@@ -261,7 +261,7 @@ impl Builder<'_> {
     /// Describes the operators whose elements must be reported if they are still deferred at the end of a scope.
     fn holders(&self, scope: TickId, streams: &[suki_ir::Stream]) -> Vec<Value> {
         let all = held::holders(&self.stages.written, streams, scope);
-        self.operators(scope).filter(|id| all.contains(id)).map(|id| self.holder(id)).collect()
+        self.operators(scope).filter_map(|id| Some(self.holder(id, *all.get(&id)?))).collect()
     }
 
     /// Describes the holders in the local ticks whose end the protocol can detect.
@@ -270,18 +270,20 @@ impl Builder<'_> {
         let ticks = (0..written.ticks.len()).map(TickId::new).filter(|tick| !written.tick_kind(*tick).is_scope());
         let mut found = Vec::new();
         for tick in ticks {
-            for id in held::holders(written, streams, tick) {
+            for (id, is_lost) in held::holders(written, streams, tick) {
                 if ends.is_finite[id.index()] && ends.awaited.contains(&id) && self.plan.order().any(|it| it == id) {
                     let name = &written.tick(tick).name;
-                    found.push(json!({ "holder": self.holder(id), "tick": name, "upstream": self.upstream(id) }));
+                    let holder = self.holder(id, is_lost);
+                    found.push(json!({ "holder": holder, "tick": name, "upstream": self.upstream(id) }));
                 }
             }
         }
         found
     }
 
-    fn holder(&self, id: OperatorId) -> Value {
-        json!({ "operator": id.0, "role": role(self.plan.at(id)), "name": held::name(&self.stages.written, id) })
+    fn holder(&self, id: OperatorId, is_lost: bool) -> Value {
+        let name = held::name(&self.stages.written, id);
+        json!({ "operator": id.0, "role": role(self.plan.at(id)), "name": name, "is_lost": is_lost })
     }
 
     /// Returns the semantic hashes of the streams that are written in a `whole` or leave it.

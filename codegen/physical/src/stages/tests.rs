@@ -125,6 +125,10 @@ fn elements_that_a_local_tick_holds_back_are_reported() {
     let filtered = "let all: (u64, u64) = x.union(all.defer_tick().filter(|x| x.0 > 1)); let out = all.unique();";
     assert_eq!(holders(filtered)[0]["holder"]["name"], "all");
     assert_eq!(holders("let out = x.union(x.defer_tick());"), Value::Null);
+    assert_eq!(found[0]["holder"]["is_lost"], true);
+    for state in [filtered, "let out = x.join(x.defer_tick()).map(|(key, (new, old))| (key, new + old));"] {
+        assert_eq!(holders(state)[0]["holder"]["is_lost"], false, "{state}");
+    }
 }
 
 /// A migration finds out by the connector whether a source has ended.

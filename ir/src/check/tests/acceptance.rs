@@ -69,3 +69,11 @@ fn a_stored_program_needs_no_acceptance() {
     let found = crate::check(&reading(["", "", ""]).program);
     assert!(found.iter().any(|found| found.code.is_loss()) && !found.iter().any(crate::Diagnostic::is_error));
 }
+
+#[test]
+fn members_that_acknowledge_without_storing_need_an_acceptance() {
+    let text = include_str!("../../../embedded/errors/keeps_nothing.ir");
+    assert_eq!(errors(&read_text(text)), ["S0098"]);
+    assert_eq!(errors(&read_text(&text.replace("confirmed", "_confirmed"))), ["S0098"]);
+    assert_eq!(errors(&read_text(&text.replace("let confirmed", "#[accept(S0098)] let confirmed"))), [""; 0]);
+}

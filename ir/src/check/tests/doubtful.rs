@@ -63,7 +63,7 @@ fn replicas_keep_something() {
         "S0098 the members of `members` acknowledge elements of `stored.map(..)` without storing them
          at broadcast(members) -- they only reply
          see scan(|| 0, |n, (c, r), out| { *n += r.key; out.push((r.id, c)); }) -- only `leader` has this state
-         help: store them at the members before they reply, with `.scan(..)` or `.persist_to(\"log\")`; if the members only need to receive them, prefix the name of the `let` with `_` to silence this warning",
+         help: store them at the members before they reply, with `.scan(..)` or `.persist_to(\"log\")`",
     );
     check(r#".persist_to("log")"#, "");
     check(".scan(|| 0, |n, id, out| { *n += id; out.push(id); })", "");

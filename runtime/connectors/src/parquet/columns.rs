@@ -191,8 +191,12 @@ impl Shape {
 impl Values {
     /// Adds a value; none if it is of another type.
     fn push(&mut self, value: &Value) -> Option<()> {
-        // JSON has no infinity, and nothing that is no number.
-        let decimal = || if value.is_null() { Some(f64::NAN) } else { value.as_f64() };
+        let decimal = || match value {
+            Value::String(text) => text.parse().ok().filter(|number: &f64| !number.is_finite()),
+            // Hidden files of release 0.1.7 have this for each number that JSON lacks.
+            Value::Null => Some(f64::NAN),
+            _ => value.as_f64(),
+        };
         let integer = || value.as_i64().or_else(|| value.as_u64().map(u64::cast_signed));
         match self {
             Values::Bool(all) => all.push(value.as_bool()?),

@@ -6,7 +6,7 @@
 
 use super::columns::Columns;
 use super::shape::{Shape, shape};
-use crate::{fail, line_of, sink};
+use crate::{fail, sink};
 use rustix::fs::FlockOperation;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -40,7 +40,9 @@ pub fn write<T: Serialize + DeserializeOwned>(path: &str, element: &T) -> String
             });
             Part::begin(Path::new(path), &shape).unwrap_or_else(|why| fail(&format!("{path} cannot be written: {why}")))
         });
-        part.add(&line_of(element)).unwrap_or_else(|why| fail(&format!("{path} cannot be written: {why}")));
+        let json = suki_runtime::json::to_string_with_non_finite(element).map_err(said);
+        json.and_then(|json| part.add((json + "\n").as_bytes()))
+            .unwrap_or_else(|why| fail(&format!("{path} cannot be written: {why}")));
         if !part.is_full() {
             PARTS.with_borrow_mut(|all| all.insert(path.into(), part));
         }
@@ -229,6 +231,17 @@ mod tests {
         let scenario = Scenario { prepare: || Ok(()), run, recover };
         scenario.assert_recovers();
         assert_syncs_are_needed(&[scenario], &[("parquet/parts.rs", include_str!("parts.rs"))]);
+    }
+
+    #[test]
+    fn non_finite_numbers_are_kept() {
+        let temporary = tempfile::tempdir().expect("a temporary directory");
+        let table = temporary.path().join("table").display().to_string();
+        let rows = [Some(f64::INFINITY), None, Some(f64::NAN), Some(f64::NEG_INFINITY)].map(|number| (1_u64, number));
+        rows.iter().for_each(|row| drop(write(&table, row)));
+        finish_all();
+        crate::stop_clock();
+        assert_eq!(format!("{:?}", crate::parquet(&table).read::<(u64, Option<f64>)>()), format!("{rows:?}"));
     }
 
     #[test]

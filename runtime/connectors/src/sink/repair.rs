@@ -2,6 +2,7 @@
 //!
 //! A kill can cut off the last row. A power failure can also leave *holes*: unsynced sectors that read as zeros, perhaps before
 //! intact ones. Only text that cannot be a whole row is removed, because the file does not show which rows were acknowledged.
+//! A file whose last row may or may not be whole is refused.
 
 use std::io::{self, BufReader, Read, Seek};
 use std::path::Path;
@@ -9,11 +10,13 @@ use suki_runtime::disk::File;
 use suki_runtime::log::{Level, Logger};
 
 /// The smallest unit that a disk writes.
-const SECTOR_BYTES: usize = 512;
+pub const SECTOR_BYTES: usize = 512;
 /// The length of the end of a file that is searched for damage, unless the last line is longer.
 const SEARCHED_BYTES: u64 = 16 << 20;
 
 const UTF_16: &str = "it is UTF-16, but rows are written as UTF-8. Convert it, or move it away";
+const UNENDED: &str = "its last row may be incomplete, because it lacks a line break or a closing quote. \
+    If a crash has cut that row off, remove it; otherwise end it with a line break";
 
 /// The rules of a format. The defaults allow any text.
 pub trait Syntax {
@@ -24,6 +27,11 @@ pub trait Syntax {
 
     /// Returns whether a last line without a line break is the remains of an interrupted write.
     fn is_torn(&self, _line: &[u8]) -> bool {
+        false
+    }
+
+    /// Returns whether a last line without a line break, which is not torn, cannot be the start of a longer row.
+    fn is_whole(&self, _line: &[u8]) -> bool {
         false
     }
 
@@ -60,6 +68,12 @@ pub fn repair(file: &File, path: &Path, syntax: &dyn Syntax) -> io::Result<&'sta
     let is_torn = is_cut || syntax.is_torn(&tail[start..]) || (start == 0 && header.starts_with(&tail));
     let kept = &tail[..if is_torn { start } else { end }];
     let (length, holes) = (offset + kept.len() as u64, holes(kept));
+    let is_unended = kept.len() > start && !syntax.is_whole(&kept[start..]);
+    // Finding the quotes takes a pass over the whole file, so a long one needs a sign of damage.
+    let is_suspect = offset == 0 || start < tail.len() || !holes.is_empty() || tail.len().is_multiple_of(SECTOR_BYTES);
+    if is_unended || (is_suspect && syntax.has_open_quote(&mut read(length)?)?) {
+        return Err(io::Error::other(UNENDED));
+    }
     for hole in holes.iter().filter(|_| !syntax.can_blank_holes()) {
         let why = "zeros, as a power failure leaves them in place of unacknowledged rows; remove that row";
         let byte = offset + *hole as u64;
@@ -79,11 +93,6 @@ pub fn repair(file: &File, path: &Path, syntax: &dyn Syntax) -> io::Result<&'sta
     }
     if syntax.can_blank_holes() && !holes.is_empty() {
         blank_lines(file, offset, kept)?;
-    }
-    // Finding the quotes takes a pass over the whole file, so a long one needs a sign of damage.
-    let is_suspect = offset == 0 || start < tail.len() || !holes.is_empty();
-    if is_suspect && syntax.has_open_quote(&mut read(length)?)? {
-        return Ok("\"\n");
     }
     Ok(if kept.len() > start { "\n" } else { "" })
 }

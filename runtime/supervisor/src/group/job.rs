@@ -58,7 +58,9 @@ impl JobProcess<'_> {
     /// After [`Error::Interrupted`], another call continues the job. Any other error ends it for all processes.
     pub fn run(&self) -> Result<String> {
         let work = self.supervise().inspect_err(|error| self.report_failure(error))?;
-        work.check("the job".into())?;
+        let published = self.processes.iter().flat_map(|process| self.warnings(process));
+        let wrong = published.filter(|(event, _)| warnings::WRONG_RESULTS.contains(&event.as_str()));
+        work.check("the job".into(), wrong.map(|(_, warning)| warning).collect())?;
         let printed = self.processes.iter().filter_map(|process| self.printed(process));
         let mut lines = vec![work.to_string()];
         lines.extend(printed.map(|path| format!("standard output is in {}", path.display())));

@@ -3,6 +3,7 @@
 use super::{GroupOptions, Members, ProcessGroup};
 use crate::directory::process_directories;
 use crate::restart::was_killed;
+use crate::warnings::WRONG_RESULTS;
 use crate::{Context, Error, FAST_POLL, Manifest, POLL_INTERVAL, Progress, Result, admin};
 use std::fmt;
 use std::time::{Duration, Instant};
@@ -32,12 +33,13 @@ pub(super) struct Work {
 }
 
 impl Work {
-    /// Fails if a wrong watermark or the limit of windows has left elements out of the results of `program`.
-    pub(super) fn check(self, program: String) -> Result<()> {
+    /// Fails if the results of `program` are incomplete or wrong. `warnings` describe its [`WRONG_RESULTS`].
+    pub(super) fn check(self, program: String, warnings: Vec<String>) -> Result<()> {
         match self {
             Work { has_wrong_watermark: true, .. } => Err(Error::WrongWatermark(program)),
             Work { abandoned: 1.., .. } => Err(Error::StillDeferred(program)),
-            _ => Ok(()),
+            _ if warnings.is_empty() => Ok(()),
+            _ => Err(Error::WrongResults { program, warnings }),
         }
     }
 }
@@ -57,7 +59,7 @@ impl<'a> ProcessGroup<'a> {
     ///
     /// # Errors
     /// Fails if a process does, unless it is durable and was killed from outside. Also fails if a stop signal arrives before all epochs
-    /// have ended, or if a wrong watermark or the limit of windows has left elements out of the results.
+    /// have ended, or if the results are incomplete or wrong.
     pub fn run_unattended(
         manifest: &Manifest,
         options: GroupOptions,
@@ -99,9 +101,10 @@ impl<'a> ProcessGroup<'a> {
             }
             Err(error) => return Err(error),
         };
+        let wrong = group.warnings().into_iter().filter(|warning| WRONG_RESULTS.contains(&warning.event.as_str()));
         group.stop()?;
         context.report(Progress::Note(&format!("{program} {word} after {elapsed:.2?}: {work}")));
-        work.check(program)
+        work.check(program, wrong.map(|warning| warning.describe()).collect())
     }
 
     /// Waits until all processes have finished, and keeps `work` up to date.

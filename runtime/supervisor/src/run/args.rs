@@ -1,6 +1,6 @@
 //! The flags of `run`. Their comments are the help of both command lines.
 
-use crate::directory::check_folders;
+use crate::directory::{check_folders, entries};
 use crate::migration::commit;
 use crate::{ALL, Ending, Error, Fault, Manifest, Result, RunDirectory, StreamChanges, check_unused, http_address};
 use std::path::PathBuf;
@@ -35,11 +35,15 @@ pub struct RunArgs {
     #[arg(long, conflicts_with = "data")]
     in_memory: bool,
 
+    /// Continue the job in --data with a rebuilt Rust program; its code applies only to the remaining input
+    #[arg(long, requires = "data")]
+    new_executable: bool,
+
     /// Log size that each durable process retains beside its snapshots; a larger state raises the limit
     #[arg(long, value_name = "BYTES", requires = "data")]
     pub(super) log_bytes: Option<u64>,
 
-    /// Discard the state of this stream if --data is migrated, as a refused migration names it; may be repeated
+    /// Discard this state, field, cluster or data of a service, as a refused migration of --data names it; may be repeated
     #[arg(long, value_name = "NAME", requires = "data")]
     drop: Vec<String>,
 
@@ -163,6 +167,36 @@ impl RunArgs {
             )),
             None => Ok(()),
         }
+    }
+
+    /// Checks that a job is not continued by another executable without consent. The error has the cause and the fix.
+    ///
+    /// The version of a Rust program does not cover the functions that it calls, so any rebuild may have changed its results.
+    pub fn check_executable(&self, has_other_executable: bool) -> Result<(), (&'static str, &'static str)> {
+        if !has_other_executable || self.new_executable {
+            return Ok(());
+        }
+        Err((
+            "cannot continue the job: another executable has begun it, so its results could mix two versions of the code",
+            "choose another --data to start again, or add `--new-executable` if the results so far remain valid",
+        ))
+    }
+
+    /// Checks that a service does not begin a data directory from which it cannot restart, because of its `unmarked` peers.
+    ///
+    /// # Errors
+    /// Returns the message and its fix.
+    pub fn check_restartable(&self, unmarked: &[String]) -> Result<(), (String, &'static str)> {
+        let is_data = |entry: &PathBuf| commit::is_state(entry) || entry.ends_with(commit::MARKER);
+        let is_new = |data: &PathBuf| !entries(data).is_ok_and(|all| all.iter().any(is_data));
+        if unmarked.is_empty() || !self.is_service() || !self.data.as_ref().is_some_and(is_new) {
+            return Ok(());
+        }
+        let names = unmarked.join("`, `");
+        Err((
+            format!("cannot serve a partly durable program: after a restart, durable peers would refuse `{names}`"),
+            "declare each of these locations durable too, or declare none, so that all are",
+        ))
     }
 
     /// Checks that the plan has the process that `--kill` or `--freeze` names.
