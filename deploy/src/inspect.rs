@@ -30,7 +30,13 @@ impl Deployed<'_> {
     /// Skips the message `id` of a process. Restarts that process if it is down, because the kubelet may wait for five minutes.
     pub fn skip(&self, process: &str, id: &str) -> Result<()> {
         for pod in self.process_pods(|name| name == process)? {
-            on_volume(self.kubectl, &pod, &["quarantine", "skip", DATA, "--", id])?;
+            match on_volume(self.kubectl, &pod, &["quarantine", "skip", DATA, "--yes", "--", id]) {
+                // The image of an earlier release does not ask. Its held message may be what keeps it from being upgraded.
+                Err(error) if error.details().iter().any(|line| line.contains("unexpected argument '--yes'")) => {
+                    on_volume(self.kubectl, &pod, &["quarantine", "skip", DATA, "--", id])?
+                }
+                result => result?,
+            };
             self.kubectl.delete(&Vec::from_iter((!is_live(&pod)).then(|| objects::id(&pod))))?;
         }
         Ok(())

@@ -20,6 +20,8 @@ mod image;
 #[cfg(feature = "durable")]
 pub(crate) mod inexact;
 #[cfg(feature = "durable")]
+pub(crate) mod initial;
+#[cfg(feature = "durable")]
 pub(crate) mod loading;
 #[cfg(feature = "durable")]
 mod merge;
@@ -49,6 +51,8 @@ pub use fields::{Part, Savable, Unsavable};
 pub use fields::{Rows, Tables, take};
 #[cfg(feature = "durable")]
 pub use image::Image;
+#[cfg(feature = "durable")]
+pub use initial::InitialValue;
 pub use omission::Omission;
 pub(crate) use omission::check_complete;
 use serde::Serialize;
@@ -95,6 +99,9 @@ pub struct Parts<'a> {
     /// The argument of [`Parts::states`], if the parts are only checked.
     #[cfg(feature = "durable")]
     pub(crate) list: Option<String>,
+    /// The section and the record of each [`InitialValue`], if the parts are only checked.
+    #[cfg(feature = "durable")]
+    initial_values: Vec<(String, Option<Vec<u8>>)>,
     /// See [`Parts::reads_hash_order`].
     pub(crate) hash_order: Option<&'static str>,
     /// See [`Parts::copies_outside`].
@@ -136,6 +143,8 @@ impl<'a> Parts<'a> {
             omissions: None,
             #[cfg(feature = "durable")]
             list: None,
+            #[cfg(feature = "durable")]
+            initial_values: Vec::new(),
             hash_order: None,
             #[cfg(feature = "durable")]
             partitioned: None,

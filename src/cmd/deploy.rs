@@ -337,9 +337,7 @@ fn deploy(args: &Args, asked: &StopSignal, ui: &Ui) -> Result<(), Problem> {
         args.cluster.connect(&JOB_PERMISSIONS)?;
     } else {
         volumes::warn(&kubectl, rollout.deployment(), &manifest, ui);
-        if let Some(lease) = cluster::lock(&kubectl, &deployment, "deploy", asked, ui)? {
-            rollout.hold(lease);
-        }
+        rollout.hold(cluster::lock(&kubectl, &deployment, "deploy", asked, ui)?);
         args.flags.check_unchanged(&kubectl, &deployment.name)?;
         resumes = rollout.can_resume()?;
         if !resumes {

@@ -39,7 +39,8 @@ const LOST_MAJORITY: &str = "If members stay behind, the service has lost its ma
 /// List, replace, add or remove the members of a running service
 ///
 /// `replace` and `scale` need a `#[rejoin]` cluster. The service keeps answering meanwhile. If the command is interrupted,
-/// repeat it: `run` continues a change by itself, but on Kubernetes only the command does.
+/// `run` continues the change by itself; on Kubernetes, repeat the command. Check `list` first, because repeating a
+/// `replace` that has completed replaces the member again.
 #[derive(Debug, clap::Args)]
 pub struct Args {
     #[command(subcommand)]

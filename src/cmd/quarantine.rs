@@ -1,5 +1,6 @@
 //! `suki-opt quarantine`: lists and skips the messages that crash durable processes.
 
+use super::undeploy::{confirm_deletion, describe};
 use crate::problem::Problem;
 use crate::service::cluster;
 use crate::service::target::Target;
@@ -22,13 +23,16 @@ enum Action {
         #[command(flatten)]
         target: Target,
     },
-    /// Drop a held message when its process next starts, so that the program never receives it
+    /// Drop a held message when its process next starts, so that the program never receives it; asks first
     Skip {
         #[command(flatten)]
         target: Target,
         /// The message ID, as printed by `list`
         #[arg(value_name = "ID")]
         id: String,
+        /// Drop the message without asking
+        #[arg(long)]
+        yes: bool,
     },
 }
 
@@ -43,7 +47,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
         Some(deployed) => deployed.quarantine()?.iter().map(from_json).collect(),
         None => quarantine::list(data)?,
     };
-    let Action::Skip { id, .. } = &args.action else { return ui.show(&Listing(all)) };
+    let Action::Skip { id, yes, .. } = &args.action else { return ui.show(&Listing(all)) };
     let ids: Vec<&str> = all.iter().map(|message| message.record.id.as_str()).collect();
     if !ids.contains(&id.as_str()) {
         let help = if ids.is_empty() {
@@ -55,7 +59,16 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
         return Err(Problem::could_not_run(message).help(help));
     }
     // A broadcast may have one ID at several processes.
-    for message in all.iter().filter(|message| message.record.id == *id) {
+    let named = Vec::from_iter(all.iter().filter(|message| message.record.id == *id));
+    if !yes {
+        let processes = Vec::from_iter(named.iter().map(|message| message.record.process.as_str())).join(", ");
+        let service = match kubectl.as_ref().zip(deployed.as_ref()) {
+            Some((kubectl, deployed)) => describe(&deployed.deployment.name, kubectl),
+            None => data.display().to_string(),
+        };
+        confirm_deletion(&format!("the message {id} for {processes} of {service}"), ui)?;
+    }
+    for message in named {
         match &deployed {
             Some(deployed) => deployed.skip(&message.record.process, id)?,
             None => message.skip()?,

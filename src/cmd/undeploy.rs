@@ -49,7 +49,7 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
         _ => args.delete_data.then_some("all data of"),
     };
     if let Some(what) = deleted.filter(|_| !args.yes) {
-        confirm(&format!("{what} {target}"), ui)?;
+        confirm_deletion(&format!("{what} {target}"), ui)?;
     }
     // Without signal handlers, Ctrl-C ends this command at once, and the Lease expires.
     let _lease = cluster::lock(&kubectl, &deployment, "undeploy", &StopSignal::default(), ui)?;
@@ -75,13 +75,13 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
 }
 
 /// Names a deployment with its namespace and its context.
-fn describe(name: &str, kubectl: &Kubectl) -> String {
+pub(super) fn describe(name: &str, kubectl: &Kubectl) -> String {
     let cluster = kubectl.context.as_ref().map_or("this pod's cluster".into(), |name| format!("the context `{name}`"));
     format!("{name} in the namespace `{}` of {cluster}", kubectl.namespace)
 }
 
 /// Fails unless the user agrees on a terminal to delete `what`.
-fn confirm(what: &str, ui: &Ui) -> Result<(), Problem> {
+pub(super) fn confirm_deletion(what: &str, ui: &Ui) -> Result<(), Problem> {
     match ui.confirm(&format!("Delete {what}? This cannot be undone.")) {
         Some(true) => Ok(()),
         Some(false) => Err(Problem::could_not_run("the deletion was not confirmed, so nothing has changed")),

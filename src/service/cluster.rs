@@ -51,26 +51,23 @@ pub fn find<'a>(kubectl: &'a Kubectl, program: &str) -> Result<Deployed<'a>, Err
     Deployed::find(kubectl, &name)
 }
 
-/// Excludes other commands from a deployment until the result is dropped. Only warns if the user may not manage leases.
+/// Excludes other commands from a deployment until the result is dropped.
 pub fn lock(
     kubectl: &Kubectl,
     deployment: &Deployment,
     command: &str,
     stop: &StopSignal,
     ui: &Ui,
-) -> Result<Option<Lease>, Problem> {
+) -> Result<Lease, Problem> {
     let name = &deployment.name;
     record(|subject| subject.deployment = Some(name.clone()));
     let on_wait =
         |holder: &str| ui.say(&format!("{name} is locked by {holder}; checking whether that is still running"));
     match Lease::acquire(kubectl, deployment, command, stop, on_wait) {
-        Ok(lease) => Ok(Some(lease)),
+        Ok(lease) => Ok(lease),
         Err(LeaseError::Other(error)) => Err(error.into()),
-        Err(error @ LeaseError::Forbidden) => {
-            let help = "run only one command at a time, or ask for the role `edit`";
-            ui.warning(&format!("cannot lock {name}: {error}"), help);
-            Ok(None)
-        }
+        Err(error @ LeaseError::Forbidden) => Err(Problem::could_not_run(format!("cannot {command} {name}: {error}"))
+            .help("ask for `get`, `create`, `update` and `delete` on `leases.coordination.k8s.io`, which the role `edit` includes")),
         Err(error) => Err(Problem::could_not_run(format!("cannot {command} {name}: {error}"))
             .help("wait until that command has finished, or stop it; then repeat this one")),
     }

@@ -105,7 +105,7 @@ fn applications_call_processes_that_are_killed() {
     let error = "missing field `op` at line 1 column 10";
     check_json(&served, "POST /requests", r#"{"key": 7}"#, 400, &[("error", json!(error)), ("column", json!(10))]);
     let reply = served.gateway().send("POST /requests", IDEMPOTENT, put);
-    assert!(reply.status == 200 && reply.json()["value"] == 5, "the key is ignored: {reply:?}");
+    assert_eq!(reply.status, 400, "the input cannot honor the key: {reply:?}");
     check_json(&served, "POST /request", put, 404, &[("inputs", json!(["requests"]))]);
     check_json(&served, "GET /requests", "", 405, &[("method", json!("POST"))]);
     let title = json!({ "title": "kvs", "version": "0.0.0" });

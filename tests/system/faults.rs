@@ -109,6 +109,15 @@ fn one_location_can_be_durable_alone() {
     assert_eq!(names_in(state, ""), ["plan.ir", "plan.manifest", "programs", "store-0-0", "store-0-0.started"]);
 }
 
+#[test]
+fn a_partly_durable_program_is_not_served_on_a_new_directory() {
+    let file = scratch("served_front.ir", FRONT);
+    let state = fresh("served-front-state");
+    let [file, state] = [&file, &state].map(|path| path.to_str().expect("the path is UTF-8"));
+    let mut serve = command(&["run", file, "--plan", "source", "--http", "0", "--data", state]);
+    run(serve.env("SUKI_CACHE", cache())).exits(2, "durable peers would refuse `front`");
+}
+
 /// Wherever in a turn a crash happens, others notice no more than a pause.
 #[test]
 #[ignore = "slow: builds its own programs"]

@@ -31,6 +31,7 @@ mod state_list;
 mod tests;
 mod ticks;
 mod topology;
+mod unmarked;
 
 pub use channel::{Channel, Claim, Members, Parts, Route, Tag};
 pub use history::histories;
@@ -48,3 +49,4 @@ pub use state_hashes::{describes_state, record_source_hashes};
 pub use suki_ir::dataflow::Edge;
 pub use ticks::{BuildSideRule, TickOperator, TickPlan};
 pub use topology::{Log, Partitions, Process, Role, Timer, Topology, role};
+pub use unmarked::unmarked_peers;

@@ -1,5 +1,6 @@
 //! Code that saves and loads the state, for durable processes. It is compiled only with the feature `durable`.
 
+use super::freeing::frees_keys;
 use super::{Field, Transducer, omission};
 use crate::hash_order;
 use crate::plan::Plan;
@@ -9,7 +10,8 @@ use proc_macro2::{Ident, Literal, TokenStream};
 use quote::{ToTokens, quote};
 use std::collections::BTreeMap;
 use suki_ir::locks::LockedScan;
-use suki_ir::{Closure, Op, OperatorId};
+use suki_ir::state::has_pure_initializer;
+use suki_ir::{Closure, Op, OperatorId, Shape};
 use suki_physical::{Partitioning, State, Storage, WATERMARK, fingerprint};
 
 /// The sections that an operator's state can have besides the main one.
@@ -148,9 +150,29 @@ impl Transducer<'_> {
         let mut state = self.plan.layout().state(self.plan, id, section);
         state.copied = state.copied.or((map_of(ty).is_some() && routes.has_copied_entries(id)).then_some(0));
         let descriptor = describe(self.plan, (id, section), state, entry);
-        let saved = if self.plan.is_per_epoch(id) { quote!(if parts.per_epoch() { #saved }) } else { saved };
+        let saved = if self.plan.is_per_epoch(id) {
+            quote!(if parts.per_epoch() { #saved })
+        } else {
+            let initial = self.keep_initial(id).filter(|_| section.is_empty());
+            quote!(#initial #saved)
+        };
         let omitted = omission::report(self.plan.program, ty);
         if self.plan.is_transient(id) { quote!(#descriptor parts.skip();) } else { quote!(#descriptor #omitted #saved) }
+    }
+
+    /// Returns the code that records or compares the initial value, if the operator is a keyed `scan`.
+    fn keep_initial(&self, id: OperatorId) -> Option<TokenStream> {
+        let Op::Scan { init, .. } = self.plan.op(id) else { return None };
+        if self.plan.shape(id) != Shape::Keyed || self.has_window(id) {
+            return None;
+        }
+        let name = crate::closures::name(self.plan, id, "init");
+        let member = crate::closures::uses_self_id(init).then(|| self.me());
+        let is_pure = has_pure_initializer(self.plan.program, id);
+        let init = if is_pure { quote!(Some(&|| closures::#name(#member))) } else { quote!(None) };
+        let state = self.plan.types.state(id);
+        let frees_keys = frees_keys(self.plan, id);
+        Some(quote!(suki_runtime::keep_initial!(parts, #state, #init, #frees_keys);))
     }
 
     /// Returns the code for a `scan` with locks. The program's state is saved as in any other plan, and no migration needs the locks.

@@ -78,14 +78,17 @@ pub fn inspect(plan: &Plan, layout: &Layout, is_opaque: bool, from: &Origin) -> 
     })
 }
 
-/// Returns whether the snapshot of a `stored` process of this plan has other keys or types than the states of its `node`.
+/// Returns whether the snapshot of a `stored` process of this plan has other keys, types or initial values than its `node`.
 pub fn has_other_meanings(stored: &StoredProcess, node: &mut dyn Node) -> bool {
     let mut streams = Vec::new();
     let mut parts = Parts::check(&mut streams);
     // A process reports whatever keeps it from reading its own state.
-    let list = node.keep(&mut parts).ok().and(parts.list);
+    let list = node.keep(&mut parts).ok().and(parts.list.take());
     let file = stored.snapshot.and_then(|number| snapshot::open_saved(&stored.folder.state(number)).ok());
-    file.zip(list).is_some_and(|(file, list)| identity::has_other_meanings(file, &list) == Ok(true))
+    file.zip(list).is_some_and(|(mut file, list)| {
+        crate::keep::initial::has_other_values(&mut file, &parts)
+            || identity::has_other_meanings(file, &list) == Ok(true)
+    })
 }
 
 /// Makes the first snapshot of a process in `options.data` from the states in `from`, which stay as they are.

@@ -10,7 +10,7 @@ use serde::Serialize;
 
 /// The encoding of an initial value.
 #[derive(Clone, Debug)]
-pub(super) struct Initial(Box<[u8]>);
+pub(crate) struct Initial(Box<[u8]>);
 
 impl Initial {
     /// Encodes the result of `init`. Returns `None` if it exceeds [`INITIAL_STATE_BYTES_MAX`], or if a second call gives another one.

@@ -28,6 +28,8 @@ pub use delta::Delta;
 pub use groups::Groups;
 #[doc(hidden)]
 pub use in_order::InOrder;
+#[cfg(feature = "durable")]
+pub(crate) use initial::Initial;
 pub use join::Join;
 pub use keyed::Keyed;
 pub use quorum::{Many, Quorum, Voters};

@@ -176,9 +176,7 @@ fn follow(base: &mut Base, kubectl: &Kubectl, ui: &Ui) -> Result<(), Problem> {
             context.dir.install(bin, &names)?;
         }
     }
-    if let Some(lease) = cluster::lock(kubectl, &base.deployment, "deploy", &stop, ui)? {
-        rollout.hold(lease);
-    }
+    rollout.hold(cluster::lock(kubectl, &base.deployment, "deploy", &stop, ui)?);
     rollout.follow()?.map_err(|reason| {
         outage::refusal(name, &reason).help(
             "the previous version keeps serving. Apply its base again, migrate with `suki-opt deploy`, and then write the base with --context",

@@ -248,6 +248,8 @@ impl Node for Process {
     }
 
     fn keep(&mut self, parts: &mut Parts<'_>) -> Result<(), KeepError> {
+        // Initializers may read `self_id()`.
+        data::enter(self.me.member);
         self.shared.enter_services(Phase::Snapshot);
         if let Some((services, dropped)) = self.shared.services.zip(parts.dropped()) {
             services.begin_migration(dropped);

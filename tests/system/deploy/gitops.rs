@@ -289,7 +289,9 @@ fn a_message_that_keeps_crashing_a_process_is_skipped_on_kubernetes() {
         !held.is_null()
     });
     assert_eq!([&held["process"], &held["status"], &held["why"]], ["store/0/0", "held", "attempt to divide by zero"]);
-    cluster.suki_opt(&["quarantine", "skip", "--deployed", "sums", held["id"].as_str().expect("an ID")]).succeeds();
+    let id = held["id"].as_str().expect("an ID");
+    cluster.suki_opt(&["quarantine", "skip", "--deployed", "sums", id]).exits(2, "sums in the namespace");
+    cluster.suki_opt(&["quarantine", "skip", "--deployed", "sums", id, "--yes"]).succeeds();
     cluster.kubectl(&["rollout", "status", "statefulset/sums-store-0-0", "--timeout=3m"]);
     assert_eq!(add(4), Ok(json!(2_050)));
 }

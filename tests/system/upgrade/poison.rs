@@ -86,7 +86,10 @@ fn poison_requests_and_kills_do_not_stop_a_service() {
 
     let _skipped = poison(&service, false);
     assert_eq!(run(&mut command(&["quarantine", "skip", utf8(&data), "nonsense"])).code, 2);
-    assert_eq!(run(&mut command(&["quarantine", "skip", utf8(&data), &held(&data)])).code, 0);
+    let id = held(&data);
+    run(&mut command(&["quarantine", "skip", utf8(&data), &id])).reports(2, &[&id, utf8(&data), "--yes"]);
+    assert_eq!(held(&data), id);
+    assert_eq!(run(&mut command(&["quarantine", "skip", utf8(&data), &id, "--yes"])).code, 0);
     assert_eq!(add(&service, 4, false), Some(2050));
 
     let _fixed = poison(&service, false);

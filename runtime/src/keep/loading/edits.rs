@@ -193,6 +193,20 @@ impl Loading {
         ));
     }
 
+    /// Refuses a `scan` whose freed keys would get another value, unless `--rename` confirms that.
+    pub(in crate::keep) fn doubt_initial_value(&mut self, title: &SectionHeader) {
+        let name = self.label(title);
+        let confirming = self.renamed.iter().filter(|(from, to)| from == to && within(&name, to).is_some());
+        let flags = Vec::from_iter(confirming.map(|(from, to)| format!("{from}={to}")));
+        if flags.is_empty() {
+            self.refuse_unless_dropped(title, format!(
+                "its initial value has changed, and every key that is at the old one would get the new one: confirm that with \
+                 `--rename {name}={name}`; `--drop {name}` starts it empty"
+            ));
+        }
+        self.applied.extend(flags);
+    }
+
     fn refuse_unless_dropped(&mut self, title: &SectionHeader, why: String) {
         let found = self.taken.iter_mut().find(|taken| is_of(title, &taken.stream));
         if let Some(taken) = found.filter(|taken| taken.outcome != Outcome::Refused) {

@@ -13,7 +13,7 @@ use suki_runtime_base::rejoin::Identity;
 
 /// The file with the [`MemberRecord`].
 pub const RECORD: &str = "members";
-/// The directory with the last folder that was set aside for each process.
+/// The directory with the folders that were set aside. Only the user deletes them.
 pub const RETIRED: &str = "retired";
 /// The version of the record's format.
 const FORMAT: u32 = 1;
@@ -134,10 +134,9 @@ pub(crate) fn create(data: &Path, cluster: &Cluster, slot: u32, identity: Identi
     Ok(())
 }
 
-/// Moves the contents of a stopped process's folder to [`RETIRED`], in place of those of its predecessor.
+/// Moves the contents of a stopped process's folder to [`RETIRED`].
 pub(crate) fn set_aside(data: &Path, process: &str) -> Result<()> {
-    let (folder, retired) = (entry(data, process), data.join(RETIRED));
-    let to = entry(&retired, process);
+    let folder = entry(data, process);
     let moved = || -> io::Result<()> {
         let names = match disk::list(&folder) {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
@@ -147,14 +146,24 @@ pub(crate) fn set_aside(data: &Path, process: &str) -> Result<()> {
         if names.iter().all(|name| name.ends_with("lost+found")) {
             return Ok(());
         }
-        disk::create_dir_all(&retired)?;
-        if disk::exists(&to) {
-            disk::remove_dir_all(&to)?;
-        }
-        disk::rename(&folder, &to)?;
-        disk::sync_directory(data)
+        retire(data, &folder, process)
     };
     moved().context("set aside", &folder)
+}
+
+/// Moves a `folder` of `data` to [`RETIRED`]. If its new `name` is taken there, the first free number from 2 is appended.
+pub(crate) fn retire(data: &Path, folder: &Path, name: &str) -> io::Result<()> {
+    let retired = data.join(RETIRED);
+    disk::create_dir_all(&retired)?;
+    let taken = disk::list(&retired)?;
+    let mut to = entry(&retired, name);
+    let mut number = 1;
+    while taken.contains(&to) {
+        number += 1;
+        to = entry(&retired, &format!("{name}.{number}"));
+    }
+    disk::rename(folder, &to)?;
+    disk::sync_directory(data)
 }
 
 /// Creates the folders of members whose processes are started by hand. Returns the names of the members.
@@ -234,6 +243,20 @@ fn init_as(
 mod tests {
     use super::*;
     use disk::simulated::scenario::*;
+
+    #[test]
+    fn a_second_replacement_keeps_the_folder_of_the_first() -> Outcome {
+        disk::simulated::SimulatedDisk::default().enter(|| {
+            for version in ["first", "second"] {
+                disk::create_dir_all(Path::new("/a"))?;
+                disk::write(Path::new("/a/state"), version)?;
+                set_aside(Path::new("/"), "a")?;
+            }
+            assert_eq!(disk::read(Path::new("/retired/a/state"))?, b"first");
+            assert_eq!(disk::read(Path::new("/retired/a.2/state"))?, b"second");
+            Ok(())
+        })
+    }
 
     #[test]
     fn a_retired_folder_does_not_return_after_a_power_cut() {

@@ -3,7 +3,7 @@
 //! A marker file records the current step. While it exists no process starts, and [`recover`] completes the remaining steps.
 
 use crate::directory::{MANIFEST, PLAN, process_directories, write_atomically};
-use crate::members::folders::RECORD;
+use crate::members::folders::{RECORD, retire};
 use crate::{Error, Result};
 use std::io;
 use std::path::{Path, PathBuf};
@@ -23,18 +23,23 @@ pub(crate) const BEFORE: &str = "before";
 pub(crate) const PROGRAMS: &str = "programs";
 /// The file in [`BEFORE`] that shows that no process has run on the current state yet.
 const UNSTARTED: &str = "unstarted";
+/// The file in [`BEFORE`] that shows that a rollback has put it there, so that it may be the only copy of acknowledged writes.
+/// Such a copy is retired under this name.
+const ROLLED_BACK: &str = "rolled-back";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Step {
     /// The rollback copy becomes the staged state.
     Back,
+    /// The next rollback copy is marked as [`ROLLED_BACK`].
+    Label,
     /// The current state becomes the rollback copy.
     Out,
     /// The staged state becomes the current one.
     In,
 }
 
-const STEPS: [(Step, &str); 3] = [(Step::Back, "back"), (Step::Out, "out"), (Step::In, "in")];
+const STEPS: [(Step, &str); 4] = [(Step::Back, "back"), (Step::Label, "label"), (Step::Out, "out"), (Step::In, "in")];
 
 /// Returns the directory in which migrated state is staged.
 pub fn staging(data: &Path) -> PathBuf {
@@ -46,7 +51,7 @@ pub fn discard(data: &Path) -> Result<()> {
     typed(data, remove(&staging(data)))
 }
 
-/// Installs the staged state, and keeps the current state for [`roll_back`]. Deletes the previous rollback copy.
+/// Installs the staged state, and keeps the current state for [`roll_back`]. Removes the previous rollback copy.
 pub fn commit(data: &Path) -> Result<()> {
     let moved = remove_rollback_copy(data).and_then(|()| run_steps(data, Step::Out));
     typed(data, moved.and_then(|()| remove(&data.join(PROGRAMS))))
@@ -134,8 +139,15 @@ fn check_staged(data: &Path) -> io::Result<()> {
 }
 
 /// Deletes the rollback copy atomically, by way of the staging directory. Otherwise a rollback could install a part of it.
+///
+/// A copy that a rollback has set aside is retired instead.
 fn remove_rollback_copy(data: &Path) -> io::Result<()> {
     check_staged(data)?;
+    match disk::metadata(&data.join(BEFORE).join(ROLLED_BACK)) {
+        Ok(_) => return retire(data, &data.join(BEFORE), ROLLED_BACK),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+        Err(error) => return Err(error),
+    }
     let discarded = staging(data).join(BEFORE);
     match disk::rename(&data.join(BEFORE), &discarded) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
@@ -170,7 +182,11 @@ fn run_steps(data: &Path, from: Step) -> io::Result<()> {
         mark(data, word)?;
         match step {
             Step::Back if disk::exists(&data.join(BEFORE)) => disk::rename(&data.join(BEFORE), &staging(data))?,
-            Step::Back => {}
+            Step::Label if !super::provisional::is_unconfirmed(data) => {
+                disk::create_dir_all(&data.join(BEFORE))?;
+                write_atomically(&data.join(BEFORE).join(ROLLED_BACK), "")?;
+            }
+            Step::Back | Step::Label => {}
             Step::Out => move_all(data, &data.join(BEFORE))?,
             Step::In => move_all(&staging(data), data)?,
         }

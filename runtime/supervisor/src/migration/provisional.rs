@@ -16,6 +16,11 @@ pub fn close(dir: &Path, id: &str) -> Result<usize> {
     Ok(markers.len())
 }
 
+/// Returns whether the current state is known to be unconfirmed, so that no client has written to it.
+pub(super) fn is_unconfirmed(data: &Path) -> bool {
+    markers(data).is_ok_and(|all| !all.is_empty() && all.iter().all(|marker| disk::exists(marker)))
+}
+
 /// Installs the staged state, if there is one. The previous state and its executables become the rollback copy.
 pub fn install(data: &Path) -> Result<()> {
     commit::recover(data)?;

@@ -63,6 +63,22 @@ const ROLLBACK: Scenario = Scenario {
     recover: || check(&[["old", "older"], ["older", "old"]]),
 };
 
+/// The version "old" has writes that only the rollback copy holds.
+const COMMIT_AFTER_ROLLBACK: Scenario = Scenario {
+    prepare: || {
+        prepare()?;
+        commit::roll_back(data())?;
+        disk::create_dir_all(&data().join(NEXT).join("a"))?;
+        Ok(FILES.iter().try_for_each(|file| disk::write(&data().join(NEXT).join(file), "new"))?)
+    },
+    run: || done(commit::commit(data())),
+    recover: || {
+        check(&[["older", "old"], ["older", "none"], ["new", "older"]])?;
+        let copies = [version(&data().join(BEFORE))?, version(&data().join("retired/rolled-back"))?];
+        ensure(copies.contains(&"old".into()), copies)
+    },
+};
+
 /// A rollout repeats a step until it succeeds.
 const INSTALL: Scenario = Scenario {
     prepare,
@@ -109,6 +125,11 @@ fn the_commit_of_a_fault_domain_is_atomic() {
 #[test]
 fn a_rollback_is_atomic() {
     ROLLBACK.assert_recovers();
+}
+
+#[test]
+fn a_commit_keeps_the_writes_that_a_rollback_has_set_aside() {
+    COMMIT_AFTER_ROLLBACK.assert_recovers();
 }
 
 #[test]

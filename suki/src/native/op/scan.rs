@@ -10,7 +10,7 @@ use std::cell::RefCell;
 use std::sync::Arc;
 use suki_ir::state::has_pure_initializer;
 use suki_runtime::Net;
-use suki_runtime::keep::{KeepError, Parts};
+use suki_runtime::keep::{InitialValue, KeepError, Parts, Savable};
 use suki_runtime::op::{InOrder, Keyed};
 
 /// `x.scan(init, step)`.
@@ -68,6 +68,23 @@ pub(crate) fn in_order<T: Element>() -> Make {
     .with([untyped::init(InOrder::<T>::default), untyped::step(step)])
 }
 
+/// The states of a keyed `scan`.
+struct KeyedStates<K, S> {
+    table: Keyed<K, S>,
+    /// The initializer, unless it has side effects.
+    init: Option<Box<dyn Fn() -> S>>,
+    frees_keys: bool,
+}
+
+impl<K: Key, S: State> Saved for KeyedStates<K, S> {
+    type Entry = <Keyed<K, S> as Saved>::Entry;
+
+    fn keep(&mut self, parts: &mut Parts<'_>, partitioner: &Partitioner) -> Result<(), KeepError> {
+        InitialValue { init: self.init.as_deref(), frees_keys: self.frees_keys }.keep("", parts)?;
+        Saved::keep(&mut self.table, parts, partitioner)
+    }
+}
+
 /// `x.scan(init, step)` of a keyed stream. If `S` is transparent, a key is freed when its state is back at the initial value.
 pub fn keyed_scan<K: Key, V: Element, S: State, U: Element>(
     init: impl Fn() -> S + Send + Sync + 'static,
@@ -76,9 +93,13 @@ pub fn keyed_scan<K: Key, V: Element, S: State, U: Element>(
     let closures = Arc::new((init, step));
     let (init, step) = (closures.clone(), closures.clone());
     Make::new([Type::of::<(K, V)>()], Type::of::<(K, U)>(), move |site| {
-        let (closures, states, out) = (closures.clone(), site.lasting(Keyed::<K, S>::new()), RefCell::new(Vec::new()));
+        let is_pure = has_pure_initializer(&site.builder.plan.program, site.id);
+        let frees_keys = is_transparent::<S>() && is_pure;
+        let init = is_pure.then(|| closures.clone()).map(|it| Box::new(move || (it.0)()) as Box<dyn Fn() -> S>);
+        let states = site.lasting(KeyedStates { table: Keyed::<K, S>::new(), init, frees_keys });
+        let closures = closures.clone();
+        let out = RefCell::new(Vec::new());
         let guard = site.key_guard(0);
-        let frees_keys = is_transparent::<S>() && has_pure_initializer(&site.builder.plan.program, site.id);
         let f = move |(key, value): (K, V), next: &Outlet<(K, U)>, net: &mut Net| {
             let (init, step) = &*closures;
             let mut made = out.take();
@@ -88,9 +109,9 @@ pub fn keyed_scan<K: Key, V: Element, S: State, U: Element>(
             };
             let step = |state: &mut S| step(state, value, &mut made);
             if frees_keys {
-                states.borrow_mut().update(&key, init, step);
+                states.borrow_mut().table.update(&key, init, step);
             } else {
-                step(states.borrow_mut().state(&key, init));
+                step(states.borrow_mut().table.state(&key, init));
             }
             made.drain(..).for_each(|made| next.push((key.clone(), made), net));
             out.replace(made);

@@ -75,12 +75,13 @@ fn a_writer_that_has_lost_its_lease_undoes_nothing() {
 }
 
 #[test]
-fn a_role_without_leases_deploys_with_a_warning() {
+fn a_role_without_leases_is_refused() {
     let cluster = StandIn::new("unlocked");
     let error =
         r#"Error from server (Forbidden): User "a" cannot get resource "leases" in API group "coordination.k8s.io""#;
     cluster.cluster().intercept = Box::new(move |call, _| call.starts_with("get lease").then(|| Err(error.into())));
-    assert!(deploy(&cluster, &FIRST, &[]).stderr.contains("cannot lock shop"));
+    fails(&cluster, &FIRST, &[], &["cannot deploy shop", "leases.coordination.k8s.io"]);
+    assert!(cluster.cluster().find("statefulset", "shop-store-0-0").is_none());
 }
 
 #[test]
