@@ -148,8 +148,14 @@ fn objections(source: &Program, stored: &Program, certificate: &Certificate, wra
     else {
         return Some(Vec::new());
     };
-    let permissions = Permissions { wrapping, ..permissions };
-    let refusals = check_with_layouts(request.program(), stored, certificate, &layouts(stored), &permissions).err()?;
+    let layouts = layouts(stored);
+    let check =
+        |permissions: &Permissions| check_with_layouts(request.program(), stored, certificate, &layouts, permissions);
+    let refusals = check(&permissions).err()?;
+    // The merges of a plan fit only the assumption under which it was made.
+    if wrapping && check(&Permissions { wrapping, ..permissions }).is_ok() {
+        return None;
+    }
     Some(refusals.iter().map(ToString::to_string).collect())
 }
 

@@ -65,9 +65,10 @@ impl PhysicalPlan {
     ) -> Self {
         let (durability, (topology, ticks, schedule)) = (Durability::of(&program, &streams), Default::default());
         let windows = windows(&program, &streams);
-        let is_freeing_quorum =
-            |id: OperatorId| dataflow.frees[id.index()] && matches!(program.operator(id).op, Op::Quorum { .. });
-        let copies = match program.operator_ids().any(is_freeing_quorum) {
+        let detects_copies = |id: OperatorId| {
+            dataflow.frees[id.index()] && matches!(program.operator(id).op, Op::Quorum { .. } | Op::Join { .. })
+        };
+        let copies = match program.operator_ids().any(detects_copies) {
             true => streams_with_copies(&program),
             false => vec![false; program.operators.len()],
         };

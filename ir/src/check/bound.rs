@@ -102,7 +102,7 @@ fn passes_copies(op: &Op) -> bool {
 }
 
 /// By operator: whether its result may have copies although all facts are true, because a quorum frees keys for which members may
-/// vote again. Such copies end in joins that free their pairs.
+/// vote again. Such copies end in joins that free their pairs. Retries count too, if the author has accepted that no fact declares them.
 pub fn streams_with_copies(program: &Program) -> Vec<bool> {
     let repeating = by_operator(program, |known @ Known { graph, vocabulary, keys, types, .. }, id| {
         let Op::Quorum { key, .. } = &graph.op(id).op else { return false };
@@ -112,7 +112,8 @@ pub fn streams_with_copies(program: &Program) -> Vec<bool> {
     let readers = |id: OperatorId| {
         consumers[id.index()].iter().copied().filter(|reader| passes_copies(&program.operator(*reader).op))
     };
-    crate::reach::marked(program, program.operator_ids().filter(|id| repeating[id.index()]), readers)
+    let copies = crate::reach::marked(program, program.operator_ids().filter(|id| repeating[id.index()]), readers);
+    copies.into_iter().zip(super::retries::undeclared_retries(program)).map(|(copy, retry)| copy || retry).collect()
 }
 
 /// Whether all elements of a stream end in joins that free their pairs: a copy finds its partner gone.

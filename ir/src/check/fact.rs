@@ -11,8 +11,9 @@ use crate::{Code, Diagnostic, Fact, Kind, Op, OperatorId, Ty};
 /// Reports facts that cannot be about the stream that they stand at.
 pub(super) fn check(graph: &Graph, vocabulary: &Vocabulary, types: &[Ty]) -> Vec<Diagnostic> {
     let mut diagnostics = Vec::new();
+    let has_retries = super::retries::undeclared_retries(graph.program);
     for id in graph.program.operator_ids() {
-        diagnostics.extend(undeclared_retries(graph, id));
+        diagnostics.extend(unique_despite_retries(graph, id).filter(|_| has_retries[id.index()]));
         for fact in &graph.op(id).facts {
             match fact {
                 Fact::Fd { .. } | Fact::Unique(_) => {
@@ -97,16 +98,13 @@ fn at_least_once(graph: &Graph, id: OperatorId) -> Option<Diagnostic> {
     )
 }
 
-/// Reports a `#[unique]` input that the workload retries, unless it has `#[at_least_once]`.
-fn undeclared_retries(graph: &Graph, id: OperatorId) -> Option<Diagnostic> {
-    let input = graph.input(id, 0).filter(|input| graph.program.is_retried(*input))?;
-    let facts = || [input, id].into_iter().flat_map(|id| &graph.op(id).facts);
-    let is_false = facts().any(|it| matches!(it, Fact::Unique(_))) && !facts().any(|it| *it == Fact::AtLeastOnce);
-    is_false.then(|| {
+/// Reports `#[unique]` on a stream that has the retries of an input without `#[at_least_once]`.
+fn unique_despite_retries(graph: &Graph, id: OperatorId) -> Option<Diagnostic> {
+    graph.op(id).facts.iter().any(|it| matches!(it, Fact::Unique(_))).then(|| {
         let message = format!("{} is declared `#[unique]`, but its clients retry", graph.describe(id));
         Diagnostic::new(Code::NoRetries, graph.span(id), message)
             .label("`retry_after` sends these elements again")
-            .help("add `#[at_least_once]`")
+            .help("add `#[at_least_once]` to the input")
     })
 }
 

@@ -6,9 +6,9 @@ use super::graph::Graph;
 use super::hint::matters;
 use super::place::Place;
 use crate::op::ResultRetries;
-use crate::reach::reached;
+use crate::reach::{marked, reached};
 use crate::slots::is_in_order;
-use crate::{Code, Diagnostic, Fact, Op, OperatorId, Program, Retries, Shape};
+use crate::{Code, Diagnostic, Fact, Kind, Op, OperatorId, Program, Retries, Shape};
 use std::collections::BTreeSet;
 
 /// Operators that the search for the place where repetition begins looks at.
@@ -29,6 +29,20 @@ pub(super) fn retries(graph: &Graph) -> Vec<Retries> {
 /// Retries also pass a log. An `#[idempotent]` scan may remove them, so a key that is declared behind one admits none.
 pub fn retried_streams(program: &Program) -> BTreeSet<OperatorId> {
     retried_by_clients(&Graph::of(program))
+}
+
+/// By operator: whether its result has the retries of the workload, from an input without `#[at_least_once]`.
+///
+/// The search ends at each operator with state, which may remove them.
+pub(super) fn undeclared_retries(program: &Program) -> Vec<bool> {
+    let consumers = program.consumers();
+    let is_declared = |id: &OperatorId| program.operator(*id).facts.contains(&Fact::AtLeastOnce);
+    let is_undeclared =
+        |id: &OperatorId| program.is_retried(*id) && !is_declared(id) && !consumers[id.index()].iter().any(is_declared);
+    let passes = |id: &OperatorId| matches!(program.operator(*id).op.kind(), Kind::Stateless | Kind::Hop | Kind::Move);
+    marked(program, program.operator_ids().filter(is_undeclared), |id| {
+        consumers[id.index()].iter().copied().filter(passes)
+    })
 }
 
 /// See [`retried_streams`].

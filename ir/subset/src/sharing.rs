@@ -38,6 +38,15 @@ pub struct Accumulator {
     pub monoid: Monoid,
     /// An integer type, or `bool`.
     pub ty: Type,
+    /// Whether it is a sum that panics on overflow.
+    pub(crate) is_checked: bool,
+}
+
+impl Accumulator {
+    /// Returns the name of its merge in certificates and snapshots. A plain `sum` wraps.
+    pub fn merge(&self) -> &'static str {
+        if self.is_checked { "checked sum" } else { self.monoid.name() }
+    }
 }
 
 /// The summary of one variant.
@@ -337,13 +346,17 @@ impl<'a> Reader<'a> {
         }
         let accesses = Accesses::with_links(&self.subset.items, all, links).ok()?;
         let may_overflow = Updates::may_overflow(&updated);
+        let wraps = Updates::wrap(&updated);
+        let mut accumulators = state.accumulators();
+        // Only a stored plan has parts that may overflow, and those have wrapped.
+        accumulators.iter_mut().for_each(|it| it.is_checked = it.monoid == Monoid::Sum && !wraps && !may_overflow);
         Some(Sharing {
             accesses,
             component: *component,
             variants,
-            accumulators: state.accumulators(),
+            accumulators,
             may_overflow,
-            wraps: self.subset.wraps || Updates::wrap(&updated),
+            wraps: wraps || self.subset.wraps,
             misorders_ids,
             may_copy_ids: state.may_share_ids(&self.subset.items),
         })

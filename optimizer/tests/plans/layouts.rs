@@ -52,7 +52,7 @@ fn has_locks(text: &str) -> bool {
 
 #[test]
 fn a_total_behind_locks_is_accumulated() {
-    check_layouts(TOTALS, &[("", at(&[])), ("by_payer", at(&[])), ("total", merged("sum"))]);
+    check_layouts(TOTALS, &[("", at(&[])), ("by_payer", at(&[])), ("total", merged("checked sum"))]);
 }
 
 #[test]

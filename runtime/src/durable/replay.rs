@@ -6,6 +6,7 @@ use crate::disk::File;
 use crate::environment::choose_random;
 use crate::folder::Folder;
 use crate::net::{Net, Target};
+use crate::op::earlier::Semantics;
 use crate::quarantine::Screening;
 use crate::turn::step;
 use crate::turn_log::{Entry, Head, MAGIC, SAID_BYTES, refused};
@@ -93,6 +94,10 @@ impl Replay<'_> {
         head.fits(self.net.cx.plan, self.net.cx.me, self.has_same_forms).map_err(BlockError::Refused)?;
         self.is_foreign = !head.is_current(self.net.cx.plan);
         self.may_have_wrapped = !head.writer().checks_overflow;
+        // The releases without overflow checks are also those whose joins ignore a repeated key.
+        if self.may_have_wrapped {
+            Semantics::JoinsIgnoreRepeats.select();
+        }
         if let Some(lazy) = self.net.cx.storage.lazy_mut() {
             lazy.has_other_plan = head.plan() != self.net.cx.plan.hash || (self.is_foreign && self.node.is_opaque());
         }

@@ -22,7 +22,7 @@ pub(super) fn section(stream: &str) -> String {
 impl Parts<'_> {
     /// Declares the numbers of which each partition has a partial value, for the next call of [`Parts::tables`].
     ///
-    /// Each has its path, its merge (`sum`, `saturating sum`, `max`, `min`, `or` or `and`), and its type.
+    /// Each has its path, its merge (`sum`, `checked sum`, `saturating sum`, `max`, `min`, `or` or `and`), and its type.
     ///
     /// # Errors
     /// Fails if the list cannot be written.
@@ -138,6 +138,9 @@ fn merged(merge: &str, ty: &str, one: Value, other: Value) -> Option<Value> {
             Value::Unsigned(a.wrapping_add(b) << unused_bits >> unused_bits)
         }
         ("sum", Value::Signed(a), Value::Signed(b)) => Value::Signed(a.wrapping_add(b) << unused_bits >> unused_bits),
+        // The total must fit the new type, which may be wider than the saved one.
+        ("checked sum", Value::Unsigned(a), Value::Unsigned(b)) => Value::Unsigned(a.checked_add(b)?),
+        ("checked sum", Value::Signed(a), Value::Signed(b)) => Value::Signed(a.checked_add(b)?),
         ("saturating sum", Value::Unsigned(a), Value::Unsigned(b)) => {
             Value::Unsigned(a.saturating_add(b).min(u128::MAX >> unused_bits))
         }
@@ -183,6 +186,15 @@ mod tests {
     fn partial_values_are_merged_even_if_they_are_equal() {
         assert_eq!(migrated(&[(5, 3), (5, -4), (5, 2)], [BOTH, &[]], 0), Ok((15, 3)));
         assert_eq!(migrated(&[(u8::MAX, 0), (3, 0)], [BOTH, &[]], 1), Ok((2, 0)));
+    }
+
+    #[test]
+    fn a_checked_sum_never_wraps() {
+        let checked: &[[&str; 3]] = &[["0", "checked sum", "u8"]];
+        assert_eq!(migrated(&[(200, 0), (55, 0)], [checked, &[]], 0), Ok((255, 0)));
+        assert!(
+            migrated(&[(200, 0), (56, 0)], [checked, &[]], 0).is_err_and(|why| why.contains("do not fit its type"))
+        );
     }
 
     #[test]

@@ -276,11 +276,11 @@ impl Peers {
         }
     }
 
-    /// Ends this process in place of a live peer that it has declared failed, if it has declared at least two members of that
-    /// peer's cluster failed, and at least half of them.
+    /// Ends this process in place of a live peer that it has declared failed, if it has declared most members of that peer's
+    /// cluster failed, and at least two.
     ///
     /// A channel that has lost messages needs a crash at one of its ends. A process that has lost so many peers was probably cut
-    /// off itself, and would end a healthy majority by refusing it.
+    /// off itself, and would end a healthy majority by refusing it. It stays if its location has no other member to replace it.
     ///
     /// # Errors
     /// Asks the peer to try again, which it does in vain.
@@ -289,13 +289,15 @@ impl Peers {
         if peer.restartable || peer.bond == Bond::Open || peer.check(incarnation) != Err(Refusal::Fenced) {
             return Ok(());
         }
-        let cluster = cx.plan.home(peer.place).process;
-        let is_lost = |other: &&Peer| other.state == State::Failed && cx.plan.home(other.place).process == cluster;
+        let location = |place| cx.plan.home(place).process;
+        let members = |place| cx.plan.processes[usize::from(location(place))].members as usize;
+        let is_lost = |other: &&Peer| other.state == State::Failed && location(other.place) == location(peer.place);
         let lost: BTreeSet<u32> = self.all.iter().filter(is_lost).map(|other| other.place.member).collect();
-        if lost.len() < 2 || 2 * lost.len() < cx.plan.processes[usize::from(cluster)].members as usize {
+        let others = members(peer.place) - usize::from(location(cx.me) == location(peer.place));
+        if members(cx.me) == 1 || lost.len() < 2 || 2 * lost.len() <= others {
             return Ok(());
         }
-        let why = "this process was cut off: it has declared half of a cluster failed, and this member is alive";
+        let why = "this process was cut off: it has declared most of a cluster failed, and this member is alive";
         cx.log.line(Level::Warn, "fenced", &[("peer", &peer.name), ("why", &why)]);
         cx.finish(ExitReason::Fenced(peer.name.clone()));
         Err(Refusal::Stopping)

@@ -15,8 +15,8 @@ pub(crate) enum Semantics {
 thread_local! {
     /// The semantics with which this thread runs operators.
     pub(crate) static SEMANTICS: Cell<Semantics> = const { Cell::new(Semantics::Current) };
-    /// The latest of the earlier semantics under which an operator of this thread would have acted differently.
-    pub(crate) static ALTERNATIVE: Cell<Option<Semantics>> = const { Cell::new(None) };
+    /// Whether a quorum has ignored a vote that [`Semantics::QuorumsForget`] would have counted.
+    pub(crate) static IGNORED_A_VOTE: Cell<bool> = const { Cell::new(false) };
 }
 
 impl Semantics {
@@ -26,11 +26,8 @@ impl Semantics {
         SEMANTICS.get() >= self
     }
 
-    /// Records that an operator would have acted differently under these semantics.
-    #[cold]
-    pub(super) fn would_differ(self) {
-        if !self.applies() {
-            ALTERNATIVE.set(Some(ALTERNATIVE.get().map_or(self, |other| other.min(self))));
-        }
+    /// Selects these semantics for this thread, unless it has earlier ones.
+    pub(crate) fn select(self) {
+        SEMANTICS.set(SEMANTICS.get().max(self));
     }
 }

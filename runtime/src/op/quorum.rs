@@ -1,6 +1,6 @@
 //! Produces each key once, when enough members have sent it.
 
-use super::earlier::Semantics;
+use super::earlier::{IGNORED_A_VOTE, Semantics};
 use super::{Forget, Repeat};
 use crate::sequence::Window;
 use foldhash::HashMap;
@@ -180,7 +180,7 @@ impl<K: Hash + Eq + Clone, V: Voters> Quorum<K, V> {
             return result;
         };
         if self.wanted >= self.members && voters.count() >= self.wanted {
-            Semantics::QuorumsForget.would_differ();
+            IGNORED_A_VOTE.set(true);
         }
         if !voters.add(member) {
             if repeat != Repeat::Allowed {

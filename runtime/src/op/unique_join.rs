@@ -115,7 +115,6 @@ fn add_repeat<K, L, R>(entry: OccupiedEntry<'_, K, Side<L, R>>, element: Side<L,
     if !is_known && (repeat == Repeat::Allowed || Semantics::JoinsIgnoreRepeats.applies()) {
         return;
     }
-    Semantics::JoinsIgnoreRepeats.would_differ();
     // The partners of reported elements are no further violations.
     let is_partner = match entry.get() {
         Side::Conflict(conflict) => matches!(element, Side::Left(_)) == (conflict.lefts.len() < conflict.rights.len()),
@@ -163,7 +162,7 @@ impl<K: Hash + Eq, L, R> Forget<K> for UniqueJoin<K, L, R> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::op::earlier::{ALTERNATIVE, SEMANTICS};
+    use crate::op::earlier::SEMANTICS;
     use crate::op::violation;
 
     const REPEAT: Repeat<'static> = Repeat::Violation("replies");
@@ -201,7 +200,6 @@ mod tests {
     #[test]
     fn a_replay_can_pair_as_earlier_releases_did() {
         assert_eq!(run("abA", REPEAT).0, []);
-        assert_eq!(ALTERNATIVE.take(), Some(Semantics::JoinsIgnoreRepeats));
         SEMANTICS.set(Semantics::JoinsIgnoreRepeats);
         let earlier = run("abA", REPEAT);
         SEMANTICS.set(Semantics::Current);

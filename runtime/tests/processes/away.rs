@@ -7,9 +7,10 @@ use crate::plans::role;
 use std::io::Read;
 use std::os::unix::net::UnixListener;
 use std::time::Duration;
+use suki_runtime::limits::{MAINTENANCE_MS, START_ROUNDS_MAX};
 use suki_runtime::wire::frame;
 use suki_runtime::wire::hello::From;
-use suki_runtime::{ExitReason, Plan, Role};
+use suki_runtime::{ExitReason, Plan, Process, Role};
 
 /// Longer than it once took to be given up for ever.
 const AWAY: Duration = Duration::from_millis(11_000);
@@ -54,11 +55,38 @@ fn a_member_that_was_declared_failed_exits() {
     stop([leader, first]);
 }
 
+/// A leader that has never met a member drops its messages too.
+#[test]
+#[ignore = "slow: waits for timeouts"]
+fn a_member_that_starts_too_late_exits() {
+    let cluster = Cluster::new(&FAN, false);
+    let leader = cluster.start(LEADER_PLACE, Fan::default);
+    let first = cluster.start(echo(0), measuring);
+    std::thread::sleep(Duration::from_millis(u64::from(START_ROUNDS_MAX) * MAINTENANCE_MS));
+    assert_eq!(pump(cluster.client(LEADER_PLACE, CLIENTS, 1), 300).len(), 300);
+    assert_eq!(cluster.counter(LEADER_PLACE, "crashed"), 1);
+    let second = cluster.start(echo(1), measuring);
+    eventually("the member exits", || second.has_ended().then_some(()));
+    assert_eq!(second.ended(), ExitReason::Fenced("leader/0/0".into()));
+    stop([leader, first]);
+}
+
+/// The leader has a standby, which the test does not start.
+static REPLACEABLE: Plan = Plan {
+    processes: &[Process { name: "leader", members: 2, parts: 1 }, Process { name: "echo", members: 2, parts: 1 }],
+    roles: &[
+        Role { members: 2, ..role("leader", Some(0), LEADER) },
+        Role { members: 2, ..role("echo", Some(1), ECHO) },
+        role("clients", None, CLIENTS),
+    ],
+    ..FAN
+};
+
 /// The leader cannot tell two frozen members from being cut off, and must not end both of them when they are back.
 #[test]
 #[ignore = "slow: waits for timeouts"]
 fn a_process_that_has_declared_a_whole_cluster_failed_exits_in_its_place() {
-    let cluster = Cluster::new(&FAN, false);
+    let cluster = Cluster::new(&REPLACEABLE, false);
     let leader = cluster.start(LEADER_PLACE, Fan::default);
     let members = [0, 1].map(|member| cluster.start(echo(member), || Frozen(measuring(), Duration::from_secs(8))));
     let mut client = cluster.client(LEADER_PLACE, CLIENTS, 1);

@@ -10,8 +10,6 @@ use quote::quote;
 pub fn record() -> TokenStream {
     let package = std::env::var("CARGO_PKG_NAME").unwrap_or_default();
     let condition = match stated_checks(&arguments()) {
-        // The library's own protocols are compiled like any other dependency.
-        _ if package == "suki" => return TokenStream::new(),
         Some(true) => return TokenStream::new(),
         Some(false) => None,
         None => Some(quote!(#[cfg(not(debug_assertions))])),

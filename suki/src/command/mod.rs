@@ -153,10 +153,8 @@ fn require_overflow_checks() -> Result<(), Failure> {
     let message = format!(
         "the package `{package}` is compiled without overflow checks, so an overflow would give a wrong answer"
     );
-    let help = format!(
-        "add these lines to the Cargo.toml of the workspace, with the name of the profile that you build:\n\n\
-         [profile.release.package.{package}]\noverflow-checks = true"
-    );
+    let help = "add these lines to the Cargo.toml of the workspace, with the name of the profile that you build:\n\n\
+                [profile.release]\noverflow-checks = true";
     Err(Failure::new(message, help))
 }
 

@@ -63,7 +63,7 @@ impl Placing<'_> {
                 FieldLayout::Partitioned(_) => *kind == FieldKind::Table && is_partitioned != Some(false),
                 FieldLayout::Copied => *kind != FieldKind::Ids && accumulator.is_none() && is_partitioned != Some(true),
                 FieldLayout::Accumulated { merge, ty } => {
-                    accumulator.is_some_and(|it| it.monoid.name() == merge && it.ty.to_string() == *ty)
+                    accumulator.is_some_and(|it| it.merge() == merge && it.ty.to_string() == *ty)
                 }
                 FieldLayout::Ids => *kind == FieldKind::Ids,
                 _ => false,

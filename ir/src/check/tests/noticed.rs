@@ -145,6 +145,22 @@ fn a_unique_input_must_declare_its_retries() {
 }
 
 #[test]
+fn undeclared_retries_pass_stateless_operators() {
+    let found = |steps: &str| {
+        let (program, _) = parse(&format!(
+            r#"process a; process b; external clients; let asked = clients.input::<u64>("in").send(a);
+            #[unique(1)] let later = asked.{steps}; clients.output("out", later.send(a));
+            workload {{ drive("in", |id, _| id); answer("in", "out", |x, y| x == y); retry_after(1s); }}"#
+        ));
+        let later = program.operators.iter().position(|it| !it.facts.is_empty()).expect("it has the fact");
+        let is_refused = infer(&program).1.iter().any(|found| found.code == crate::Code::NoRetries);
+        (is_refused, crate::check::streams_with_copies(&program)[later])
+    };
+    assert_eq!(found("map(|it| it).send(b)"), (true, true));
+    assert_eq!(found("unique().send(b)"), (false, false));
+}
+
+#[test]
 fn a_program_that_recovers_may_have_unresolved_names() {
     let (program, errors) = parse(r#"process a; let _all = missing.persist_to("log").union(a.recover::<u64>("log"));"#);
     assert!(!errors.is_empty());

@@ -71,7 +71,12 @@ impl Part {
         match &self.kind {
             Kind::Group(fields) => fields.iter().flat_map(|(_, part)| part.accumulators()).collect(),
             Kind::Accumulator(monoid) => {
-                vec![crate::Accumulator { field: self.name.clone(), monoid: *monoid, ty: self.ty.clone() }]
+                vec![crate::Accumulator {
+                    field: self.name.clone(),
+                    monoid: *monoid,
+                    ty: self.ty.clone(),
+                    is_checked: false,
+                }]
             }
             _ => Vec::new(),
         }

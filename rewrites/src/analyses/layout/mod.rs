@@ -74,10 +74,8 @@ fn layout(tracers: &[Tracer<'_>; 2], scan: OperatorId, has_locks: bool) -> Optio
     }
     fields.extend(unescaped(&tables).into_iter().map(|(table, at)| (table.join("."), FieldLayout::Partitioned(at))));
     for number in accumulators {
-        fields.insert(
-            number.field,
-            FieldLayout::Accumulated { merge: number.monoid.name().into(), ty: number.ty.to_string() },
-        );
+        let layout = FieldLayout::Accumulated { merge: number.merge().into(), ty: number.ty.to_string() };
+        fields.insert(number.field, layout);
     }
     Some(Layout { fields, hashed })
 }

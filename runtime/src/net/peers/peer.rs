@@ -153,6 +153,8 @@ impl Peer {
     pub fn remembered(&self) -> u64 {
         match (self.state, self.met) {
             (State::Failed, Some(met)) => !met,
+            // It must refuse the hello, so that it connects itself and learns that it has failed.
+            (State::Failed, None) if self.bond != Bond::Open => u64::MAX,
             (_, met) => met.unwrap_or(0),
         }
     }
@@ -161,9 +163,8 @@ impl Peer {
     ///
     /// Two processes may have declared each other failed. One of them still connects, so that it is refused and exits.
     pub fn may_come(&self) -> bool {
-        self.state != State::Failed
-            || ((self.restartable || self.is_dialled) && !self.family)
-            || self.bond == Bond::Open
+        let connects = if self.restartable { self.met.is_some() } else { self.is_dialled };
+        self.state != State::Failed || (connects && !self.family) || self.bond == Bond::Open
     }
 
     /// Continues the session with `incarnation`, which has received everything before `position`, or begins it.
