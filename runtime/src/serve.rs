@@ -255,6 +255,9 @@ pub(crate) async fn start(
         types.check_partitions(plan, me, data, &node.log_keys(), options.durable)?;
     }
     let (journal, recovered) = Journal::open(plan, me, options.data.as_deref(), options.durable, &node.log_keys())?;
+    if let Some(data) = options.data.as_deref().filter(|_| !plan.logs.is_empty()) {
+        crate::data_directory::protect(data);
+    }
     let mut net = Net::new(plan, me, random_id(), options.flush, journal);
     net.peers.agree(&net.cx, node.forms());
     net.cx.message_limit = Some(options.message_bytes());

@@ -146,8 +146,8 @@ fn the_results_of_one_element_are_blamed_before_an_unused_combiner() {
         let moves = clients.input::<(u64, u64)>("moves").send(server);
         #[rate(0.00001)] let audits = clients.input::<u64>("audits").send(server);
         let balances = moves.flat_map(|(_, (a, b))| [(a % 4, -1i64), (b % 4, 1i64)]).unordered().key_by(|(k, _)| *k)
-            .fold(|| 0i64, #[commutative] |sum, (_, x)| *sum += x);
-        let total = balances.snapshot(turn).entries().fold(|| 0i64, #[commutative] |sum, (_, x)| *sum += x);
+            .fold(|| 0i64, #[commutative] |sum, (_, x)| *sum = sum.wrapping_add(x));
+        let total = balances.snapshot(turn).entries().fold(|| 0i64, #[commutative] |sum, (_, x)| *sum = sum.wrapping_add(x));
         clients.output("totals", audits.batch(turn).cross_singleton(total).map(|((c, _), v)| (c, *v)).all_ticks());"#;
     check("audit", text, [".unordered()", ""], "let balances", ["all results of one element", "unordered()"]);
 }

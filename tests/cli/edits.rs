@@ -46,7 +46,7 @@ fn the_printed_diff_applies_and_brings_its_gain() {
     let ordered = TABLE.replace(".unordered()", "");
     assert_eq!(patched("lines", &ordered), TABLE);
     assert_eq!(patched("crlf", &ordered.replace('\n', "\r\n")), TABLE.replace('\n', "\r\n"));
-    let with_cr = |text: &str| text.replace(";\n", "; // a\rb\n");
+    let with_cr = |text: &str| text.replace(";\n", "; /* a\rb */\n");
     assert_eq!(patched("cr", &with_cr(&ordered)), with_cr(TABLE));
     assert_eq!(patched("only_cr", &ordered.replace('\n', "\r")), TABLE.replace('\n', "\r"));
     patched("statement", &ordered.replace("let replies", "#[selectivity(1.0)]\nlet replies"));

@@ -16,7 +16,7 @@ fn a_split_that_lets_a_watermark_overtake_its_data_is_replaced() {
 }
 
 #[test]
-fn a_partitioned_quorum_that_computes_its_own_watermark_is_kept() {
+fn a_partitioned_quorum_that_computes_its_own_watermark_is_replaced() {
     let (plan, is_replaced) = recheck(include_str!("stored/majority.plan"));
-    assert!(!is_replaced && plan.contains(".replicate("), "{plan}");
+    assert!(is_replaced && !plan.contains(".replicate("), "{plan}");
 }

@@ -70,7 +70,11 @@ impl State {
         let (replies_join_key, replies_join_value) = replies_map_2;
         if let Some(replies_join) = self
             .replies_join
-            .left(replies_join_key, replies_join_value)
+            .left(
+                replies_join_key,
+                replies_join_value,
+                suki_runtime::op::Repeat::Violation("replies_join"),
+            )
         {
             self.on_replies_join_element(replies_join, outputs);
         }
@@ -87,13 +91,26 @@ impl State {
         let ready_key = closures::ready(ready_vote);
         if let Some(ready) = self
             .ready
-            .vote_at(&(), ready_key, ready_member.index(), true, |ready_new_key| {})
+            .vote_at(
+                &(),
+                ready_key,
+                ready_member.index(),
+                Some(suki_runtime::op::Repeat::Violation("ready")),
+                |ready_new_key| {},
+            )
         {
             // voting.ir:20 .map(|id| (id, ()))
             let replies_map = closures::replies_map(ready);
             // voting.ir:20 .join(ready.map(|id| (id, ())))
             let (replies_join_key, replies_join_value) = replies_map;
-            if let Some(replies_join) = self.replies_join.right(replies_join_key, ()) {
+            if let Some(replies_join) = self
+                .replies_join
+                .right(
+                    replies_join_key,
+                    (),
+                    suki_runtime::op::Repeat::Violation("replies_join"),
+                )
+            {
                 self.on_replies_join_element(replies_join, outputs);
             }
         }

@@ -110,8 +110,7 @@ fn merges(rare: &str) -> Option<String> {
     let gathering = with_sharing(COUNTS, rare, |sharing| sharing.gathering(&event("Report")))??;
     let operators = gathering.operators(&Ty::path("Out"), LocationId(0), 2);
     let text = operators.iter().flat_map(|it| it.op.closures()).last()?.text().to_string();
-    let words =
-        [("wrapping_add", "sum"), ("*part > ", "max"), ("if *part < ", "min"), ("is_some", "least"), ("&=", "and")];
+    let words = [("+= *part", "sum"), ("*part > ", "max"), ("if *part < ", "min"), ("is_some", "least"), ("&=", "and")];
     let operation = |merge: &str| words.iter().find(|(code, _)| merge.contains(code)).map(|(_, name)| *name);
     Some(Vec::from_iter(text.split("if let (1").filter_map(operation)).join(" "))
 }

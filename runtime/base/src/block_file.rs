@@ -367,7 +367,7 @@ pub fn lock(path: &Path) -> Result<FileLock, BlockError> {
 /// [`BlockError::Locked`] while another process has it.
 pub fn open_locked(path: &Path) -> Result<File, BlockError> {
     let folder = path.parent().unwrap_or(Path::new("."));
-    crate::data_directory::create_folder(folder)?;
+    crate::new_directory::create_folder(folder)?;
     let file = File::new(path, Access::UpdateOrCreate)?;
     match file_lock::try_lock(&file) {
         Err(error) if error.kind() == ErrorKind::WouldBlock => return Err(BlockError::Locked),

@@ -1,5 +1,6 @@
 //! Creates data directories, whose state only their owner can read.
 
+use crate::new_directory::create_synced;
 use crate::rejoin::Identity;
 use crate::stored::log_file::PROGRAMS;
 use crate::{disk, service_id, stage, start_record};
@@ -44,23 +45,6 @@ fn is_own(entry: &Path) -> bool {
     let is_folder = || ["lock", Identity::FILE].iter().any(|file| disk::exists(&entry.join(file)));
     let is_of_process = has_member && (is_log || start_record::is_record(entry) || is_folder());
     is_of_process || DIRECTORIES.contains(&name) || OTHERS.contains(&name)
-}
-
-fn create_synced(data: &Path) -> io::Result<()> {
-    data.parent().map_or(Ok(()), disk::create_dir_all)?;
-    disk::create_private_dir_all(data)?;
-    // An empty directory is new, or its creator may have been killed before this sync.
-    if disk::list(data).is_ok_and(|entries| entries.is_empty()) {
-        disk::sync_ancestors(data)?;
-    }
-    Ok(())
-}
-
-/// Creates a private `folder` and its parent, as far as they are missing.
-#[doc(hidden)]
-pub fn create_folder(folder: &Path) -> io::Result<()> {
-    folder.parent().map_or(Ok(()), create_synced)?;
-    disk::create_private_dir_all(folder)
 }
 
 #[cfg(test)]

@@ -203,9 +203,6 @@ impl Journal {
             journal.logs.push(open);
             recovered.logs.push(elements);
         }
-        if let Some(data) = folder.filter(|_| journal.logs.iter().any(Option::is_some)) {
-            crate::data_directory::protect(data);
-        }
         Ok((journal, recovered))
     }
 

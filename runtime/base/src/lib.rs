@@ -56,6 +56,8 @@ pub mod membership;
 #[doc(hidden)]
 pub mod msgpack;
 #[doc(hidden)]
+pub mod new_directory;
+#[doc(hidden)]
 pub mod notice;
 #[doc(hidden)]
 pub mod options;

@@ -9,11 +9,12 @@ use crate::folder::Folder;
 use crate::stored::log_file::{PROGRAMS, program};
 use crate::turn_log::Head;
 use crate::turn_log::writer::own_executable;
-use crate::{Place, Plan, Recovered, data_directory};
+use crate::{Place, Plan, Recovered};
 use rustix::io::Errno;
 use rustix::process::{Pid, test_kill_process};
 use std::io;
 use std::path::{Path, PathBuf};
+use suki_runtime_base::new_directory;
 
 /// The prefix of a copy that is being written; the process id follows.
 const PART: &str = "part-";
@@ -60,7 +61,7 @@ fn remove_unused(data: &Path, own: &Head) {
 /// Has a file written beside its place, and moves it there.
 fn put(path: &Path, write: impl FnOnce(&Path) -> io::Result<File>) -> io::Result<()> {
     let folder = path.parent().unwrap_or(path);
-    data_directory::create_folder(folder)?;
+    new_directory::create_folder(folder)?;
     // What processes have left that were killed here would fill the disk after some starts.
     for entry in disk::list(folder)? {
         let pid = entry.file_name().and_then(|name| Pid::from_raw(name.to_str()?.strip_prefix(PART)?.parse().ok()?));

@@ -91,7 +91,8 @@ mod tests {
         let (stored, problems) = suki_ir::parse(stored);
         assert!(problems.is_empty(), "{problems:?}");
         let flow = rebuilt(&stored, &|| crate::build(visits));
-        flow.inspect(|flow| assert_eq!(flow.program.without_inert_facts().to_string(), stored.to_string())).is_some()
+        let text = |program: &Program| program.without_inert_facts().to_string();
+        flow.inspect(|flow| assert_eq!(text(&flow.program), text(&stored))).is_some()
     }
 
     #[test]

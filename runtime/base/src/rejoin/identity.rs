@@ -101,7 +101,7 @@ impl Identity {
             let error = io::Error::new(ErrorKind::AlreadyExists, "the folder already belongs to a member");
             return Err(named(folder.path(), &error));
         }
-        let created = crate::data_directory::create_folder(folder.path()).and_then(|()| disk::sync_directory(data));
+        let created = crate::new_directory::create_folder(folder.path()).and_then(|()| disk::sync_directory(data));
         created.map_err(|error| named(folder.path(), &error))?;
         self.write(data, process)
     }

@@ -25,7 +25,8 @@ fn monitoring_beyond_loopback_needs_a_secret() {
         router.address = Some(address);
         router.proxy = Some(proxy::Proxy::new("for-calls".into(), Some("for-metrics".into())));
         let (method, path) = request.split_once(' ').expect("it has both");
-        let request = hyper::Request::builder().method(method).uri(path).header(name, value);
+        let request =
+            hyper::Request::builder().method(method).uri(path).header("host", "localhost").header(name, value);
         let request = request.body(Content::text("7")).expect("it is valid");
         runtime.block_on(router.respond(request)).status().as_u16()
     };

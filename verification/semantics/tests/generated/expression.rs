@@ -248,6 +248,7 @@ impl Scope {
         let appended = match (call.method.to_string().as_str(), &arguments[..]) {
             ("clone" | "get" | "index", []) => return Ok(receiver),
             ("len", []) => return Ok(Value::number(receiver.items().len() as u64)),
+            ("wrapping_add", [other]) => return Ok(Value::number(number(&receiver).wrapping_add(number(other)))),
             ("max", [other]) => return Ok(receiver.max(other.clone())),
             ("then_some", [value]) if receiver == Value::Bool(true) => return Ok(Value::some(value.clone())),
             ("then_some", [_]) => return Ok(Value::Option(None)),

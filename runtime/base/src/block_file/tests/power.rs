@@ -80,7 +80,7 @@ fn truncated_bytes_survive_beside_the_file() {
 fn every_sync_is_needed() {
     let sources = [
         ("block_file.rs", include_str!("../../block_file.rs")),
-        ("data_directory.rs", include_str!("../../data_directory.rs")),
+        ("new_directory.rs", include_str!("../../new_directory.rs")),
     ];
     assert_syncs_are_needed(&[BEGIN, CUT, APPEND], &sources);
 }
