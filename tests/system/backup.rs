@@ -39,14 +39,14 @@ fn sales(shop: &Compiled, dir: &str) -> Vec<u64> {
     sales
 }
 
-/// Returns the contents of all files below `dir`.
+/// Returns the contents of all files below `dir`, except the list of names that git ignores.
 fn contents(dir: impl AsRef<Path>) -> BTreeMap<PathBuf, Vec<u8>> {
     let paths = std::fs::read_dir(dir).expect("it is there").map(|entry| entry.expect("an entry").path());
     let read = |path: PathBuf| match path.is_dir() {
         true => contents(path),
         false => BTreeMap::from([(path.clone(), std::fs::read(path).expect("it can be read"))]),
     };
-    paths.flat_map(read).collect()
+    paths.filter(|path| !path.ends_with(".gitignore")).flat_map(read).collect()
 }
 
 /// Runs a shop that sells each item once, and ends it with `signal`.

@@ -106,7 +106,10 @@ fn one_location_can_be_durable_alone() {
     let program = [file, "--plan", "source", "--seconds", "2", "--kill", "store/0/0", "--data", state];
     let report = ran(&program);
     assert_all_answered(&report, "");
-    assert_eq!(names_in(state, ""), ["plan.ir", "plan.manifest", "programs", "store-0-0", "store-0-0.started"]);
+    assert_eq!(
+        names_in(state, ""),
+        [".gitignore", "plan.ir", "plan.manifest", "programs", "store-0-0", "store-0-0.started"]
+    );
 }
 
 #[test]
