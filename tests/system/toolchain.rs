@@ -51,7 +51,9 @@ fn a_panic_aborts_the_load_driver() {
         impl Drop for Witness { fn drop(&mut self) { panic!("the stack was unwound") } }
         fn fail() -> u8 { let _witness = Witness; panic!("no request") }
         workload { drive("n", |_, _| fail()); }"#;
-    let program = format!("{PROGRAM}{workload}");
+    // A program with guards would unwind.
+    let program =
+        format!("{PROGRAM}{workload}").replace("suki_runtime::poison::catch(compute).is_none()", "compute() == 0");
     write(folder.join("settings.ir"), program);
     let mut runner = command(&["run", "settings.ir", "--plan", "source", "--build", "dev", "--requests", "1"]);
     for backtrace in ["0", "1"] {

@@ -3,6 +3,7 @@
 //! Its path is short, because the path of a Unix socket is limited to about 100 bytes. If the supervisor is killed, its
 //! processes remove the directory. If there were none yet, the next run does.
 
+use crate::migration::commit;
 use crate::{Error, IoContext, Manifest, Result};
 use rustix::io::Errno;
 use rustix::process::{Pid, getpid, test_kill_process};
@@ -59,6 +60,7 @@ impl RunDirectory {
             return Err(Error::SameDirectory(both.clone()));
         }
         data.as_deref().map_or(Ok(()), crate::backup::check_startable)?;
+        data.as_deref().map_or(Ok(()), check_reserved_names)?;
         let parent = Self::parent();
         remove_abandoned(&parent);
         let path = create_private(&parent).context("create a directory in", &parent)?;
@@ -225,7 +227,20 @@ pub fn socket_directory(preferred: PathBuf, name: &str) -> PathBuf {
 /// Fails if a run is using the data directory `data`.
 pub fn check_unused(data: &Path) -> Result<()> {
     crate::backup::check_startable(data)?;
+    check_reserved_names(data)?;
     if disk::is_dir(data) { lock_directory(data).map(drop) } else { Ok(()) }
+}
+
+/// Fails if `data` is not a data directory yet, but has an entry that one would overwrite or delete.
+fn check_reserved_names(data: &Path) -> Result<()> {
+    let has_processes = process_directories(data).is_ok_and(|all| !all.is_empty());
+    if has_processes || disk::exists(&data.join(MANIFEST)) || commit::has_state(data) {
+        return Ok(());
+    }
+    let reserved = [PLAN, crate::backup::SERVICE_ID, commit::NEXT, commit::BEFORE, commit::PROGRAMS];
+    let Some(name) = reserved.into_iter().find(|name| disk::exists(&data.join(name))) else { return Ok(()) };
+    let why = format!("it has an entry `{name}`, which would be replaced; move that away, or choose another directory");
+    Err(io::Error::other(why)).context("keep the state in", data)
 }
 
 /// Fails if a process has lost its folder in `data`. Another plan or version would otherwise start without that state.
@@ -358,6 +373,20 @@ fn drops_in(bin: &Path) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_new_data_directory_replaces_no_file_of_the_user() {
+        for name in ["plan.ir", "service", "next", "before", "programs"] {
+            let data = tempfile::tempdir().expect("a directory");
+            std::fs::write(data.path().join("notes"), "mine").expect("it is new");
+            check_unused(data.path()).expect("other names are free");
+            std::fs::write(data.path().join(name), "mine").expect("it is new");
+            let refusal = check_unused(data.path()).expect_err("the name is reserved").to_string();
+            assert!(refusal.contains(&format!("`{name}`")), "{refusal}");
+            std::fs::write(data.path().join(MANIFEST), "{}").expect("it is new");
+            check_unused(data.path()).expect("a data directory has these names");
+        }
+    }
     use std::os::unix::fs::PermissionsExt;
 
     #[test]

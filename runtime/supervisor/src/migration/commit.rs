@@ -16,7 +16,7 @@ use suki_runtime_base::{disk, start_record};
 pub(crate) const MARKER: &str = "upgrading";
 const DELETING: &str = "family ";
 /// The staging directory for migrated state.
-pub(super) const NEXT: &str = "next";
+pub(crate) const NEXT: &str = "next";
 /// The rollback copy.
 pub(crate) const BEFORE: &str = "before";
 /// The executables that wrote the state, which are needed until it is drained.
@@ -222,6 +222,11 @@ pub(crate) fn is_state(path: &Path) -> bool {
         Ok(entries) => entries.iter().any(|entry| name(entry).starts_with("turns.")),
         Err(_) => name(path).contains(".log") || name(path) == STAGE_FILE || start_record::is_record(path),
     }
+}
+
+/// Returns whether a service has begun to use the directory `data`, as far as its state shows.
+pub(crate) fn has_state(data: &Path) -> bool {
+    disk::list(data).is_ok_and(|all| all.iter().any(|entry| is_state(entry) || entry.ends_with(MARKER)))
 }
 
 fn remove(folder: &Path) -> io::Result<()> {

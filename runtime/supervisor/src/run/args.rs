@@ -1,6 +1,6 @@
 //! The flags of `run`. Their comments are the help of both command lines.
 
-use crate::directory::{check_folders, entries};
+use crate::directory::check_folders;
 use crate::migration::commit;
 use crate::{ALL, Ending, Error, Fault, Manifest, Result, RunDirectory, StreamChanges, check_unused, http_address};
 use std::path::PathBuf;
@@ -187,9 +187,7 @@ impl RunArgs {
     /// # Errors
     /// Returns the message and its fix.
     pub fn check_restartable(&self, unmarked: &[String]) -> Result<(), (String, &'static str)> {
-        let is_data = |entry: &PathBuf| commit::is_state(entry) || entry.ends_with(commit::MARKER);
-        let is_new = |data: &PathBuf| !entries(data).is_ok_and(|all| all.iter().any(is_data));
-        if unmarked.is_empty() || !self.is_service() || !self.data.as_ref().is_some_and(is_new) {
+        if unmarked.is_empty() || !self.is_service() || self.data.as_deref().is_none_or(commit::has_state) {
             return Ok(());
         }
         let names = unmarked.join("`, `");
