@@ -6,7 +6,8 @@ use suki_ir::{Kind, LocationId, Program};
 
 /// Returns the names of the locations that share a channel with a durable one, and lose their state when a run ends.
 ///
-/// Their durable peers refuse them in the next run. They accept a location that uses `recover` or is `#[rejoin]`.
+/// Their durable peers refuse them in the next run. They accept a location that uses `recover` or is `#[rejoin]`, and
+/// `#[rejoin]` members begin a new session with any peer.
 pub fn unmarked_peers(program: &Program) -> Vec<String> {
     if !program.names_durable() {
         return Vec::new();
@@ -20,7 +21,7 @@ pub fn unmarked_peers(program: &Program) -> Vec<String> {
     for id in program.operator_ids().filter(|id| program.operator(*id).op.kind() == Kind::Hop) {
         let Some(input) = program.operator(id).inputs.first() else { continue };
         let ends = [*input, id].map(|end| program.family(streams[end.index()].at));
-        if ends.iter().any(|at| program.is_durable(*at)) {
+        if ends.iter().any(|at| program.is_durable(*at) && !program.location(*at).wishes.rejoin) {
             names.extend(ends.into_iter().filter(|at| is_refused(*at)).map(|at| program.location(at).name.clone()));
         }
     }
@@ -51,6 +52,8 @@ mod tests {
     fn locations_that_can_restart_are_not_named() {
         check("process front; process store;", "", &[]);
         check("#[durable] process front; #[durable] process store; process idle;", "", &[]);
+        let copies = r#"clients.output("copies", asked.broadcast(copies).send(front).map(|x| x.1));"#;
+        check("process front; process store; #[rejoin] #[durable] cluster copies[1];", copies, &[]);
         let log = r#"let log = asked.map(|x| x.1).persist_to("log").union(front.recover::<u64>("log"));"#;
         check("process front; #[durable] process store;", log, &[]);
     }
