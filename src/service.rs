@@ -6,6 +6,7 @@ pub mod choice;
 pub mod cluster;
 pub mod compiled;
 pub mod counters;
+pub mod deletion;
 mod inexact;
 pub mod migration;
 pub mod origin;

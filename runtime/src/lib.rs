@@ -8,7 +8,7 @@
 //! - The event loop: `serve` passes the messages that have arrived to a [`Node`], which handles them in a `turn` and sends through [`Net`].
 //!   `process` is the state that its tasks share, and [`ask`] sends requests to other programs.
 //! - The state of operators: [`op`], [`lattice`], [`sequence`] and [`hashed`]. [`guard`] checks partitioned state, and [`poison`] rolls
-//!   back a request that panics.
+//!   back a request that panics. `initial_state` recognizes a state that is back at its initial value.
 //! - Durability: `turn_log` is the write-ahead log, [`keep`](mod@keep) saves and loads state, and `durable` recovers and migrates it. [`answers`]
 //!   logs what files and external programs return.
 //! - Services: their [`clock`], the [`watchdog`] for methods, and [`service_metrics`].
@@ -36,6 +36,7 @@ mod durable;
 pub mod guard;
 pub mod hashed;
 pub mod host;
+mod initial_state;
 pub mod keep;
 pub mod lattice;
 #[doc(hidden)]

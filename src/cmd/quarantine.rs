@@ -1,8 +1,8 @@
 //! `suki-opt quarantine`: lists and skips the messages that crash durable processes.
 
-use super::undeploy::{confirm_deletion, describe};
 use crate::problem::Problem;
 use crate::service::cluster;
+use crate::service::deletion::{confirm_deletion, describe};
 use crate::service::target::Target;
 use crate::text::did_you_mean;
 use crate::ui::{Paint, Render, Ui};

@@ -2,10 +2,11 @@
 
 use crate::problem::Problem;
 use crate::service::cluster::{self, ClusterArgs};
+use crate::service::deletion::{confirm_deletion, describe};
 use crate::text::counted;
 use crate::ui::Ui;
 use suki_codegen::deploy::Deployment;
-use suki_deploy::{Deployed, Error, JobState, Kubectl};
+use suki_deploy::{Deployed, Error, JobState};
 use suki_supervisor::StopSignal;
 
 /// Remove a deployment from Kubernetes; the data of a service is retained unless --delete-data is given
@@ -72,20 +73,4 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
         false => format!("removed {target}; its data is retained in {volumes} for the next `deploy`"),
     });
     Ok(())
-}
-
-/// Names a deployment with its namespace and its context.
-pub(super) fn describe(name: &str, kubectl: &Kubectl) -> String {
-    let cluster = kubectl.context.as_ref().map_or("this pod's cluster".into(), |name| format!("the context `{name}`"));
-    format!("{name} in the namespace `{}` of {cluster}", kubectl.namespace)
-}
-
-/// Fails unless the user agrees on a terminal to delete `what`.
-pub(super) fn confirm_deletion(what: &str, ui: &Ui) -> Result<(), Problem> {
-    match ui.confirm(&format!("Delete {what}? This cannot be undone.")) {
-        Some(true) => Ok(()),
-        Some(false) => Err(Problem::could_not_run("the deletion was not confirmed, so nothing has changed")),
-        None => Err(Problem::could_not_run(format!("cannot delete {what} without a confirmation"))
-            .help("nothing has changed. Run the command in a terminal; a script can pass --yes")),
-    }
 }

@@ -37,9 +37,14 @@ fn advised_commands_get_their_values_from_command_line() {
     assert!(found.is_empty(), "build these commands with `CommandLine`:\n{}", found.join("\n"));
 }
 
+/// `inspect.rs` advises nothing. It runs a command in a pod after the user has confirmed it.
 #[test]
 fn only_the_refusal_of_a_deletion_mentions_yes() {
-    forbid(&command_sources(&["cmd/undeploy.rs"]), &["--yes"], "pasted advice must ask before it deletes data");
+    forbid(
+        &command_sources(&["service/deletion.rs", "deploy/src/inspect.rs"]),
+        &["--yes"],
+        "pasted advice must ask before it deletes data",
+    );
 }
 
 /// `child.rs` starts the processes that end when their input closes, and `job.rs` has a method called `spawn`.

@@ -5,7 +5,7 @@
 use super::handlers::{decoded, encoded};
 use super::sections::Saved;
 use super::{KeepError, Mode, Parts, Savable, SectionHeader, Unsavable};
-use crate::op::Initial;
+use crate::initial_state::Initial;
 use crate::wire::named::Verbatim;
 use serde::Serialize;
 use serde::de::DeserializeOwned;

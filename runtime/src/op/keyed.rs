@@ -1,6 +1,6 @@
 //! One state for each key.
 
-use super::initial::Initial;
+use crate::initial_state::Initial;
 use foldhash::HashMap;
 use serde::Serialize;
 use std::hash::Hash;

@@ -11,7 +11,6 @@ mod delta;
 pub(crate) mod earlier;
 mod groups;
 mod in_order;
-mod initial;
 mod join;
 mod keyed;
 mod quorum;
@@ -28,8 +27,6 @@ pub use delta::Delta;
 pub use groups::Groups;
 #[doc(hidden)]
 pub use in_order::InOrder;
-#[cfg(feature = "durable")]
-pub(crate) use initial::Initial;
 pub use join::Join;
 pub use keyed::Keyed;
 pub use quorum::{Many, Quorum, Voters};
