@@ -237,7 +237,7 @@ fn check_reserved_names(data: &Path) -> Result<()> {
     if has_processes || disk::exists(&data.join(MANIFEST)) || commit::has_state(data) {
         return Ok(());
     }
-    let reserved = [PLAN, crate::backup::SERVICE_ID, commit::NEXT, commit::BEFORE, commit::PROGRAMS];
+    let reserved = [PLAN, crate::request::SERVICE, commit::NEXT, commit::BEFORE, commit::PROGRAMS];
     let Some(name) = reserved.into_iter().find(|name| disk::exists(&data.join(name))) else { return Ok(()) };
     let why = format!("it has an entry `{name}`, which would be replaced; move that away, or choose another directory");
     Err(io::Error::other(why)).context("keep the state in", data)

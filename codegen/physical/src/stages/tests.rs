@@ -126,7 +126,7 @@ fn elements_that_a_local_tick_holds_back_are_reported() {
     assert_eq!(holders(filtered)[0]["holder"]["name"], "all");
     assert_eq!(holders("let out = x.union(x.defer_tick());"), Value::Null);
     assert_eq!(found[0]["holder"]["is_lost"], true);
-    for state in [filtered, "let out = x.join(x.defer_tick()).map(|(key, (new, old))| (key, new + old));"] {
+    for state in [filtered, "let out = x.defer_tick().unique();"] {
         assert_eq!(holders(state)[0]["holder"]["is_lost"], false, "{state}");
     }
 }
