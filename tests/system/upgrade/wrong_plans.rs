@@ -58,7 +58,7 @@ fn a_plan_that_syncs_too_little_is_replaced_with_its_data() {
     };
     // The release that made this plan needed no `#[accept]`. The data directory gets the plan without them below.
     let accepted = suki_ir::check::with_losses_accepted(&suki_ir::parse(&read(&plan)).0);
-    let mut service = serve(&scratch("unsynced_plan.ir", accepted.to_string()), &data);
+    let mut service = serve(scratch("unsynced_plan.ir", accepted.to_string()), &data);
     assert!((0..20).all(|item| is_found(&service, item, true)));
     service.stop(Signal::INT);
     let certificate = serde_json::from_str(&read(&certificate)).expect("it is JSON");
