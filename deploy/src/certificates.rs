@@ -37,7 +37,7 @@ fn issue_with(
     let authority = open_authority(&out.join("ca"))?;
     let days = days.min(days_left(&authority, &out.join("ca").display().to_string())?);
     for identity in identities {
-        let name = directory(identity);
+        let name = Identity::directory(&identity.name);
         // The host names serve scrapers that read the metrics over HTTPS.
         let hosts = [name.replace('_', "-").to_ascii_lowercase(), "localhost".into()];
         let issued = authority.issue(std::slice::from_ref(&identity.uri), &hosts, days)?;
@@ -53,11 +53,6 @@ pub(crate) fn days_left(authority: &Authority, location: &str) -> Result<u32> {
         0 => Err(Error::Authority { location: location.into(), cause: "it has expired".into() }),
         days => Ok(days),
     }
-}
-
-/// Returns the name of the subdirectory for an identity.
-pub fn directory(identity: &Identity) -> String {
-    Identity::directory(&identity.name)
 }
 
 fn open_authority(dir: &Path) -> Result<Authority> {

@@ -11,7 +11,7 @@ use crate::ui::{Paint, Render, Ui, json};
 use serde::Serialize;
 use std::path::{Path, PathBuf};
 use suki_codegen::{Identity, Manifest, identities, metrics_identity};
-use suki_deploy::certificates::{directory, files};
+use suki_deploy::certificates::files;
 use suki_runtime_base::data_directory::private;
 
 /// Create or renew the TLS certificates with which a program's processes and clients authenticate each other
@@ -88,7 +88,7 @@ struct Entry {
 
 impl Entry {
     fn of(identity: &Identity) -> Self {
-        Self { folder: directory(identity), name: identity.uri.clone() }
+        Self { folder: Identity::directory(&identity.name), name: identity.uri.clone() }
     }
 }
 

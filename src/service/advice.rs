@@ -9,7 +9,7 @@ use suki_supervisor::{CommandLine, DELEGATED_VARIABLE};
 
 static SUBJECT: LazyLock<Mutex<Subject>> = LazyLock::new(Mutex::default);
 
-/// What a command works on, as far as that is known.
+/// The target of the running command. A field is empty until the command has recorded it.
 #[derive(Debug, Default)]
 pub struct Subject {
     /// The kubectl context.

@@ -197,7 +197,8 @@ impl Ui {
             MessageFormat::Json => json::diagnostic(sources, diagnostic),
             MessageFormat::Short => {
                 let (name, place) = place::in_file(sources, diagnostic.span);
-                let (level, code) = (level(diagnostic.severity), diagnostic.code.as_str());
+                let level = level(diagnostic.severity);
+                let code = diagnostic.code.as_str();
                 let (line, column) = (place.line, place.column);
                 format!("{name}:{line}:{column}: {level}[{code}]: {}", diagnostic.message)
             }

@@ -79,7 +79,8 @@ fn a_repeated_unique_key_is_reported_and_gets_no_foreign_reply() {
         r#"{"port":"orders","client":1,"value":[{"number":7,"customer":10},{"number":7,"customer":11}],"wait":true}"#,
         r#"{"port":"orders","client":2,"value":[{"number":7,"customer":20}]}"#,
     ];
-    let (file, script) = (scratch("repeated.ir", text), scratch("repeated.jsonl", lines.join("\n")));
+    let file = scratch("repeated.ir", text);
+    let script = scratch("repeated.jsonl", lines.join("\n"));
     let run = run(&mut runner(&[utf8(&file), "--plan", "source", "--script", utf8(&script)]));
     assert_eq!((run.code, run.stdout.as_str()), (1, "{\"port\":\"receipts\",\"client\":2,\"value\":20}\n"), "{run:?}");
     assert!(run.stderr.contains("`replies` has received a key again"), "{run:?}");

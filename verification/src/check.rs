@@ -101,7 +101,8 @@ fn verdict(
     if !(1..=FORMAT_VERSION).contains(&certificate.version) {
         return Err(vec![Refusal::Version { found: certificate.version }]);
     }
-    let (source, plan) = (&source.without_inert_facts(), &plan.without_inert_facts());
+    let source = &source.without_inert_facts();
+    let plan = &plan.without_inert_facts();
     // What closures cost is no part of what they do: a plan may have learnt it from a profile.
     let (source, plan) = (&*without_costs(source), &*without_costs(plan));
     if let Some((split, replaced)) = handlers::apply(source, plan, layouts)? {

@@ -21,7 +21,8 @@ use syn::visit::Visit;
 /// than in that release, so that its stored state is migrated once more. So has a plan that locks many keys, because the replay of
 /// that release's logs would send other messages than their receivers have logged.
 pub fn plan(plan: &PhysicalPlan) -> u64 {
-    let (written, mut hashed) = (plan.written(), plan.written().without_inert_facts());
+    let written = plan.written();
+    let mut hashed = written.without_inert_facts();
     hashed.docs.retain(|line| !suki_ir::machines::describes_machines(line));
     let hash = hash_text(HASH_START, &hashed.to_string());
     let is_affected =

@@ -3,6 +3,7 @@
 use crate::stages::{Lowered, lower};
 use crate::{BuildSideRule, Edge, Evaluation, Schedule, Stages, Storage, TickPlan, Topology, operators};
 use std::cell::LazyCell;
+use std::sync::OnceLock;
 use suki_ir::check::{Constraint, Transparency, Vocabulary, constraints, streams_with_copies};
 use suki_ir::dataflow::Dataflow;
 use suki_ir::durability::Durability;
@@ -27,8 +28,9 @@ pub struct PhysicalPlan {
     pub(crate) durability: Durability,
     /// By operator: the result of [`has_window`](Self::has_window).
     windows: Vec<bool>,
-    /// By operator: whether its result may have copies although all facts are true.
-    copies: Vec<bool>,
+    /// By operator: whether its result may have copies although all facts are true. Only [`allows_repeats`](Self::allows_repeats)
+    /// needs this analysis, so it runs at the first call.
+    copies: OnceLock<Vec<bool>>,
 }
 
 impl PhysicalPlan {
@@ -65,13 +67,7 @@ impl PhysicalPlan {
     ) -> Self {
         let (durability, (topology, ticks, schedule)) = (Durability::of(&program, &streams), Default::default());
         let windows = windows(&program, &streams);
-        let detects_copies = |id: OperatorId| {
-            dataflow.frees[id.index()] && matches!(program.operator(id).op, Op::Quorum { .. } | Op::Join { .. })
-        };
-        let copies = match program.operator_ids().any(detects_copies) {
-            true => streams_with_copies(&program),
-            false => vec![false; program.operators.len()],
-        };
+        let copies = OnceLock::new();
         let mut plan =
             Self { program, streams, topology, ticks, stages, schedule, dataflow, durability, windows, copies };
         (plan.topology, plan.ticks) = (Topology::of(&plan), TickPlan::of(&plan, rule));
@@ -97,7 +93,7 @@ impl PhysicalPlan {
     /// facts are true. Otherwise a repeated key is a violation, which the operator reports.
     pub fn allows_repeats(&self, id: OperatorId, position: usize) -> bool {
         let stream = if matches!(self.op(id), Op::Quorum { .. }) { id } else { self.input(id, position) };
-        self.copies[stream.index()]
+        self.copies.get_or_init(|| streams_with_copies(&self.program))[stream.index()]
     }
 
     /// Returns whether an operator is a quorum that may look its keys up by their positions, instead of hashing them.

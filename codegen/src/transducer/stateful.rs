@@ -71,8 +71,8 @@ impl Transducer<'_> {
         let [member, vote, found, stored] = ["member", "vote", "key", "new_key"].map(|role| self.variable(id, role));
         let (name, call) = (self.result(id), self.call(id, "", key, &[quote!(#vote)]));
         let next = self.emit(id, &Element::owned(&name));
-        let repeat = self.repeat(id, 0);
-        let frees = if self.plan.frees(id) { quote!(Some(#repeat)) } else { quote!(None) };
+        let repeat = self.plan.frees(id).then(|| self.repeat(id, 0));
+        let frees = repeat.map_or_else(|| quote!(None), |repeat| quote!(Some(#repeat)));
         let check = self.check_key(id, 0, &quote!(#stored));
         let bind = if self.clones_argument(key) {
             let whole = self.take(element, ty);

@@ -108,12 +108,10 @@ pub fn streams_with_copies(program: &Program) -> Vec<bool> {
         let Op::Quorum { key, .. } = &graph.op(id).op else { return false };
         quorum_frees(known, id) && !keys.votes_once(graph, vocabulary, types, id, key)
     });
-    let consumers = program.consumers();
-    let readers = |id: OperatorId| {
-        consumers[id.index()].iter().copied().filter(|reader| passes_copies(&program.operator(*reader).op))
-    };
+    let graph = Graph::of(program);
+    let readers = |id| graph.consumers(id).iter().copied().filter(|reader| passes_copies(&graph.op(*reader).op));
     let copies = crate::reach::marked(program, program.operator_ids().filter(|id| repeating[id.index()]), readers);
-    copies.into_iter().zip(super::retries::undeclared_retries(program)).map(|(copy, retry)| copy || retry).collect()
+    copies.into_iter().zip(super::retries::undeclared_retries(&graph)).map(|(copy, retry)| copy || retry).collect()
 }
 
 /// Whether all elements of a stream end in joins that free their pairs: a copy finds its partner gone.

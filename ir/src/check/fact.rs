@@ -11,7 +11,7 @@ use crate::{Code, Diagnostic, Fact, Kind, Op, OperatorId, Ty};
 /// Reports facts that cannot be about the stream that they stand at.
 pub(super) fn check(graph: &Graph, vocabulary: &Vocabulary, types: &[Ty]) -> Vec<Diagnostic> {
     let mut diagnostics = Vec::new();
-    let has_retries = super::retries::undeclared_retries(graph.program);
+    let has_retries = super::retries::undeclared_retries(graph);
     for id in graph.program.operator_ids() {
         diagnostics.extend(unique_despite_retries(graph, id).filter(|_| has_retries[id.index()]));
         for fact in &graph.op(id).facts {

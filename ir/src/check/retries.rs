@@ -34,14 +34,14 @@ pub fn retried_streams(program: &Program) -> BTreeSet<OperatorId> {
 /// By operator: whether its result has the retries of the workload, from an input without `#[at_least_once]`.
 ///
 /// The search ends at each operator with state, which may remove them.
-pub(super) fn undeclared_retries(program: &Program) -> Vec<bool> {
-    let consumers = program.consumers();
+pub(super) fn undeclared_retries(graph: &Graph) -> Vec<bool> {
+    let program = graph.program;
     let is_declared = |id: &OperatorId| program.operator(*id).facts.contains(&Fact::AtLeastOnce);
     let is_undeclared =
-        |id: &OperatorId| program.is_retried(*id) && !is_declared(id) && !consumers[id.index()].iter().any(is_declared);
+        |id: &OperatorId| program.is_retried(*id) && !is_declared(id) && !graph.consumers(*id).iter().any(is_declared);
     let passes = |id: &OperatorId| matches!(program.operator(*id).op.kind(), Kind::Stateless | Kind::Hop | Kind::Move);
     marked(program, program.operator_ids().filter(is_undeclared), |id| {
-        consumers[id.index()].iter().copied().filter(passes)
+        graph.consumers(id).iter().copied().filter(passes)
     })
 }
 

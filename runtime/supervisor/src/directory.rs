@@ -373,6 +373,7 @@ fn drops_in(bin: &Path) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::os::unix::fs::PermissionsExt;
 
     #[test]
     fn a_new_data_directory_replaces_no_file_of_the_user() {
@@ -387,7 +388,6 @@ mod tests {
             check_unused(data.path()).expect("a data directory has these names");
         }
     }
-    use std::os::unix::fs::PermissionsExt;
 
     #[test]
     fn the_directories_of_a_run_are_new_private_and_locked() {

@@ -174,11 +174,16 @@ pub fn describe(folder: &Path, plan: &str, options: &Options) -> Result<(), Prob
     )
 }
 
-/// Saves a plan of `program` in the directory of `--out`, or else in the cache, and returns its path.
+/// Saves a plan of `program` as a [result](save_result), and returns its path.
 pub fn save_plan(args: &Args, program: &str, plan: &str, hash: &str, ui: &Ui) -> Result<PathBuf, Problem> {
+    save_result(args, &format!("{program}-{hash}.ir"), plan, ui)
+}
+
+/// Saves `text` as the file `name` in the directory of `--out`, or else in the cache, and returns its path.
+pub fn save_result(args: &Args, name: &str, text: &str, ui: &Ui) -> Result<PathBuf, Problem> {
     let folder = args.out.clone().map_or_else(|| cache_directory(args, ui), Ok)?;
-    let path = folder.join(format!("{program}-{hash}.ir"));
-    Output::RESULTS.write_file(&path, plan, ui).map(|()| path)
+    let path = folder.join(name);
+    Output::RESULTS.write_file(&path, text, ui).map(|()| path)
 }
 
 /// Creates the cache entry for the plans and costs of the program, and marks it as recently used.

@@ -1,11 +1,8 @@
 //! Keeps the logs of a failed run, whose directory is removed when the run ends.
 
 use super::{Args, kept};
-use crate::output::Output;
-use crate::problem::Problem;
 use crate::ui::Ui;
 use std::cell::RefCell;
-use std::path::PathBuf;
 use suki_benches::Error;
 use suki_benches::run::Run;
 
@@ -25,11 +22,7 @@ impl FailedLogs {
 
     /// Saves the logs in the directory of `--out`, or else in the cache. Returns a note for each side that has some.
     pub fn save(&self, args: &Args, ui: &Ui) -> Vec<String> {
-        let write = |side: &str, logs: &str| -> Result<PathBuf, Problem> {
-            let folder = args.out.clone().map_or_else(|| kept::cache_directory(args, ui), Ok)?;
-            let path = folder.join(format!("failed-{side}.log"));
-            Output::RESULTS.write_file(&path, logs, ui).map(|()| path)
-        };
+        let write = |side: &str, logs: &str| kept::save_result(args, &format!("failed-{side}.log"), logs, ui);
         let note = |(logs, side): (Option<String>, &str)| match write(side, &logs?) {
             Ok(path) => Some(format!("the logs of the {side} are in {}", path.display())),
             Err(problem) => Some(format!("the logs of the {side} are not kept: {}", problem.message)),

@@ -32,7 +32,7 @@ fn compile(laws: &Laws, folder: &Path) -> Result<(), Problem> {
     let file = folder.join("laws.rs");
     std::fs::write(&file, &laws.text).map_err(|error| cannot(&reason(&error)))?;
     let mut rustc = crate::build::cargo::rustc_command();
-    // As generated code is compiled: numbers wrap.
+    // Arithmetic wraps here, unlike in generated code, so that an overflow on a generated value does not end the tests.
     rustc.args(["--edition", "2024", "-Copt-level=1", "-Cdebuginfo=0", "-Coverflow-checks=off", "-Awarnings", "-o"]);
     let ended = rustc.arg(folder.join("laws")).arg(&file).output_tied().map_err(|error| {
         cannot(&format!("cannot start rustc: {}", reason(&error)))

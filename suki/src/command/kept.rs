@@ -148,7 +148,7 @@ impl Kept {
     }
 }
 
-/// Returns whether two programs are equal except for their `#[agree]` facts, on which no plan depends.
+/// Returns whether two programs are equal except for `#[agree]` and `#[accept]`, on which no plan depends.
 fn is_planned_alike(one: &Program, other: &Program) -> bool {
     one == other || one.without_inert_facts() == other.without_inert_facts()
 }

@@ -137,13 +137,16 @@ impl RepeatGuard {
 impl Site<'_, '_> {
     /// Returns the guard of the input at `position`, for an operator that frees its state.
     pub(super) fn repeat_guard(&self, position: usize) -> RepeatGuard {
-        let plan = self.builder.plan;
-        let name = || names(&plan.program, &[], suki_calls::identifier).swap_remove(self.id.index());
-        RepeatGuard((!plan.allows_repeats(self.id, position)).then(name))
+        RepeatGuard((!self.builder.plan.allows_repeats(self.id, position)).then(|| self.stream_name()))
+    }
+
+    /// Returns the name of the operator's stream in reports.
+    fn stream_name(&self) -> String {
+        names(&self.builder.plan.program, &[], suki_calls::identifier).swap_remove(self.id.index())
     }
 
     fn guard(&self) -> Guard {
-        let name = &names(&self.builder.plan.program, &[], suki_calls::identifier)[self.id.index()];
+        let name = self.stream_name();
         let place = self.builder.makes[self.id.index()].as_ref().and_then(|make| make.at);
         let place = place.map_or_else(|| "in the plan".into(), |at| format!("{}:{}", at.file(), at.line()));
         let mut guard = Guard::new(format!("`{name}` ({}, {place})", self.op().name()));

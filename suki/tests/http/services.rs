@@ -100,7 +100,8 @@ fn invalid_calls_get_their_status_and_errors_are_counted() {
 
 #[test]
 fn a_method_gets_the_caller_from_middleware_and_the_trace_context() {
-    let (recorder, nodes) = (recorder(), Embedded::start_in_memory(Gallery::service()).expect("it starts"));
+    let recorder = recorder();
+    let nodes = Embedded::start_in_memory(Gallery::service()).expect("it starts");
     block_on(async {
         let open = App::connect(Gallery::service(), &nodes).await;
         let authenticated = App(open.0.clone().layer(axum::middleware::map_request(async |mut request: Request| {

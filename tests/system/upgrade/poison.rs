@@ -117,7 +117,8 @@ fn poison_requests_and_kills_do_not_stop_a_service() {
 fn an_overflow_in_the_log_of_the_previous_version_survives_an_upgrade() {
     let version =
         |statement: &str| scratch("overdrawn.ir", SUMS.replace("*sum += 1000;\n    *sum += 100 / by;", statement));
-    let (data, wrapped) = (fresh("overdrawn"), 5u64.wrapping_neg());
+    let data = fresh("overdrawn");
+    let wrapped = 5u64.wrapping_neg();
     let mut service = serve(version("*sum = sum.wrapping_sub(by);"), &data);
     assert_eq!((add(&service, 5, true), add(&service, 5, false)), (Some(wrapped), Some(wrapped)));
     service.signal(Signal::STOP, "--admin");

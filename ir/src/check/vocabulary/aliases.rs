@@ -9,7 +9,8 @@ use syn::visit::{self, Visit};
 
 /// Lists a type and all types within it.
 fn parts(ty: &Ty) -> Vec<&Ty> {
-    let (mut all, mut open) = (Vec::new(), vec![ty]);
+    let mut all = Vec::new();
+    let mut open = vec![ty];
     while let Some(ty) = open.pop() {
         all.push(ty);
         match ty {

@@ -1,4 +1,4 @@
-//! What a gateway beyond loopback gives to strangers. No test opens such a port.
+//! Tests the authentication of a gateway that listens beyond loopback. No test opens such a port.
 
 use super::*;
 

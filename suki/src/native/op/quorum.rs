@@ -72,7 +72,8 @@ fn connect<C: 'static, V: Element, K: Key, S: Voters + 'static>(
     key: Arc<impl Fn(&V) -> K + 'static>,
     site: &mut Site<'_, '_>,
 ) {
-    let (next, guard) = (site.outlet(), site.key_guard(0));
+    let next = site.outlet();
+    let guard = site.key_guard(0);
     let on_repeat = site.builder.plan.frees(site.id).then(|| site.repeat_guard(0));
     let has_window = site.builder.plan.has_window(site.id);
     bound.clone().connect(site, 1, votes.clone());
