@@ -11,6 +11,7 @@ use crate::disk::File;
 pub use element_type::NewTypes;
 pub use layout::LogKey;
 use layout::{Layout, Names};
+pub(crate) use layout::{is_file, is_work_directory};
 pub use repartition::repartition;
 
 use crate::block_file::{self, BLOCK_HEADER_BYTES, BlockError, BlockFile, Cut};

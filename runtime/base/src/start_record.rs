@@ -4,7 +4,7 @@
 //! and before any output, so a crash during the first start leaves none. It moves with the folder in migrations and backups.
 //! `#[rejoin]` members have none, because they never start without an [identity](crate::rejoin::Identity).
 
-use crate::folder::Folder;
+use crate::folder::{self, Folder};
 use crate::{Place, Plan, ServeError, disk};
 use std::path::{Path, PathBuf};
 
@@ -19,7 +19,7 @@ pub fn path(folder: &Path) -> PathBuf {
 
 /// Returns whether `path` names a record.
 pub fn is_record(path: &Path) -> bool {
-    path.extension().is_some_and(|extension| extension == EXTENSION)
+    path.extension().is_some_and(|extension| extension == EXTENSION) && folder::has_name(&path.with_extension(""))
 }
 
 /// Records that the process `me` has state in `data`, unless that is known. Its log must be on disk.

@@ -14,9 +14,10 @@ use std::io;
 use std::os::unix::fs::DirBuilderExt;
 use std::os::unix::net::SocketAddr;
 use std::path::{Path, PathBuf};
+pub(crate) use suki_runtime_base::data_directory::{MANIFEST, PLAN};
 use suki_runtime_base::disk::{self, File};
 use suki_runtime_base::file_lock::{FileLock, is_locked};
-use suki_runtime_base::{Address, ProcessArgs, data_directory, start_record};
+use suki_runtime_base::{Address, ProcessArgs, data_directory, folder, start_record};
 
 const PREFIX: &str = "suki-run-";
 /// The directory in a run directory with a newer build of the stored plan.
@@ -25,10 +26,6 @@ const PREVIOUS: &str = "previous";
 const DROPS: &str = ".drops";
 /// The name of the load driver's executable.
 pub const CLIENT: &str = "client";
-/// The file in a data directory with the text of its plan.
-pub(crate) const PLAN: &str = "plan.ir";
-/// The file in a data directory with the manifest of that plan.
-pub(crate) const MANIFEST: &str = "plan.manifest";
 
 /// The directory of a run, which is removed on drop. A supervisor process can have only one at a time.
 pub struct RunDirectory {
@@ -231,14 +228,18 @@ pub fn check_unused(data: &Path) -> Result<()> {
     if disk::is_dir(data) { lock_directory(data).map(drop) } else { Ok(()) }
 }
 
-/// Fails if `data` is not a data directory yet, but has an entry that one would overwrite or delete.
-fn check_reserved_names(data: &Path) -> Result<()> {
+/// Fails if `data` has an entry of the user that a start or a migration would overwrite or delete.
+pub(crate) fn check_reserved_names(data: &Path) -> Result<()> {
     let has_processes = process_directories(data).is_ok_and(|all| !all.is_empty());
-    if has_processes || disk::exists(&data.join(MANIFEST)) || commit::has_state(data) {
-        return Ok(());
-    }
-    let reserved = [PLAN, crate::request::SERVICE, commit::NEXT, commit::BEFORE, commit::PROGRAMS];
-    let Some(name) = reserved.into_iter().find(|name| disk::exists(&data.join(name))) else { return Ok(()) };
+    let has_members = matches!(crate::members::folders::read_record(data), Ok(Some(_)));
+    let found = if has_processes || has_members || disk::exists(&data.join(MANIFEST)) || commit::has_state(data) {
+        commit::foreign_entry(data)
+    } else {
+        let reserved =
+            [PLAN, data_directory::SERVICE, data_directory::MEMBERS, commit::NEXT, commit::BEFORE, commit::PROGRAMS];
+        reserved.into_iter().find(|name| disk::exists(&data.join(name)))
+    };
+    let Some(name) = found else { return Ok(()) };
     let why = format!("it has an entry `{name}`, which would be replaced; move that away, or choose another directory");
     Err(io::Error::other(why)).context("keep the state in", data)
 }
@@ -330,7 +331,7 @@ pub(crate) fn entries(dir: &Path) -> Result<Vec<PathBuf>> {
 
 /// Returns the directories of the durable processes in a data directory.
 pub(crate) fn process_directories(data: &Path) -> Result<Vec<PathBuf>> {
-    Ok(entries(data)?.into_iter().filter(|dir| disk::exists(&lock_file(dir))).collect())
+    Ok(entries(data)?.into_iter().filter(|dir| folder::is_used(dir)).collect())
 }
 
 /// Replaces a file atomically and durably.
@@ -377,16 +378,35 @@ mod tests {
 
     #[test]
     fn a_new_data_directory_replaces_no_file_of_the_user() {
-        for name in ["plan.ir", "service", "next", "before", "programs"] {
+        for name in ["plan.ir", "service", "members", "next", "before", "programs"] {
             let data = tempfile::tempdir().expect("a directory");
-            std::fs::write(data.path().join("notes"), "mine").expect("it is new");
+            std::fs::write(data.path().join("server.log"), "mine").expect("it is new");
             check_unused(data.path()).expect("other names are free");
-            std::fs::write(data.path().join(name), "mine").expect("it is new");
-            let refusal = check_unused(data.path()).expect_err("the name is reserved").to_string();
-            assert!(refusal.contains(&format!("`{name}`")), "{refusal}");
+            std::fs::create_dir(data.path().join(name)).expect("it is new");
+            check_refusal(data.path(), name);
             std::fs::write(data.path().join(MANIFEST), "{}").expect("it is new");
             check_unused(data.path()).expect("a data directory has these names");
         }
+    }
+
+    #[test]
+    fn a_later_directory_of_the_user_is_not_taken_for_a_copy_of_the_state() {
+        for name in ["next", "before"] {
+            let data = tempfile::tempdir().expect("a directory");
+            std::fs::write(data.path().join(MANIFEST), "{}").expect("it is new");
+            std::fs::create_dir(data.path().join(name)).expect("it is new");
+            std::fs::write(data.path().join(name).join(".gitignore"), "*").expect("it is new");
+            check_unused(data.path()).expect("an interrupted commit leaves that");
+            std::fs::write(data.path().join(name).join("notes"), "mine").expect("it is new");
+            check_refusal(data.path(), name);
+            std::fs::create_dir(data.path().join(name).join("bank-0-0")).expect("it is new");
+            check_unused(data.path()).expect("it has the folder of a process");
+        }
+    }
+
+    fn check_refusal(data: &Path, name: &str) {
+        let refusal = check_unused(data).expect_err("the name is reserved").to_string();
+        assert!(refusal.contains(&format!("`{name}`")), "{refusal}");
     }
 
     #[test]

@@ -51,6 +51,7 @@ impl Migration<'_> {
     /// Draining may add snapshots to `data`, but its contents stay equivalent. Incompatible streams are not an error: see
     /// [`MigrationReport::check`]. The old processes cannot start until the report is dropped.
     pub fn migrate(&self, data: &Path, out: &Path, changes: &StreamChanges) -> Result<MigrationReport> {
+        crate::directory::check_reserved_names(data)?;
         check_folders(data)?;
         let (program, found) = (&self.manifest.program, self.inspect_stopped(data)?);
         if found.processes.is_empty() {

@@ -9,10 +9,9 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::fs::File;
 use std::path::{Path, PathBuf};
+use suki_runtime_base::data_directory::SERVICE;
 use suki_runtime_base::file_lock::{FileLock, is_locked};
 
-/// The file that the supervisor keeps locked. It states whether the service has a gateway.
-pub(crate) const SERVICE: &str = "service";
 const REQUEST: &str = "service.wanted";
 const RESPONSE: &str = "service.answer";
 

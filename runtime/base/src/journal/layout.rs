@@ -2,8 +2,8 @@
 
 use crate::disk;
 use crate::wire::WireError;
-use crate::{Log, Place, Plan, route};
-use std::io::{self, ErrorKind};
+use crate::{Log, Place, Plan, folder, route};
+use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 use twox_hash::XxHash3_64;
 
@@ -64,6 +64,47 @@ pub(super) fn record_of_use(file: &Path) -> PathBuf {
     file.with_added_extension("used")
 }
 
+/// Returns whether `path` is a file of any log, or a record that belongs to one.
+pub(crate) fn is_file(path: &Path) -> bool {
+    let Some(rest) = after_member(path) else { return false };
+    if [".log.used", ".log.type", ".log.ids"].iter().any(|suffix| rest.ends_with(suffix)) {
+        return true;
+    }
+    let Some(rest) = rest.strip_suffix(".log") else { return false };
+    if rest.rsplit_once('.').and_then(|(_, layout)| parse_split(layout)).is_some() {
+        return true;
+    }
+    match rest.split_once('-') {
+        Some(("0", _)) => true,
+        // The name alone could also be that of a user's file with a date, such as `server-2026-10-11.log`.
+        Some((part, _)) => folder::is_number(part) && has_magic(path),
+        None => false,
+    }
+}
+
+/// Returns whether `path` is the directory in which a log is repartitioned.
+pub(crate) fn is_work_directory(path: &Path) -> bool {
+    after_member(path).is_some_and(|rest| rest.ends_with(".parts"))
+}
+
+fn after_member(path: &Path) -> Option<&str> {
+    folder::after_member(path.file_name()?.to_str()?)
+}
+
+/// Returns whether a file begins as a log does. One that cannot be read counts, so that no backup omits it silently.
+fn has_magic(path: &Path) -> bool {
+    let mut start = Vec::new();
+    let read = disk::File::open(path).and_then(|file| (&file).take(super::MAGIC.len() as u64).read_to_end(&mut start));
+    read.is_err() || start == super::MAGIC || start == super::first_form::MAGIC
+}
+
+/// Parses `KEY-PART-of-PARTS`, and returns the layout and the part.
+fn parse_split(text: &str) -> Option<(Layout, u32)> {
+    let (key, rest) = text.split_once('-')?;
+    let (part, parts) = rest.split_once("-of-")?;
+    Some((Layout::Split { key: u32::from_str_radix(key, 16).ok()?, parts: parts.parse().ok()? }, part.parse().ok()?))
+}
+
 /// The names of the files that one member's log has in any plan.
 pub(super) struct Names {
     whole: String,
@@ -88,12 +129,7 @@ impl Names {
         if name == self.whole {
             return Some((Layout::Whole, 0));
         }
-        let (key, rest) = name.strip_prefix(&self.stem)?.strip_prefix('.')?.strip_suffix(".log")?.split_once('-')?;
-        let (part, parts) = rest.split_once("-of-")?;
-        Some((
-            Layout::Split { key: u32::from_str_radix(key, 16).ok()?, parts: parts.parse().ok()? },
-            part.parse().ok()?,
-        ))
+        parse_split(name.strip_prefix(&self.stem)?.strip_prefix('.')?.strip_suffix(".log")?)
     }
 
     /// Lists the whole files of a log that its location has written while it was fused with other locations than in `plan`.

@@ -8,8 +8,7 @@
 use super::{Failure, Source, check_startable};
 use crate::directory::{MANIFEST, PLAN, entries};
 use crate::members::folders::RECORD;
-use crate::migration::commit::{MARKER, is_state};
-use crate::request::SERVICE;
+use crate::migration::commit::MARKER;
 use crate::{Error, IoContext, Result, StopSignal};
 use std::fs::File;
 use std::io::{self, Read};
@@ -17,6 +16,7 @@ use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 use suki_runtime_base::control::{STAGE_FILE, offline};
+use suki_runtime_base::data_directory::{SERVICE, is_state};
 use suki_runtime_base::limits::MAINTENANCE_MS;
 use suki_runtime_base::rejoin::Identity;
 

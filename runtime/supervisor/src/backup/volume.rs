@@ -7,13 +7,13 @@
 use super::DataDirectory;
 use super::local::Open;
 use crate::directory::entries;
-use crate::migration::commit::is_state;
 use crate::migration::files::Entry;
 use crate::{Error, Result};
 use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 use std::time::Duration;
+use suki_runtime_base::data_directory::is_state;
 use suki_runtime_base::file_lock::FileLock;
 use suki_runtime_base::limits::BACKUP_PAUSE_MS_MAX;
 

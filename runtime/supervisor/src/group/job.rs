@@ -90,7 +90,7 @@ impl JobProcess<'_> {
 
     /// Waits until an earlier supervisor of this process has ended. It may outlive a pod that was deleted by force.
     fn lock(&self) -> Result<FileLock> {
-        let path = self.data.join("job.lock");
+        let path = self.data.join(suki_runtime_base::data_directory::JOB_LOCK);
         loop {
             if let Some(lock) = FileLock::where_supported(File::create(&path).context("create", &path)?) {
                 return Ok(lock);
@@ -210,7 +210,7 @@ impl JobProcess<'_> {
     }
 
     fn kills_file(&self) -> PathBuf {
-        self.data.join("job.kills")
+        self.data.join(suki_runtime_base::data_directory::JOB_KILLS)
     }
 
     fn set_kills(&self, kills: u32) -> Result<()> {

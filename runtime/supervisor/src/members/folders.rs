@@ -8,13 +8,10 @@ use std::io::{self, ErrorKind};
 use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
 use suki_runtime_base::data_directory;
+pub use suki_runtime_base::data_directory::{MEMBERS as RECORD, RETIRED};
 use suki_runtime_base::disk;
 use suki_runtime_base::rejoin::Identity;
 
-/// The file with the [`MemberRecord`].
-pub const RECORD: &str = "members";
-/// The directory with the folders that were set aside. Only the user deletes them.
-pub const RETIRED: &str = "retired";
 /// The version of the record's format.
 const FORMAT: u32 = 1;
 

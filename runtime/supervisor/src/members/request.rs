@@ -10,11 +10,10 @@ use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
+pub(crate) use suki_runtime_base::data_directory::MEMBER_REQUESTS as DIRECTORY;
 use suki_runtime_base::file_lock::{FileLock, is_locked};
 use suki_runtime_base::rejoin::Identity;
 
-/// The directory of the exchange, in the data directory.
-pub(crate) const DIRECTORY: &str = "member-requests";
 /// The extensions of the files. Their digit is the version of the format.
 const REQUEST: &str = "request1";
 const RESPONSE: &str = "response1";

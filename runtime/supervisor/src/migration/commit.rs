@@ -7,20 +7,15 @@ use crate::members::folders::{RECORD, retire};
 use crate::{Error, Result};
 use std::io;
 use std::path::{Path, PathBuf};
-use suki_runtime_base::control::STAGE_FILE;
+use suki_runtime_base::data_directory::private::is_incidental;
+pub(crate) use suki_runtime_base::data_directory::{BEFORE, NEXT, UPGRADING as MARKER};
+use suki_runtime_base::data_directory::{is_own, is_state};
 use suki_runtime_base::file_lock::FileLock;
-use suki_runtime_base::rejoin::Identity;
-use suki_runtime_base::{disk, start_record};
+pub(crate) use suki_runtime_base::stored::log_file::PROGRAMS;
+use suki_runtime_base::{disk, folder, start_record};
 
-/// The marker file. It contains the name of a [`Step`], or [`DELETING`] followed by directory names.
-pub(crate) const MARKER: &str = "upgrading";
+/// The marker file contains the name of a [`Step`], or this prefix followed by directory names.
 const DELETING: &str = "family ";
-/// The staging directory for migrated state.
-pub(crate) const NEXT: &str = "next";
-/// The rollback copy.
-pub(crate) const BEFORE: &str = "before";
-/// The executables that wrote the state, which are needed until it is drained.
-pub(crate) const PROGRAMS: &str = "programs";
 /// The file in [`BEFORE`] that shows that no process has run on the current state yet.
 const UNSTARTED: &str = "unstarted";
 /// The file in [`BEFORE`] that shows that a rollback has put it there, so that it may be the only copy of acknowledged writes.
@@ -113,6 +108,7 @@ pub fn roll_back(data: &Path) -> Result<()> {
     if !disk::is_dir(&data.join(BEFORE)) {
         return Err(Error::NoRollback(data.into()));
     }
+    crate::directory::check_reserved_names(data)?;
     let files = process_directories(data)?.into_iter().filter_map(|dir| super::open_lock(&dir).ok());
     let _locks: Vec<_> = files.map(FileLock::new).collect::<Result<_, _>>().map_err(|_| Error::Running(data.into()))?;
     typed(data, remove(&staging(data)).and_then(|()| run_steps(data, Step::Back)))
@@ -212,16 +208,22 @@ fn move_all(from: &Path, to: &Path) -> io::Result<()> {
     disk::sync_directory(from)
 }
 
-/// Returns whether `path` is the directory or the start record of a process, a log, or the stage file.
-///
-/// Users may keep other files beside them.
-pub(crate) fn is_state(path: &Path) -> bool {
-    let name = |path: &Path| path.file_name().map_or(String::new(), |name| name.to_string_lossy().into_owned());
-    match disk::list(path) {
-        Ok(_) if disk::is_file(&path.join(Identity::FILE)) => true,
-        Ok(entries) => entries.iter().any(|entry| name(entry).starts_with("turns.")),
-        Err(_) => name(path).contains(".log") || name(path) == STAGE_FILE || start_record::is_record(path),
-    }
+/// Returns `next` or `before` if a user has created that entry in `data`, so that a migration would delete the user's files.
+pub(crate) fn foreign_entry(data: &Path) -> Option<&'static str> {
+    let is_foreign = |name: &&str| match disk::list(&data.join(name)) {
+        Ok(entries) => {
+            !entries.iter().all(|entry| is_incidental(entry))
+                && !entries.iter().any(|entry| is_own(entry) || is_remnant(entry))
+        }
+        Err(error) => error.kind() == io::ErrorKind::NotADirectory,
+    };
+    [NEXT, BEFORE].into_iter().find(is_foreign)
+}
+
+/// Returns whether `entry` may be all that an interrupted commit or deletion has left in a directory.
+fn is_remnant(entry: &Path) -> bool {
+    let stem = entry.with_extension("");
+    folder::has_name(entry) || [UNSTARTED, ROLLED_BACK].iter().any(|name| stem.ends_with(name))
 }
 
 /// Returns whether a service has begun to use the directory `data`, as far as its state shows.
@@ -258,11 +260,18 @@ mod tests {
     fn made() -> (tempfile::TempDir, PathBuf) {
         let temporary = tempfile::tempdir().expect("a temporary directory");
         let data = temporary.path().to_path_buf();
-        for folder in ["a", "b", "others", "next/a", "next/c"] {
+        for folder in ["a-0-0", "b-0-0", "others", "next/a-0-0", "next/c-0-0"] {
             std::fs::create_dir_all(data.join(folder)).expect("it can be written");
         }
-        for file in ["a/turns.1", "b/turns.0", "next/a/turns.1", "next/c/turns.1", "others/file", "a.log", "next/c.log"]
-        {
+        for file in [
+            "a-0-0/turns.1",
+            "b-0-0/turns.0",
+            "next/a-0-0/turns.1",
+            "next/c-0-0/turns.1",
+            "others/file",
+            "a-0-0-x.log",
+            "next/c-0-0-x.log",
+        ] {
             std::fs::write(data.join(file), "").expect("it can be written");
         }
         (temporary, data)
@@ -275,14 +284,24 @@ mod tests {
         crate::store_plan(&data, "old").and_then(|()| crate::store_plan(&staging(&data), "new")).expect("it is ours");
         commit(&data).expect("it can be changed");
         assert_eq!(plan().as_deref(), Some("new"));
-        assert_eq!(states(&data), [vec!["a", "c", "c.log"], vec!["a", "a.log", "b"]]);
-        let running = disk::File::create(data.join("c/lock")).and_then(FileLock::new).expect("it is free");
+        assert_eq!(states(&data), [vec!["a-0-0", "c-0-0", "c-0-0-x.log"], vec!["a-0-0", "a-0-0-x.log", "b-0-0"]]);
+        let running = disk::File::create(data.join("c-0-0/lock")).and_then(FileLock::new).expect("it is free");
         assert!(matches!(roll_back(&data), Err(Error::Running(_))));
         drop(running);
         roll_back(&data).expect("it can be changed");
         assert_eq!(plan().as_deref(), Some("old"));
-        assert_eq!(states(&data), [vec!["a", "a.log", "b"], vec!["a", "c", "c.log"]]);
+        assert_eq!(states(&data), [vec!["a-0-0", "a-0-0-x.log", "b-0-0"], vec!["a-0-0", "c-0-0", "c-0-0-x.log"]]);
         assert!(data.join("others/file").exists() && !staging(&data).exists() && !data.join(MARKER).exists());
+    }
+
+    #[test]
+    fn commits_leave_the_files_of_the_user_alone() {
+        let (_temporary, data) = made();
+        let files = ["server.log", "build.started", "a-0-0.bak/turns.1"].map(|name| data.join(name));
+        std::fs::create_dir(data.join("a-0-0.bak")).expect("it is new");
+        files.iter().for_each(|file| std::fs::write(file, "mine").expect("it can be written"));
+        commit(&data).expect("it can be changed");
+        assert_eq!(files.map(|file| file.exists()), [true; 3]);
     }
 
     /// A record that outlived its folder would keep the service from starting.
@@ -290,50 +309,52 @@ mod tests {
     fn start_records_follow_their_folders() {
         let recorded = || {
             let (temporary, data) = made();
-            for file in ["b.started", "next/c.started"] {
+            for file in ["b-0-0.started", "next/c-0-0.started"] {
                 std::fs::write(data.join(file), "").expect("it can be written");
             }
             (temporary, data)
         };
-        let records = |data: &Path| ["b.started", "c.started"].map(|name| data.join(name).exists());
+        let records = |data: &Path| ["b-0-0.started", "c-0-0.started"].map(|name| data.join(name).exists());
         let (_temporary, data) = recorded();
         commit(&data).expect("it can be changed");
         assert_eq!(records(&data), [false, true]);
         roll_back(&data).expect("it can be changed");
         assert_eq!(records(&data), [true, false]);
         let (_temporary, data) = recorded();
-        commit_domain(&data, &["a".into(), "b".into()]).expect("it can be changed");
+        commit_domain(&data, &["a-0-0".into(), "b-0-0".into()]).expect("it can be changed");
         assert_eq!(records(&data), [false, true]);
     }
 
     #[test]
     fn the_rollback_copy_of_an_upgrade_stays_until_its_result_has_run() {
-        for (has_run, before) in [(false, vec!["old"]), (true, vec!["a", "b", "b.started"])] {
+        for (has_run, before) in [(false, vec!["old-0-0"]), (true, vec!["a-0-0", "b-0-0", "b-0-0.started"])] {
             let (_temporary, data) = made();
-            std::fs::remove_file(data.join("a.log")).expect("it is there");
-            std::fs::create_dir_all(data.join("before/old")).expect("it can be written");
-            for file in ["a/state.1", "b/state.1", "before/old/turns.3", if has_run { PROGRAMS } else { "other" }] {
+            std::fs::remove_file(data.join("a-0-0-x.log")).expect("it is there");
+            std::fs::create_dir_all(data.join("before/old-0-0")).expect("it can be written");
+            for file in
+                ["a-0-0/state.1", "b-0-0/state.1", "before/old-0-0/turns.3", if has_run { PROGRAMS } else { "other" }]
+            {
                 let path = data.join(file);
                 if file == PROGRAMS { std::fs::create_dir(path) } else { std::fs::write(path, "") }.expect("it is new");
             }
-            std::fs::write(data.join("b.started"), "").expect("it can be written");
+            std::fs::write(data.join("b-0-0.started"), "").expect("it can be written");
             mark_unstarted(&data).expect("it can be written");
             commit_at_start(&data).expect("it can be changed");
-            assert_eq!(states(&data), [vec!["a", "c", "c.log"], before]);
+            assert_eq!(states(&data), [vec!["a-0-0", "c-0-0", "c-0-0-x.log"], before]);
         }
     }
 
     #[test]
     fn a_fault_domain_is_committed_also_after_an_interruption() {
-        let expect = [vec!["a", "a.log", "b", "c", "c.log"], vec![]];
+        let expect = [vec!["a-0-0", "a-0-0-x.log", "b-0-0", "c-0-0", "c-0-0-x.log"], vec![]];
         let (_temporary, data) = made();
-        std::fs::create_dir_all(data.join("before/d")).expect("it can be written");
-        commit_domain(&data, &["a".into()]).expect("it can be changed");
+        std::fs::create_dir_all(data.join("before/d-0-0")).expect("it can be written");
+        commit_domain(&data, &["a-0-0".into()]).expect("it can be changed");
         assert_eq!(states(&data), expect);
         assert!(!data.join(BEFORE).exists(), "it does not fit the others any more");
         let (_temporary, data) = made();
-        std::fs::remove_file(data.join("a/turns.1")).expect("it is there");
-        std::fs::write(data.join(MARKER), "family a").expect("it can be written");
+        std::fs::remove_file(data.join("a-0-0/turns.1")).expect("it is there");
+        std::fs::write(data.join(MARKER), "family a-0-0").expect("it can be written");
         recover(&data).expect("it can be changed");
         assert_eq!(states(&data), expect);
     }
@@ -342,8 +363,16 @@ mod tests {
     fn an_interrupted_commit_is_recovered() {
         // Some of the present states were moved; or all of them, and some of the next ones.
         for (word, moved) in [
-            ("out", &[("a", "before/a")][..]),
-            ("in", &[("a", "before/a"), ("b", "before/b"), ("a.log", "before/a.log"), ("next/c", "c")]),
+            ("out", &[("a-0-0", "before/a-0-0")][..]),
+            (
+                "in",
+                &[
+                    ("a-0-0", "before/a-0-0"),
+                    ("b-0-0", "before/b-0-0"),
+                    ("a-0-0-x.log", "before/a-0-0-x.log"),
+                    ("next/c-0-0", "c-0-0"),
+                ],
+            ),
         ] {
             let (_temporary, data) = made();
             std::fs::create_dir_all(data.join(BEFORE)).expect("it can be written");
@@ -352,7 +381,11 @@ mod tests {
             }
             std::fs::write(data.join(MARKER), word).expect("it can be written");
             recover(&data).expect("it can be changed");
-            assert_eq!(states(&data), [vec!["a", "c", "c.log"], vec!["a", "a.log", "b"]], "{word}");
+            assert_eq!(
+                states(&data),
+                [vec!["a-0-0", "c-0-0", "c-0-0-x.log"], vec!["a-0-0", "a-0-0-x.log", "b-0-0"]],
+                "{word}"
+            );
         }
     }
 }

@@ -59,7 +59,10 @@ pub(super) fn copy_logs(manifest: &Manifest, found: &Inspection, data: &Path, ou
         found.processes.iter().any(|process| super::kind(process) == owner)
             || found.locations.get(owner).is_some_and(|old| !old.stored.is_empty())
     };
-    for path in entries(data)?.into_iter().filter(|path| disk::is_file(path) && super::commit::is_state(path)) {
+    for path in entries(data)?
+        .into_iter()
+        .filter(|path| disk::is_file(path) && suki_runtime_base::data_directory::is_state(path))
+    {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         if name.split_once('-').is_some_and(|(owner, _)| !is_durable(owner)) {
             copy_log(&path, out)?;

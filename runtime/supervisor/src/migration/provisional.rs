@@ -7,7 +7,7 @@ use super::commit::{self, BEFORE, PROGRAMS};
 use crate::{IoContext, Result};
 use std::path::{Path, PathBuf};
 use suki_runtime_base::control::CLOSED_FILE;
-use suki_runtime_base::disk;
+use suki_runtime_base::{data_directory, disk};
 
 /// Marks the state in `dir` as the unconfirmed result of the upgrade `id`. Returns the number of processes that have a state there.
 pub fn close(dir: &Path, id: &str) -> Result<usize> {
@@ -57,7 +57,9 @@ pub fn revert(data: &Path, id: &str) -> Result<()> {
 
 /// Returns the path of the marker in each process directory that a commit moves.
 fn markers(data: &Path) -> Result<Vec<PathBuf>> {
-    let dirs = crate::directory::entries(data)?.into_iter().filter(|path| disk::is_dir(path) && commit::is_state(path));
+    let dirs = crate::directory::entries(data)?
+        .into_iter()
+        .filter(|path| disk::is_dir(path) && data_directory::is_state(path));
     Ok(dirs.map(|dir| dir.join(CLOSED_FILE)).collect())
 }
 

@@ -9,7 +9,7 @@ use suki_runtime_base::disk::simulated::SimulatedDisk;
 use suki_runtime_base::disk::simulated::scenario::*;
 
 /// The files of a version. Each contains the name of the version.
-const FILES: [&str; 3] = ["a/turns.1", "b.log", PLAN];
+const FILES: [&str; 3] = ["a-0-0/turns.1", "b-0-0-votes.log", PLAN];
 
 fn data() -> &'static Path {
     Path::new("/data")
@@ -17,7 +17,7 @@ fn data() -> &'static Path {
 
 fn prepare() -> Outcome {
     for (dir, version) in [(BEFORE, "older"), ("", "old"), (NEXT, "new")] {
-        disk::create_dir_all(&data().join(dir).join("a"))?;
+        disk::create_dir_all(&data().join(dir).join("a-0-0"))?;
         FILES.iter().try_for_each(|file| disk::write(&data().join(dir).join(file), version))?;
     }
     Ok(provisional::close(&commit::staging(data()), "id").map(drop)?)
@@ -53,7 +53,7 @@ const COMMIT: Scenario = Scenario {
 
 const DOMAIN: Scenario = Scenario {
     prepare,
-    run: || done(commit::commit_domain(data(), &["a".into()])),
+    run: || done(commit::commit_domain(data(), &["a-0-0".into()])),
     recover: || check(&[["old", "older"], ["old", "none"], ["new", "none"]]),
 };
 
@@ -68,7 +68,7 @@ const COMMIT_AFTER_ROLLBACK: Scenario = Scenario {
     prepare: || {
         prepare()?;
         commit::roll_back(data())?;
-        disk::create_dir_all(&data().join(NEXT).join("a"))?;
+        disk::create_dir_all(&data().join(NEXT).join("a-0-0"))?;
         Ok(FILES.iter().try_for_each(|file| disk::write(&data().join(NEXT).join(file), "new"))?)
     },
     run: || done(commit::commit(data())),
@@ -103,8 +103,8 @@ const CONFIRM: Scenario = Scenario {
 
 const COPY_LOG: Scenario = Scenario {
     prepare,
-    run: || done(super::members::copy_log(&data().join("b.log"), Path::new("/"))),
-    recover: || ensure(acknowledged() == 0 || disk::read(Path::new("/b.log"))? == b"old", "a torn copy"),
+    run: || done(super::members::copy_log(&data().join("b-0-0-votes.log"), Path::new("/"))),
+    recover: || ensure(acknowledged() == 0 || disk::read(Path::new("/b-0-0-votes.log"))? == b"old", "a torn copy"),
 };
 
 #[test]

@@ -40,7 +40,9 @@ pub fn switch_live(
     scratch: impl AsRef<Path>,
     context: &Context,
 ) -> Result<MigrationReport> {
-    let (step, migration) = (context.working("checking the state"), Migration { manifest: &request.manifest, context });
+    crate::directory::check_reserved_names(data)?;
+    let step = context.working("checking the state");
+    let migration = Migration { manifest: &request.manifest, context };
     let [from, to] = ["from", "to"].map(|name| scratch.as_ref().join(name));
     let predicted = files::copy(data, &from, true).and_then(|_| migration.dry_run(&from, &to, &request.changes));
     drop((step, scratch));
