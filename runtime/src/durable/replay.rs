@@ -6,7 +6,7 @@ use crate::disk::File;
 use crate::environment::choose_random;
 use crate::folder::Folder;
 use crate::net::{Net, Target};
-use crate::op::earlier::Semantics;
+use crate::op::earlier::{SEMANTICS, Semantics};
 use crate::quarantine::Screening;
 use crate::turn::step;
 use crate::turn_log::{Entry, Head, MAGIC, SAID_BYTES, refused};
@@ -97,6 +97,8 @@ impl Replay<'_> {
         // The releases without overflow checks are also those whose joins ignore a repeated key.
         if self.may_have_wrapped {
             Semantics::JoinsIgnoreRepeats.select();
+        } else {
+            SEMANTICS.set(Semantics::Current);
         }
         if let Some(lazy) = self.net.cx.storage.lazy_mut() {
             lazy.has_other_plan = head.plan() != self.net.cx.plan.hash || (self.is_foreign && self.node.is_opaque());

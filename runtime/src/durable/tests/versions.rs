@@ -3,6 +3,7 @@
 use super::*;
 use crate::block_file::{self, BLOCK_HEADER_BYTES, BlockFile};
 use crate::control::{Inspection, Origin};
+use crate::op::earlier::{SEMANTICS, Semantics};
 use crate::turn_log::writer::Writer;
 use crate::turn_log::{Head, MAGIC};
 use crate::wire::{Codec, Wire};
@@ -141,6 +142,29 @@ fn an_overflow_that_a_guard_has_caught_is_replayed() {
     replace_head(&folder, written_by(|writer| writer.executable = Some(1)));
     let running = Running::<Balance<false, true>>::with(&PLAN, &folder.options()).expect("its writer had checks");
     assert_eq!(running.node.0, 0);
+}
+
+/// Records the semantics of the operators at each request.
+#[derive(Default)]
+struct Observer(Vec<Semantics>);
+
+impl Node for Observer {
+    fn receive(&mut self, _: u16, _: Sender, _: &[u8]) -> Result<(), WireError> {
+        self.0.push(SEMANTICS.get());
+        Ok(())
+    }
+
+    fn turn(&mut self, _: &mut Net) {}
+}
+
+#[test]
+fn each_file_is_replayed_with_the_semantics_of_its_writer() {
+    let folder = Folder::roomy("semantics");
+    let open = || Running::<Observer>::with(&PLAN, &folder.options()).expect("it is whole");
+    open().add(1, 5);
+    replace_head(&folder, written_by(|writer| writer.checks_overflow = false));
+    open().add(2, 5);
+    assert_eq!(open().node.0, [Semantics::JoinsIgnoreRepeats, Semantics::Current]);
 }
 
 #[test]
