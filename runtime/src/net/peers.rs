@@ -15,6 +15,7 @@ pub(crate) use streams::Admission;
 
 use super::{Connection, Context};
 use crate::clock::PeerClock;
+use crate::limits::START_ROUNDS_MAX;
 use crate::log::Level;
 use crate::net::readiness::STALLED;
 use crate::turn_log::Entry;
@@ -262,6 +263,7 @@ impl Peers {
         if peer.state == State::Failed {
             return;
         }
+        peer.failed_rounds = peer.idle_rounds();
         peer.queue.close();
         peer.queue.outbox.reset();
         cx.counters.crashed += 1;
@@ -277,7 +279,7 @@ impl Peers {
     }
 
     /// Ends this process in place of a live peer that it has declared failed, if it has declared most members of that peer's
-    /// cluster failed, and at least two.
+    /// cluster failed, and at least two. Only those count that it has lost at about the same time as that peer.
     ///
     /// A channel that has lost messages needs a crash at one of its ends. A process that has lost so many peers was probably cut
     /// off itself, and would end a healthy majority by refusing it. It stays if its location has no other member to replace it.
@@ -291,7 +293,10 @@ impl Peers {
         }
         let location = |place| cx.plan.home(place).process;
         let members = |place| cx.plan.processes[usize::from(location(place))].members as usize;
-        let is_lost = |other: &&Peer| other.state == State::Failed && location(other.place) == location(peer.place);
+        let is_lost = |other: &&Peer| {
+            let is_simultaneous = other.failed_rounds.abs_diff(peer.failed_rounds) <= START_ROUNDS_MAX;
+            other.state == State::Failed && location(other.place) == location(peer.place) && is_simultaneous
+        };
         let lost: BTreeSet<u32> = self.all.iter().filter(is_lost).map(|other| other.place.member).collect();
         let others = members(peer.place) - usize::from(location(cx.me) == location(peer.place));
         if members(cx.me) == 1 || lost.len() < 2 || 2 * lost.len() <= others {
@@ -315,6 +320,7 @@ impl Peers {
                 continue;
             }
             if !peer.wanted || peer.state == State::Failed {
+                peer.failed_rounds = peer.failed_rounds.saturating_add(1);
                 continue;
             }
             if peer.state == State::Disconnected {

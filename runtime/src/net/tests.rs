@@ -1,10 +1,10 @@
 //! Tests when messages are written. Other tests of the network share the first fixtures.
 
 use super::*;
-use crate::Channel;
-use crate::limits::MESSAGE_BYTES;
+use crate::limits::{MESSAGE_BYTES, START_ROUNDS_MAX};
 use crate::tests::{channel, process, role};
 use crate::transport::Writing;
+use crate::{Channel, Process, Role};
 use std::rc::Rc;
 
 /// A plan without processes, from which others take the fields that they do not need.
@@ -209,5 +209,28 @@ fn a_missing_member_is_reported_once_with_its_cluster() {
         let lines = LINES.take();
         assert!(matches!(&lines[..], [line] if line.contains("`follower` has no member 1")), "{lines:?}");
         assert_eq!(net.cx.counters.dropped, 3);
+    }
+}
+
+/// A worker that has died long ago is no evidence that a router was cut off.
+#[test]
+fn a_process_yields_only_to_peers_that_it_has_lost_together() {
+    static PLAN: Plan = Plan {
+        processes: &[Process { members: 2, ..process("routers") }, Process { members: 3, ..process("workers") }],
+        roles: &[
+            Role { members: 2, ..role("routers", Some(0), 0) },
+            Role { members: 3, ..role("workers", Some(1), 1) },
+        ],
+        channels: &[channel("jobs", 0, 1)],
+        ..EMPTY
+    };
+    for (rounds_between, yields) in [(1, true), (2 * START_ROUNDS_MAX, false)] {
+        let mut net = unconnected(&PLAN, FIRST);
+        net.peers.meet_all();
+        let [dead, back] = [0, 1].map(|member| net.peers.find(Place { process: 1, member, part: 0 }).expect("a peer"));
+        net.peers.give_up(&mut net.cx, dead, "its queue is full");
+        (0..rounds_between).for_each(|_| net.peers.check(&mut net.cx));
+        net.peers.give_up(&mut net.cx, back, "its queue is full");
+        assert_eq!(net.peers.yield_to_majority(&mut net.cx, back, 7).is_err(), yields);
     }
 }

@@ -57,6 +57,8 @@ pub(crate) struct Peer {
     pub(super) silent_rounds: u32,
     /// Maintenance rounds without a connection.
     pub(super) away_rounds: u32,
+    /// Once it is declared failed: maintenance rounds since it stopped reading or lost its connection.
+    pub(super) failed_rounds: u32,
     /// How it keeps up with what it is sent.
     pub(super) pace: Pace,
 }
@@ -103,6 +105,7 @@ impl Peer {
             drops_lossy: None,
             silent_rounds: 0,
             away_rounds: 0,
+            failed_rounds: 0,
             pace: Pace::default(),
         }
     }

@@ -162,7 +162,7 @@ impl Peers {
     /// Gives up a peer of a durable process whose queue is full, and that has taken nothing for a while.
     pub(super) fn check_durable_backlog(&mut self, cx: &mut Context, index: usize) {
         let peer = &self.all[index];
-        let idle_rounds = if peer.state == State::Connected { peer.pace.stalled_rounds } else { peer.away_rounds };
+        let idle_rounds = peer.idle_rounds();
         if cx.storage.is_durable() && idle_rounds > BACKLOG_ROUNDS_MAX && peer.is_full() {
             cx.storage.note(Entry::GivenUp { index: index as u32 }, true);
             self.give_up(cx, index, "its queue is full");
@@ -250,6 +250,11 @@ impl Peer {
             }
             State::Failed => false,
         }
+    }
+
+    /// Returns the maintenance rounds for which it has read nothing.
+    pub(super) fn idle_rounds(&self) -> u32 {
+        if self.state == State::Connected { self.pace.stalled_rounds } else { self.away_rounds }
     }
 
     /// Whether there is no room for what waits for it.

@@ -104,6 +104,8 @@ impl Peers {
         let peer = &mut self.all[index];
         (peer.pieces, peer.silent_rounds) = (pieces, 0);
         peer.inbox.take(bytes);
+        // A peer that has taken everything is not stalled while its acknowledgements wait behind its own elements.
+        peer.queue.moved |= bytes > 0 && peer.queue.outbox.unwritten().is_empty();
         // A durable process acknowledges what is on disk.
         if !cx.storage.is_durable() && peer.queue.outbox.confirm(&mut peer.inbox) {
             cx.mark(&mut self.all[index].queue, Target::Peer(index));

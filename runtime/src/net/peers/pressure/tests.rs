@@ -95,6 +95,24 @@ fn sources_wait_for_a_peer_whose_acknowledgements_are_far_behind() {
     assert!(!net.peers.are_slow());
 }
 
+#[test]
+fn a_peer_that_has_read_everything_is_awaited_while_its_elements_arrive() {
+    for (has_read, is_awaited) in [(true, true), (false, false)] {
+        let net = &mut nets()[0];
+        let outbox = &mut net.peers[1].queue.outbox;
+        outbox.end().resize(UNACKNOWLEDGED_BYTES_HIGH + 4, 0);
+        if has_read {
+            outbox.pretend_written();
+        }
+        net.peers.write(&mut net.cx, 1);
+        for _ in 0..2 * SILENT_ROUNDS_MAX {
+            net.peers.arrived(&mut net.cx, 1, &[], 1, Default::default());
+            net.peers[1].end_round();
+        }
+        assert_eq!(net.peers[1].is_awaited(), is_awaited);
+    }
+}
+
 /// Who has reported a slow process and then fails must not delay others for ever.
 #[test]
 fn a_report_ends_unless_it_is_repeated() {
