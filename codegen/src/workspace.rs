@@ -28,9 +28,6 @@ const WORKSPACE: &str = "\n[workspace.lints]\n\n[profile.release]\ncodegen-units
     # What is measured: the fastest code, built at leisure.\n\
     [profile.measure]\ninherits = \"release\"\nlto = \"fat\"\ncodegen-units = 1\n";
 
-/// The members that have no code of the program.
-const EMBEDDED: [&str; 4] = ["connectors", "runtime", "simulator", "suki-gateway"];
-
 /// The setting that programs with `suki_runtime::poison` must not have, because guards catch panics.
 const ABORT: &str = "panic = \"abort\"\n";
 
@@ -56,7 +53,9 @@ pub(crate) fn files(plan: &Plan, form: Form) -> Files {
     let has_processes = matches!(form, Form::Processes | Form::Served);
     let mut files = runtime::files();
     let mut add = |path: String, text: String| files.insert(path, text);
-    let mut members = vec![String::from("closures"), String::from("messages"), String::from("runtime")];
+    let mut members = vec![String::from("closures"), String::from("messages")];
+    // The members that have no code of the program.
+    let mut embedded = vec!["runtime"];
     if matches!(form, Form::Processes | Form::Served | Form::Library) {
         add("README.md".into(), readme::file(plan, form));
     }
@@ -110,7 +109,8 @@ pub(crate) fn files(plan: &Plan, form: Form) -> Files {
             for (path, text) in client::gateway::files(plan).into_iter().chain(runtime::gateway()) {
                 add(path, text);
             }
-            members.extend([client::gateway::name(plan.source.stem()), "suki-gateway".into()]);
+            members.push(client::gateway::name(plan.source.stem()));
+            embedded.push("suki-gateway");
         }
         members.push("client".into());
     }
@@ -118,13 +118,14 @@ pub(crate) fn files(plan: &Plan, form: Form) -> Files {
         for (path, text) in simulation::files(plan).into_iter().chain(runtime::simulator()) {
             add(path, text);
         }
-        members.extend([simulation::NAME.into(), "simulator".into()]);
+        members.push(simulation::NAME.into());
+        embedded.push("simulator");
     }
     if connectors::are_used(plan.program) {
         for (path, text) in runtime::connectors(connectors::read_parquet(plan.program)) {
             add(path, text);
         }
-        members.push("connectors".into());
+        embedded.push("connectors");
     }
     // The platforms cannot create, replace or add members yet.
     if has_processes && !plan.program.has_rejoin() {
@@ -140,6 +141,8 @@ pub(crate) fn files(plan: &Plan, form: Form) -> Files {
     }
     members.sort();
     let checks = overflow_checks(&members);
+    members.extend(embedded.into_iter().map(String::from));
+    members.sort();
     let members: Vec<String> = members.iter().map(|member| format!("\"{member}\"")).collect();
     let head = format!("[workspace]\nresolver = \"3\"\nmembers = [{}]\n", members.join(", "));
     let panics = matches!(form, Form::Simulation | Form::Closures { .. });
@@ -157,12 +160,11 @@ pub(crate) fn files(plan: &Plan, form: Form) -> Files {
     files
 }
 
-/// Returns the settings that check for overflow in all `members` but the embedded ones.
+/// Returns the settings that check for overflow in the `members` with code of the program.
 ///
 /// `closures` and `messages` would not suffice: functions such as `Iterator::sum` follow the crate into which they are inlined.
 fn overflow_checks(members: &[String]) -> String {
-    let generated = members.iter().filter(|member| !EMBEDDED.contains(&member.as_str()));
-    let settings: String = generated.map(|name| format!("\"{name}\".overflow-checks = true\n")).collect();
+    let settings: String = members.iter().map(|name| format!("\"{name}\".overflow-checks = true\n")).collect();
     format!(
         "\n# An overflow in the program's code is a panic. A workspace that takes these crates needs the same settings.\n\
          [profile.dev.package]\n{settings}\n[profile.release.package]\n{settings}"

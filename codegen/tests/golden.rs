@@ -226,6 +226,8 @@ fn only_the_crates_of_the_program_check_for_overflow() {
         let is_checked = |name: &str| release.contains(&format!("\"{name}\".overflow-checks = true"));
         assert_eq!(["closures", "messages", "leader", "runtime"].map(is_checked), [true, true, true, false]);
     }
+    let manifest = &generated(&VOTING.replace("leader", "connectors"), false)["Cargo.toml"];
+    assert!(manifest.contains("\"connectors\".overflow-checks = true"), "{manifest}");
 }
 
 #[test]
