@@ -73,9 +73,11 @@ impl Report {
         }
         self.executed += modules.len();
         self.planning += start.elapsed();
-        let Some(language) = planned.values().next().map(|(case, _)| case.language) else { return };
+        if planned.is_empty() {
+            return;
+        }
         let start = Instant::now();
-        for (seed, difference) in rustc::execute(modules, language) {
+        for (seed, difference) in rustc::execute(modules) {
             let (case, plans) = planned.remove(&seed).expect("it has been planned");
             self.failures.push(Failure { case, difference, plans: plans.iter().map(Program::to_string).collect() });
         }

@@ -38,9 +38,9 @@ pub enum Tier {
 /// The front end of a case.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Language {
-    /// An `.ir` file: the optimizer sees all items, and plans are built without overflow checks.
+    /// An `.ir` file: the optimizer sees all items.
     Ir,
-    /// A program in Rust: the optimizer sees only types and constants, and overflow may panic.
+    /// A program in Rust: the optimizer sees only types and constants.
     Rust,
 }
 

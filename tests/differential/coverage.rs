@@ -52,7 +52,7 @@ fn every_production_compiles_and_runs() {
                 Err(error) => errors.insert(case.seed, error),
             };
         }
-        errors.extend(rustc::execute(modules, language));
+        errors.extend(rustc::execute(modules));
         let wrong = cases
             .iter()
             .filter_map(|case| Some(format!("{:?} {}\n{}", case.rare, errors.get(&case.seed)?, case.full_text())));

@@ -4,7 +4,6 @@
 //! rustc compiles every split that the planner allows, and its results must be those of the whole handler. Messages between the parts
 //! arrive at once here; `verification/semantics/tests/generated/handlers.rs` delays them.
 
-use crate::case::Language;
 use crate::rustc;
 use std::collections::BTreeSet;
 use suki_driver::rewrites::analyses::handlers::movable;
@@ -88,7 +87,7 @@ fn split_handlers_have_the_results_of_whole_ones() {
     let modules = (0..).zip(&cases).map(|(number, (.., code))| {
         (number, format!("pub mod case{number} {{ use crate::*; pub fn run() -> Verdict {{ {code} }} }}\n"))
     });
-    let differences = rustc::execute_after(HARNESS, modules.collect(), Language::Rust);
+    let differences = rustc::execute_after(HARNESS, modules.collect());
     let failures = String::from_iter((0..).zip(&cases).filter_map(|(number, (rule, ask, vote, _))| {
         Some(format!("{rule} for `{ask}` and `{vote}`: {}\n", differences.get(&number)?))
     }));

@@ -1,6 +1,6 @@
 //! Compiles a batch of cases as one crate, and runs it.
 
-use crate::case::{LIBRARY, Language};
+use crate::case::LIBRARY;
 use crate::compiled::{Scratch, link_harness, rustc};
 use crate::translate::PLANS;
 use serde_json::Value;
@@ -28,15 +28,15 @@ static HARNESS: LazyLock<String> = LazyLock::new(|| {
 /// Runs the modules of cases, given by seed. Returns the difference of each case that has one.
 ///
 /// A module that does not compile is reported, and the batch is compiled again without it.
-pub fn execute(modules: BTreeMap<u64, String>, language: Language) -> BTreeMap<u64, String> {
-    execute_after(&format!("{LIBRARY}{WORKLOAD}"), modules, language)
+pub fn execute(modules: BTreeMap<u64, String>) -> BTreeMap<u64, String> {
+    execute_after(&format!("{LIBRARY}{WORKLOAD}"), modules)
 }
 
 /// Runs modules like [`execute`], in a crate whose shared items are those of `prelude`.
-pub fn execute_after(prelude: &str, mut modules: BTreeMap<u64, String>, language: Language) -> BTreeMap<u64, String> {
+pub fn execute_after(prelude: &str, mut modules: BTreeMap<u64, String>) -> BTreeMap<u64, String> {
     let scratch = Scratch::new();
     let mut differences = BTreeMap::new();
-    let flags = [HARNESS.clone(), format!("-Coverflow-checks={}", language == Language::Rust)];
+    let flags = [HARNESS.clone(), "-Coverflow-checks=true".into()];
     while !modules.is_empty() {
         let cases: String = modules.keys().map(|seed| format!("({seed}, cases::case{seed}::run), ")).collect();
         let head = format!("use harness::*;\n{prelude}fn main() {{ run(&[{cases}]) }}\n");

@@ -52,8 +52,6 @@ struct Claim {
 }
 
 /// Checks the claims about the first `count` expansions of `rule`, and that each of the `required` kinds is frequent enough.
-///
-/// `language` only decides whether overflow panics.
 fn check(rule: &str, language: Language, count: u64, required: &[&str], claim: impl Fn(&Subset, &str, u64) -> Claim) {
     let (seeds, mut modules, mut counts) = (seeds(count), Vec::new(), BTreeMap::<String, usize>::new());
     for seed in seeds.clone() {
@@ -69,7 +67,7 @@ fn check(rule: &str, language: Language, count: u64, required: &[&str], claim: i
         kinds.into_iter().for_each(|kind| *counts.entry(kind).or_default() += 1);
     }
     let prelude = format!("{TYPES}{CHECKS}");
-    let execute = |batch: &[(u64, String)]| rustc::execute_after(&prelude, batch.iter().cloned().collect(), language);
+    let execute = |batch: &[(u64, String)]| rustc::execute_after(&prelude, batch.iter().cloned().collect());
     let failures: BTreeMap<u64, String> = modules.chunks(BATCH).flat_map(execute).collect();
     println!("{rule}: seeds {seeds:?}, {} compiled, {} failed; {counts:?}", modules.len(), failures.len());
     let titles = failures.iter().map(|(seed, difference)| format!("seed {seed} {difference:.300}\n"));
@@ -110,6 +108,7 @@ fn gathered(gathering: &Gathering, kinds: &mut BTreeSet<String>) -> String {
     let kind = operators.iter().find_map(|it| if let Op::FilterMap(kind) = &it.op { Some(kind.text()) } else { None });
     let (kind, pack, merge) = (kind.expect("it marks events"), closures("barrier_packed"), closures("barrier_merged"));
     let merges = [
+        ("+=", "sum"),
         ("wrapping_add", "sum"),
         ("if *part > ", "max"),
         ("if *part < ", "min"),
@@ -164,12 +163,12 @@ fn division(reader: &Reader<'_>, sharing: &Sharing<'_>) -> Option<(String, BTree
     Some((format!("Division {{ is_frequent: {is_frequent}, key: {key}, {state}, results: {results} }},\n"), kinds))
 }
 
-/// Returns the claim that the state of `step` can be divided in each way that the analysis offers and that is `wanted`.
+/// Returns the claim that the state of `step` can be divided in each way that a plan may use and that is `wanted`.
 fn divisions(subset: &Subset, step: &str, seed: u64, wanted: impl Fn(&Sharing<'_>) -> bool) -> Claim {
     let reader = subset.over(&Ty::path("Event"));
     // The planner asks both with and without the variants that it wants to be frequent.
     let frequent = Vec::from_iter(VARIANTS[..if seed % 4 == 3 { 0 } else { 2 }].iter().copied().map(form));
-    let all = reader.sharings_for(INIT, step, &frequent).filter(wanted);
+    let all = reader.sharings_for(INIT, step, &frequent).filter(|sharing| !sharing.may_overflow() && wanted(sharing));
     let (code, kinds): (String, Vec<_>) = all.filter_map(|sharing| division(&reader, &sharing)).unzip();
     let constructs = CONSTRUCTS.iter().filter(|(_, text)| !code.is_empty() && step.contains(text));
     let kinds = kinds.into_iter().flatten().chain(constructs.map(|(name, _)| name.to_string())).collect();
@@ -193,13 +192,10 @@ fn a_divided_state_behaves_like_one_state() {
     check("divided_step", Language::Ir, 4_000, &summaries.concat(), claim);
 }
 
-/// A library may be built with overflow checks, so its plans use only the divisions that deny `may_overflow`.
 #[test]
 fn partial_sums_overflow_only_where_the_whole_sum_does() {
-    let is_safe = |sharing: &Sharing<'_>| {
-        !sharing.may_overflow() && sharing.accumulators().iter().any(|it| it.monoid == suki_subset::Monoid::Sum)
-    };
-    let claim = |subset: &Subset, step: &str, seed| divisions(subset, step, seed, is_safe);
+    let has_sum = |sharing: &Sharing<'_>| sharing.accumulators().iter().any(|it| it.monoid == suki_subset::Monoid::Sum);
+    let claim = |subset: &Subset, step: &str, seed| divisions(subset, step, seed, has_sum);
     check("divided_step", Language::Rust, 1_000, &["accumulated sum", "merged sum"], claim);
 }
 
