@@ -95,6 +95,16 @@ fn a_script_fails_if_a_process_cannot_decode_its_request() {
     run(&mut runner(&[utf8(&file), "--plan", "source", "--script", utf8(&script)])).exits(1, "requests may be lost");
 }
 
+#[test]
+fn a_script_fails_if_an_output_has_no_json_form() {
+    let text = r#"process server; external clients;
+        clients.output("ratios", clients.input::<f64>("asks").send(server).map(|(client, x)| (client, x / x)));"#;
+    let file = scratch("ratio.ir", text);
+    let script = scratch("ratio.jsonl", r#"{"port":"asks","value":0.0}"#);
+    run(&mut runner(&[utf8(&file), "--plan", "source", "--script", utf8(&script)]))
+        .exits(1, "an element of `ratios` has no JSON form");
+}
+
 /// Serde knows arrays of up to 32 elements: longer ones are sent, logged and answered as well, also by themselves.
 #[test]
 fn long_arrays_travel() {

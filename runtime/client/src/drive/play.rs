@@ -106,6 +106,11 @@ where
             let Output { client, port, value } = output;
             format!(r#"{{"port":{},"client":{client},"value":{value}}}"#, json::write(port))
         };
+        for Output { port, value, .. } in &outputs {
+            if let Some(why) = json::failure(value) {
+                shared.driver.borrow_mut().failed_with(&format!("an element of `{port}` has no JSON form: {why}"));
+            }
+        }
         Ok((outputs.iter().map(line).collect(), shared.driver.borrow_mut().transfer_error.take()))
     })
 }
