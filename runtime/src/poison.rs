@@ -177,10 +177,15 @@ pub(crate) fn unless_overflow<T>(function: impl FnOnce() -> T) -> Option<Result<
     (!HAS_OVERFLOWED.get()).then_some(result)
 }
 
-/// Records a caught panic if it is an overflow, which only its message shows.
+/// Returns whether a panic is an overflow, which only its message shows.
+pub(crate) fn is_overflow(payload: &dyn Any) -> bool {
+    message(payload).ends_with(" with overflow")
+}
+
+/// Records a caught panic if it is an overflow.
 #[cold]
 fn note_overflow(payload: &dyn Any) {
-    if message(payload).ends_with(" with overflow") {
+    if is_overflow(payload) {
         HAS_OVERFLOWED.set(true);
     }
 }

@@ -35,7 +35,9 @@ pub(crate) fn step(node: &mut dyn Node, net: &mut Net) {
 fn report_violations(net: &mut Net) {
     for (stream, count) in violation::take() {
         net.cx.counters.false_facts += count;
-        let why = format!("`{stream}` has received a key again, although `#[unique(..)]` excludes that");
+        let why = format!(
+            "`{stream}` has received a key again, although `#[unique(..)]` excludes that; give each request its own key, or remove the fact"
+        );
         net.cx.log.once("false_fact", &[("why", &why)]);
     }
 }

@@ -5,6 +5,7 @@ use crate::service::advice;
 use crate::service::migration::NewProgram;
 use crate::ui::Ui;
 use std::path::PathBuf;
+use suki_runtime_base::data_directory::RETIRED;
 use suki_supervisor::migration::{commit, upgrade};
 
 /// Migrate the state in DIR, in place, to another version or plan of the program
@@ -45,8 +46,10 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
         commit::recover(data)?;
         commit::roll_back(data)?;
         ui.say(&format!(
-            "rolled back {} to the state before the last upgrade; later writes are set aside, and --back again restores them",
-            data.display()
+            "rolled back {} to the state before the last upgrade; later writes are set aside, and --back again restores them\n\
+             the next migration moves them to {}",
+            data.display(),
+            data.join(RETIRED).display()
         ));
         return Ok(());
     };

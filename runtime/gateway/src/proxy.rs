@@ -36,7 +36,8 @@ impl Proxy {
     /// The request lacks the secret, or its caller is ambiguous.
     pub fn caller(&self, headers: &HeaderMap) -> Result<Option<String>, Refused> {
         if !self.has_sent(headers) {
-            let error = "the header Suki-Proxy-Secret is missing or wrong; send the request through the proxy";
+            let error = "the header Suki-Proxy-Secret is missing or wrong; send the gateway's value of SUKI_PROXY_SECRET in it, \
+                         or call through the proxy";
             return Err(refused(StatusCode::FORBIDDEN, error));
         }
         let mut names = headers.get_all(CALLER).iter().map(|name| str::from_utf8(name.as_bytes()));

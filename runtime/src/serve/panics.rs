@@ -9,6 +9,9 @@ use std::fmt::Display;
 use std::panic::PanicHookInfo;
 use std::sync::Once;
 
+const OVERFLOW_HELP: &str =
+    "to reject such a value, use a method such as `checked_add`; to wrap on purpose, use one such as `wrapping_add`";
+
 /// Logs panics as JSON lines of the process called `name`. A panic that no guard catches ends the process, also where panics
 /// unwind: without its event loop the process would only seem to live.
 ///
@@ -41,6 +44,9 @@ fn report(name: &str, panic: &PanicHookInfo<'_>) {
         fields.push(("service", service));
         fields.push(("method", method));
         fields.push(("key", key));
+    }
+    if poison::is_overflow(panic.payload()) {
+        fields.push(("help", &OVERFLOW_HELP));
     }
     if poison::catches_panic() {
         // A replayed turn has logged its failures before.

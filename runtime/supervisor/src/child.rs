@@ -24,6 +24,7 @@ pub(crate) const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(600);
 struct Panic {
     why: String,
     at: String,
+    help: Option<String>,
     service: Option<String>,
     method: Option<String>,
     key: Option<String>,
@@ -174,7 +175,10 @@ impl ChildProcess {
     /// Returns the last lines of its log, with a panic written out as text.
     pub fn log_tail(&self) -> Vec<String> {
         let shown = |line: String| match Panic::parse(&line) {
-            Some(panic) => format!("panicked {}:\n{}", panic.place(), panic.why),
+            Some(panic) => {
+                let help = panic.help.as_ref().map(|help| format!("\n{help}")).unwrap_or_default();
+                format!("panicked {}:\n{}{help}", panic.place(), panic.why)
+            }
             None => line,
         };
         self.last_lines().into_iter().map(shown).collect::<Vec<_>>().join("\n").lines().map(Into::into).collect()

@@ -88,6 +88,11 @@ impl Args {
             base.job_name(),
             describe.arg(&base.deployment.name)
         ));
+        let get_secret = in_cluster("kubectl get secret", base.deployment.namespace.as_deref());
+        let secret = super::page::gateway_secret(&base.deployment, get_secret);
+        if let Some(secret) = secret.filter(|_| base.deployment.gateway.is_some()) {
+            ui.say(&format!("callers of HTTP then send the header Suki-Proxy-Secret, with {secret}"));
+        }
         Ok(())
     }
 }

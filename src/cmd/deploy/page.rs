@@ -8,6 +8,7 @@ use suki_codegen::Manifest;
 use suki_codegen::deploy::{Certificates, Deployment};
 use suki_deploy::Kubectl;
 use suki_runtime_base::exposure::PROXY_SECRET;
+use suki_supervisor::CommandLine;
 
 /// A program that serves.
 pub struct Served {
@@ -30,12 +31,14 @@ pub struct Served {
 }
 
 /// Describes where the secret of the gateways is. The text never contains its value.
-fn gateway_secret(deployment: &Deployment, kubectl: &Kubectl) -> Option<String> {
+///
+/// `get_secret` is `kubectl get secret` for the cluster and namespace of the deployment.
+pub(super) fn gateway_secret(deployment: &Deployment, get_secret: CommandLine) -> Option<String> {
     if deployment.environment.variables.contains_key(PROXY_SECRET) {
         return Some(format!("your value of {PROXY_SECRET}"));
     }
     let format = format!("go-template={{{{.data.{PROXY_SECRET} | base64decode}}}}");
-    let read = kubectl.advice("kubectl get secret").arg(deployment.gateway_secret()?).flag("-o", format);
+    let read = get_secret.arg(deployment.gateway_secret()?).flag("-o", format);
     Some(match deployment.environment.secrets.is_empty() {
         true => format!("the output of: {read}"),
         false => format!("the {PROXY_SECRET} of --env-from-secret, or else the output of: {read}"),
@@ -54,7 +57,7 @@ impl Served {
             changed,
             has_clients: !manifest.ports.is_empty(),
             client_label: deployment.client_label(),
-            gateway_secret: gateway_secret(deployment, kubectl),
+            gateway_secret: gateway_secret(deployment, kubectl.advice("kubectl get secret")),
             kubectl: kubectl.clone(),
             image: deployment.image.clone(),
             plan: manifest.hash.clone(),
