@@ -231,12 +231,21 @@ pub fn check_unused(data: &Path) -> Result<()> {
 /// Fails if `data` has an entry of the user that a start or a migration would overwrite or delete.
 pub(crate) fn check_reserved_names(data: &Path) -> Result<()> {
     let has_processes = process_directories(data).is_ok_and(|all| !all.is_empty());
+    let has_manifest =
+        disk::read(&data.join(MANIFEST)).is_ok_and(|json| serde_json::from_slice::<Manifest>(&json).is_ok());
     let has_members = matches!(crate::members::folders::read_record(data), Ok(Some(_)));
-    let found = if has_processes || has_members || disk::exists(&data.join(MANIFEST)) || commit::has_state(data) {
+    let found = if has_processes || has_members || has_manifest || commit::has_state(data) {
         commit::foreign_entry(data)
     } else {
-        let reserved =
-            [PLAN, data_directory::SERVICE, data_directory::MEMBERS, commit::NEXT, commit::BEFORE, commit::PROGRAMS];
+        let reserved = [
+            PLAN,
+            MANIFEST,
+            data_directory::SERVICE,
+            data_directory::MEMBERS,
+            commit::NEXT,
+            commit::BEFORE,
+            commit::PROGRAMS,
+        ];
         reserved.into_iter().find(|name| disk::exists(&data.join(name)))
     };
     let Some(name) = found else { return Ok(()) };
@@ -378,13 +387,13 @@ mod tests {
 
     #[test]
     fn a_new_data_directory_replaces_no_file_of_the_user() {
-        for name in ["plan.ir", "service", "members", "next", "before", "programs"] {
+        for name in ["plan.ir", "plan.manifest", "service", "members", "next", "before", "programs"] {
             let data = tempfile::tempdir().expect("a directory");
             std::fs::write(data.path().join("server.log"), "mine").expect("it is new");
             check_unused(data.path()).expect("other names are free");
             std::fs::create_dir(data.path().join(name)).expect("it is new");
             check_refusal(data.path(), name);
-            std::fs::write(data.path().join(MANIFEST), "{}").expect("it is new");
+            begin(data.path());
             check_unused(data.path()).expect("a data directory has these names");
         }
     }
@@ -393,7 +402,7 @@ mod tests {
     fn a_later_directory_of_the_user_is_not_taken_for_a_copy_of_the_state() {
         for name in ["next", "before"] {
             let data = tempfile::tempdir().expect("a directory");
-            std::fs::write(data.path().join(MANIFEST), "{}").expect("it is new");
+            begin(data.path());
             std::fs::create_dir(data.path().join(name)).expect("it is new");
             std::fs::write(data.path().join(name).join(".gitignore"), "*").expect("it is new");
             check_unused(data.path()).expect("an interrupted commit leaves that");
@@ -402,6 +411,21 @@ mod tests {
             std::fs::create_dir(data.path().join(name).join("bank-0-0")).expect("it is new");
             check_unused(data.path()).expect("it has the folder of a process");
         }
+    }
+
+    #[test]
+    fn a_file_of_the_user_is_not_taken_for_the_stage() {
+        let data = tempfile::tempdir().expect("a directory");
+        std::fs::write(data.path().join("stage"), "mine").expect("it is new");
+        check_refusal(data.path(), "stage");
+        std::fs::write(data.path().join("stage"), "linked").expect("it can be written");
+        check_unused(data.path()).expect("it names a stage");
+    }
+
+    /// Makes `data` a data directory, by adding the folder of a process.
+    fn begin(data: &Path) {
+        std::fs::create_dir(data.join("bank-0-0")).expect("it is new");
+        std::fs::write(data.join("bank-0-0/lock"), "").expect("it is new");
     }
 
     fn check_refusal(data: &Path, name: &str) {

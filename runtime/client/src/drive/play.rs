@@ -100,17 +100,13 @@ where
         } else {
             check_acknowledgements(&mut shared.driver.borrow_mut());
         }
+        check_json_forms(&mut shared.driver.borrow_mut());
         shared.driver.borrow_mut().close();
         let outputs = shared.driver.borrow_mut().outputs.take().unwrap_or_default();
         let line = |output: &Output| {
             let Output { client, port, value } = output;
             format!(r#"{{"port":{},"client":{client},"value":{value}}}"#, json::write(port))
         };
-        for Output { port, value, .. } in &outputs {
-            if let Some(why) = json::failure(value) {
-                shared.driver.borrow_mut().failed_with(&format!("an element of `{port}` has no JSON form: {why}"));
-            }
-        }
         Ok((outputs.iter().map(line).collect(), shared.driver.borrow_mut().transfer_error.take()))
     })
 }
@@ -140,6 +136,20 @@ where
     let process = driver.program.plan().name(driver.routes.places[place]);
     let why = "it is down or too slow, or cannot decode a line of the script".into();
     driver.failed_with(&Error::Unacknowledged { process, why });
+}
+
+/// Fails the script if an output has no JSON form.
+fn check_json_forms<P, S>(driver: &mut Driver<P, S>)
+where
+    P: Program,
+    S: Spec<Request = P::Request, Reply = P::Reply>,
+{
+    let failure = driver.outputs.iter().flatten().find_map(|Output { port, value, .. }| {
+        json::failure(value).map(|why| format!("an element of `{port}` has no JSON form: {why}"))
+    });
+    if let Some(failure) = failure {
+        driver.failed_with(&failure);
+    }
 }
 
 /// Counts the expected outputs that have not arrived, apart from those of the first `waited` requests and `undelivered` deliveries.

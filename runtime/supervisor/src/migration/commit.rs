@@ -11,6 +11,7 @@ use suki_runtime_base::data_directory::private::is_incidental;
 pub(crate) use suki_runtime_base::data_directory::{BEFORE, NEXT, UPGRADING as MARKER};
 use suki_runtime_base::data_directory::{is_own, is_state};
 use suki_runtime_base::file_lock::FileLock;
+use suki_runtime_base::stage::{self, Stage};
 pub(crate) use suki_runtime_base::stored::log_file::PROGRAMS;
 use suki_runtime_base::{disk, folder, start_record};
 
@@ -208,7 +209,7 @@ fn move_all(from: &Path, to: &Path) -> io::Result<()> {
     disk::sync_directory(from)
 }
 
-/// Returns `next` or `before` if a user has created that entry in `data`, so that a migration would delete the user's files.
+/// Returns `next`, `before` or `stage` if a user has created that entry in `data`, so that a migration would delete the user's files.
 pub(crate) fn foreign_entry(data: &Path) -> Option<&'static str> {
     let is_foreign = |name: &&str| match disk::list(&data.join(name)) {
         Ok(entries) => {
@@ -217,7 +218,9 @@ pub(crate) fn foreign_entry(data: &Path) -> Option<&'static str> {
         }
         Err(error) => error.kind() == io::ErrorKind::NotADirectory,
     };
-    [NEXT, BEFORE].into_iter().find(is_foreign)
+    let has_foreign_stage = disk::read(&data.join(stage::FILE))
+        .is_ok_and(|text| Stage::named(String::from_utf8_lossy(&text).trim()).is_none());
+    [NEXT, BEFORE].into_iter().find(is_foreign).or(has_foreign_stage.then_some(stage::FILE))
 }
 
 /// Returns whether `entry` may be all that an interrupted commit or deletion has left in a directory.
