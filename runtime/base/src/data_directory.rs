@@ -3,6 +3,7 @@
 //! Users may keep other files in a data directory, as with `--data .`. This module decides which entries belong to the service.
 
 use crate::new_directory::create_synced;
+use crate::rejoin::Identity;
 use crate::stored::log_file::PROGRAMS;
 use crate::{disk, folder, journal, service_id, stage, start_record};
 use std::io;
@@ -55,7 +56,7 @@ pub fn protect(data: &Path) {
 /// Returns whether the `entry` of a data directory is state: the folder or start record of a process, a log, or the stage file.
 pub fn is_state(entry: &Path) -> bool {
     match disk::is_dir(entry) {
-        true => folder::has_state(entry),
+        true => folder::has_name(entry) && (disk::is_file(&entry.join(Identity::FILE)) || folder::has_turns(entry)),
         false => journal::is_file(entry) || start_record::is_record(entry) || entry.ends_with(stage::FILE),
     }
 }

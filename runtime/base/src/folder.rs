@@ -4,8 +4,8 @@
 use crate::ServeError;
 use crate::disk::{self, File};
 use crate::file_lock;
+use crate::file_names::{after_member, is_number};
 use crate::limits::ALONE_MS_MAX;
-use crate::rejoin::Identity;
 use std::ffi::OsStr;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
@@ -19,21 +19,9 @@ pub const PART: &str = ".part";
 /// Time between two looks at the lock.
 const LOOK: Duration = Duration::from_millis(10);
 
-/// Splits the name of a file that begins with `PROCESS-MEMBER-`, and returns what follows.
-pub(crate) fn after_member(name: &str) -> Option<&str> {
-    let (_, rest) = name.split_once('-')?;
-    let (member, rest) = rest.split_once('-')?;
-    is_number(member).then_some(rest)
-}
-
-/// Returns whether `text` is a number as we print it. A part of a date, such as `01`, is none.
-pub(crate) fn is_number(text: &str) -> bool {
-    text.parse::<u32>().is_ok_and(|number| number.to_string() == text)
-}
-
 /// Returns whether `path` ends in `PROCESS-MEMBER-PART`, as the folder of a process does.
 pub fn has_name(path: &Path) -> bool {
-    path.file_name().and_then(OsStr::to_str).and_then(after_member).is_some_and(is_number)
+    after_member(path).is_some_and(is_number)
 }
 
 /// Returns whether `path` is a folder that a durable process has locked at some time.
@@ -41,10 +29,9 @@ pub fn is_used(path: &Path) -> bool {
     has_name(path) && disk::exists(&Folder::at(path).lock())
 }
 
-/// Returns whether `path` is the folder of a process with a log or an identity.
-pub(crate) fn has_state(path: &Path) -> bool {
-    let has_turns = || Folder::at(path).numbers(TURNS).is_ok_and(|all| !all.is_empty());
-    has_name(path) && (disk::is_file(&path.join(Identity::FILE)) || has_turns())
+/// Returns whether the directory `path` has a file of turns.
+pub(crate) fn has_turns(path: &Path) -> bool {
+    Folder::at(path).numbers(TURNS).is_ok_and(|all| !all.is_empty())
 }
 
 /// The folder.

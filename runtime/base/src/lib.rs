@@ -34,6 +34,7 @@ pub mod exposure;
 #[doc(hidden)]
 pub mod faults;
 pub mod file_lock;
+mod file_names;
 #[doc(hidden)]
 pub mod flags;
 #[doc(hidden)]

@@ -1,8 +1,9 @@
 //! The files of a recovered log: one for a member, or one for each of its parts.
 
 use crate::disk;
+use crate::file_names::{after_member, is_number};
 use crate::wire::WireError;
-use crate::{Log, Place, Plan, folder, route};
+use crate::{Log, Place, Plan, route};
 use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 use twox_hash::XxHash3_64;
@@ -77,7 +78,7 @@ pub(crate) fn is_file(path: &Path) -> bool {
     match rest.split_once('-') {
         Some(("0", _)) => true,
         // The name alone could also be that of a user's file with a date, such as `server-2026-10-11.log`.
-        Some((part, _)) => folder::is_number(part) && has_magic(path),
+        Some((part, _)) => is_number(part) && has_magic(path),
         None => false,
     }
 }
@@ -85,10 +86,6 @@ pub(crate) fn is_file(path: &Path) -> bool {
 /// Returns whether `path` is the directory in which a log is repartitioned.
 pub(crate) fn is_work_directory(path: &Path) -> bool {
     after_member(path).is_some_and(|rest| rest.ends_with(".parts"))
-}
-
-fn after_member(path: &Path) -> Option<&str> {
-    folder::after_member(path.file_name()?.to_str()?)
 }
 
 /// Returns whether a file begins as a log does. One that cannot be read counts, so that no backup omits it silently.
