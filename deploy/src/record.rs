@@ -208,7 +208,7 @@ impl Record {
 
     /// Replaces the members, and the file from which processes read the wanted slots.
     pub fn set_members(&mut self, members: MemberRecord) {
-        self.object["data"][folders::RECORD] = json!(folders::encode(&members));
+        self.object["data"][folders::MEMBERS] = json!(folders::encode(&members));
         self.object["data"][Wanted::FILE] = json!(members.wanted().text());
         self.members = members;
     }
@@ -295,7 +295,7 @@ pub fn members_of(configmap: &Value, manifest: &Manifest) -> Result<MemberRecord
     if !manifest.has_rejoin() {
         return Ok(MemberRecord::default());
     }
-    let (data, key) = (&configmap["data"], folders::RECORD);
+    let (data, key) = (&configmap["data"], folders::MEMBERS);
     let text = data[format!("{SAVED}{key}")].as_str().or(data[key].as_str()).unwrap_or_default();
     folders::decode(text.as_bytes()).map_err(|error| Error::InvalidMembers {
         name: name_of(configmap).into(),

@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 use suki_codegen::{Source, compiled_annex};
 use suki_cost_model::Flush;
 use suki_driver::{CheckedPlan, Options, PlanError, Request, permissions};
-use suki_ir::check::{keeps_all, unordered_watermarks, unpartitioned_locations};
+use suki_ir::check::{keeps_all, request_joins, unordered_watermarks, unpartitioned_locations};
 use suki_ir::state::{Annex, Stamp, is_spread, names, split_plan_file};
 use suki_ir::{AffinityKind, Fact, Kind, LocationId, Op, Program, dataflow};
 use suki_rewrites::{Certificate, Layouts};
@@ -62,10 +62,22 @@ pub fn certificate_in(text: &str) -> Option<Certificate> {
     serde_json::from_value(Annex::split(text).1?.stamp?.certificate?).ok()
 }
 
-/// Returns why a `stored` plan may lose requests that `source` answers, although the checker accepts it.
-///
+/// Returns why a `stored` plan may answer worse than `source` does, although the checker accepts it.
+pub fn hazard(source: &Program, stored: &Program) -> Option<String> {
+    endangered_watermark(source, stored).or_else(|| overtaken_requests(source, stored))
+}
+
+/// Releases up to 0.1.7 put exchanges between a request and the `join` with its result.
+fn overtaken_requests(source: &Program, stored: &Program) -> Option<String> {
+    let exposed = |program| {
+        request_joins(program, &suki_ir::infer(program).0).iter().filter(|join| join.direct_path.is_none()).count()
+    };
+    let why = "it lets a result overtake its request, so a caller who repeats a key may get the result of another";
+    (exposed(stored) > exposed(source)).then(|| why.into())
+}
+
 /// Releases up to 0.1.6 gave partitions to the locations before a watermark that does not wait for earlier keys.
-pub fn endangered_watermark(source: &Program, stored: &Program) -> Option<String> {
+fn endangered_watermark(source: &Program, stored: &Program) -> Option<String> {
     let restricted = unpartitioned_locations(source, &suki_ir::infer(source).0);
     let partitioned = stored.location_ids().filter(|at| stored.parts(*at) > 1);
     let mut names = partitioned.map(|at| &stored.location(stored.family(at)).name);
@@ -85,7 +97,7 @@ pub fn recheck(
 ) -> Result<Result<Certificate, Unproved>, Problem> {
     let options = options_of(source, stored);
     let failed = |error| problem(error, &Text::new(name, source.to_string()), &options);
-    if let Some(why) = endangered_watermark(source, stored) {
+    if let Some(why) = hazard(source, stored) {
         let replacement = Box::new(suki_driver::plan(source, &options).map_err(failed)?);
         return Ok(Err(Unproved { why, replacement }));
     }
@@ -167,7 +179,8 @@ fn find_proof(
     options: &Options,
 ) -> Result<Result<Certificate, Box<CheckedPlan>>, PlanError> {
     Ok(find_proof_with(source, stored, options)?.or_else(|best| {
-        let is_restricted = !unordered_watermarks(source).is_empty();
+        let is_restricted =
+            !unordered_watermarks(source).is_empty() || !request_joins(source, &suki_ir::infer(source).0).is_empty();
         let unrestricted = is_restricted.then(|| options.target.clone().for_stored_plans());
         let mut earlier = unrestricted.into_iter().chain([options.target.clone().legacy()]);
         earlier
@@ -380,6 +393,26 @@ mod tests {
         let Ok(Err(Unproved { why, replacement })) = checked else { panic!("it is kept:\n{}", stored.program()) };
         assert!(why.contains("a watermark may drop unfinished keys"), "{why}");
         assert_eq!(endangered_watermark(&source, replacement.program()), None);
+    }
+
+    #[test]
+    fn a_plan_in_which_a_result_may_overtake_its_request_is_replaced() {
+        let source = valid(
+            r#"struct Job { id: u64 } process front; process worker; external clients;
+            #[unique(id)] #[fixed_address] let jobs = clients.input::<Job>("jobs").send(front);
+            let results = jobs.map(|(_, job)| job).send(worker).map(|job| (job.id, job.id / 3)).send(front);
+            let pairs = jobs.map(|(client, job)| (job.id, client)).join(results);
+            clients.output("replies", pairs.map(#[cost_ns(50_000)] |(_, reply)| reply));
+            workload { observe("replies", bag); }"#,
+        )
+        .unwrap();
+        let mut options = options_of(&source, &source).within(6);
+        options.target = options.target.for_stored_plans();
+        let stored = suki_driver::plan(&source, &options).unwrap();
+        let checked = recheck("jobs.plan", &source, stored.program(), Some(stored.certificate().clone()));
+        let Ok(Err(Unproved { why, replacement })) = checked else { panic!("it is kept:\n{}", stored.program()) };
+        assert!(why.contains("overtake its request"), "{why}");
+        assert_eq!(hazard(&source, replacement.program()), None);
     }
 
     #[test]

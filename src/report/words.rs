@@ -114,6 +114,10 @@ pub fn condition(condition: Condition) -> (&'static str, &'static str) {
             "a synced result waits for all state that its input reaches",
             "one key for all state of an input, or #[volatile] on state that need not survive a crash",
         ),
+        Condition::RequestsFirst => (
+            "a caller who repeats a key cannot get the result of another",
+            "let the program choose the key of the join, as with `.arrival_order().enumerate()`",
+        ),
         Condition::ItemsFirst => (
             "recovered elements and the items of source_iter come before all inputs",
             "put the items in the initial state of the scan, or in a join",

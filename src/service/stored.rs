@@ -77,11 +77,11 @@ impl Stored {
         }))
     }
 
-    /// Parses a stored plan like [`Self::parse`], but replaces one that is proved and may still lose requests.
+    /// Parses a stored plan like [`Self::parse`], but replaces one that is proved and may still lose or confuse requests.
     fn to_run(text: &str, program: &Program, asked: &Flags) -> Result<Option<Self>, Replaced> {
         let stored = Self::parse(text, program, asked)?;
         let planned = stored.as_ref().filter(|stored| stored.certificate.is_some());
-        match planned.and_then(|stored| recheck::endangered_watermark(program, &stored.plan)) {
+        match planned.and_then(|stored| recheck::hazard(program, &stored.plan)) {
             Some(why) => Err(Replaced(why)),
             None => Ok(stored),
         }

@@ -45,6 +45,7 @@ mod purity;
 mod recover;
 mod rejoin;
 mod replica;
+mod requests;
 mod resolve;
 mod retries;
 mod scope;
@@ -79,6 +80,7 @@ pub use infer::{infer, infer_by};
 #[doc(hidden)]
 pub use loss::implicitly_lossy_hop;
 pub use memo::Memo;
+pub use requests::{RequestJoin, request_joins};
 #[doc(hidden)]
 pub use retries::retried_streams;
 pub use transparency::Transparency;

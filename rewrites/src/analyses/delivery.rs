@@ -20,12 +20,13 @@ use suki_ir::{Kind, Op, OperatorId, scope};
 pub(crate) struct Frozen(Vec<Id>);
 
 impl Frozen {
+    /// Collects the classes. `unmoved` has the further streams that a plan must read where it computes them.
     pub(super) fn of(
         view: View<'_>,
         delivery: &Delivery,
         siblings: &Siblings,
         commits: &Commits,
-        ordered_by_key: &[OperatorId],
+        unmoved: &[OperatorId],
     ) -> Self {
         let (borders, feeders) = (volatile_borders(view.program(), view.streams()), sensitive_feeders(view));
         // A stage that moved before a union would be another stream, without these restrictions.
@@ -33,7 +34,7 @@ impl Frozen {
         let operands = stages.filter(|stage| stage.op.kind() != Kind::Hop).flat_map(|stage| &stage.inputs);
         let streams = bundles(view, delivery).flat_map(|bundle| &bundle.streams).chain(&borders).chain(operands);
         let streams = streams.chain(&siblings.streams).chain(&siblings.causes).chain(&siblings.preloading);
-        Self(view.bags_of(streams.chain(&commits.unmoved).chain(ordered_by_key).chain(&feeders)).collect())
+        Self(view.bags_of(streams.chain(&commits.unmoved).chain(unmoved).chain(&feeders)).collect())
     }
 
     /// Returns whether the readers of a stream must stay as they are written.
@@ -86,6 +87,13 @@ impl Restricted {
     pub(super) fn add_key_orders(&mut self, key_orders: &KeyOrders) {
         for class in &key_orders.unmoved {
             self.unmoved.entry(*class).or_insert(Condition::SenderOrder);
+        }
+    }
+
+    /// Adds the streams on which requests must reach their joins.
+    pub(super) fn add_requests(&mut self, view: View<'_>, paths: &[OperatorId]) {
+        for class in view.bags_of(paths) {
+            self.unmoved.entry(class).or_insert(Condition::RequestsFirst);
         }
     }
 

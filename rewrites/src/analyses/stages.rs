@@ -21,12 +21,12 @@ use crate::Role;
 use crate::analyses::ticks;
 use crate::analyses::ticks::Split;
 use crate::language::PlaceId;
+use crate::language::condition::Condition;
 use egg::Id;
 use rustc_hash::FxHashSet;
 use std::cell::LazyCell;
 use suki_ir::blocks::Positions;
-use suki_ir::check::Vocabulary;
-use suki_ir::check::unpartitioned_locations;
+use suki_ir::check::{Vocabulary, request_joins, unpartitioned_locations};
 use suki_ir::delivery::{Delivery, keys_in_order};
 use suki_ir::guarantees::Guarantees;
 use suki_ir::{Fact, LocationId, OperatorId, TickId};
@@ -44,6 +44,8 @@ pub(crate) struct SourceFacts {
     pub types: TypeFacts,
     /// The streams that an `ordered_by` restricts.
     pub ordered_by_key: Vec<OperatorId>,
+    /// The streams on which requests reach the joins with their results.
+    pub request_paths: Vec<OperatorId>,
     /// The locations that get no partitions, because they lead to a watermark that is fed back without `in_order`.
     pub unpartitioned: FxHashSet<LocationId>,
     /// For each operator, the readers that some output needs.
@@ -63,7 +65,12 @@ impl SourceFacts {
         readers.iter_mut().for_each(|readers| readers.retain(|reader| source.is_needed(*reader)));
         let keys_in_order = keys_in_order(program, streams);
         let unpartitioned = source.conditions.protects_watermarks().then(|| unpartitioned_locations(program, streams));
+        // Only a join that frees its pairs detects a repeated key.
+        let is_enforced = [Condition::RequestsFirst, Condition::StateIsFreed].map(|it| source.conditions.hold(it));
+        let joins = (is_enforced == [true; 2]).then(|| request_joins(program, streams));
+        let needed_joins = joins.into_iter().flatten().filter(|found| source.is_needed(found.join));
         Self {
+            request_paths: needed_joins.filter_map(|found| found.direct_path).flatten().collect(),
             guarantees: Guarantees::of(program, streams, &|op| source.has_one_result(op)),
             delivery,
             ordered_by_key: ordered_by_key(program, &keys_in_order),
@@ -121,6 +128,7 @@ impl PlacementIndex {
         let mut restricted = Restricted::of(view, delivery, siblings, commits);
         encoded.combiners().iter().for_each(|combiner| combiner.restrict_partials(&mut restricted));
         restricted.add_key_orders(&key_orders);
+        restricted.add_requests(view, &encoded.source_facts.request_paths);
         let is_unmoved =
             |class| logs.stays_with_log(class) || gaps.is_sent_in_place(class) || restricted.is_unmoved(class);
         let packing = Packing::of(view, types, siblings, &is_unmoved);
@@ -160,7 +168,8 @@ impl Encoded {
         }
         self.graph.rebuild();
         let SourceFacts { guarantees, delivery, siblings, commits, ordered_by_key, readers, .. } = &self.source_facts;
-        self.written_facts.frozen = Frozen::of(self.view(), delivery, siblings, commits, ordered_by_key);
+        let unmoved = [ordered_by_key.as_slice(), &self.source_facts.request_paths].concat();
+        self.written_facts.frozen = Frozen::of(self.view(), delivery, siblings, commits, &unmoved);
         self.written_facts.free_sends = FreeSends::of(self.view(), guarantees, readers);
         self.written_facts.unread_orders = UnreadOrders::of(self.view(), self.order_inputs(), readers);
     }

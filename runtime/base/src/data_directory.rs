@@ -55,8 +55,10 @@ pub fn protect(data: &Path) {
 
 /// Returns whether the `entry` of a data directory is state: the folder or start record of a process, a log, or the stage file.
 pub fn is_state(entry: &Path) -> bool {
+    let has_identity = || disk::is_file(&entry.join(Identity::FILE));
     match disk::is_dir(entry) {
-        true => folder::has_name(entry) && (disk::is_file(&entry.join(Identity::FILE)) || folder::has_turns(entry)),
+        // A folder that cannot be read counts, so that a backup fails instead of omitting it.
+        true => folder::has_turns(entry).unwrap_or(true) || (folder::has_name(entry) && has_identity()),
         false => journal::is_file(entry) || start_record::is_record(entry) || entry.ends_with(stage::FILE),
     }
 }

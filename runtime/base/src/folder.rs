@@ -29,9 +29,20 @@ pub fn is_used(path: &Path) -> bool {
     has_name(path) && disk::exists(&Folder::at(path).lock())
 }
 
-/// Returns whether the directory `path` has a file of turns.
-pub(crate) fn has_turns(path: &Path) -> bool {
-    Folder::at(path).numbers(TURNS).is_ok_and(|all| !all.is_empty())
+/// Returns whether `path` is the folder of a process, and has a file of turns.
+pub(crate) fn has_turns(path: &Path) -> io::Result<bool> {
+    Ok(has_name(path) && disk::is_dir(path) && !Folder::at(path).numbers(TURNS)?.is_empty())
+}
+
+/// Returns whether `path` is the folder of a process, and has a snapshot or a file of turns, even an incomplete one.
+pub fn has_files(path: &Path) -> bool {
+    has_name(path) && disk::list(path).is_ok_and(|files| files.iter().any(|file| number_of(file).is_some()))
+}
+
+/// Returns the number of a snapshot or a file of turns. Their incomplete copies have the same name with a further suffix.
+fn number_of(file: &Path) -> Option<u64> {
+    let mut parts = file.file_name()?.to_str()?.split('.');
+    [TURNS, STATE].contains(&parts.next()?).then_some(parts.next()?.parse().ok()?)
 }
 
 /// The folder.
@@ -73,9 +84,8 @@ impl Folder {
         let refused = |error: io::Error| ServeError::State { path: data.into(), why: error.to_string() };
         let mut all = Vec::new();
         for path in disk::list(data).map_err(refused)? {
-            let folder = Folder(path);
-            if has_name(&folder.0) && disk::is_dir(&folder.0) && !folder.numbers(TURNS).map_err(refused)?.is_empty() {
-                all.push(folder);
+            if has_turns(&path).map_err(refused)? {
+                all.push(Folder(path));
             }
         }
         Ok(all)
@@ -159,13 +169,8 @@ impl Folder {
     /// There is no such snapshot, or a file cannot be removed.
     pub fn remove_before(&self, snapshot: u64) -> io::Result<()> {
         File::open(self.state(snapshot))?;
-        // What a crash has cut off from a file has its name, and more.
-        let number = |name: &str| -> Option<u64> {
-            let mut parts = name.split('.');
-            [TURNS, STATE].contains(&parts.next()?).then_some(parts.next()?.parse().ok()?)
-        };
         for path in disk::list(&self.0)? {
-            if path.file_name().and_then(OsStr::to_str).and_then(number).is_some_and(|number| number < snapshot) {
+            if number_of(&path).is_some_and(|number| number < snapshot) {
                 match disk::remove_file(&path) {
                     Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
                     _ => {}

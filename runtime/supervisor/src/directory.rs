@@ -14,6 +14,7 @@ use std::io;
 use std::os::unix::fs::DirBuilderExt;
 use std::os::unix::net::SocketAddr;
 use std::path::{Path, PathBuf};
+use suki_runtime_base::data_directory::{BEFORE, MEMBERS, NEXT, SERVICE};
 pub(crate) use suki_runtime_base::data_directory::{MANIFEST, PLAN};
 use suki_runtime_base::disk::{self, File};
 use suki_runtime_base::file_lock::{FileLock, is_locked};
@@ -230,27 +231,23 @@ pub fn check_unused(data: &Path) -> Result<()> {
 
 /// Fails if `data` has an entry of the user that a start or a migration would overwrite or delete.
 pub(crate) fn check_reserved_names(data: &Path) -> Result<()> {
-    let has_processes = process_directories(data).is_ok_and(|all| !all.is_empty());
-    let has_manifest =
-        disk::read(&data.join(MANIFEST)).is_ok_and(|json| serde_json::from_slice::<Manifest>(&json).is_ok());
-    let has_members = matches!(crate::members::folders::read_record(data), Ok(Some(_)));
-    let found = if has_processes || has_members || has_manifest || commit::has_state(data) {
+    let found = if is_data_directory(data) {
         commit::foreign_entry(data)
     } else {
-        let reserved = [
-            PLAN,
-            MANIFEST,
-            data_directory::SERVICE,
-            data_directory::MEMBERS,
-            commit::NEXT,
-            commit::BEFORE,
-            commit::PROGRAMS,
-        ];
+        let reserved = [PLAN, MANIFEST, SERVICE, MEMBERS, NEXT, BEFORE, commit::PROGRAMS];
         reserved.into_iter().find(|name| disk::exists(&data.join(name)))
     };
     let Some(name) = found else { return Ok(()) };
     let why = format!("it has an entry `{name}`, which would be replaced; move that away, or choose another directory");
     Err(io::Error::other(why)).context("keep the state in", data)
+}
+
+/// Returns whether a service has stored anything in `dir`. A name alone, such as `plan.ir`, does not show that.
+pub(crate) fn is_data_directory(dir: &Path) -> bool {
+    commit::has_state(dir)
+        || process_directories(dir).is_ok_and(|all| !all.is_empty())
+        || matches!(stored_manifest(dir), Ok(Some(_)))
+        || matches!(crate::members::folders::read_record(dir), Ok(Some(_)))
 }
 
 /// Fails if a process has lost its folder in `data`. Another plan or version would otherwise start without that state.
@@ -328,11 +325,6 @@ pub(crate) fn entry(dir: &Path, name: &str) -> PathBuf {
     dir.join(name.replace('/', "-"))
 }
 
-/// Returns the file that a durable process locks in its directory while it runs.
-pub(crate) fn lock_file(process_dir: &Path) -> PathBuf {
-    process_dir.join("lock")
-}
-
 /// Returns the paths of the entries of a directory.
 pub(crate) fn entries(dir: &Path) -> Result<Vec<PathBuf>> {
     disk::list(dir).context("read", dir)
@@ -388,29 +380,59 @@ mod tests {
     #[test]
     fn a_new_data_directory_replaces_no_file_of_the_user() {
         for name in ["plan.ir", "plan.manifest", "service", "members", "next", "before", "programs"] {
-            let data = tempfile::tempdir().expect("a directory");
-            std::fs::write(data.path().join("server.log"), "mine").expect("it is new");
-            check_unused(data.path()).expect("other names are free");
-            std::fs::create_dir(data.path().join(name)).expect("it is new");
-            check_refusal(data.path(), name);
-            begin(data.path());
-            check_unused(data.path()).expect("a data directory has these names");
+            for create in [|path: PathBuf| std::fs::create_dir(path), |path: PathBuf| std::fs::write(path, "mine")] {
+                let data = tempfile::tempdir().expect("a directory");
+                std::fs::write(data.path().join("server.log"), "mine").expect("it is new");
+                check_unused(data.path()).expect("other names are free");
+                create(data.path().join(name)).expect("it is new");
+                check_refusal(data.path(), name);
+            }
         }
     }
 
     #[test]
-    fn a_later_directory_of_the_user_is_not_taken_for_a_copy_of_the_state() {
-        for name in ["next", "before"] {
+    fn a_process_folder_or_a_member_record_marks_a_data_directory() {
+        let record = |data: &Path| {
+            let text = crate::members::folders::encode(&Default::default());
+            std::fs::write(data.join(MEMBERS), text).expect("it is new");
+        };
+        for mark in [begin, record] {
             let data = tempfile::tempdir().expect("a directory");
-            begin(data.path());
-            std::fs::create_dir(data.path().join(name)).expect("it is new");
-            std::fs::write(data.path().join(name).join(".gitignore"), "*").expect("it is new");
-            check_unused(data.path()).expect("an interrupted commit leaves that");
-            std::fs::write(data.path().join(name).join("notes"), "mine").expect("it is new");
-            check_refusal(data.path(), name);
-            std::fs::create_dir(data.path().join(name).join("bank-0-0")).expect("it is new");
-            check_unused(data.path()).expect("it has the folder of a process");
+            std::fs::write(data.path().join(PLAN), "process bank;").expect("it is new");
+            check_refusal(data.path(), PLAN);
+            mark(data.path());
+            check_unused(data.path()).expect("a data directory has a plan");
         }
+    }
+
+    /// Returns a data directory that also has these `files` in the folder `name`.
+    fn with_folder(name: &str, files: &[&str]) -> tempfile::TempDir {
+        let data = tempfile::tempdir().expect("a directory");
+        begin(data.path());
+        for path in files.iter().map(|file| data.path().join(name).join(file)) {
+            std::fs::create_dir_all(path.parent().expect("it is in a folder")).expect("it can be created");
+            std::fs::write(path, "mine").expect("it is new");
+        }
+        data
+    }
+
+    #[test]
+    fn a_later_directory_of_the_user_is_not_taken_for_a_copy_of_the_state() {
+        let own = [".gitignore", "bank-0-0/turns.1", "bank-0-0/state.1.part", "bank-0-0-votes.log", "rolled-back"];
+        let foreign =
+            ["notes", "plan.ir", "plan.manifest", "members", "service/main.rs", "2026-10-11/notes", "unstarted.txt"];
+        for name in [NEXT, BEFORE] {
+            own.iter().for_each(|file| check_unused(with_folder(name, &[file]).path()).expect(file));
+            foreign.iter().for_each(|file| check_refusal(with_folder(name, &[file]).path(), name));
+            check_refusal(with_folder(name, &foreign).path(), name);
+        }
+    }
+
+    #[test]
+    fn an_interrupted_commit_may_leave_any_entry() {
+        let data = with_folder(NEXT, &[PLAN]);
+        std::fs::write(data.path().join(data_directory::UPGRADING), "in").expect("it is new");
+        check_unused(data.path()).expect("the commit is completed at the start");
     }
 
     #[test]

@@ -17,7 +17,7 @@ mod report;
 mod tests;
 pub mod upgrade;
 
-use crate::directory::{check_folders, entry, lock_file, process_directories};
+use crate::directory::{check_folders, entry, process_directories};
 use crate::members::{Cluster, folders};
 use crate::{Context, Error, IoContext, Manifest, Progress, Result, Tie, admin, child, in_parallel};
 use flags::Results;
@@ -33,6 +33,7 @@ pub use suki_runtime_base::control::Outcome;
 use suki_runtime_base::control::{Inspection, Origin, ProcessMigration, StoredProcess};
 use suki_runtime_base::disk::{Access, File};
 use suki_runtime_base::file_lock::FileLock;
+use suki_runtime_base::folder::Folder;
 
 const INSPECTION_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -283,7 +284,7 @@ fn cores() -> usize {
 
 /// Opens the lock file in the directory of a process. NFS locks only files that are open for writing.
 fn open_lock(dir: &Path) -> std::io::Result<File> {
-    File::new(&lock_file(dir), Access::Update)
+    File::new(&Folder::at(dir).lock(), Access::Update)
 }
 
 /// Prevents the `processes` from starting, until the result is dropped.

@@ -81,7 +81,7 @@ impl Args {
         if plan.without_inert_facts() == program.without_inert_facts() {
             return Ok((plan, None));
         }
-        if let Some(why) = recheck::endangered_watermark(program, &plan) {
+        if let Some(why) = recheck::hazard(program, &plan) {
             return Err(Problem::failed(format!("cannot keep the deployed plan: {why}"))
                 .help("deploy without --keep-plan, which migrates the state to a new plan"));
         }

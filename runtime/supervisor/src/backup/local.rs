@@ -7,8 +7,8 @@
 
 use super::{Failure, Source, check_startable};
 use crate::directory::{MANIFEST, PLAN, entries};
-use crate::members::folders::RECORD;
-use crate::migration::commit::MARKER;
+use crate::members::folders::MEMBERS;
+use crate::migration::commit::UPGRADING;
 use crate::{Error, IoContext, Result, StopSignal};
 use std::fs::File;
 use std::io::{self, Read};
@@ -112,9 +112,9 @@ impl DataDirectory<'_> {
         paths.sort();
         for path in &paths {
             let is_any = |names: &[&str]| names.iter().any(|name| path.ends_with(name));
-            if is_any(&[MARKER, STAGE_FILE]) {
+            if is_any(&[UPGRADING, STAGE_FILE]) {
                 return Err(Failure::Upgrading(self.0.into()).into());
-            } else if path.is_file() && (is_state(path) || is_any(&[PLAN, MANIFEST, SERVICE, RECORD])) {
+            } else if path.is_file() && (is_state(path) || is_any(&[PLAN, MANIFEST, SERVICE, MEMBERS])) {
                 files.push(self.open_file(path, true)?);
             } else if path.is_dir() && is_state(path) {
                 has_state = true;

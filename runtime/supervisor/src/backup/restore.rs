@@ -3,7 +3,7 @@
 use super::target::Target;
 use super::{Backup, FILES, Failure, LOG_HEADER, SNAPSHOT, check_finished, replay};
 use crate::directory::{entries, entry, write_atomically};
-use crate::migration::commit::{BEFORE, MARKER, PROGRAMS};
+use crate::migration::commit::{BEFORE, PROGRAMS, UPGRADING};
 use crate::{IoContext, Result, StopSignal};
 use std::path::{Path, PathBuf};
 use suki_runtime_base::control::{offline, service_id};
@@ -22,7 +22,7 @@ impl Restoration {
     /// Unpacks `backup` below `data`, which must be empty or not exist. The state gets a new service id, and no client sessions.
     pub fn prepare(backup: &Backup, data: &Path, stop: &StopSignal) -> Result<Restoration> {
         let mut target = Target::claim(data)?;
-        let (work, marker) = (target.work_directory()?, target.own(MARKER));
+        let (work, marker) = (target.work_directory()?, target.own(UPGRADING));
         disk::write(&marker, "restore").context("write", &marker)?;
         target.sync()?;
         for file in &backup.manifest.files {

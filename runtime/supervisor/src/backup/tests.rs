@@ -1,7 +1,7 @@
 //! Restores, and the completion of a backup, under power cuts and disk errors.
 
 use super::*;
-use crate::migration::commit::MARKER;
+use crate::migration::commit::UPGRADING;
 use suki_runtime_base::control::offline;
 use suki_runtime_base::disk::simulated::scenario::*;
 
@@ -41,7 +41,7 @@ const RESTORE: Scenario = Scenario {
     },
     recover: || {
         // A process that is started by hand looks only for the marker.
-        let is_marked = disk::exists(&data().join(MARKER));
+        let is_marked = disk::exists(&data().join(UPGRADING));
         let has_state = entries(data()).is_ok_and(|all| all.iter().any(|path| !target::is_work_directory(path)));
         if acknowledged() > 0 {
             check_startable(data())?;

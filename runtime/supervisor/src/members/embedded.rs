@@ -23,6 +23,7 @@ pub struct Startable {
 /// Fails if `data` is a backup or has other processes, if a cluster has lost all its members, or if a file cannot be written.
 pub fn prepare(manifest: &Manifest, data: &Path, is_durable: bool, addresses: &Path) -> Result<Startable> {
     crate::backup::check_startable(data)?;
+    crate::directory::check_reserved_names(data)?;
     let clusters = Cluster::all(manifest, is_durable);
     let known = manifest.names();
     if let Some(process) =

@@ -8,8 +8,9 @@ use std::io::{self, ErrorKind};
 use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
 use suki_runtime_base::data_directory;
-pub use suki_runtime_base::data_directory::{MEMBERS as RECORD, RETIRED};
+pub use suki_runtime_base::data_directory::{MEMBERS, RETIRED};
 use suki_runtime_base::disk;
+use suki_runtime_base::folder::Folder;
 use suki_runtime_base::rejoin::Identity;
 
 /// The version of the record's format.
@@ -21,13 +22,13 @@ struct Stored {
     record: MemberRecord,
 }
 
-/// Returns the contents of the file [`RECORD`].
+/// Returns the contents of the file [`MEMBERS`].
 pub fn encode(record: &MemberRecord) -> String {
     let stored = Stored { format: FORMAT, record: record.clone() };
     serde_json::to_string_pretty(&stored).expect("its keys are strings and numbers") + "\n"
 }
 
-/// Parses the contents of the file [`RECORD`].
+/// Parses the contents of the file [`MEMBERS`].
 pub fn decode(bytes: &[u8]) -> io::Result<MemberRecord> {
     let value: serde_json::Value = serde_json::from_slice(bytes)?;
     if value["format"] != FORMAT {
@@ -39,7 +40,7 @@ pub fn decode(bytes: &[u8]) -> io::Result<MemberRecord> {
 
 /// Reads the record of a data directory, if it has one.
 pub(crate) fn read_record(data: &Path) -> Result<Option<MemberRecord>> {
-    let path = data.join(RECORD);
+    let path = data.join(MEMBERS);
     match disk::read(&path) {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
         bytes => bytes.and_then(|bytes| decode(&bytes)).map(Some).context("read", &path),
@@ -48,7 +49,7 @@ pub(crate) fn read_record(data: &Path) -> Result<Option<MemberRecord>> {
 
 /// Replaces the record of a data directory atomically and durably.
 pub fn write_record(data: &Path, record: &MemberRecord) -> Result<()> {
-    let path = data.join(RECORD);
+    let path = data.join(MEMBERS);
     data_directory::create(data).and_then(|()| write_atomically(&path, encode(record))).context("write", &path)
 }
 
@@ -217,9 +218,7 @@ fn init_as(
     let own: Vec<String> = members.iter().flat_map(|(cluster, slot)| cluster.processes(*slot)).collect();
     let checked = if joins { own } else { folder_names(data)? };
     // A process locks its folder when it starts.
-    if let Some(used) =
-        checked.iter().map(|name| entry(data, name)).find(|dir| disk::exists(&crate::directory::lock_file(dir)))
-    {
+    if let Some(used) = checked.iter().map(|name| entry(data, name)).find(|dir| disk::exists(&Folder::at(dir).lock())) {
         return refuse(format!("a process has already run on {}", used.display()));
     }
     // A backup needs it to tell vacant slots from lost members.

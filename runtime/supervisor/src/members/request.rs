@@ -10,7 +10,7 @@ use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
-pub(crate) use suki_runtime_base::data_directory::MEMBER_REQUESTS as DIRECTORY;
+pub(crate) use suki_runtime_base::data_directory::MEMBER_REQUESTS;
 use suki_runtime_base::file_lock::{FileLock, is_locked};
 use suki_runtime_base::rejoin::Identity;
 
@@ -92,7 +92,7 @@ pub(crate) struct Inbox {
 impl Inbox {
     /// Accepts requests for the service on `data`, until the result is dropped. Discards those for an earlier service.
     pub fn open(data: &Path) -> Result<Inbox> {
-        let dir = data.join(DIRECTORY);
+        let dir = data.join(MEMBER_REQUESTS);
         let open = || -> io::Result<FileLock> {
             std::fs::create_dir_all(&dir)?;
             let lock = FileLock::new(File::open(&dir)?)?;
@@ -157,7 +157,7 @@ impl Request {
 
     /// Sends the request to the service on `data`, and waits for the response. After an error, it may still have taken effect.
     pub fn send(&self, data: &Path, deadline: Instant, stop: &StopSignal) -> Result<Response> {
-        let dir = data.join(DIRECTORY);
+        let dir = data.join(MEMBER_REQUESTS);
         let check = || if is_locked(&dir) { stop.check() } else { Err(Error::NotServing(data.into())) };
         check()?;
         // Process IDs repeat across containers.

@@ -340,7 +340,7 @@ fn founders_are_created_only_once() {
     assert_eq!(data.open(), [0; 0]);
     data.remove("help-1-1");
     assert_eq!(data.open(), [1]);
-    data.remove(folders::RECORD);
+    data.remove(folders::MEMBERS);
     assert_eq!(data.open(), [1], "a directory without a record may be that of a release");
     for slot in 0..3 {
         Cluster::all(&manifest(Some(3), 7), true)[0].processes(slot).iter().for_each(|name| {

@@ -3,13 +3,13 @@
 //! A marker file records the current step. While it exists no process starts, and [`recover`] completes the remaining steps.
 
 use crate::directory::{MANIFEST, PLAN, process_directories, write_atomically};
-use crate::members::folders::{RECORD, retire};
+use crate::members::folders::retire;
 use crate::{Error, Result};
 use std::io;
 use std::path::{Path, PathBuf};
 use suki_runtime_base::data_directory::private::is_incidental;
-pub(crate) use suki_runtime_base::data_directory::{BEFORE, NEXT, UPGRADING as MARKER};
-use suki_runtime_base::data_directory::{is_own, is_state};
+pub(crate) use suki_runtime_base::data_directory::{BEFORE, NEXT, UPGRADING};
+use suki_runtime_base::data_directory::{MEMBERS, is_state};
 use suki_runtime_base::file_lock::FileLock;
 use suki_runtime_base::stage::{self, Stage};
 pub(crate) use suki_runtime_base::stored::log_file::PROGRAMS;
@@ -118,7 +118,7 @@ pub fn roll_back(data: &Path) -> Result<()> {
 /// Completes an interrupted commit or rollback, if there is one. Fails if `data` is a backup or an unfinished restore.
 pub fn recover(data: &Path) -> Result<()> {
     crate::backup::check_startable(data)?;
-    let Ok(marker) = disk::read_to_string(&data.join(MARKER)) else { return Ok(()) };
+    let Ok(marker) = disk::read_to_string(&data.join(UPGRADING)) else { return Ok(()) };
     match (marker.strip_prefix(DELETING), STEPS.iter().find(|(_, name)| *name == marker.trim())) {
         (Some(dirs), _) => typed(data, replace(data, dirs)),
         // The staging directory is removed before the marker, so it may be gone.
@@ -126,7 +126,7 @@ pub fn recover(data: &Path) -> Result<()> {
             typed(data, disk::create_dir_all(&staging(data)).and_then(|()| run_steps(data, Step::In)))
         }
         (None, Some((step, _))) => typed(data, run_steps(data, *step)),
-        (None, None) => Err(Error::Migrate(format!("{} names an unknown step", data.join(MARKER).display()))),
+        (None, None) => Err(Error::Migrate(format!("{} names an unknown step", data.join(UPGRADING).display()))),
     }
 }
 
@@ -157,7 +157,7 @@ fn remove_rollback_copy(data: &Path) -> io::Result<()> {
 /// Records the next `step` in the marker, once the effects of the previous one are durable.
 fn mark(data: &Path, step: &str) -> io::Result<()> {
     disk::sync_directory(data)?;
-    write_atomically(&data.join(MARKER), step)
+    write_atomically(&data.join(UPGRADING), step)
 }
 
 /// Deletes the directories in the space-separated list `dirs` with their start records, and installs the staged state.
@@ -191,7 +191,7 @@ fn run_steps(data: &Path, from: Step) -> io::Result<()> {
     remove(&staging(data))?;
     // An empty staging directory that outlived the marker would be committed as the next state.
     disk::sync_directory(data)?;
-    disk::remove_file(&data.join(MARKER))?;
+    disk::remove_file(&data.join(UPGRADING))?;
     disk::sync_directory(data)
 }
 
@@ -199,7 +199,7 @@ fn run_steps(data: &Path, from: Step) -> io::Result<()> {
 fn move_all(from: &Path, to: &Path) -> io::Result<()> {
     disk::create_dir_all(to)?;
     for entry in disk::list(from)? {
-        if is_state(&entry) || [PLAN, MANIFEST, RECORD].iter().any(|name| entry.ends_with(name)) {
+        if is_state(&entry) || [PLAN, MANIFEST, MEMBERS].iter().any(|name| entry.ends_with(name)) {
             disk::rename(&entry, &to.join(entry.file_name().unwrap_or_default()))?;
         }
     }
@@ -212,9 +212,12 @@ fn move_all(from: &Path, to: &Path) -> io::Result<()> {
 /// Returns `next`, `before` or `stage` if a user has created that entry in `data`, so that a migration would delete the user's files.
 pub(crate) fn foreign_entry(data: &Path) -> Option<&'static str> {
     let is_foreign = |name: &&str| match disk::list(&data.join(name)) {
+        // A commit moves entries one by one, so any of them may be there alone.
+        Ok(_) if disk::exists(&data.join(UPGRADING)) => false,
         Ok(entries) => {
-            !entries.iter().all(|entry| is_incidental(entry))
-                && !entries.iter().any(|entry| is_own(entry) || is_remnant(entry))
+            !entries.iter().all(|entry| is_incidental(entry) || disk::list(entry).is_ok_and(|all| all.is_empty()))
+                && !entries.iter().any(|entry| is_remnant(entry))
+                && !crate::directory::is_data_directory(&data.join(name))
         }
         Err(error) => error.kind() == io::ErrorKind::NotADirectory,
     };
@@ -223,15 +226,14 @@ pub(crate) fn foreign_entry(data: &Path) -> Option<&'static str> {
     [NEXT, BEFORE].into_iter().find(is_foreign).or(has_foreign_stage.then_some(stage::FILE))
 }
 
-/// Returns whether `entry` may be all that an interrupted commit or deletion has left in a directory.
+/// Returns whether `entry` may be all that an interrupted migration has written to a directory.
 fn is_remnant(entry: &Path) -> bool {
-    let stem = entry.with_extension("");
-    folder::has_name(entry) || [UNSTARTED, ROLLED_BACK].iter().any(|name| stem.ends_with(name))
+    folder::has_files(entry) || [UNSTARTED, ROLLED_BACK].iter().any(|name| entry.ends_with(name))
 }
 
 /// Returns whether a service has begun to use the directory `data`, as far as its state shows.
 pub(crate) fn has_state(data: &Path) -> bool {
-    disk::list(data).is_ok_and(|all| all.iter().any(|entry| is_state(entry) || entry.ends_with(MARKER)))
+    disk::list(data).is_ok_and(|all| all.iter().any(|entry| is_state(entry) || entry.ends_with(UPGRADING)))
 }
 
 fn remove(folder: &Path) -> io::Result<()> {
@@ -294,7 +296,7 @@ mod tests {
         roll_back(&data).expect("it can be changed");
         assert_eq!(plan().as_deref(), Some("old"));
         assert_eq!(states(&data), [vec!["a-0-0", "a-0-0-x.log", "b-0-0"], vec!["a-0-0", "c-0-0", "c-0-0-x.log"]]);
-        assert!(data.join("others/file").exists() && !staging(&data).exists() && !data.join(MARKER).exists());
+        assert!(data.join("others/file").exists() && !staging(&data).exists() && !data.join(UPGRADING).exists());
     }
 
     #[test]
@@ -357,7 +359,7 @@ mod tests {
         assert!(!data.join(BEFORE).exists(), "it does not fit the others any more");
         let (_temporary, data) = made();
         std::fs::remove_file(data.join("a-0-0/turns.1")).expect("it is there");
-        std::fs::write(data.join(MARKER), "family a-0-0").expect("it can be written");
+        std::fs::write(data.join(UPGRADING), "family a-0-0").expect("it can be written");
         recover(&data).expect("it can be changed");
         assert_eq!(states(&data), expect);
     }
@@ -382,7 +384,7 @@ mod tests {
             for (from, to) in moved {
                 std::fs::rename(data.join(from), data.join(to)).expect("it is there");
             }
-            std::fs::write(data.join(MARKER), word).expect("it can be written");
+            std::fs::write(data.join(UPGRADING), word).expect("it can be written");
             recover(&data).expect("it can be changed");
             assert_eq!(
                 states(&data),

@@ -1,6 +1,6 @@
 //! Consistent reads of a data directory whose processes may be running.
 
-use super::commit::{BEFORE, MARKER, NEXT, PROGRAMS};
+use super::commit::{BEFORE, NEXT, PROGRAMS, UPGRADING};
 use crate::directory::{MANIFEST, PLAN};
 use crate::members::folders::RETIRED;
 use crate::members::request;
@@ -17,7 +17,7 @@ const SCANS_MAX: usize = 100;
 const NOT_STATE: [&str; 13] = [
     NEXT,
     BEFORE,
-    MARKER,
+    UPGRADING,
     "upgrading.part",
     "stage.part",
     PLAN,
@@ -25,7 +25,7 @@ const NOT_STATE: [&str; 13] = [
     "plan.part",
     "members.part",
     RETIRED,
-    request::DIRECTORY,
+    request::MEMBER_REQUESTS,
     "lost+found",
     IGNORE_FILE,
 ];

@@ -1,6 +1,6 @@
 //! Commits and rollbacks under power cuts and disk errors. Each directory must hold one whole version afterwards.
 
-use super::commit::{self, BEFORE, MARKER, NEXT};
+use super::commit::{self, BEFORE, NEXT, UPGRADING};
 use super::provisional;
 use crate::directory::PLAN;
 use std::path::Path;
@@ -34,7 +34,7 @@ fn version(dir: &Path) -> Outcome<String> {
 
 /// Recovers, and compares the current version and the rollback copy with the `allowed` pairs. The last is the acknowledged result.
 fn check(allowed: &[[&str; 2]]) -> Outcome {
-    ensure(acknowledged() == 0 || !disk::exists(&data().join(MARKER)), "the marker")?;
+    ensure(acknowledged() == 0 || !disk::exists(&data().join(UPGRADING)), "the marker")?;
     commit::recover(data())?;
     let found = [version(data())?, version(&data().join(BEFORE))?];
     let first = if acknowledged() > 0 { allowed.len() - 1 } else { 0 };
