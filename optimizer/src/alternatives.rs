@@ -208,7 +208,8 @@ fn insert_unordered(program: &mut Program, operator: OperatorId) {
 /// Lists one change for each side condition of the rules. The author's permission to fuse is omitted, because [`colocations`] covers it.
 pub fn laws() -> Vec<Change> {
     let laws = Condition::ALL.into_iter().filter(|condition| *condition != Condition::AuthorAllowsFusion);
-    laws.chain(Condition::DELIVERY).chain(Condition::ATOMICITY).map(|condition| Change::Without { condition }).collect()
+    let guarantees = Condition::DELIVERY.into_iter().chain(Condition::ATOMICITY).chain([Condition::RequestsFirst]);
+    laws.chain(guarantees).map(|condition| Change::Without { condition }).collect()
 }
 
 /// Predicts the effect of planning with `change`. `base_per_s` is the throughput without it.

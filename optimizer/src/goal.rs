@@ -30,6 +30,9 @@ pub struct Goal {
     pub prove: bool,
     /// If true, the plan may use only the program's own closures, and fields as keys, because the closures are already compiled.
     pub keeps_closures: bool,
+    /// If true, requests pass no exchange on their way to the `join` with their results. The driver sets this if the best plan
+    /// would otherwise let a result overtake its request.
+    pub protects_requests: bool,
     /// A handle that cancels the search. Without one, the search ends after a fixed amount of work.
     pub interrupt: Option<Interrupt>,
 }
@@ -47,6 +50,7 @@ impl Default for Goal {
             fixed_addresses: false,
             prove: false,
             keeps_closures: false,
+            protects_requests: false,
             interrupt: None,
         }
     }

@@ -42,7 +42,7 @@ use suki_ir::{Affinity, AffinityKind, Diagnostic, Fact, LocationId, OperatorId, 
 use suki_rewrites::analyses::combiner::{Combiners, RATE_MIN, Scope};
 use suki_rewrites::analyses::encode::encode_with_states;
 use suki_rewrites::analyses::hoist_stages;
-use suki_rewrites::language::condition::Conditions;
+use suki_rewrites::language::condition::{Condition, Conditions};
 use suki_rewrites::limits::NODES_MAX;
 use suki_rewrites::rules::Rule;
 use suki_rewrites::{rules, unsupported};
@@ -156,8 +156,9 @@ impl Purpose<'_> {
     }
 }
 
-/// Returns the part of `conditions` that a search for `target` enforces.
-fn for_target(conditions: Conditions, target: &Target) -> Conditions {
+/// Returns the part of `conditions` that a search for `target` and `goal` enforces.
+fn enforced(conditions: Conditions, target: &Target, goal: &Goal) -> Conditions {
+    let conditions = if goal.protects_requests { conditions } else { conditions.without(Condition::RequestsFirst) };
     if target.is_for_stored_plans() { conditions.for_stored_plans() } else { conditions }
 }
 
@@ -210,7 +211,7 @@ fn optimize_with(
         Purpose::Inspect(_) | Purpose::Obstacles { .. } => Vec::new(),
         _ => split_programs(
             (program, &streams, profile),
-            (rules, for_target(purpose.conditions(), target)),
+            (rules, enforced(purpose.conditions(), target, goal)),
             goal.keeps_closures,
         ),
     };
@@ -243,7 +244,7 @@ fn search(
     // Advice encodes the program again for each lifted condition, and the analysis of a large `scan` is slow.
     let barriers = OnceCell::new();
     let encoded = |conditions| {
-        let conditions = for_target(conditions, target);
+        let conditions = enforced(conditions, target, goal);
         let keeps_closures = goal.keeps_closures;
         let scope = Scope { keeps_closures, with_keys: true, is_busy: &|id| rates.of(id).total >= RATE_MIN };
         let combiners = Combiners::of((program, streams), (scope, conditions), &|it| {

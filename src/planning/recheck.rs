@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 use suki_codegen::{Source, compiled_annex};
 use suki_cost_model::Flush;
 use suki_driver::{CheckedPlan, Options, PlanError, Request, permissions};
-use suki_ir::check::{keeps_all, request_joins, unordered_watermarks, unpartitioned_locations};
+use suki_ir::check::{keeps_all, overtaken_requests, unordered_watermarks, unpartitioned_locations};
 use suki_ir::state::{Annex, Stamp, is_spread, names, split_plan_file};
 use suki_ir::{AffinityKind, Fact, Kind, LocationId, Op, Program, dataflow};
 use suki_rewrites::{Certificate, Layouts};
@@ -64,16 +64,13 @@ pub fn certificate_in(text: &str) -> Option<Certificate> {
 
 /// Returns why a `stored` plan may answer worse than `source` does, although the checker accepts it.
 pub fn hazard(source: &Program, stored: &Program) -> Option<String> {
-    endangered_watermark(source, stored).or_else(|| overtaken_requests(source, stored))
+    endangered_watermark(source, stored).or_else(|| endangered_requests(source, stored))
 }
 
 /// Releases up to 0.1.7 put exchanges between a request and the `join` with its result.
-fn overtaken_requests(source: &Program, stored: &Program) -> Option<String> {
-    let exposed = |program| {
-        request_joins(program, &suki_ir::infer(program).0).iter().filter(|join| join.direct_path.is_none()).count()
-    };
+fn endangered_requests(source: &Program, stored: &Program) -> Option<String> {
     let why = "it lets a result overtake its request, so a caller who repeats a key may get the result of another";
-    (exposed(stored) > exposed(source)).then(|| why.into())
+    (!overtaken_requests(source, stored).is_empty()).then(|| why.into())
 }
 
 /// Releases up to 0.1.6 gave partitions to the locations before a watermark that does not wait for earlier keys.
@@ -179,8 +176,7 @@ fn find_proof(
     options: &Options,
 ) -> Result<Result<Certificate, Box<CheckedPlan>>, PlanError> {
     Ok(find_proof_with(source, stored, options)?.or_else(|best| {
-        let is_restricted =
-            !unordered_watermarks(source).is_empty() || !request_joins(source, &suki_ir::infer(source).0).is_empty();
+        let is_restricted = !unordered_watermarks(source).is_empty() || !overtaken_requests(source, stored).is_empty();
         let unrestricted = is_restricted.then(|| options.target.clone().for_stored_plans());
         let mut earlier = unrestricted.into_iter().chain([options.target.clone().legacy()]);
         earlier

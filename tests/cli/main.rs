@@ -32,6 +32,7 @@ mod pictures;
 mod plans;
 mod rates;
 mod recheck;
+mod requests;
 mod shards;
 mod simulate;
 mod spellings;

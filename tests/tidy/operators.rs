@@ -134,7 +134,7 @@ const SOUND_DEFAULTS: [(&str, &[&str]); 3] = [
     (
         "Of other operators they know nothing, refuse them, or pass them on to a function that asks.",
         &[
-            "ir/src/check/requests.rs::has_key_of_callers",
+            "ir/src/check/requests.rs::request_join",
             "ir/src/check/requests.rs::is_immediate",
             "rewrites/src/analyses/ticks/split.rs::has_observable_input_order",
             "verification/src/conditions/groups.rs::heard_in_order",

@@ -4,7 +4,8 @@ use crate::{CheckedPlan, ChosenRegion, Options, PlanError, UnknownMeasurement, r
 use std::sync::Arc;
 use std::time::Duration;
 use suki_cost_model::{Estimate, Profile, Target, operators_of_lets};
-use suki_ir::{Fact, LocationId, LocationKind, Op, Program};
+use suki_ir::check::overtaken_requests;
+use suki_ir::{Fact, LocationId, LocationKind, Op, OperatorId, Program};
 use suki_optimizer::alternatives::estimates_near;
 use suki_optimizer::{Failure, Goal, Interrupt, Objection, Outcome, are_separated, optimize_checked};
 use suki_rewrites::{Distribution, Layouts};
@@ -129,11 +130,24 @@ impl Request {
         Goal { interrupt: self.options.time_limit.map(alarm).or(goal.interrupt.clone()), ..goal.clone() }
     }
 
+    /// Returns the best plan in which no result can overtake its request. Its goal records whether that took a restriction.
     fn plan_for(&self, goal: &Goal) -> Result<CheckedPlan, PlanError> {
+        let best = self.search(goal)?;
+        if self.options.target.is_for_stored_plans() || overtaken_requests(&self.program, best.program()).is_empty() {
+            return Ok(best);
+        }
+        self.search(&Goal { protects_requests: true, ..goal.clone() })
+    }
+
+    fn search(&self, goal: &Goal) -> Result<CheckedPlan, PlanError> {
         let Self { program, options, permissions, .. } = self;
         let timed = self.timed(goal);
         let (mut verdict, mut layouts) = (Err(Vec::new()), Layouts::new());
         let mut check = |outcome: &mut Outcome| {
+            let overtaken = goal.protects_requests.then(|| overtaken_requests(program, &outcome.plan));
+            if let Some(joins) = overtaken.filter(|joins| !joins.is_empty()) {
+                return Err(joins.into_iter().map(overtaking).collect());
+            }
             layouts = layouts_of(outcome);
             let (certificate, checked) =
                 slice_with_layouts(program, &outcome.plan, outcome.certificate.clone(), Some(&layouts), permissions);
@@ -180,6 +194,10 @@ fn fix_addresses(program: &mut Program) {
             facts.push(Fact::FixedAddress);
         }
     }
+}
+
+fn overtaking(join: OperatorId) -> Objection {
+    Objection { operator: Some(join), rule: None, reason: "a result may reach this join before its request".into() }
 }
 
 /// Extracts the operator and the rule of a refusal, so that the next search can avoid them.

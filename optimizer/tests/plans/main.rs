@@ -34,7 +34,6 @@ mod prices;
 mod refused;
 mod relays;
 mod renaming;
-mod requests;
 mod roots;
 mod search_space;
 mod services;

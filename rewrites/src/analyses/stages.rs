@@ -65,9 +65,7 @@ impl SourceFacts {
         readers.iter_mut().for_each(|readers| readers.retain(|reader| source.is_needed(*reader)));
         let keys_in_order = keys_in_order(program, streams);
         let unpartitioned = source.conditions.protects_watermarks().then(|| unpartitioned_locations(program, streams));
-        // Only a join that frees its pairs detects a repeated key.
-        let is_enforced = [Condition::RequestsFirst, Condition::StateIsFreed].map(|it| source.conditions.hold(it));
-        let joins = (is_enforced == [true; 2]).then(|| request_joins(program, streams));
+        let joins = source.conditions.hold(Condition::RequestsFirst).then(|| request_joins(program));
         let needed_joins = joins.into_iter().flatten().filter(|found| source.is_needed(found.join));
         Self {
             request_paths: needed_joins.filter_map(|found| found.direct_path).flatten().collect(),
@@ -162,7 +160,8 @@ impl PlacementIndex {
 impl Encoded {
     /// Computes the [`WrittenFacts`] of a program that has just been encoded, and marks the classes that a plan computes once.
     pub(super) fn analyze_written(&mut self) {
-        let single = self.source_facts.commits.single.iter().flat_map(|id| self.view().classes_of(*id));
+        let single = self.source_facts.commits.single.iter().chain(&self.source_facts.request_paths);
+        let single = single.flat_map(|id| self.view().classes_of(*id));
         for class in Vec::from_iter(single) {
             self.constrain(class, Constraints { is_single: true, ..Constraints::default() });
         }

@@ -63,7 +63,8 @@ pub enum Condition {
     SiblingsTogether,
     /// Every lasting state that an input reaches is on disk before a result of that input passes `#[synced]` or `ready`.
     CommitsCoverState,
-    /// A request whose key the caller chooses passes no exchange before the `join` with its result, which could overtake it there.
+    /// A request whose key the caller chooses passes no exchange between its fork and the `join` with its result, which could
+    /// overtake it there. This also excludes some safe plans, so it is enforced only if the best plan without it is not safe.
     RequestsFirst,
 }
 
@@ -135,11 +136,11 @@ impl Conditions {
         Self(self.0 & !(1 << condition as u32))
     }
 
-    /// Removes the restrictions of unordered watermarks and of requests, which the checker does not require and earlier releases did not have.
+    /// Removes the restriction of unordered watermarks, which the checker does not require and earlier releases did not have.
     #[doc(hidden)]
     #[must_use]
     pub fn for_stored_plans(self) -> Self {
-        Self(self.0 & !Self::UNORDERED_WATERMARKS).without(Condition::RequestsFirst)
+        Self(self.0 & !Self::UNORDERED_WATERMARKS)
     }
 
     /// Returns whether the operators before a watermark get no partitions if it may depend on the order of their results.

@@ -418,14 +418,15 @@ mod tests {
 
     #[test]
     fn a_later_directory_of_the_user_is_not_taken_for_a_copy_of_the_state() {
-        let own = [".gitignore", "bank-0-0/turns.1", "bank-0-0/state.1.part", "bank-0-0-votes.log", "rolled-back"];
+        let own = [".gitignore", "bank-0-0/turns.1", "bank-0-0/state.1.part", "bank-0-0-votes.log"];
         let foreign =
-            ["notes", "plan.ir", "plan.manifest", "members", "service/main.rs", "2026-10-11/notes", "unstarted.txt"];
+            ["notes", "plan.ir", "plan.manifest", "members", "service/main.rs", "2026-10-11/notes", "unstarted"];
         for name in [NEXT, BEFORE] {
             own.iter().for_each(|file| check_unused(with_folder(name, &[file]).path()).expect(file));
             foreign.iter().for_each(|file| check_refusal(with_folder(name, &[file]).path(), name));
             check_refusal(with_folder(name, &foreign).path(), name);
         }
+        check_refusal(with_folder(NEXT, &["bank-0-0/turns.1", "notes"]).path(), NEXT);
     }
 
     #[test]

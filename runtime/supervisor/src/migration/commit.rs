@@ -2,14 +2,14 @@
 //!
 //! A marker file records the current step. While it exists no process starts, and [`recover`] completes the remaining steps.
 
-use crate::directory::{MANIFEST, PLAN, process_directories, write_atomically};
+use crate::directory::{MANIFEST, PLAN, is_data_directory, process_directories, write_atomically};
 use crate::members::folders::retire;
 use crate::{Error, Result};
 use std::io;
 use std::path::{Path, PathBuf};
 use suki_runtime_base::data_directory::private::is_incidental;
 pub(crate) use suki_runtime_base::data_directory::{BEFORE, NEXT, UPGRADING};
-use suki_runtime_base::data_directory::{MEMBERS, is_state};
+use suki_runtime_base::data_directory::{MEMBERS, is_own, is_state};
 use suki_runtime_base::file_lock::FileLock;
 use suki_runtime_base::stage::{self, Stage};
 pub(crate) use suki_runtime_base::stored::log_file::PROGRAMS;
@@ -44,6 +44,8 @@ pub fn staging(data: &Path) -> PathBuf {
 
 /// Deletes the staged state.
 pub fn discard(data: &Path) -> Result<()> {
+    // If an interruption left only the plan, it would be taken for a file of the user. The next step reports a failure.
+    let _ = disk::remove_file(&staging(data).join(PLAN));
     typed(data, remove(&staging(data)))
 }
 
@@ -137,13 +139,16 @@ fn check_staged(data: &Path) -> io::Result<()> {
 
 /// Deletes the rollback copy atomically, by way of the staging directory. Otherwise a rollback could install a part of it.
 ///
-/// A copy that a rollback has set aside is retired instead.
+/// A copy that a rollback has set aside, or to which the user has added files, is retired instead.
 fn remove_rollback_copy(data: &Path) -> io::Result<()> {
     check_staged(data)?;
     match disk::metadata(&data.join(BEFORE).join(ROLLED_BACK)) {
         Ok(_) => return retire(data, &data.join(BEFORE), ROLLED_BACK),
         Err(error) if error.kind() == io::ErrorKind::NotFound => {}
         Err(error) => return Err(error),
+    }
+    if has_files_of_user(&data.join(BEFORE)) {
+        return retire(data, &data.join(BEFORE), BEFORE);
     }
     let discarded = staging(data).join(BEFORE);
     match disk::rename(&data.join(BEFORE), &discarded) {
@@ -188,6 +193,10 @@ fn run_steps(data: &Path, from: Step) -> io::Result<()> {
             Step::In => move_all(&staging(data), data)?,
         }
     }
+    // After a rollback, the staging directory has whatever the user has added to the rollback copy.
+    if has_files_of_user(&staging(data)) {
+        retire(data, &staging(data), BEFORE)?;
+    }
     remove(&staging(data))?;
     // An empty staging directory that outlived the marker would be committed as the next state.
     disk::sync_directory(data)?;
@@ -215,9 +224,11 @@ pub(crate) fn foreign_entry(data: &Path) -> Option<&'static str> {
         // A commit moves entries one by one, so any of them may be there alone.
         Ok(_) if disk::exists(&data.join(UPGRADING)) => false,
         Ok(entries) => {
-            !entries.iter().all(|entry| is_incidental(entry) || disk::list(entry).is_ok_and(|all| all.is_empty()))
-                && !entries.iter().any(|entry| is_remnant(entry))
-                && !crate::directory::is_data_directory(&data.join(name))
+            let is_empty =
+                entries.iter().all(|entry| is_incidental(entry) || disk::list(entry).is_ok_and(|all| all.is_empty()));
+            let has_state = entries.iter().any(|entry| is_remnant(entry)) || is_data_directory(&data.join(name));
+            // A rollback copy with files of the user is retired, but the staging directory is simply deleted.
+            !is_empty && !has_state || *name == NEXT && has_files_of_user(&staging(data))
         }
         Err(error) => error.kind() == io::ErrorKind::NotADirectory,
     };
@@ -228,7 +239,17 @@ pub(crate) fn foreign_entry(data: &Path) -> Option<&'static str> {
 
 /// Returns whether `entry` may be all that an interrupted migration has written to a directory.
 fn is_remnant(entry: &Path) -> bool {
-    folder::has_files(entry) || [UNSTARTED, ROLLED_BACK].iter().any(|name| entry.ends_with(name))
+    let is_label = [UNSTARTED, ROLLED_BACK].iter().any(|name| entry.ends_with(name));
+    folder::has_files(entry) || is_label && disk::read(entry).is_ok_and(|bytes| bytes.is_empty())
+}
+
+/// Returns whether a staged state or a rollback copy has an entry that no process or supervisor writes.
+fn has_files_of_user(dir: &Path) -> bool {
+    let is_temporary = |entry: &Path| entry.extension().is_some_and(|extension| extension == "part");
+    let is_known = |entry: &PathBuf| {
+        is_own(entry) || is_incidental(entry) || is_remnant(entry) || is_temporary(entry) || folder::has_name(entry)
+    };
+    disk::list(dir).is_ok_and(|entries| !entries.iter().all(is_known))
 }
 
 /// Returns whether a service has begun to use the directory `data`, as far as its state shows.
@@ -307,6 +328,18 @@ mod tests {
         files.iter().for_each(|file| std::fs::write(file, "mine").expect("it can be written"));
         commit(&data).expect("it can be changed");
         assert_eq!(files.map(|file| file.exists()), [true; 3]);
+    }
+
+    #[test]
+    fn files_that_the_user_adds_to_the_rollback_copy_are_retired() {
+        let commit_again = |data: &Path| std::fs::create_dir(staging(data)).map(|()| commit(data));
+        for replace_copy in [commit_again, |data: &Path| Ok(roll_back(data))] {
+            let (_temporary, data) = made();
+            commit(&data).expect("it can be changed");
+            std::fs::write(data.join("before/notes"), "mine").expect("it is new");
+            replace_copy(&data).expect("it is new").expect("it can be changed");
+            assert!(data.join("retired/before/notes").exists());
+        }
     }
 
     /// A record that outlived its folder would keep the service from starting.
