@@ -5,6 +5,7 @@ use crate::artifacts::{cache, executable, with_quick_builds};
 use crate::build::Build;
 use crate::campaign::Trial;
 use std::process::Command;
+use suki_ir::check::with_losses_accepted;
 
 /// One of this many seeds is verified.
 const EVERY: u64 = 16;
@@ -29,7 +30,9 @@ pub fn check(trial: &Trial) -> Result<(), String> {
     });
     let (workload, build) = (format!("workload {{ {}", String::from_iter(drives)), Build::new());
     for (file, (_, text)) in ["source.ir", "plan.ir"].iter().zip(&trial.planned().versions) {
-        build.write(file, &if text.contains("drive(") { text.clone() } else { text.replace("workload {", &workload) });
+        let driven = if text.contains("drive(") { text.clone() } else { text.replace("workload {", &workload) };
+        // The generator adds `#[lossy]` channels on purpose, and their losses are part of the refinement.
+        build.write(file, &with_losses_accepted(&suki_ir::parse(&driven).0).to_string());
     }
     let mut verify = Command::new(executable("suki-opt"));
     verify.current_dir(build.path()).args([
