@@ -64,13 +64,13 @@ pub fn certificate_in(text: &str) -> Option<Certificate> {
 
 /// Returns why a `stored` plan may answer worse than `source` does, although the checker accepts it.
 pub fn hazard(source: &Program, stored: &Program) -> Option<String> {
-    endangered_watermark(source, stored).or_else(|| endangered_requests(source, stored))
+    endangered_watermark(source, stored).or_else(|| endangered_requests(stored))
 }
 
 /// Releases up to 0.1.7 put exchanges between a request and the `join` with its result.
-fn endangered_requests(source: &Program, stored: &Program) -> Option<String> {
+fn endangered_requests(stored: &Program) -> Option<String> {
     let why = "it lets a result overtake its request, so a caller who repeats a key may get the result of another";
-    (!overtaken_requests(source, stored).is_empty()).then(|| why.into())
+    (!overtaken_requests(stored).is_empty()).then(|| why.into())
 }
 
 /// Releases up to 0.1.6 gave partitions to the locations before a watermark that does not wait for earlier keys.
@@ -176,7 +176,7 @@ fn find_proof(
     options: &Options,
 ) -> Result<Result<Certificate, Box<CheckedPlan>>, PlanError> {
     Ok(find_proof_with(source, stored, options)?.or_else(|best| {
-        let is_restricted = !unordered_watermarks(source).is_empty() || !overtaken_requests(source, stored).is_empty();
+        let is_restricted = !unordered_watermarks(source).is_empty() || !overtaken_requests(stored).is_empty();
         let unrestricted = is_restricted.then(|| options.target.clone().for_stored_plans());
         let mut earlier = unrestricted.into_iter().chain([options.target.clone().legacy()]);
         earlier

@@ -1,8 +1,8 @@
 //! A request reaches the `join` with its result before that result does, in every plan.
 
 use suki_driver::Options;
-use suki_ir::Program;
-use suki_ir::check::request_joins;
+use suki_ir::check::{overtaken_requests, request_paths};
+use suki_ir::{Op, OperatorId, Program};
 
 const JOBS: &str = r#"#[unique(id)] let jobs = clients.input::<Job>("jobs").send(api);"#;
 const OF_WORKER: &str =
@@ -13,10 +13,14 @@ const OF_TABLE: &str =
 
 /// Returns a program that joins its `jobs` with their `results`.
 fn program(jobs: &str, results: &str) -> Program {
+    program_joining("jobs", jobs, results)
+}
+
+fn program_joining(requests: &str, jobs: &str, results: &str) -> Program {
     let text = format!(
         r#"struct Job {{ id: u64, key: u64 }} process api; process worker; external clients;
         {jobs} {results}
-        let pairs = jobs.map(#[cost_ns(3_000)] |(client, job)| (job.id, client)).join(results);
+        let pairs = {requests}.map(#[cost_ns(3_000)] |(client, job)| (job.id, client)).join(results);
         clients.output("replies", pairs.map(|(id, (client, result))| (client, (id, result))));
         workload {{ observe("replies", bag); }}"#
     );
@@ -25,18 +29,21 @@ fn program(jobs: &str, results: &str) -> Program {
     program
 }
 
-/// Returns for each join of requests whether they reach it first.
-fn come_first(program: &Program) -> Vec<bool> {
-    request_joins(program).iter().map(|join| join.direct_path.is_some()).collect()
+/// Returns whether the `join` reads its requests through `map` alone, from a stream that has another reader.
+fn reads_fork_directly(plan: &Program) -> bool {
+    let readers = plan.consumers();
+    let join = plan.operators.iter().find(|it| matches!(it.op, Op::Join { .. })).expect("it has a join");
+    let before = |id: &OperatorId| matches!(plan.operator(*id).op, Op::Map(_)).then(|| plan.operator(*id).inputs[0]);
+    std::iter::successors(Some(join.inputs[0]), before).any(|id| readers[id.index()].len() > 1)
 }
 
-/// Checks that the best plan would let a result overtake its request, and that the chosen one has helpers and does not.
+/// Checks that the best plan would let a result overtake its request, and that the chosen one does not.
 #[track_caller]
 fn check(jobs: &str, results: &str) {
     let source = program(jobs, results);
     let plan = suki_driver::plan(&source, &Options::default().within(16)).unwrap();
-    assert_eq!([come_first(&source), come_first(plan.program())], [[true]; 2], "{}", plan.program());
-    assert!(plan.goal().protects_requests && plan.program().is_placed(), "{}", plan.program());
+    assert!(reads_fork_directly(plan.program()), "{}", plan.program());
+    assert!(plan.goal().protects_requests, "{}", plan.program());
 }
 
 #[test]
@@ -62,26 +69,45 @@ fn results_that_cause_further_requests_are_not_taken_for_requests() {
     let results = "#[rate(1.0)] #[unique(id)] let done: (ClientId, Job) = jobs.send(worker).send(api);
         let results = done.map(|(_, job)| (job.id, job.key));";
     let source = program(jobs, results);
-    let path = request_joins(&source).remove(0).direct_path.expect("its requests come first");
-    assert_eq!(Vec::from_iter(path.iter().filter_map(|id| source.operator(*id).name.as_deref())), ["jobs"]);
+    let named = |id: &OperatorId| source.operator(*id).name.as_deref();
+    assert!(request_paths(&source).iter().flat_map(|path| &path.streams).any(|id| named(id) == Some("jobs")));
+}
+
+#[test]
+fn a_local_result_or_a_number_in_the_request_does_not_end_the_protection() {
+    let rejected =
+        "#[unique(0)] let results: (u64, u64) = jobs.filter(|(_, job)| job.key > 0).map(|(_, job)| (job.id, job.key))
+        .send(worker).send(api).union(jobs.filter(|(_, job)| job.key == 0).map(|(_, job)| (job.id, 0)));";
+    let numbered = r#"#[unique(id)] let sent = clients.input::<Job>("jobs").send(api);
+        #[unique(id)] let jobs = sent.arrival_order().enumerate().unordered().map(|(key, (client, job))| (client, Job { key, ..job }));"#;
+    for (jobs, results) in [(JOBS, rejected), (numbered, OF_TABLE)] {
+        let placed = format!("helper part of api[2]; {jobs} let moved = jobs.exchange(part, |x| x.1.id).gather(api);");
+        assert_eq!(overtaken_requests(&program_joining("moved", &placed, results)).len(), 1, "{jobs}");
+        assert_eq!(overtaken_requests(&program(jobs, results)), []);
+    }
 }
 
 #[test]
 fn a_plan_that_partitions_before_the_fork_is_not_restricted() {
     let source = program(&format!("#[fixed_address] {JOBS}"), OF_WORKER);
     let plan = suki_driver::plan(&source, &Options::default().within(16)).unwrap();
-    assert_eq!((come_first(plan.program()), plan.goal().protects_requests), (vec![true], false), "{}", plan.program());
+    assert_eq!(
+        (reads_fork_directly(plan.program()), plan.goal().protects_requests),
+        (true, false),
+        "{}",
+        plan.program()
+    );
 }
 
 #[test]
 fn a_result_without_a_value_needs_no_protection() {
     let results = OF_WORKER.replace("(u64, u64)", "(u64, ())").replace("job.key / 3", "()");
-    assert_eq!(come_first(&program(JOBS, &results)), [false; 0]);
+    assert_eq!(request_paths(&program(JOBS, &results)), []);
 }
 
 #[test]
 fn keys_that_the_program_chooses_need_no_protection() {
     let numbered = ".send(api).arrival_order().enumerate().map(|(id, (client, job))| (client, Job { id, ..job }))";
     let jobs = JOBS.replace("#[unique(id)]", "").replace(".send(api)", numbered);
-    assert_eq!(come_first(&program(&jobs, OF_WORKER)), [false; 0]);
+    assert_eq!(request_paths(&program(&jobs, OF_WORKER)), []);
 }

@@ -32,7 +32,7 @@ const SOUND_DEFAULTS: [(&str, &[&str]); 3] = [
             "verification/src/states.rs::unmatched",
             "ir/src/check/bound.rs::redundant_uniques",
             "ir/src/check/connector.rs::lines",
-            "ir/src/check/requests.rs::request_joins",
+            "ir/src/check/requests.rs::request_paths",
             "ir/src/check/constraint.rs::behind",
             "ir/src/check/constraint.rs::constraints",
             "ir/src/check/constraint.rs::producer",
@@ -134,8 +134,7 @@ const SOUND_DEFAULTS: [(&str, &[&str]); 3] = [
     (
         "Of other operators they know nothing, refuse them, or pass them on to a function that asks.",
         &[
-            "ir/src/check/requests.rs::request_join",
-            "ir/src/check/requests.rs::is_immediate",
+            "ir/src/check/requests.rs::is_local",
             "rewrites/src/analyses/ticks/split.rs::has_observable_input_order",
             "verification/src/conditions/groups.rs::heard_in_order",
             "ir/src/check/closure/copies.rs::may_disclose_input",

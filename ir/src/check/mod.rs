@@ -80,7 +80,7 @@ pub use infer::{infer, infer_by};
 #[doc(hidden)]
 pub use loss::implicitly_lossy_hop;
 pub use memo::Memo;
-pub use requests::{RequestJoin, overtaken_requests, request_joins};
+pub use requests::{RequestPath, overtaken_requests, request_paths};
 #[doc(hidden)]
 pub use retries::retried_streams;
 pub use transparency::Transparency;

@@ -120,9 +120,10 @@ impl Request {
     }
 
     /// Predicts the performance of the best plans for two other machine budgets, without checking these plans.
-    pub(crate) fn estimates_near(&self, known: &Program, budgets: [u32; 2]) -> [Option<Estimate>; 2] {
+    pub(crate) fn estimates_near(&self, known: &CheckedPlan, budgets: [u32; 2]) -> [Option<Estimate>; 2] {
         let Options { profile, target, goal, .. } = self.options();
-        estimates_near(Some(known), budgets, (&self.program, profile, target), &self.timed(goal)).unwrap_or_default()
+        let goal = Goal { protects_requests: known.goal().protects_requests, ..self.timed(goal) };
+        estimates_near(Some(known.program()), budgets, (&self.program, profile, target), &goal).unwrap_or_default()
     }
 
     /// Returns `goal` with the time limit of the options, which starts now.
@@ -133,7 +134,7 @@ impl Request {
     /// Returns the best plan in which no result can overtake its request. Its goal records whether that took a restriction.
     fn plan_for(&self, goal: &Goal) -> Result<CheckedPlan, PlanError> {
         let best = self.search(goal)?;
-        if self.options.target.is_for_stored_plans() || overtaken_requests(&self.program, best.program()).is_empty() {
+        if self.options.target.is_for_stored_plans() || overtaken_requests(best.program()).is_empty() {
             return Ok(best);
         }
         self.search(&Goal { protects_requests: true, ..goal.clone() })
@@ -144,7 +145,7 @@ impl Request {
         let timed = self.timed(goal);
         let (mut verdict, mut layouts) = (Err(Vec::new()), Layouts::new());
         let mut check = |outcome: &mut Outcome| {
-            let overtaken = goal.protects_requests.then(|| overtaken_requests(program, &outcome.plan));
+            let overtaken = goal.protects_requests.then(|| overtaken_requests(&outcome.plan));
             if let Some(joins) = overtaken.filter(|joins| !joins.is_empty()) {
                 return Err(joins.into_iter().map(overtaking).collect());
             }

@@ -26,10 +26,10 @@ use egg::Id;
 use rustc_hash::FxHashSet;
 use std::cell::LazyCell;
 use suki_ir::blocks::Positions;
-use suki_ir::check::{Vocabulary, request_joins, unpartitioned_locations};
+use suki_ir::check::{Vocabulary, request_paths, unpartitioned_locations};
 use suki_ir::delivery::{Delivery, keys_in_order};
 use suki_ir::guarantees::Guarantees;
-use suki_ir::{Fact, LocationId, OperatorId, TickId};
+use suki_ir::{Fact, Kind, LocationId, OperatorId, TickId};
 
 /// The results of the analyses that read no e-class, so that saturation does not change them.
 pub(crate) struct SourceFacts {
@@ -44,8 +44,10 @@ pub(crate) struct SourceFacts {
     pub types: TypeFacts,
     /// The streams that an `ordered_by` restricts.
     pub ordered_by_key: Vec<OperatorId>,
-    /// The streams on which requests reach the joins with their results.
+    /// The streams on which requests reach the joins with their results, if the plan is restricted for them.
     pub request_paths: Vec<OperatorId>,
+    /// The forks of such paths that are the results of a channel between two locations, in any plan.
+    pub forwarded_requests: Vec<OperatorId>,
     /// The locations that get no partitions, because they lead to a watermark that is fed back without `in_order`.
     pub unpartitioned: FxHashSet<LocationId>,
     /// For each operator, the readers that some output needs.
@@ -65,10 +67,16 @@ impl SourceFacts {
         readers.iter_mut().for_each(|readers| readers.retain(|reader| source.is_needed(*reader)));
         let keys_in_order = keys_in_order(program, streams);
         let unpartitioned = source.conditions.protects_watermarks().then(|| unpartitioned_locations(program, streams));
-        let joins = source.conditions.hold(Condition::RequestsFirst).then(|| request_joins(program));
-        let needed_joins = joins.into_iter().flatten().filter(|found| source.is_needed(found.join));
+        let needed = request_paths(program).into_iter().filter(|path| source.is_needed(path.join));
+        let paths = Vec::from_iter(needed.flat_map(|path| path.streams));
+        // An operator that moved to the sender would give its branch a channel of its own, which the check of a plan does not see.
+        let forwarded_requests = paths.iter().copied().filter(|id| {
+            let operator = program.operator(*id);
+            operator.op.kind() == Kind::Hop && program.operator(operator.inputs[0]).op.kind() != Kind::Source
+        });
         Self {
-            request_paths: needed_joins.filter_map(|found| found.direct_path).flatten().collect(),
+            forwarded_requests: forwarded_requests.collect(),
+            request_paths: if source.conditions.hold(Condition::RequestsFirst) { paths } else { Vec::new() },
             guarantees: Guarantees::of(program, streams, &|op| source.has_one_result(op)),
             delivery,
             ordered_by_key: ordered_by_key(program, &keys_in_order),
@@ -167,7 +175,8 @@ impl Encoded {
         }
         self.graph.rebuild();
         let SourceFacts { guarantees, delivery, siblings, commits, ordered_by_key, readers, .. } = &self.source_facts;
-        let unmoved = [ordered_by_key.as_slice(), &self.source_facts.request_paths].concat();
+        let unmoved =
+            [&ordered_by_key[..], &self.source_facts.request_paths, &self.source_facts.forwarded_requests].concat();
         self.written_facts.frozen = Frozen::of(self.view(), delivery, siblings, commits, &unmoved);
         self.written_facts.free_sends = FreeSends::of(self.view(), guarantees, readers);
         self.written_facts.unread_orders = UnreadOrders::of(self.view(), self.order_inputs(), readers);
