@@ -167,7 +167,7 @@ fn compile(
         let mut folders = Vec::new();
         for plan @ Plan { key, program, text, .. } in plans {
             let folder = plan.workspace();
-            let mut files = generate::simulated(&suki_ir::shards::for_simulation(program), text, cache, ui)?;
+            let mut files = generate::simulated(program, text, cache, ui)?;
             let mut crates = cache::share(cache, &mut files);
             cache::mark(&folder, &mut files);
             crates.push((folder.clone(), files));

@@ -11,12 +11,14 @@ pub struct Text {
     pub text: String,
     /// What a plan was made from, if this is one that nobody has written to a file.
     pub planned_from: Option<Box<Text>>,
+    /// Whether its shards are read as if they had the option `remainder`, because the data that it continues has that function.
+    pub has_remainders: bool,
 }
 
 impl Text {
     /// The text of a file.
     pub fn new(name: impl Into<String>, text: impl Into<String>) -> Self {
-        Text { name: name.into(), text: text.into(), planned_from: None }
+        Text { name: name.into(), text: text.into(), planned_from: None, has_remainders: false }
     }
 
     /// The text alone, for messages.

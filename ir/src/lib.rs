@@ -103,7 +103,7 @@ pub use location::{Affinity, AffinityKind, Location, LocationKind, Wishes, membe
 pub use op::{Kind, Op};
 pub use positions::is_enumerate;
 pub use program::{Item, Operator, Program, Tick, TickKind};
-pub use reading::{Reading, read, read_with_earlier_flows};
+pub use reading::{Reading, read, read_with_earlier_flows, read_with_remainders};
 pub use source::{SourceFile, Sources};
 pub use span::Span;
 pub use stream::{Order, Retries, Shape, Stream, Ty};

@@ -2,6 +2,8 @@
 
 use crate::check::{implicitly_lossy_hop, infer_whole, is_own_growth, without_acceptances};
 use crate::positions::written_out;
+use crate::sharding::Edition;
+use crate::shards::Function;
 use crate::source::Sources;
 use crate::text::{self, Load, Read};
 use crate::{Diagnostic, Program, Stream, sharding};
@@ -48,6 +50,13 @@ pub fn read_with_earlier_flows(name: &str, text: &str, load: &mut Load) -> Readi
     read_sources(sources, load)
 }
 
+/// Reads a program as [`read`] does, but as if its shards had the option `remainder`, because its data has that function.
+pub fn read_with_remainders(name: &str, text: &str, load: &mut Load) -> Reading {
+    let mut sources = Sources::of(name, text);
+    sources.has_remainders = true;
+    read_sources(sources, load)
+}
+
 fn read_sources(sources: Sources, load: &mut Load) -> Reading {
     // A predicted loss becomes an error last, because the program must be complete despite it.
     let reading = checked(sources, load);
@@ -55,7 +64,10 @@ fn read_sources(sources: Sources, load: &mut Load) -> Reading {
 }
 
 fn checked(mut sources: Sources, load: &mut Load) -> Reading {
-    let Read { program, mut diagnostics, lacks_names, shards, notes } = text::parsed(&mut sources, load);
+    let Read { program, mut diagnostics, lacks_names, mut shards, notes } = text::parsed(&mut sources, load);
+    if sources.has_remainders {
+        shards.iter_mut().for_each(|declaration| declaration.function = Function::Remainder);
+    }
     let (streams, found) = infer_whole(&program);
     let is_partial = diagnostics.iter().any(Diagnostic::is_error);
     // Of a program with holes nothing can be said that depends on all of it.
@@ -70,9 +82,11 @@ fn checked(mut sources: Sources, load: &mut Load) -> Reading {
     diagnostics.extend(found.iter().filter(|found| !is_hidden(found)).cloned().map(placed));
     if !shards.is_empty() && !diagnostics.iter().any(Diagnostic::is_error) {
         // Facts affect the names in an expansion, and stored data depends on those.
-        match sharding::expand(written_out(without_acceptances(program.clone())), &shards) {
+        let expand = |edition| sharding::expand(written_out(without_acceptances(program.clone())), &shards, edition);
+        match expand(Edition::Current) {
             Ok(expanded) => {
-                let expanded = expanded.with_record_of(written_out(program.clone()), notes);
+                let released = (shards[0].function == Function::Remainder).then(|| expand(Edition::Released).ok());
+                let expanded = expanded.with_record_of(written_out(program.clone()), notes, released.flatten());
                 let (streams, more) = infer_whole(&expanded);
                 diagnostics.extend(sharding::errors(&program, &found, more).into_iter().map(placed));
                 return Reading { program: expanded, streams, diagnostics, sources };

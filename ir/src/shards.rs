@@ -4,7 +4,7 @@
 //! it (`sharding/`), so a [`Program`] has only ordinary operators. What remains of the declaration is one function for each input,
 //! which clients and migrations find through this module.
 
-use crate::{Closure, HASH_START, Op, Program, Span, hash_text};
+use crate::{Closure, HASH_START, Item, Op, Program, Span, hash_text};
 
 /// The name of the attribute.
 pub const ATTRIBUTE: &str = "shards";
@@ -18,25 +18,39 @@ pub(crate) const SHARD: &str = "suki_shard";
 const SHARD_OF: &str = "suki_shard_of_";
 
 /// The constant with the number of shards.
-pub(crate) const COUNT: &str = "SUKI_SHARDS";
-/// The number of shards in a simulation. With more, the requests would seldom meet in one shard.
-const SIMULATED: u32 = 2;
+pub const COUNT: &str = "SUKI_SHARDS";
+/// The function that adds a number to a hash. Its name ends with the [version](Function::version) that uses it.
+pub(crate) const MIX: &str = "suki_mix_2";
+/// The last argument of an attribute that selects [`Function::Remainder`].
+pub const REMAINDER: &str = "remainder";
 
-/// Returns the item that defines [`COUNT`].
-pub(crate) fn count_item(count: u32) -> String {
-    format!("const {COUNT}: u64 = {count};")
+/// The function that maps a key to its shard. State cannot move between shards, so its data keeps the function that it began with.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Function {
+    /// The remainder of an integer, or of a linear combination of fields and bytes. Release 0.1.7 had only this function.
+    Remainder,
+    /// The remainder of a hash, in which each bit depends on all bits of the key.
+    Mixed,
 }
 
-/// Returns a program or a plan as it is simulated: with at most two shards.
-pub fn for_simulation(program: &Program) -> Program {
-    let (mut program, is_sharded) = (program.clone(), is_sharded(program));
-    let is_larger = |text: &str| text.starts_with(&format!("const {COUNT}:")) && text != count_item(1);
-    program
-        .items
-        .iter_mut()
-        .filter(|it| is_sharded && is_larger(&it.text))
-        .for_each(|it| it.text = count_item(SIMULATED));
-    program
+impl Function {
+    /// Returns the function of an expansion or of its plan, if `program` is one.
+    pub fn of(program: &Program) -> Option<Self> {
+        let mut ports = program.operators.iter().filter_map(|it| match &it.op {
+            Op::Input { port, .. } => Some(port),
+            _ => None,
+        });
+        let item = ports.find_map(|port| shard_item(program, port))?;
+        Some(if item.text.contains(&format!("{MIX}(")) { Self::Mixed } else { Self::Remainder })
+    }
+
+    /// Returns the number under which snapshots store it.
+    pub fn version(self) -> u32 {
+        match self {
+            Self::Remainder => 1,
+            Self::Mixed => 2,
+        }
+    }
 }
 
 /// Returns the name of the function that computes the shard of a request to `port`. Stored plans contain it, so it never changes.
@@ -51,8 +65,12 @@ pub(crate) fn function_name(port: &str) -> String {
 ///
 /// The function takes a reference to the request, without the member that a `demux` sends it to, and returns a `u64`.
 pub fn shard_function(program: &Program, port: &str) -> Option<String> {
-    let name = function_name(port);
-    program.items.iter().any(|item| item.text.starts_with(&format!("fn {name}("))).then_some(name)
+    shard_item(program, port).map(|_| function_name(port))
+}
+
+fn shard_item<'a>(program: &'a Program, port: &str) -> Option<&'a Item> {
+    let start = format!("fn {}(", function_name(port));
+    program.items.iter().find(|item| item.text.starts_with(&start))
 }
 
 /// Returns whether `expression` is the variable or the call by which an expansion refers to the shard of an element.
@@ -62,16 +80,14 @@ pub fn is_shard(expression: &str) -> bool {
 
 /// Returns whether `program` is an expansion, or a plan of one.
 pub fn is_sharded(program: &Program) -> bool {
-    program
-        .operators
-        .iter()
-        .any(|it| matches!(&it.op, Op::Input { port, .. } if shard_function(program, port).is_some()))
+    Function::of(program).is_some()
 }
 
 /// One `#[shards(..)]`.
 pub(crate) struct Declaration {
     pub count: u32,
     pub key: Closure,
+    pub function: Function,
     /// The attribute itself.
     pub span: Span,
     /// The statement whose inputs it applies to.

@@ -13,6 +13,8 @@ pub struct Sources {
     uses: Vec<FlowUse>,
     /// Whether the library is read with the flows of an earlier release.
     pub(crate) has_earlier_flows: bool,
+    /// Whether each `#[shards]` is read as if it had the option `remainder`.
+    pub(crate) has_remainders: bool,
 }
 
 /// One file.

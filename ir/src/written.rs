@@ -59,6 +59,8 @@ pub struct Record {
     pub notes: Notes,
     /// The expansion of its shards, if it has any.
     pub expansion: Option<Program>,
+    /// The expansion that release 0.1.7 has made, if the program can have data of that release.
+    pub released_expansion: Option<Program>,
 }
 
 /// The origin of a [`Program`]. Like a span, it is no part of the program's text, and does not affect equality.
@@ -83,13 +85,13 @@ impl Written {
 impl Program {
     /// Returns the program with a record of itself, which has the `notes` of its front end.
     pub fn with_record(self, notes: Notes) -> Self {
-        let record = Record { program: self.clone(), notes, expansion: None };
+        let record = Record { program: self.clone(), notes, expansion: None, released_expansion: None };
         Self { written: Written::Recorded(Arc::new(record)), ..self }
     }
 
     /// Returns this expansion of the shards of `program` with a record of both.
-    pub(crate) fn with_record_of(self, program: Program, notes: Notes) -> Self {
-        let record = Record { program, notes, expansion: Some(self.clone()) };
+    pub(crate) fn with_record_of(self, program: Program, notes: Notes, released_expansion: Option<Program>) -> Self {
+        let record = Record { program, notes, expansion: Some(self.clone()), released_expansion };
         Self { written: Written::Recorded(Arc::new(record)), ..self }
     }
 }

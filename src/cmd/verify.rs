@@ -33,7 +33,6 @@ pub use report::{Certificate, Refinement, Report};
 use server::Server;
 use std::path::PathBuf;
 use suki_ir::dataflow::Dataflow;
-use suki_ir::shards::for_simulation;
 use suki_ir::{Clause, Kind, Op, OperatorId, Program};
 use suki_meaning::refine::{Violation, run_diagram};
 use suki_meaning::{InterpretError, Verdict};
@@ -244,7 +243,7 @@ fn interpret(
     report: &mut Report,
     ui: &Ui,
 ) -> Result<(), Problem> {
-    let (source, plan) = (without_unused(for_simulation(&source)), for_simulation(&plan));
+    let source = without_unused(source);
     let source = &match Server::start(&args.file, "source", source.clone(), source_text, args.build, ui) {
         Err(problem) if server::lacks_serde(&problem) => {
             report.skip_interpreter(&server::why_lacks_serde(&problem, &source, source_text, ui));

@@ -9,6 +9,7 @@ use std::io::Read;
 use std::path::Path;
 use suki_cost_model::{Target, TunedProfile};
 use suki_ir::limits::TEXT_BYTES_MAX;
+use suki_ir::shards::Function;
 use suki_ir::text::Reading;
 use suki_ir::{Clause, Program, json};
 use suki_supervisor::CommandLine;
@@ -95,7 +96,14 @@ pub fn text_of(path: &Path, help: &str) -> Result<Text, Problem> {
 
 /// The program in `source` and in the files that it uses, and all that is wrong with it.
 pub fn program(source: &Text) -> Reading {
-    suki_ir::text::read(&source.name, &source.text, &mut used_file)
+    let read = if source.has_remainders { suki_ir::read_with_remainders } else { suki_ir::read };
+    read(&source.name, &source.text, &mut used_file)
+}
+
+/// Returns `source` as the successor of the `stored` plan, whose data decides the function that maps keys to shards.
+pub fn continuing(source: Text, stored: Option<&str>) -> Text {
+    let function = stored.and_then(|text| Function::of(&suki_ir::parse(text).0));
+    Text { has_remainders: function == Some(Function::Remainder), ..source }
 }
 
 /// The text of a file that another uses, or why there is none.

@@ -129,7 +129,7 @@ impl FileRequest {
     pub fn source(&self) -> Text {
         let Text { name, text, .. } = &self.source;
         let text = if self.request.is_replanned() { self.request.program().to_string() } else { text.clone() };
-        Text::new(name, text)
+        Text { has_remainders: self.source.has_remainders, ..Text::new(name, text) }
     }
 
     /// Returns the program with its placement, if the file has one.

@@ -5,7 +5,7 @@ use suki_driver::{CheckedPlan, explain};
 use suki_ir::reach::reached;
 use suki_ir::shards::{ATTRIBUTE, is_sharded};
 use suki_ir::slots::is_in_order;
-use suki_ir::{Clause, Closure, Op, Program, Sources, Ty, View};
+use suki_ir::{Clause, Closure, Fact, Op, Program, Sources, Ty, View};
 use suki_rewrites::analyses::lineage::Memo;
 
 /// The suggested number of shards. It divides evenly among 1 to 6, 10 and 12 partitions.
@@ -25,6 +25,11 @@ pub fn edit(plan: &CheckedPlan, sources: &Sources) -> Option<(Edit, f64)> {
     let (consumers, is_scan) = (program.consumers(), |id| matches!(program.operator(id).op, Op::Scan { .. }));
     let readers = reached([input], |id| if is_scan(id) { Vec::new() } else { consumers[id.index()].clone() });
     readers.iter().all(|id| !is_in_order(&program.operator(*id).op)).then_some(())?;
+    // A `#[unique]` or `#[fd]` that relies on state would hold only within each shard. An agreement of members is meant that way.
+    let scans = program.operator_ids().filter(|id| is_scan(*id));
+    let behind_state = reached(scans, |id| consumers[id.index()].clone());
+    let spans_keys = |fact: &Fact| matches!(fact, Fact::Unique(_) | Fact::Fd { .. }) && !fact.is_agreement();
+    behind_state.iter().all(|id| !program.operator(*id).facts.iter().any(spans_keys)).then_some(())?;
     let is_addressed = program.operators.iter().any(|it| matches!(it.op, Op::Demux { .. }) && it.inputs == [input]);
     let is_constant = |key: &Closure| Memo::of(&program).subset().over(&Ty::Unknown).is_constant(key.text());
     let key = independent_key(&program).filter(|key| !is_constant(key))?;

@@ -96,7 +96,9 @@ impl Edit {
 impl Choice<'_> {
     /// Chooses the plan for the program in the file `path`.
     pub fn of_file(&self, path: &Path, ui: &Ui) -> Result<Chosen, Problem> {
-        let source = read::source(path)?;
+        let data = self.continued.as_ref().map(|(data, _)| *data).or(self.data);
+        let stored_plan = data.map(suki_supervisor::stored_plan).transpose()?.flatten();
+        let source = read::continuing(read::source(path)?, stored_plan.as_deref());
         let written = read::usable(&source, if self.which == Some(Which::Source) { "run" } else { "plan" }, ui)?;
         let written = self.as_begun(&source, &written, ui)?.unwrap_or(written);
         let edit = self.check_edit(&written, Some(&source))?;

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use suki_ir::check::declared_constraints;
+use suki_ir::shards::is_sharded;
 use suki_ir::{Clause, Op, Program, View};
 use suki_physical::PhysicalPlan;
 use suki_supervisor::Ending;
@@ -70,7 +71,11 @@ impl Checks {
             }
         }
         declared.extend((Ending::of(program) == Some(Ending::ByItself)).then_some(("files", true)));
-        let checked = KINDS.into_iter().filter(|kind| declared.contains(&(kind, true))).map(String::from).collect();
+        let with_scope = |kind: &str| match kind {
+            "agreement" | "facts" if is_sharded(program) => format!("{kind} within each shard"),
+            _ => kind.into(),
+        };
+        let checked = KINDS.into_iter().filter(|kind| declared.contains(&(kind, true))).map(with_scope).collect();
         let idle = KINDS.into_iter().filter(|kind| declared.contains(&(kind, false)));
         not_checked.extend(idle.map(|kind| match declared.contains(&(kind, true)) {
             true => format!("some {kind}"),

@@ -35,6 +35,12 @@ fn an_invariant_over_all_keys_prevents_the_suggestion() {
 }
 
 #[test]
+fn a_key_that_the_state_makes_unique_prevents_the_suggestion() {
+    let declared = RAFT.replace("let replies:", "#[unique((0, seq))]\nlet replies:");
+    assert!(report("unique_replies", &declared)["refused"].is_null());
+}
+
+#[test]
 fn the_summary_names_the_shard_as_the_key() {
     for (name, text) in [("raft", sharded_raft(RAFT).as_str()), ("chain", include_str!("../system/shards/ordered.ir"))]
     {

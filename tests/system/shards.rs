@@ -5,6 +5,7 @@
 
 use crate::support::runs::{assert_all_answered, cache, cached, ran};
 use crate::support::{command, run, scratch, sharded_raft, with_stdin};
+use std::collections::BTreeSet;
 
 const SHARDS: u64 = 3;
 const REQUESTS: u64 = 30;
@@ -16,8 +17,8 @@ const STAGES: [&str; 14] = [
     "let Y = X.filter(|(_, n)| n % 7 != 0).map(|(c, n)| { if n > 500 { return (c, n - 3); } (c, n + 1) });",
     "let Y = X.filter_map(|(c, n)| Some((c, n.checked_sub(2)?))).flat_map(|(c, n)| [(c, n), (c, n / 2)]);",
     "let Y = X.send(b).enumerate().map(|(at, (c, n))| (c, n + at)).send(a);",
-    "let Y = X.enumerate().broadcast(m).send(a).quorum(|vote| *vote, 3).in_order(|it| it.0).map(|it| it.1);",
-    "let Y_log = X.enumerate().broadcast(m).send(a).quorum(|vote| *vote, 2).until(Y_done, |it| it.0).in_order(|it| it.0);
+    "#[accept(S0098)] let Y = X.enumerate().broadcast(m).send(a).quorum(|vote| *vote, 3).in_order(|it| it.0).map(|it| it.1);",
+    "#[accept(S0098)] let Y_log = X.enumerate().broadcast(m).send(a).quorum(|vote| *vote, 2).until(Y_done, |it| it.0).in_order(|it| it.0);
      let Y_done: u64 = Y_log.map(|it| it.0 + 1).send(a); let Y = Y_log.map(|it| it.1);",
     "let Y_all = X.enumerate(); let Y_far = Y_all.map(|(at, (_, n))| (at, n * 3)).send(b).send(a);
      let Y = Y_all.join(Y_far).in_order(|it| it.0).map(|(_, ((c, n), far))| (c, n + far));",
@@ -34,7 +35,7 @@ const STAGES: [&str; 14] = [
          .send(a).map(|(_, it)| it).in_order(|it| it.0).map(|it| it.1);",
     // These facts hold within a shard, but not across shards.
     "#[unique(1)] let Y_all = X.enumerate().map(|(at, (c, n))| (c, at, n));
-     let Y = Y_all.broadcast(m).send(a).quorum(|vote| *vote, 3).in_order(|it| it.1).map(|(c, _, n)| (c, n));",
+     #[accept(S0098)] let Y = Y_all.broadcast(m).send(a).quorum(|vote| *vote, 3).in_order(|it| it.1).map(|(c, _, n)| (c, n));",
     "#[agree(0 -> 1)] let Y_all = X.enumerate().map(|(at, (c, n))| (at, n, c)); let Y = Y_all.map(|(_, n, c)| (c, n));",
 ];
 
@@ -50,6 +51,14 @@ const REFUSABLE: [&str; 4] = [
 
 /// A key, a value, and the position of the request in its shard.
 type Request = (u64, u64, u64);
+
+/// Returns the shard of an integer key. The function is part of the stored format, so this is a second definition of it.
+fn shard_of(key: u64) -> u64 {
+    let first = key ^ 0x9e37_79b9_7f4a_7c15;
+    let second = (first ^ (first >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+    let third = (second ^ (second >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+    (third ^ (third >> 31)) % SHARDS
+}
 
 /// Returns pipelines that together have each accepted stage at least once.
 fn pipelines(random: &mut fastrand::Rng) -> Vec<String> {
@@ -109,11 +118,10 @@ fn outputs(name: &str, text: &str, plan: &[&str], requests: &[Request]) -> Vec<S
 fn each_shard_behaves_as_the_source_does_with_its_requests() {
     let (mut random, as_written) = (fastrand::Rng::with_seed(1), ["--plan", "source"]);
     let (pipelines, mut requests) = (pipelines(&mut random), Vec::<Request>::new());
-    let of_shard =
-        |all: &[Request], key| Vec::from_iter(all.iter().copied().filter(|it| it.0 % SHARDS == key % SHARDS));
+    let of_shard = |all: &[Request], shard| Vec::from_iter(all.iter().copied().filter(|it| shard_of(it.0) == shard));
     for _ in 0..REQUESTS {
         let key = random.u64(..20);
-        requests.push((key, random.u64(..9), of_shard(&requests, key).len() as u64));
+        requests.push((key, random.u64(..9), of_shard(&requests, shard_of(key)).len() as u64));
     }
     let source = program(&pipelines, "");
     let mut expected = Vec::from_iter(
@@ -136,11 +144,13 @@ fn each_shard_behaves_as_the_source_does_with_its_requests() {
     assert!(partitioned >= PIPELINES / 2, "only {partitioned} plans have partitions");
 
     // Only the simulator checks facts.
-    let drive = |number| format!("drive(\"in{number}\", |i, _| (i % {SHARDS}, i % 9, i / {SHARDS}));");
+    let keys = Vec::from_iter((0..SHARDS).filter_map(|shard| (0..).find(|key| shard_of(*key) == shard)));
+    let drive =
+        |number| format!("drive(\"in{number}\", |i, _| ({keys:?}[(i % {SHARDS}) as usize], i % 9, i / {SHARDS}));");
     let driven = format!("{}workload {{ {} }}", sharded(&pipelines), String::from_iter((0..PIPELINES).map(drive)));
     check_simulation(scratch("shards_driven.ir", driven).to_str().expect("it is UTF-8"));
 
-    let expansion = suki_ir::parse(&sharded(&pipelines)).0.to_string();
+    let expansion = suki_ir::check::with_losses_accepted(&suki_ir::parse(&sharded(&pipelines)).0).to_string();
     for (right, wrong) in [
         // All shards have one state.
         ("entry(suki_shard)", "entry(0)"),
@@ -161,6 +171,38 @@ fn the_guarantees_of_the_source_hold_in_each_shard() {
     for name in ["timer", "siblings", "fact"] {
         check_simulation(&format!("tests/system/shards/{name}.ir"));
     }
+}
+
+#[test]
+#[ignore = "slow: builds its own programs"]
+fn a_simulation_refutes_shards_whose_keys_depend_on_each_other() {
+    let file = "tests/system/shards/moves.ir";
+    let done = run(&mut cached(&["simulate", file, "--plan", "source", "--seeds", "40", "--faults", "none"]));
+    assert!(done.code == 1 && (done.stdout.clone() + &done.stderr).contains("linearizable"), "{done:?}");
+}
+
+/// Release 0.1.7 has written `released/`, with two votes for loan 5, the watermark 8 in the shard of loan 4, the settled invoice 2 and
+/// the open invoice 3.
+#[test]
+#[ignore = "slow: builds its own programs"]
+fn data_of_0_1_7_keeps_its_shards_and_its_open_votes() {
+    let data = tempfile::tempdir().expect("a directory");
+    let mut copy = std::process::Command::new("cp");
+    assert!(
+        copy.args(["-R", "tests/system/shards/released/."]).arg(data.path()).status().expect("it starts").success()
+    );
+    let play = |inputs: &[(&str, &str)]| {
+        let script =
+            String::from_iter(inputs.iter().map(|(port, it)| format!("{{\"port\": {port:?}, \"value\": {it}}}\n")));
+        let mut command = cached(&["run", "tests/system/shards/loans.ir", "--build", "dev", "--plan", "source"]);
+        let done = run(command.arg("--data").arg(data.path()).arg("--script").arg(scratch("loans.jsonl", &script)));
+        assert_eq!(done.code, 0, "{done:?}");
+        let value = |line| serde_json::from_str::<serde_json::Value>(line).expect("it is JSON")["value"].to_string();
+        BTreeSet::from_iter(done.stdout.lines().map(value))
+    };
+    let expired = [("votes", "[0, 4]"), ("votes", "[1, 4]"), ("votes", "[2, 4]")];
+    assert_eq!(play(&[&expired[..], &[("votes", "[1, 5]"), ("votes", "[2, 5]")]].concat()), ["5".into()].into());
+    assert_eq!(play(&[("payments", r#"{"id": 3, "cents": 31}"#)]), ["[3,[30,31]]".into()].into());
 }
 
 fn check_simulation(file: &str) {

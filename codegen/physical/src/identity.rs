@@ -184,6 +184,13 @@ impl<'a> Identities<'a> {
         })
     }
 
+    /// Returns whether the state with this `name` was written as a `join` that frees its pairs. With shards, it may now be a `scan`.
+    pub fn is_freeing_join(&self, name: &str) -> bool {
+        let program = &self.record.program;
+        let join = self.operators.get(name).filter(|id| matches!(program.operator(**id).op, Op::Join { .. }));
+        join.is_some_and(|id| suki_ir::check::operators_that_free(program)[id.index()])
+    }
+
     /// Lists the parts of its inputs that a state stores as they are, or by which it finds its entries.
     ///
     /// The step of a `scan` or `fold` decides what becomes of any other part, and a step may change.

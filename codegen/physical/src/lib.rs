@@ -22,6 +22,7 @@ mod membership;
 mod open_orders;
 mod operators;
 mod plan;
+mod shard_states;
 mod skipped;
 mod stages;
 mod state;

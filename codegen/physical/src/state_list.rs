@@ -2,7 +2,7 @@
 
 use crate::identity::Identities;
 use crate::state_hashes::source_hashes;
-use crate::{PhysicalPlan, Process, State, StateLayout, Storage, fingerprint};
+use crate::{PhysicalPlan, Process, State, StateLayout, Storage, shard_states};
 use serde_json::{Value, json};
 use std::cell::LazyCell;
 use suki_ir::handler_part::{HandlerPart, PartRole};
@@ -38,16 +38,18 @@ impl StateLayout {
         let is_exact = written.docs.iter().all(|line| OmittedState::parse(line).is_none())
             && !written_names.iter().any(|name| name.starts_with(NARROWED_JOIN));
         let identities = LazyCell::new(|| written.written.record().filter(|_| is_exact).map(Identities::of));
+        let released = shard_states::released_hashes(written);
         let describe = |id: OperatorId| {
             let State { op, location, meaning, .. } = self.state(plan, id, "");
             let part = HandlerPart::of(plan.op(id));
             let own = part.as_ref().map_or(name(plan.saved_as(id)), |part| &part.split.name);
             let mut state = json!({ "name": own, "location": location, "op": op, "meaning": meaning });
-            if let Some(it) = hashes[origin(id).index()].filter(|_| plan.storage(id) != Storage::None) {
+            let source_name = part.as_ref().map_or(&written_names[origin(id).index()], |part| &part.split.name);
+            let own_hashes = released.get(source_name).copied().or(hashes[origin(id).index()]);
+            if let Some(it) = own_hashes.filter(|_| plan.storage(id) != Storage::None) {
                 (state["hashes"], state["readers"]) =
                     (json!({ "own": it.own, "inputs": it.inputs }), json!(it.readers));
             }
-            let source_name = part.as_ref().map_or(&written_names[origin(id).index()], |part| &part.split.name);
             match identities.as_ref().map(|all| all.get(source_name)) {
                 Some(Some(identity)) => state["identity"] = json!(identity),
                 Some(None) if *plan.op(id) == Op::Merge => state["is_added"] = json!(true),
@@ -56,7 +58,9 @@ impl StateLayout {
             if matches!(written.written, Written::Rebuilt) {
                 state["is_rebuilt"] = json!(true);
             }
-            (state["frees"], state["is_narrowed"]) = (json!(plan.frees(id)), json!(own.starts_with(NARROWED_JOIN)));
+            let is_freeing_scan = || identities.as_ref().is_some_and(|all| all.is_freeing_join(source_name));
+            state["frees"] = json!(plan.frees(id) || op == "scan" && is_freeing_scan());
+            state["is_narrowed"] = json!(own.starts_with(NARROWED_JOIN));
             if op == "unique"
                 && plan.scope(id).is_none()
                 && plan.clock(id).is_none()
@@ -86,10 +90,7 @@ impl StateLayout {
         let mut all = Vec::from_iter(
             listed.iter().copied().map(describe).chain(written.docs.iter().filter_map(describe_omitted)),
         );
-        let shards = fingerprint::shards(plan);
-        if !shards.is_empty() {
-            all.iter_mut().for_each(|state| state["shards"] = json!(shards));
-        }
+        shard_states::add_assignment(plan, &mut all);
         let list = |process: &Process| {
             // A moved state also concerns the fault domain that has its entries.
             let is_here = |state: &&Value| {

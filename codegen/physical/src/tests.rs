@@ -239,6 +239,28 @@ fn snapshots_and_channels_depend_on_the_number_and_the_key_of_shards() {
 }
 
 #[test]
+fn only_the_number_the_fields_and_the_function_decide_the_layout_of_shards() {
+    let text = r#"struct Request { key: u64, other: u64 } #[durable] process p; external clients;
+        #[shards(60, |request| request.key)] let sent = clients.input::<Request>("requests").send(p);
+        let seen = sent.unique();
+        clients.output("replies", seen);"#;
+    let describe = |text: &str| {
+        let plan = PhysicalPlan::of(&suki_ir::parse(text).0);
+        let lists = StateLayout::of(&plan).lists(&plan, |_| "seen");
+        serde_json::from_str::<serde_json::Value>(&lists[0]).expect("it is JSON")[0]["shard_function"].clone()
+    };
+    assert_eq!(describe(text)["version"], 2);
+    for (from, to, is_changed) in [
+        ("request.key)", "request.other)", false),
+        ("60", "30", true),
+        ("request.key)", "request.key, remainder)", true),
+        ("request.key)", "(request.key, request.other))", true),
+    ] {
+        assert_eq!(describe(&text.replace(from, to))["layout"] != describe(text)["layout"], is_changed, "{to}");
+    }
+}
+
+#[test]
 fn the_helpers_of_a_durable_process_are_durable() {
     let plan = PhysicalPlan::of(&parse("process a; #[durable] process b; process c; helper h of a[2]; fuse(a, b);"));
     let found = Vec::from_iter(plan.topology.processes.iter().map(|it| (it.name.as_str(), it.is_durable)));

@@ -85,6 +85,26 @@ const RUNTIME: &str = "pub mod suki_runtime {
             pub fn remove_below(&mut self, _: u64) {}
         }
     }
+    pub mod op {
+        pub enum Repeat { Allowed, Violation(&'static str) }
+        pub mod sharded {
+            #[derive(Clone, Debug)]
+            pub struct QuorumUntil<P, K>(Vec<(P, K)>);
+            impl<P, K> QuorumUntil<P, K> {
+                pub fn default() -> Self { QuorumUntil(Vec::new()) }
+                pub fn advance(&mut self, _: P) {}
+                pub fn vote(&mut self, _: P, _: K, _: u32, _: u32) -> Option<K> { None }
+            }
+            #[derive(Clone, Debug)]
+            pub struct JoinUntil<P, K, L, R>(Vec<(P, K, L, R)>);
+            impl<P, K, L, R> JoinUntil<P, K, L, R> {
+                pub fn default() -> Self { JoinUntil(Vec::new()) }
+                pub fn advance(&mut self, _: P) {}
+                pub fn left(&mut self, _: P, _: K, _: L, _: Option<super::Repeat>) -> Vec<(K, (L, R))> { Vec::new() }
+                pub fn right(&mut self, _: P, _: K, _: R, _: Option<super::Repeat>) -> Vec<(K, (L, R))> { Vec::new() }
+            }
+        }
+    }
     pub mod route {
         #[derive(Clone, Debug)]
         pub struct AnyKey;
@@ -202,7 +222,7 @@ pub fn type_probe(program: &Program) -> TypeProbe {
         program.items.iter().any(|item| item.text.contains(path))
             || closures.any(|closure| closure.text().contains(path))
     };
-    let modules = ["wire", "sequence", "route"];
+    let modules = ["wire", "sequence", "route", "op"];
     let names_runtime = modules.iter().any(|module| uses(&format!("suki_runtime::{module}::")))
         || crate::workspace::uses_guards(program);
     if names_runtime {

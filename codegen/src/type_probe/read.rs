@@ -176,6 +176,10 @@ impl VisitMut for Renamed<'_> {
         let public = match names[0].as_str() {
             // These are `MemberId` and `ClientId`, which generated code imports.
             TypeProbe::CRATE_NAME if names[1] == "rt" => last.ident.to_string(),
+            // No program imports the states of the expansion of shards, so they keep their paths.
+            TypeProbe::CRATE_NAME if names.join("::").contains("::__runtime::suki_runtime::op::sharded::") => {
+                format!("suki_runtime::op::sharded::{}", last.ident)
+            }
             TypeProbe::CRATE_NAME => path_of_type(&last.ident.to_string()),
             "alloc" | "core" | "std" => super::standard::public_path(&names),
             // A type of another crate may be in a private module, from which the crate exports it.

@@ -9,6 +9,7 @@
 
 mod code;
 mod keys;
+mod released;
 mod tagging;
 #[cfg(test)]
 mod tests;
@@ -18,17 +19,25 @@ use crate::shards::{ATTRIBUTE, Declaration, PREFIX};
 use crate::text::{Fragment, canonicalize, on_a_stack};
 use crate::{Clause, Closure, Code, Diagnostic, LocationKind, Op, Operator, OperatorId, Program, Span, View};
 
+/// The release whose code an expansion has.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Edition {
+    Current,
+    /// Release 0.1.7. Such an expansion only provides the hashes by which the data of that release identifies its states.
+    Released,
+}
+
 /// Expands a `source` without errors. The result has not been checked.
 ///
 /// # Errors
 /// Fails if a declaration is wrong, or if the program uses something that cannot be sharded.
-pub(crate) fn expand(source: Program, declarations: &[Declaration]) -> Result<Program, Diagnostic> {
+pub(crate) fn expand(source: Program, declarations: &[Declaration], edition: Edition) -> Result<Program, Diagnostic> {
     on_a_stack(|| {
         check_declarations(&source, declarations[0].span)?;
         let mut program = source.with_facts_at_hops();
-        let count = keys::add_functions(&mut program, declarations)?;
-        let distinct = until::replace(&mut program)?;
-        Ok(canonicalize(tagging::tagged(program, count, &distinct)?))
+        let count = keys::add_functions(&mut program, declarations, edition)?;
+        let distinct = until::replace(&mut program, edition)?;
+        Ok(canonicalize(tagging::tagged(program, count, &distinct, edition)?))
     })
 }
 

@@ -9,11 +9,11 @@
 //! | a timer event | one event for each shard |
 
 use super::code::{Parts, quoted, spelled};
-use super::{Editor, unsupported};
+use super::{Edition, Editor, unsupported};
 use crate::check::{Vocabulary, infer_whole};
 use crate::connectors::{self, written_name};
 use crate::key_order;
-use crate::shards::{COUNT, SHARD, function_name};
+use crate::shards::{COUNT, MIX, SHARD, function_name};
 use crate::text::Fragment;
 use crate::{Closure, Diagnostic, Fact, Kind, LocationId, LocationKind, Op, OperatorId, Program, Shape, Stream, Ty};
 use std::collections::BTreeSet;
@@ -27,16 +27,22 @@ struct Tagger<'a> {
     streams: Vec<Stream>,
     vocabulary: Vocabulary,
     count: u32,
+    edition: Edition,
     editor: Editor,
 }
 
 /// Returns the expansion of `source` for `count` shards. The results of each of the `distinct` operators are all different.
-pub(super) fn tagged(mut source: Program, count: u32, distinct: &[OperatorId]) -> Result<Program, Diagnostic> {
+pub(super) fn tagged(
+    mut source: Program,
+    count: u32,
+    distinct: &[OperatorId],
+    edition: Edition,
+) -> Result<Program, Diagnostic> {
     let unused = bypass_interleaves(&mut source);
     let (streams, vocabulary) = (infer_whole(&source).0, Vocabulary::of(&source));
     let editor = Editor::new(source.clone());
     let (mut tagger, mut keyed_locations) =
-        (Tagger { source: &source, streams, vocabulary, count, editor }, BTreeSet::new());
+        (Tagger { source: &source, streams, vocabulary, count, edition, editor }, BTreeSet::new());
     for (id, operator) in source.operator_ids().zip(&source.operators) {
         if matches!(operator.op, Op::Input { .. }) || unused.contains(&id) {
             continue;
@@ -106,7 +112,7 @@ fn bypass_interleaves(program: &mut Program) -> BTreeSet<OperatorId> {
 }
 
 /// Returns the name of the `let` that contains an operator.
-fn statement_name(program: &Program, id: OperatorId) -> String {
+pub(super) fn statement_name(program: &Program, id: OperatorId) -> String {
     let consumers = program.consumers();
     let mut readers =
         std::iter::successors(Some(id), |id| consumers[id.index()].first().copied()).take(consumers.len());
@@ -139,7 +145,10 @@ impl Tagger<'_> {
             _ if connectors::calls_program(op) || !connectors::uses_of(op).is_empty() => {
                 return Err(unsupported("files or external programs", self.editor.span));
             }
-            Op::Interval { at, .. } | Op::Random { at, .. } => (none(), op.clone(), self.timer(*at)?),
+            Op::Random { at, .. } if self.edition == Edition::Current => {
+                (none(), op.clone(), self.timer(*at, &format!("{MIX}(suki_event, {SHARD})"))?)
+            }
+            Op::Interval { at, .. } | Op::Random { at, .. } => (none(), op.clone(), self.timer(*at, "suki_event")?),
             Op::Send { key: None, .. } | Op::Broadcast { key: None, .. } | Op::Demux { key: None, .. } if !is_keyed => {
                 let (before, after) = self.around_hop(id)?;
                 (before, op.clone(), after)
@@ -240,11 +249,11 @@ impl Tagger<'_> {
         matches!(self.source.operator(origin).op, Op::Scan { .. }) && self.streams[origin.index()].shape != Shape::Keyed
     }
 
-    /// Returns the operators that copy a timer event for each shard. The copies pass a channel, because a plan never partitions a state
-    /// that reads a timer directly.
-    fn timer(&self, at: LocationId) -> Result<Vec<Op>, Diagnostic> {
+    /// Returns the operators that give each shard the `value` of a timer event. The values pass a channel, because a plan never
+    /// partitions a state that reads a timer directly.
+    fn timer(&self, at: LocationId, value: &str) -> Result<Vec<Op>, Diagnostic> {
         let copies =
-            self.editor.closure(&format!("|suki_event| (0..{COUNT}).map(move |{SHARD}| ({SHARD}, suki_event))"))?;
+            self.editor.closure(&format!("|suki_event| (0..{COUNT}).map(move |{SHARD}| ({SHARD}, {value}))"))?;
         let channel = match self.source.location(at).kind {
             LocationKind::Process => vec![Op::Send { to: at, key: None }],
             _ => vec![

@@ -1,4 +1,4 @@
-use crate::shards::{for_simulation, shard_function};
+use crate::shards::{Function, shard_function};
 use crate::{Fact, Program};
 
 const START: &str = r#"process p; cluster c[3]; external clients; struct Request { key: u64, name: String }
@@ -22,7 +22,7 @@ fn an_expansion_reads_back_as_itself() {
     let program = expanded(&format!("{START} let n = x.arrival_order().enumerate().broadcast(c).in_order(|it| it.0);"));
     assert_eq!(crate::parse(&program.to_string()).0, program);
     assert_eq!(shard_function(&program, "in").as_deref(), Some("suki_shard_of_in"));
-    assert_eq!(for_simulation(&program).to_string(), program.to_string().replace("u64 = 4;", "u64 = 2;"));
+    assert_eq!(Function::of(&program), Some(Function::Mixed));
 }
 
 #[test]
@@ -40,8 +40,30 @@ fn an_agreement_that_checks_nothing_is_refused() {
 
 /// Stored state is refused if this text changes.
 #[test]
-fn the_function_of_a_key_never_changes() {
-    let program = expanded(&START.replace("request.key", "(request.key, request.name.clone())"));
+fn the_mixed_function_never_changes() {
+    let program = expanded(&START.replace("request.key", "(request.key as u128, request.name.clone())"));
+    let text = String::from_iter(program.items[1..].iter().flat_map(|item| item.text.split_whitespace()));
+    let expected = "const SUKI_SHARDS: u64 = 4;
+        fn suki_mix_2(hash: u64, next: u64) -> u64 {
+            let first = hash.wrapping_add(0x9e37_79b9_7f4a_7c15) ^ next;
+            let second = (first ^ first.wrapping_shr(30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+            let third = (second ^ second.wrapping_shr(27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+            third ^ third.wrapping_shr(31)
+        }
+        fn suki_shard_of_in(suki_request: &Request) -> u64 {
+            let suki_key = &{ let request = suki_request; (request.key as u128, request.name.clone()) };
+            (suki_mix_2(suki_mix_2(suki_mix_2(0, suki_key.0.clone() as u64), suki_key.0.wrapping_shr(64) as u64),
+                suki_hash_text(suki_key.1.as_str())
+            )) % SUKI_SHARDS
+        }";
+    assert!(text.replace(",)", ")").starts_with(&String::from_iter(expected.split_whitespace())), "{text}");
+}
+
+/// Stored state is refused if this text changes.
+#[test]
+fn the_remainder_function_never_changes() {
+    let program = expanded(&START.replace("request.key", "(request.key, request.name.clone()), remainder"));
+    assert_eq!(Function::of(&program), Some(Function::Remainder));
     let text = String::from_iter(program.items[1..].iter().flat_map(|item| item.text.split_whitespace()));
     let expected = "const SUKI_SHARDS: u64 = 4;
         fn suki_shard_of_in(suki_request: &Request) -> u64 {
@@ -123,6 +145,8 @@ fn wrong_declarations_are_refused() {
     check_error(&format!("{START} {other}"), "input::<u32>", "has no shards");
     check_error(&format!("{START} #[shards(5, |it| *it)] {other}"), "#[shards(5", "same number");
     check_error(&format!("{START} #[shards(4, |it| *it)] {other}"), "|it", "differs");
+    check_error(&format!("{START} #[shards(4, |it| *it as u64, remainder)] {other}"), "#[shards(4, |it", "or none");
+    check_error(&START.replace("request.key)", "request.key, modulo)"), ", modulo", "malformed");
 }
 
 #[test]

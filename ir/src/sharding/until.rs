@@ -1,36 +1,19 @@
 //! Replaces each `quorum` and `join` that has a watermark by a `scan`, which then gets a state and a watermark for each shard.
+//!
+//! That state is the one of the real operator (`suki_runtime::op::sharded`). The step only passes each event on to it.
 
 use super::code::{Parts, item, quoted, spelled};
-use super::{Editor, unsupported, wrong};
-use crate::check::{Vocabulary, infer_whole, unordered_watermarks};
+use super::tagging::statement_name;
+use super::{Edition, Editor, released, unsupported, wrong};
+use crate::check::{Vocabulary, infer_whole, operators_that_free, streams_with_copies, unordered_watermarks};
 use crate::reach::reached;
 use crate::text::Fragment;
 use crate::{Diagnostic, Fact, Kind, Op, OperatorId, Order, Program, Retries, Stream};
 
-/// The state of such a `scan`: the watermark, and an entry for each position and key.
-const STATE: &str = "&mut (Option<P>, std::collections::BTreeMap<(P, K), V>)";
-const INIT: &str = "|| (None, std::collections::BTreeMap::new())";
-
-fn functions() -> [String; 2] {
-    [
-        format!(
-            "fn suki_free<P: Ord, K: Ord, V>((low, entries): {STATE}, watermark: Option<P>) {{
-                *low = low.take().max(watermark);
-                while entries.first_key_value().is_some_and(|((position, _), _)| Some(position) < low.as_ref()) {{
-                    entries.pop_first();
-                }}
-            }}"
-        ),
-        format!(
-            "fn suki_entry<P: Ord, K: Ord, V: Default>((low, entries): {STATE}, position: P, key: K) -> Option<&mut V> {{
-                if Some(&position) < low.as_ref() {{ None }} else {{ Some(entries.entry((position, key)).or_default()) }}
-            }}"
-        ),
-    ]
-}
+const STATES: &str = "suki_runtime::op::sharded";
 
 /// Replaces the operators, and returns those whose results are all different.
-pub(super) fn replace(program: &mut Program) -> Result<Vec<OperatorId>, Diagnostic> {
+pub(super) fn replace(program: &mut Program, edition: Edition) -> Result<Vec<OperatorId>, Diagnostic> {
     let (streams, vocabulary, mut distinct) = (infer_whole(program).0, Vocabulary::of(program), Vec::new());
     let mut editor = Editor::new(program.clone());
     for (id, operator) in program.operator_ids().zip(&program.operators) {
@@ -42,14 +25,19 @@ pub(super) fn replace(program: &mut Program) -> Result<Vec<OperatorId>, Diagnost
             return Err(unsupported("`until` on a stream with retries", operator.span));
         }
         editor.begin(operator);
-        let entry =
-            format!("suki_entry(suki_state, {}, Clone::clone(&suki_key))", Parts::of(position).applied("&suki_key"));
-        let step = match &operator.op {
-            Op::Quorum { key, members, .. } => {
+        let position = Parts::of(position).applied("&suki_key");
+        let (state, step) = match (&operator.op, edition) {
+            (Op::Quorum { key, members, .. }, _) => {
                 distinct.push(id);
-                count_votes(&Parts::of(key).applied("&suki_vote"), &entry, *members)
+                let count = if edition == Edition::Released { released::count_votes } else { count_votes };
+                ("QuorumUntil", count(&Parts::of(key).applied("&suki_vote"), &position, *members))
             }
-            _ => match_pairs(&entry),
+            (_, Edition::Released) => ("JoinUntil", released::match_pairs(&position)),
+            (_, Edition::Current) => ("JoinUntil", match_pairs(&position, repeats(program, id))),
+        };
+        let init = match edition {
+            Edition::Current => format!("|| {STATES}::{state}::default()"),
+            Edition::Released => released::INIT.into(),
         };
         // An event is a tuple with an `Option` for each input.
         let types =
@@ -64,7 +52,7 @@ pub(super) fn replace(program: &mut Program) -> Result<Vec<OperatorId>, Diagnost
         }
         let result = spelled(&vocabulary, &streams[id.index()].element);
         let step = editor.closure(&step.replace("suki_out|", &format!("suki_out: &mut Vec<{result}>|")))?;
-        let ops = [Op::ArrivalOrder, Op::Scan { init: editor.closure(INIT)?, step }];
+        let ops = [Op::ArrivalOrder, Op::Scan { init: editor.closure(&init)?, step }];
         editor.chain(events.expect("it has inputs"), ops);
         editor.finish(id);
         // Each pair consumes an element of both sides.
@@ -72,8 +60,8 @@ pub(super) fn replace(program: &mut Program) -> Result<Vec<OperatorId>, Diagnost
             editor.program.operators[id.index()].facts.push(Fact::Selectivity(0.5));
         }
     }
-    if editor.program.operators.len() > program.operators.len() {
-        for function in functions() {
+    if edition == Edition::Released && editor.program.operators.len() > program.operators.len() {
+        for function in released::functions() {
             editor.program.items.push(item(&function, editor.span)?);
         }
     }
@@ -81,39 +69,46 @@ pub(super) fn replace(program: &mut Program) -> Result<Vec<OperatorId>, Diagnost
     Ok(distinct)
 }
 
-fn count_votes(key: &str, entry: &str, members: u32) -> String {
+const ADVANCE: &str = "if let Some(suki_low) = suki_watermark { suki_state.advance(suki_low); }";
+
+fn count_votes(key: &str, position: &str, members: u32) -> String {
     format!(
         "|suki_state, (suki_vote, suki_watermark), suki_out| {{
-            suki_free(suki_state, suki_watermark);
+            {ADVANCE}
             if let Some((suki_member, suki_vote)) = suki_vote {{
                 let suki_key = {key};
-                if let Some(suki_voters) = {entry} {{
-                    if std::collections::BTreeSet::insert(suki_voters, suki_member) && suki_voters.len() == {members} {{
-                        suki_out.push(suki_key);
-                    }}
+                let suki_position = {position};
+                if let Some(suki_key) = suki_state.vote(suki_position, suki_key, suki_member.index(), {members}) {{
+                    suki_out.push(suki_key);
                 }}
             }}
         }}"
     )
 }
 
-fn match_pairs(entry: &str) -> String {
-    let side = |own: &str, other: &str, pair: &str| {
+fn match_pairs(position: &str, [left_repeat, right_repeat]: [String; 2]) -> String {
+    let add = |side: &str, repeat: String| {
         format!(
-            "if let Some((suki_key, suki_own)) = suki_{own} {{
-                let suki_sides: Option<&mut (Vec<_>, Vec<_>)> = {entry};
-                if let Some((suki_lefts, suki_rights)) = suki_sides {{
-                    for suki_other in suki_{other}s.iter() {{ suki_out.push((Clone::clone(&suki_key), {pair})); }}
-                    suki_{own}s.push(suki_own);
-                }}
+            "if let Some((suki_key, suki_own)) = suki_{side} {{
+                let suki_position = {position};
+                for suki_pair in suki_state.{side}(suki_position, suki_key, suki_own, {repeat}) {{ suki_out.push(suki_pair); }}
             }}"
         )
     };
-    let left = side("left", "right", "(Clone::clone(&suki_own), Clone::clone(suki_other))");
-    let right = side("right", "left", "(Clone::clone(suki_other), Clone::clone(&suki_own))");
-    format!(
-        "|suki_state, (suki_left, suki_right, suki_watermark), suki_out| {{ suki_free(suki_state, suki_watermark); {left} {right} }}"
-    )
+    let left = add("left", left_repeat);
+    let right = add("right", right_repeat);
+    format!("|suki_state, (suki_left, suki_right, suki_watermark), suki_out| {{ {ADVANCE} {left} {right} }}")
+}
+
+/// Returns for each side of a join the expression with the meaning of a repeated key. It is `None` unless the join frees its pairs.
+fn repeats(program: &Program, join: OperatorId) -> [String; 2] {
+    let frees = operators_that_free(program)[join.index()];
+    let has_copies = streams_with_copies(program);
+    [0, 1].map(|side| match has_copies[program.operator(join).inputs[side].index()] {
+        _ if !frees => "None".into(),
+        true => "Some(suki_runtime::op::Repeat::Allowed)".into(),
+        false => format!("Some(suki_runtime::op::Repeat::Violation({:?}))", statement_name(program, join)),
+    })
 }
 
 /// Refuses every watermark whose order relative to its data may matter, because a `union` does not keep that order.

@@ -196,10 +196,14 @@ impl Reader {
             return Err(attribute.malformed(attribute.span));
         }
         let key = self.fragments.closure(&mut cursor, Parameters::Exactly(1))?;
-        attribute.finished(&cursor)?;
+        let mut option = cursor;
+        let has_remainder = option.punct(",") && option.word().is_some_and(|word| word.text == shards::REMAINDER);
+        attribute.finished(if has_remainder { &option } else { &cursor })?;
+        let function = if has_remainder { shards::Function::Remainder } else { shards::Function::Mixed };
         self.shards.extend(count.map(|(_, count)| Declaration {
             count,
             key,
+            function,
             span: attribute.span,
             statement: Span::NONE,
         }));

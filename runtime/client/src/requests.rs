@@ -95,6 +95,8 @@ pub struct Requests<W: Workload> {
     target: u32,
     /// The target of each shard that has had an answer, a redirect or a timeout.
     shard_targets: FxHashMap<u32, u32>,
+    /// For each member, the time at which the latest request to a shard that it has answered was sent.
+    answered_sent_ns: FxHashMap<u32, u64>,
     failover: Failover,
     slots: Vec<Option<Waiting<W::Request>>>,
     free: Vec<usize>,
@@ -129,6 +131,7 @@ impl<W: Workload> Requests<W> {
             numbers: VecDeque::new(),
             target: 0,
             shard_targets: FxHashMap::default(),
+            answered_sent_ns: FxHashMap::default(),
             failover: Failover::default(),
             slots: Vec::new(),
             free: Vec::new(),
@@ -371,6 +374,9 @@ impl<W: Workload> Requests<W> {
         self.is_over(&waiting, waiting.attempt, (retried && !waiting.may_differ).then(|| hash(payload)));
         if !self.failover.is_away(waiting.target) {
             self.set_target(waiting.shard, waiting.target);
+        }
+        if waiting.shard.is_some() {
+            self.record_answer(waiting.target, waiting.sent_ns);
         }
         Outcome::Answered(waiting)
     }

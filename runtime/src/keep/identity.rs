@@ -36,6 +36,8 @@ pub(super) struct State {
     pub has_source_hashes: bool,
     /// The hash of the number and the key of the shards, for each input that has shards. It is equal for all states of a program.
     pub shards: BTreeMap<String, u64>,
+    /// The way from a key to its shard. It is `None` without shards, and in the data of 0.1.7.
+    pub shard_function: Option<ShardFunction>,
     /// Its differences from the state of the source, which no durable plan has.
     #[serde(flatten)]
     pub inexact: super::inexact::Marks,
@@ -45,6 +47,15 @@ pub(super) struct State {
     /// The number of saved entries.
     #[serde(skip)]
     pub entries: u64,
+}
+
+/// The function that maps a key to its shard.
+#[derive(Clone, Copy, Debug, Deserialize, PartialEq)]
+pub(super) struct ShardFunction {
+    /// It is 1 for remainders, as in release 0.1.7.
+    pub version: u32,
+    /// The hash of the function, the fields of the key and the number of shards.
+    pub layout: u64,
 }
 
 /// The description of a state in terms of the program as it was written. `suki_physical` computes it, and explains its fields.

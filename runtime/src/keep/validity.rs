@@ -52,22 +52,52 @@ pub(super) fn obstacle(old: &State, new: &State) -> Option<String> {
     Some(format!("it needed {} votes and now needs {} votes", before.votes, after.votes))
 }
 
-/// Returns the reason for a refusal if the programs of two states may assign a key to different shards.
-pub(super) fn changed_shards(old: &State, new: &State) -> Option<String> {
-    let (old, new) = (&old.shards, &new.shards);
-    let changed = new.iter().find(|(port, hash)| old.get(*port).is_some_and(|it| it != *hash));
-    let change = match (old.is_empty(), new.is_empty(), changed) {
-        (true, true, _) => return None,
-        (true, false, _) => "the new version adds shards".to_string(),
-        (false, true, _) => "the new version removes the shards".to_string(),
-        (_, _, Some((port, _))) => {
-            format!(
-                "the number of shards, the key of the input `{port}`, or a function or constant that it uses has changed"
-            )
-        }
-        // Each state that has read a missing input is refused by itself.
-        _ if new.keys().any(|port| old.contains_key(port)) => return None,
-        _ => "no input has kept its name, so the shards may have changed".to_string(),
+/// The name by which `--rename` confirms an edit of the key of the shards.
+pub(super) const SHARDS: &str = "#[shards]";
+
+/// An edit after which a request may belong to another shard.
+pub(super) struct ShardChange {
+    /// The refusal, with its remedy.
+    pub why: String,
+    /// Whether only the code that computes the keys has changed, so that the user can confirm that they are the same.
+    pub may_confirm: bool,
+}
+
+/// Returns the change, if the programs of two states may assign a request to different shards.
+pub(super) fn changed_shards(old: &State, new: &State) -> Option<ShardChange> {
+    let refuse = |change: &str, remedy: &str| {
+        let why = format!("{change}, and stored state cannot move between shards: {remedy}");
+        Some(ShardChange { why, may_confirm: false })
     };
-    Some(format!("{change}, and stored state cannot move between shards: undo that edit, or start with empty state"))
+    const UNDO: &str = "undo that edit, or start with empty state";
+    match (old.shards.is_empty(), new.shards.is_empty()) {
+        (true, true) => return None,
+        (true, false) => return refuse("the new version adds shards", UNDO),
+        (false, true) => return refuse("the new version removes the shards", UNDO),
+        (false, false) => {}
+    }
+    let [old_version, new_version] = [old, new].map(|state| state.shard_function.map_or(1, |it| it.version));
+    if old_version != new_version {
+        let remedy = match old_version {
+            1 => "add `remainder` as the last argument of each `#[shards(..)]`",
+            _ => "remove `remainder` from each `#[shards(..)]`",
+        };
+        return refuse("another function maps keys to shards", remedy);
+    }
+    if old.shard_function.is_some_and(|function| Some(function) != new.shard_function) {
+        return refuse("the number of shards or the type of their key has changed", UNDO);
+    }
+    let change = match new.shards.iter().find(|(port, hash)| old.shards.get(*port).is_some_and(|it| it != *hash)) {
+        Some((port, _)) => format!("the key of the input `{port}`, or code that it uses, has changed"),
+        // Each state that has read a missing input is refused by itself.
+        None if new.shards.keys().any(|port| old.shards.contains_key(port)) => return None,
+        None => "no input has kept its name, so the shards may have changed".into(),
+    };
+    if old.shard_function.is_none() {
+        let remedy =
+            "the data does not show whether the number of shards is the same; if it is, run the unedited program once";
+        return refuse(&change, remedy);
+    }
+    let why = format!("{change}: if each stored key keeps its value, confirm that with `--rename '{SHARDS}={SHARDS}'`");
+    Some(ShardChange { why, may_confirm: true })
 }

@@ -16,6 +16,7 @@ mod keyed;
 mod quorum;
 #[cfg(feature = "durable")]
 mod saved;
+pub mod sharded;
 mod side;
 mod unique;
 mod unique_join;

@@ -33,7 +33,7 @@ impl Voters for u64 {
 #[derive(Clone, Debug, Default)]
 #[cfg_attr(feature = "durable", derive(serde::Serialize, serde::Deserialize))]
 pub struct Many {
-    pub(super) words: Vec<u64>,
+    words: Vec<u64>,
     count: u32,
 }
 
@@ -54,6 +54,25 @@ impl Voters for Many {
     }
 }
 
+/// Sets of members as lists.
+pub trait Members: Voters {
+    /// All of them.
+    fn members(&self) -> Vec<u32>;
+}
+
+impl Members for u64 {
+    fn members(&self) -> Vec<u32> {
+        (0..u64::BITS).filter(|member| self >> member & 1 == 1).collect()
+    }
+}
+
+impl Members for Many {
+    fn members(&self) -> Vec<u32> {
+        let words = self.words.iter().zip((0..).step_by(u64::BITS as usize));
+        words.flat_map(|(word, first)| word.members().into_iter().map(move |member| first + member)).collect()
+    }
+}
+
 /// The votes for each key. A key is retained after its quorum is reached, so that late and repeated votes are ignored.
 ///
 /// ```
@@ -71,7 +90,7 @@ impl Voters for Many {
 )]
 pub struct Quorum<K, V = u64> {
     pub(super) votes: HashMap<K, V>,
-    wanted: u32,
+    pub(super) wanted: u32,
     members: u32,
     /// The keys whose positions were the highest so far when they arrived. These are not in `votes`, and are never hashed.
     #[cfg_attr(feature = "durable", serde(skip, default = "Window::default"))]

@@ -1,7 +1,8 @@
 //! The states of operators as the entries that snapshots have. Their form does not depend on how a state is kept in memory, so
 //! that plans may choose that.
 
-use super::{Delta, Groups, Join, Keyed, Many, Quorum, Side, Unique, UniqueJoin, Until, unique_join};
+use super::quorum::Members;
+use super::{Delta, Groups, Join, Keyed, Quorum, Side, Unique, UniqueJoin, Until, unique_join};
 use crate::keep::{Entries, KeepError, Table};
 use crate::untyped::Shown;
 use serde::Serialize;
@@ -167,25 +168,6 @@ fn without<K, L, R>(
         None => {}
     }
     (!lefts.is_empty() || !rights.is_empty()).then_some((key, lefts, rights))
-}
-
-/// Sets of members as lists.
-pub trait Members: super::Voters {
-    /// All of them.
-    fn members(&self) -> Vec<u32>;
-}
-
-impl Members for u64 {
-    fn members(&self) -> Vec<u32> {
-        (0..u64::BITS).filter(|member| self >> member & 1 == 1).collect()
-    }
-}
-
-impl Members for Many {
-    fn members(&self) -> Vec<u32> {
-        let words = self.words.iter().zip((0..).step_by(u64::BITS as usize));
-        words.flat_map(|(word, first)| word.members().into_iter().map(move |member| first + member)).collect()
-    }
 }
 
 impl<K: Name, V: Members> Table for Quorum<K, V> {

@@ -98,7 +98,6 @@ impl<K: Hash + Eq, L, R> UniqueJoin<K, L, R> {
     }
 
     /// Adds a stored element. Several with one key restore its conflict, if the side with more elements comes first.
-    #[cfg(feature = "durable")]
     pub(super) fn restore(&mut self, key: K, element: Side<L, R>) {
         match self.open.entry(key) {
             Entry::Vacant(entry) => _ = entry.insert(element),

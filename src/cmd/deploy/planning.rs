@@ -31,7 +31,7 @@ impl Args {
         if let Some(pinned) = &self.pinned {
             return Ok(pinned.clone());
         }
-        let source = read::source(&self.file)?;
+        let source = read::continuing(read::source(&self.file)?, self.running_plan.as_deref());
         Ok((read::usable(&source, if self.plan == Which::Source { "run" } else { "plan" }, ui)?, source))
     }
 

@@ -42,12 +42,13 @@ impl<W: Workload> Requests<W> {
             let Some(waiting) = &mut self.slots[*slot] else { continue };
             waiting.redirects = 0;
             waiting.retries += 1;
-            let (shard, tried) = (waiting.shard, waiting.target);
+            let (shard, tried, sent_ns) = (waiting.shard, waiting.target, waiting.sent_ns);
             let mut target = self.target_of(shard);
             if target == tried {
                 // No member has answered yet, so the next one is tried.
                 target = self.failover.next(tried + 1, workload.targets());
             }
+            self.leave_if_silent(tried, sent_ns);
             self.set_target(shard, target);
         }
         self.repeat_lost(workload, slots, now_ns)

@@ -279,6 +279,18 @@ fn timeouts_move_their_own_shard_by_one_member() {
 }
 
 #[test]
+fn one_timeout_moves_all_shards_of_a_silent_member() {
+    for (answers_meanwhile, target) in [(false, 0), (true, 2)] {
+        let mut requests = with_two_leaders();
+        assert_eq!([13, 22].map(|i| issue(&mut requests, i)), [2, 2]);
+        requests.reply(&SHARDED, &(if answers_meanwhile { 22 } else { 13 }, None), b"", 23);
+        // Either request remains, and only that of shard 3 is older than the answered one.
+        assert_eq!(requests.overdue(&SHARDED, |_| 10, 40).len(), 1);
+        assert_eq!(issue(&mut requests, if answers_meanwhile { 42 } else { 43 }), target);
+    }
+}
+
+#[test]
 fn a_shard_leaves_a_member_that_is_away() {
     let mut requests = with_two_leaders();
     assert_eq!(issue(&mut requests, 11), 1);

@@ -5,6 +5,7 @@ use crate::keep::handlers::PartKey;
 use crate::keep::identity::{self, State};
 use crate::keep::inexact::{Stored, with_omitted};
 use crate::keep::pairing::{Predecessor, have_one_statement, moves, needless_exchanges, pair};
+use crate::keep::validity::{SHARDS, ShardChange};
 use crate::keep::{KeepError, SectionHeader, old_data, validity};
 use crate::msgpack::Change;
 use crate::stored::report::{Outcome, StateMigration, within};
@@ -106,8 +107,12 @@ impl Loading {
         // Releases that wrote no list had no shards.
         let unlisted = || Vec::from_iter(stored.states.first().cloned());
         let old = State::saved(&mut self.files, identity::SECTION)?.unwrap_or_else(unlisted);
-        if let Some(why) = old.first().zip(listed.first()).and_then(|(old, new)| validity::changed_shards(old, new)) {
-            let [name, op, place] = ["#[shards]", "attribute", "the inputs"].map(String::from);
+        let change = old.first().zip(listed.first()).and_then(|(old, new)| validity::changed_shards(old, new));
+        let Some(ShardChange { why, may_confirm }) = change else { return Ok(()) };
+        if may_confirm && self.renamed.iter().any(|(from, to)| from == SHARDS && to == SHARDS) {
+            self.applied.extend([format!("{SHARDS}={SHARDS}")]);
+        } else {
+            let [name, op, place] = [SHARDS, "attribute", "the inputs"].map(String::from);
             self.refuse(SectionHeader { name, op, place, ..SectionHeader::default() }, why);
             // It is the cause of any other refusal, so it is reported first.
             self.taken.rotate_right(1);

@@ -212,10 +212,32 @@ fn a_change_of_the_shards_is_refused_with_its_reason() {
         ("", r#""get": 1"#, Some("adds shards")),
         (r#""get": 1"#, "", Some("removes the shards")),
     ] {
-        // The flag that confirms a changed key does not apply to shards.
+        // The flag that confirms the key of a state does not apply to shards.
         let (outcome, why) = edited([(&SUMS, &list(old)), (&SUMS, &list(new))], true);
         assert_eq!(outcome == Outcome::Refused, reason.is_some(), "{old} to {new}: {why}");
         assert!(why.contains(reason.unwrap_or_default()), "{why}");
+    }
+}
+
+#[test]
+fn a_flag_confirms_another_key_of_the_shards_but_no_other_function() {
+    // `edited` confirms the name of this stream.
+    static SUMS: Stream = described("#[shards]", "scan", "", "");
+    let list = |key: u64, function: &str| {
+        format!(r#"[{{"name": "sums", "location": "server", "op": "scan", "shards": {{"get": {key}}} {function}}}]"#)
+    };
+    let function =
+        |version: u32, layout: u64| format!(r#", "shard_function": {{"version": {version}, "layout": {layout}}}"#);
+    for (old, new, reason, may_confirm) in [
+        (function(2, 7), function(2, 7), "confirm that with `--rename '#[shards]=#[shards]'`", true),
+        (function(2, 7), function(2, 8), "the number of shards or the type", false),
+        (function(2, 7), function(1, 8), "remove `remainder`", false),
+        (String::new(), function(2, 7), "add `remainder`", false),
+        (String::new(), function(1, 7), "run the unedited program once", false),
+    ] {
+        let migrate = |flag| edited([(&SUMS, &list(1, &old)), (&SUMS, &list(2, &new))], flag);
+        assert!(migrate(false).1.contains(reason), "{old} to {new}: {}", migrate(false).1);
+        assert_eq!(migrate(true).0 != Outcome::Refused, may_confirm, "{old} to {new}");
     }
 }
 
