@@ -29,7 +29,10 @@ pub fn edit(plan: &CheckedPlan, sources: &Sources) -> Option<(Edit, f64)> {
     let scans = program.operator_ids().filter(|id| is_scan(*id));
     let behind_state = reached(scans, |id| consumers[id.index()].clone());
     let spans_keys = |fact: &Fact| matches!(fact, Fact::Unique(_) | Fact::Fd { .. }) && !fact.is_agreement();
-    behind_state.iter().all(|id| !program.operator(*id).facts.iter().any(spans_keys)).then_some(())?;
+    // The facts of a library flow are about its own messages, which stay within their shard.
+    let record = program.written.record()?;
+    let mut own = behind_state.iter().filter(|id| !record.statement(**id).is_library);
+    own.all(|id| !program.operator(*id).facts.iter().any(spans_keys)).then_some(())?;
     let is_addressed = program.operators.iter().any(|it| matches!(it.op, Op::Demux { .. }) && it.inputs == [input]);
     let is_constant = |key: &Closure| Memo::of(&program).subset().over(&Ty::Unknown).is_constant(key.text());
     let key = independent_key(&program).filter(|key| !is_constant(key))?;

@@ -11,7 +11,7 @@ use suki_rewrites::analyses::combiner::{Combiner, Combiners, PartialRates, Scope
 use suki_rewrites::analyses::encode::encode_with_states;
 use suki_rewrites::analyses::space::{Choice, Selection, Site, Space};
 use suki_rewrites::decode::{Layout, certify, decode};
-use suki_rewrites::language::condition::Conditions;
+use suki_rewrites::language::condition::{Condition, Conditions};
 use suki_rewrites::language::{Head, Implementation, Node};
 use suki_rewrites::{Logical, Role};
 
@@ -53,6 +53,8 @@ impl<'p> Plans<'p> {
     }
 
     fn saturated(source: &'p Program, conditions: Conditions, combines: bool, is_exact: bool) -> Self {
+        // The first search has no restriction for requests, so its plans include those of the second.
+        let conditions = conditions.without(Condition::RequestsFirst);
         let (streams, _) = suki_ir::infer(source);
         let scope = Scope { keeps_closures: false, with_keys: true, is_busy: &|_| true };
         let rates = |_: &Combiner| PartialRates { elements: 1.0, ticks: 1.0, entries: 1.0 };
