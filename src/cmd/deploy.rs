@@ -399,7 +399,13 @@ impl Args {
         let origin = if source.text.len() + origin.len() <= PLAN_BYTES_MAX { &origin } else { "" };
         let deployment = self.deployment(&program, &manifest, &format!("{}{origin}", source.text));
         let appended = needs::appended_file(&program);
-        Ok(Prepared { manifest, deployment, programs: Programs::Generated(building, source), prediction, appended })
+        Ok(Prepared {
+            manifest,
+            deployment,
+            programs: Programs::Generated(building, Box::new(source)),
+            prediction,
+            appended,
+        })
     }
 
     /// Prepares a Rust program, which is already planned and compiled.

@@ -44,7 +44,7 @@ pub fn one_program(compiled: &Compiled) -> OneProgram {
 /// The source of the executables.
 pub enum Programs {
     /// A workspace with the text of its plan.
-    Generated(Building, Text),
+    Generated(Building, Box<Text>),
     /// A program in Rust.
     Compiled(Box<Compiled>),
 }
