@@ -1,7 +1,7 @@
 //! What is needed to run a program: the operators whose results are used, in an order in which they can run, and its processes,
 //! messages, timers and logs. Their positions are their numbers, whoever runs the program.
 
-use crate::check::operators_that_free;
+use crate::check::{late_branches, operators_that_free};
 use crate::delivery::Delivery;
 pub use crate::delivery::writer;
 pub use crate::reach::inputs_first;
@@ -22,7 +22,8 @@ pub struct Edge {
 pub struct Dataflow {
     /// All of them. Arguments come first, except where a result is later than its argument.
     pub order: Vec<OperatorId>,
-    /// By operator: its readers among them, in textual order, except that those that only lead to a watermark come last.
+    /// By operator: its readers among them, in textual order. However, those that only lead to a watermark come last, and a request
+    /// reaches a `join` before its result.
     pub edges: Vec<Vec<Edge>>,
     /// By operator: whether a join can drop a pair after it has matched, or a quorum a key after all members have voted.
     pub frees: Vec<bool>,
@@ -39,9 +40,11 @@ impl Dataflow {
             }
         }
         let delivery = Delivery::of(program, streams);
+        let branches = late_branches(program);
         for (id, edges) in program.operator_ids().zip(&mut edges) {
             let rank = |edge: &Edge| crate::barrier::rank(program, edge.reader);
-            edges.sort_by_key(|edge| (rank(edge), delivery.is_late(id, edge.reader, edge.position)));
+            let branch = |edge: &Edge| branches.get(&(id, edge.reader));
+            edges.sort_by_key(|edge| (rank(edge), delivery.is_late(id, edge.reader, edge.position), branch(edge)));
         }
         let mut order = inputs_first(program, |op| !is_later(op));
         order.retain(|id| live[id.index()]);

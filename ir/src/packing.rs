@@ -2,7 +2,7 @@
 //!
 //! Only plans have such ticks. They consist of ordinary operators, which the back ends recognize by the names and closures defined here.
 
-use crate::{Closure, Idiom, Op, OperatorId, Program, Stream};
+use crate::{Closure, Idiom, Kind, Op, OperatorId, Program, Stream};
 
 /// The start of the name of such a tick.
 pub const TICK_PREFIX: &str = "packing_";
@@ -17,6 +17,16 @@ pub const UNPACK_PAIR: &str = "|(_, packed)| packed";
 pub(crate) fn is_exit(program: &Program, streams: &[Stream], id: OperatorId) -> bool {
     let (operator, is_packing) = (program.operator(id), |tick| program.tick(tick).name.starts_with(TICK_PREFIX));
     operator.op == Op::AllTicks && operator.inputs.iter().any(|it| streams[it.index()].clock.is_some_and(is_packing))
+}
+
+/// Returns whether an operator belongs to such a tick, or is its exit.
+pub(crate) fn is_part(plan: &Program, id: OperatorId) -> bool {
+    let before = |id: &OperatorId| plan.operator(*id).inputs.first().copied();
+    // The longest such tick has `batch`, `key_by`, `fold`, `entries` and `all_ticks`.
+    let chain = std::iter::successors(Some(id), before).take(5).map(|id| &plan.operator(id).op);
+    let mut boundaries =
+        chain.enumerate().filter(|(at, op)| op.kind() == Kind::Boundary && (*at, *op) != (0, &Op::AllTicks));
+    matches!(boundaries.next(), Some((_, Op::Batch(tick))) if plan.tick(*tick).name.starts_with(TICK_PREFIX))
 }
 
 /// Returns the key that has routed the elements of `unpack`, if that operator unpacks a list for each key.

@@ -14,6 +14,8 @@ pub const SHARDS_MAX: u64 = 4_096;
 pub(crate) const PREFIX: &str = "suki_";
 /// The variable for the shard of an element, in the closures of an expansion.
 pub(crate) const SHARD: &str = "suki_shard";
+/// The function that only the step of a [freeing join](is_freeing_join) calls.
+pub(crate) const FREES_PAIRS: &str = "suki_frees_pairs";
 /// The start of each [`function_name`].
 const SHARD_OF: &str = "suki_shard_of_";
 
@@ -76,6 +78,13 @@ fn shard_item<'a>(program: &'a Program, port: &str) -> Option<&'a Item> {
 /// Returns whether `expression` is the variable or the call by which an expansion refers to the shard of an element.
 pub fn is_shard(expression: &str) -> bool {
     expression == SHARD || expression.starts_with(SHARD_OF)
+}
+
+/// Returns whether `op` is the `scan` that an expansion has in place of a `join` with `until` that frees its pairs.
+///
+/// Rewrites may move the facts of an operator, but they keep its closures. The mark is therefore a reserved function that the step calls.
+pub(crate) fn is_freeing_join(op: &Op) -> bool {
+    matches!(op, Op::Scan { step, .. } if step.mentions(FREES_PAIRS))
 }
 
 /// Returns whether `program` is an expansion, or a plan of one.

@@ -116,7 +116,8 @@ pub fn condition(condition: Condition) -> (&'static str, &'static str) {
         ),
         Condition::RequestsFirst => (
             "a caller who repeats a key cannot get the result of another",
-            "keys from `.arrival_order().enumerate().unordered()`, and no #[unique] before the join's requests",
+            "`.unordered()` before the requests fork; or keys from `.arrival_order().enumerate().unordered()`, and no #[unique] before the \
+             join's requests",
         ),
         Condition::ItemsFirst => (
             "recovered elements and the items of source_iter come before all inputs",

@@ -1,8 +1,9 @@
 //! A request reaches the `join` with its result before that result does, in every plan.
 
+use std::iter::successors;
 use suki_driver::Options;
 use suki_ir::check::{overtaken_requests, request_paths};
-use suki_ir::{Op, OperatorId, Program};
+use suki_ir::{Kind, Op, OperatorId, Program};
 
 const JOBS: &str = r#"#[unique(id)] let jobs = clients.input::<Job>("jobs").send(api);"#;
 const OF_WORKER: &str =
@@ -110,4 +111,76 @@ fn keys_that_the_program_chooses_need_no_protection() {
     let numbered = ".send(api).arrival_order().enumerate().map(|(id, (client, job))| (client, Job { id, ..job }))";
     let jobs = JOBS.replace("#[unique(id)]", "").replace(".send(api)", numbered);
     assert_eq!(request_paths(&program(&jobs, OF_WORKER)), []);
+}
+
+/// The spelling of a program whose requests wait for their results.
+#[derive(Clone, Copy)]
+struct Spelling {
+    is_sharded: bool,
+    is_bounded: bool,
+    /// Whether one input causes several requests, which a plan can move only in one message.
+    has_siblings: bool,
+}
+
+/// Returns a program whose requests wait for their `results` after a `map` that costs `cost_ns`.
+fn spelled(Spelling { is_sharded, is_bounded, has_siblings }: Spelling, results: &str, cost_ns: u32) -> Program {
+    let shards = |key: &str| if is_sharded { format!("#[shards(8, {key})]") } else { String::new() };
+    let batches = r#"let sent = clients.input::<(u64, Job, Job)>("jobs").send(api);
+        #[unique(id)] let jobs: (ClientId, Job) = sent.flat_map(|(client, (_, a, b))| [(client, a), (client, b)]);"#;
+    let jobs = if has_siblings { shards("|batch| batch.0") + batches } else { shards("|job| job.id") + JOBS };
+    let low = format!(r#"{} #[rate(0.001)] let low = clients.input::<u64>("low").send(api);"#, shards("|id| *id"));
+    let until = if is_bounded { ".until(low.map(|(_, id)| id), |id| *id)" } else { "" };
+    let text = format!(
+        r#"struct Job {{ id: u64, key: u64 }} process api; process worker; external clients;
+        {jobs} {low} #[unique(0)] let results: (u64, u64) = {results};
+        #[unique(0)] let waiting = jobs.map(#[cost_ns({cost_ns})] |(client, job)| (job.id, client));
+        clients.output("replies", waiting.join(results){until}.map(|(id, (client, result))| (client, (id, result))));
+        workload {{ observe("replies", bag); }}"#
+    );
+    let reading = suki_ir::read("requests.ir", &text, &mut |_| Err("no imports".into()));
+    assert!(!reading.diagnostics.iter().any(|it| it.is_error()), "{:?} in {text}", reading.diagnostics);
+    reading.program
+}
+
+/// Follows the requests from their `map` in both directions, and returns whether they pass a channel between their fork and a state.
+fn moves_waiting_requests(plan: &Program) -> bool {
+    let readers = plan.consumers();
+    let is_map =
+        |id: &OperatorId| matches!(&plan.operator(*id).op, Op::Map(it) if it.text().contains("job.id, client"));
+    let map = plan.operator_ids().find(is_map).expect("the plan has the map");
+    let is_state = |id: &OperatorId| matches!(plan.operator(*id).op, Op::Join { .. } | Op::Scan { .. });
+    let after = successors(Some(map), |id| (!is_state(id)).then(|| readers[id.index()][0]));
+    let before = successors(Some(map), |id| plan.operator(*id).inputs.first().copied());
+    let mut between = before.take_while(|id| readers[id.index()].len() == 1).chain(after);
+    between.any(|id| matches!(plan.operator(id).op.kind(), Kind::Move | Kind::Hop))
+}
+
+#[test]
+fn no_spelling_of_a_join_has_a_channel_after_its_fork() {
+    let of_worker = "jobs.map(|(_, job)| job).send(worker).map(|job| (job.id, job.key / 3)).send(api)";
+    let local = "jobs.map(#[cost_ns(2_000)] |(_, job)| (job.id, job.key / 3))";
+    for bits in 0..8 {
+        let spelling = Spelling { is_sharded: bits & 1 > 0, is_bounded: bits & 2 > 0, has_siblings: bits & 4 > 0 };
+        for (results, cost_ns) in [(of_worker, 3_000), (of_worker, 10), (local, 3_000)] {
+            let source = spelled(spelling, results, cost_ns);
+            let plan = suki_driver::plan(&source, &Options::default().within(12)).unwrap();
+            assert!(!moves_waiting_requests(plan.program()), "{}", plan.program());
+        }
+    }
+}
+
+/// No branch reads the `body`, so it would pay to drop it at the sender. Each branch might then get a channel of its own.
+#[test]
+fn no_operator_moves_before_the_channel_of_forwarded_requests() {
+    let text = r#"struct Job { id: u64, key: u64, body: String } process front; process api; process worker; external clients;
+        #[unique(id)] #[bytes(2_000)] let sent = clients.input::<Job>("jobs").send(front);
+        let jobs = sent.send(api);
+        let results = jobs.map(|(_, job)| (job.id, job.key)).send(worker).send(api);
+        clients.output("replies", jobs.map(|(client, job)| (job.id, client)).join(results).map(|(_, reply)| reply));"#;
+    let forwards_whole_requests = |text: &str| {
+        let plan = suki_driver::plan(&suki_ir::parse(text).0, &Options::default().within(16)).unwrap();
+        plan.program().to_string().contains("let jobs = sent.send(")
+    };
+    assert!(forwards_whole_requests(text));
+    assert!(!forwards_whole_requests(&text.replace("#[unique(id)]", "")));
 }

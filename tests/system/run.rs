@@ -86,6 +86,45 @@ fn a_repeated_unique_key_is_reported_and_gets_no_foreign_reply() {
     assert!(run.stderr.contains("`replies` has received a key again"), "{run:?}");
 }
 
+/// An order without a customer waits forever. The next one repeats its number, and gets a receipt without leaving the process.
+#[test]
+fn a_result_that_needs_no_channel_reaches_no_other_caller() {
+    let at_once = "orders.filter(|(_, order)| order.customer > 0).map(|(_, order)| (order.number, order.customer))";
+    let later =
+        "orders.send(billing).filter(|(_, order)| order.customer > 9).map(|(_, order)| (order.number, 0)).send(shop)";
+    let of_state = "orders.unordered().arrival_order().scan(|| (), |_, (_, order), out| {
+        if order.customer > 0 { out.push((order.number, order.customer)); } }).unordered()";
+    let spellings = [
+        ("", at_once.to_string()),
+        (".filter(|(_, order)| order.number > 0)", format!("{at_once}.union({later})")),
+        (".filter(|(_, order)| order.number > 0)", of_state.to_string()),
+    ];
+    for (name, shards) in [("local", ""), ("local_shards", "#[shards(4, |order| order.number)]")] {
+        let mut text = format!(
+            r#"struct Order {{ number: u64, customer: u64 }} process shop; process billing; external clients;
+            {shards} let low = clients.input::<Order>("low").send(shop).map(|(_, order)| order.number);"#
+        );
+        let mut lines = Vec::new();
+        for (at, (filter, receipts)) in spellings.iter().enumerate() {
+            let receipts = receipts.replace("orders", &format!("orders{at}"));
+            text += &format!(
+                r#"{shards} #[unique(number)] let orders{at} = clients.input::<Order>("orders{at}").send(shop);
+                #[unique(0)] let receipts{at}: (u64, u64) = {receipts};
+                #[unique(0)] let waiting{at} = orders{at}{filter}.map(|(client, order)| (order.number, client));
+                clients.output("receipts{at}", waiting{at}.join(receipts{at}).until(low, |number| *number).map(|(_, reply)| reply));"#
+            );
+            lines.extend([(7, 0), (7, 1), (8, 2)].map(|(number, customer)| {
+                format!(r#"{{"port":"orders{at}","value":{{"number":{number},"customer":{customer}}}}}"#)
+            }));
+        }
+        let file = scratch(&format!("{name}.ir"), text);
+        let script = scratch(&format!("{name}.jsonl"), lines.join("\n"));
+        let run = run(&mut runner(&[utf8(&file), "--plan", "source", "--script", utf8(&script)]));
+        let values = run.stdout.lines().map(|line| serde_json::from_str::<Value>(line).unwrap()["value"].clone());
+        assert_eq!((run.code, Vec::from_iter(values)), (1, vec![2.into(); 3]), "{run:?}");
+    }
+}
+
 #[test]
 fn a_script_fails_if_a_process_cannot_decode_its_request() {
     let text = r#"struct Odd(#[serde(skip_serializing, deserialize_with = "serde::Deserialize::deserialize")] u64, u8);

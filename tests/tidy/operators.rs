@@ -32,6 +32,7 @@ const SOUND_DEFAULTS: [(&str, &[&str]); 3] = [
             "verification/src/states.rs::unmatched",
             "ir/src/check/bound.rs::redundant_uniques",
             "ir/src/check/connector.rs::lines",
+            "ir/src/check/request_order.rs::ranks",
             "ir/src/check/requests.rs::request_paths",
             "ir/src/check/constraint.rs::behind",
             "ir/src/check/constraint.rs::constraints",

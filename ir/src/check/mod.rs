@@ -45,6 +45,7 @@ mod purity;
 mod recover;
 mod rejoin;
 mod replica;
+mod request_order;
 mod requests;
 mod resolve;
 mod retries;
@@ -80,7 +81,8 @@ pub use infer::{infer, infer_by};
 #[doc(hidden)]
 pub use loss::implicitly_lossy_hop;
 pub use memo::Memo;
-pub use requests::{RequestPath, overtaken_requests, request_paths};
+pub(crate) use request_order::late_branches;
+pub use requests::{RequestPath, keeps_forks, overtaken_requests, request_paths};
 #[doc(hidden)]
 pub use retries::retried_streams;
 pub use transparency::Transparency;

@@ -7,10 +7,12 @@ use super::tagging::statement_name;
 use super::{Edition, Editor, released, unsupported, wrong};
 use crate::check::{Vocabulary, infer_whole, operators_that_free, streams_with_copies, unordered_watermarks};
 use crate::reach::reached;
+use crate::shards::{FREES_PAIRS, is_freeing_join};
 use crate::text::Fragment;
 use crate::{Diagnostic, Fact, Kind, Op, OperatorId, Order, Program, Retries, Stream};
 
 const STATES: &str = "suki_runtime::op::sharded";
+const REPEAT: &str = "suki_runtime::op::Repeat";
 
 /// Replaces the operators, and returns those whose results are all different.
 pub(super) fn replace(program: &mut Program, edition: Edition) -> Result<Vec<OperatorId>, Diagnostic> {
@@ -65,6 +67,10 @@ pub(super) fn replace(program: &mut Program, edition: Edition) -> Result<Vec<Ope
             editor.program.items.push(item(&function, editor.span)?);
         }
     }
+    if editor.program.operators.iter().any(|it| is_freeing_join(&it.op)) {
+        let function = format!("fn {FREES_PAIRS}<R>(repeat: R) -> Option<R> {{ Some(repeat) }}");
+        editor.program.items.push(item(&function, editor.span)?);
+    }
     *program = editor.program;
     Ok(distinct)
 }
@@ -102,12 +108,13 @@ fn match_pairs(position: &str, [left_repeat, right_repeat]: [String; 2]) -> Stri
 
 /// Returns for each side of a join the expression with the meaning of a repeated key. It is `None` unless the join frees its pairs.
 fn repeats(program: &Program, join: OperatorId) -> [String; 2] {
-    let frees = operators_that_free(program)[join.index()];
+    if !operators_that_free(program)[join.index()] {
+        return ["None".into(), "None".into()];
+    }
     let has_copies = streams_with_copies(program);
     [0, 1].map(|side| match has_copies[program.operator(join).inputs[side].index()] {
-        _ if !frees => "None".into(),
-        true => "Some(suki_runtime::op::Repeat::Allowed)".into(),
-        false => format!("Some(suki_runtime::op::Repeat::Violation({:?}))", statement_name(program, join)),
+        true => format!("{FREES_PAIRS}({REPEAT}::Allowed)"),
+        false => format!("{FREES_PAIRS}({REPEAT}::Violation({:?}))", statement_name(program, join)),
     })
 }
 

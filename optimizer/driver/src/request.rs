@@ -4,7 +4,7 @@ use crate::{CheckedPlan, ChosenRegion, Options, PlanError, UnknownMeasurement, r
 use std::sync::Arc;
 use std::time::Duration;
 use suki_cost_model::{Estimate, Profile, Target, operators_of_lets};
-use suki_ir::check::overtaken_requests;
+use suki_ir::check::{keeps_forks, overtaken_requests};
 use suki_ir::{Fact, LocationId, LocationKind, Op, OperatorId, Program};
 use suki_optimizer::alternatives::estimates_near;
 use suki_optimizer::{Failure, Goal, Interrupt, Objection, Outcome, are_separated, optimize_checked};
@@ -134,7 +134,8 @@ impl Request {
     /// Returns the best plan in which no result can overtake its request. Its goal records whether that took a restriction.
     fn plan_for(&self, goal: &Goal) -> Result<CheckedPlan, PlanError> {
         let best = self.search(goal)?;
-        if self.options.target.is_for_stored_plans() || overtaken_requests(best.program()).is_empty() {
+        let is_safe = || overtaken_requests(best.program()).is_empty() && keeps_forks(&self.program, best.program());
+        if self.options.target.is_for_stored_plans() || is_safe() {
             return Ok(best);
         }
         self.search(&Goal { protects_requests: true, ..goal.clone() })

@@ -234,7 +234,7 @@ impl<'g> Builder<'g> {
         }
     }
 
-    /// Returns the inlets of the selected readers of a stream outside ticks, in textual order.
+    /// Returns the inlets of the selected readers of a stream outside ticks, in the order in which they get an element.
     pub fn readers(&self, id: OperatorId, is_selected: fn(&Op) -> bool) -> Vec<Rc<dyn Any>> {
         let edges = self.plan.edges(id).iter().filter(|edge| is_selected(self.plan.op(edge.reader)));
         edges.filter_map(|edge| self.inlets.get(edge).cloned()).collect()

@@ -16,7 +16,7 @@ pub(super) trait Push<T> {
     fn lend(&self, element: &T, net: &mut Net);
 }
 
-/// The readers of a stream, in their textual order.
+/// The readers of a stream, in the order in which they get an element.
 pub(super) enum Outlet<T> {
     /// Most streams have one.
     One(Rc<dyn Push<T>>),

@@ -1,6 +1,6 @@
 //! A simulation checks declared facts where they are declared. `tests/simulation/facts.rs` does that for generated code.
 
-use crate::Clients;
+use crate::{Clients, Shop};
 use std::panic::catch_unwind;
 use std::sync::atomic::{AtomicU64, Ordering};
 use suki::prelude::*;
@@ -65,4 +65,21 @@ fn a_false_fact_is_refuted_with_both_elements() {
         assert!(message.contains(&format!("{fact} does not hold\n  first at nodes/")), "bug {bug}: {message}");
         assert!(message.contains("\n  then  at nodes/"), "bug {bug}: {message}");
     }
+}
+
+/// Gives each order that has a customer its receipt at once. The text has the receipts before the orders that wait for them.
+#[suki::flow]
+fn receipts(shop: Shop, clients: Clients) {
+    #[unique(0)]
+    let orders =
+        clients.input::<(u64, u64)>("orders").send(shop).map(|(client, (number, customer))| (number, client, customer));
+    let receipts = orders.filter(|(_, _, customer)| *customer > 0).map(|(number, _, customer)| (number, customer));
+    let waiting = orders.map(|(number, client, _)| (number, client));
+    clients.output("receipts", waiting.join(receipts).map(|(_, reply)| reply));
+}
+
+#[test]
+fn a_repeated_key_gives_the_first_caller_no_foreign_result() {
+    let orders: [(u64, u64); 3] = [(7, 0), (7, 1), (8, 2)];
+    assert_eq!(suki::simulate(receipts).send("orders", orders).replies::<u64>("receipts"), [2]);
 }
