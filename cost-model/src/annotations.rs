@@ -4,12 +4,22 @@ use crate::Profile;
 use crate::variants::variant_shares;
 use suki_ir::{Fact, Kind, Op, OperatorId, Program};
 
+/// The quantity by which a rate is divided.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Unit {
+    /// A unit of workload. Timers cause no elements.
+    Workload,
+    /// A second without any requests.
+    IdleSecond,
+}
+
 /// The measured or declared values of each operator.
 ///
 /// An attribute describes the result of its whole `let`, so it propagates upstream within the `let`: a rate to the operator that
 /// determines it, and a selectivity to the operator that filters or expands the stream.
 pub(crate) struct Annotations {
-    /// The rate of the operator's result, in elements per unit of workload.
+    pub unit: Unit,
+    /// The rate of the operator's result, in elements per unit.
     pub rate: Vec<Option<f64>>,
     /// True if the rate of the enclosing `let` is given, so that its operators need no assumptions.
     pub covered: Vec<bool>,
@@ -26,9 +36,10 @@ pub(crate) struct Annotations {
 }
 
 impl Annotations {
-    pub fn of(program: &Program, profile: &Profile) -> Self {
+    pub fn of(program: &Program, profile: &Profile, unit: Unit) -> Self {
         let count = program.operators.len();
         let mut stated = Annotations {
+            unit,
             rate: vec![None; count],
             covered: vec![false; count],
             declared: vec![false; count],
@@ -42,7 +53,12 @@ impl Annotations {
             let measured = operator.name.as_ref().and_then(|name| profile.streams.get(name)).cloned();
             let measured = measured.unwrap_or_default();
             let declared = |pick: fn(&Fact) -> Option<f64>| operator.facts.iter().find_map(pick);
-            let rate = measured.rate.or(declared(|fact| if let Fact::Rate(rate) = fact { Some(*rate) } else { None }));
+            let declared_rate = declared(|fact| if let Fact::Rate(rate) = fact { Some(*rate) } else { None });
+            let rate = match unit {
+                Unit::Workload => measured.rate.or(declared_rate),
+                // The rate that the author has declared covers all elements of the stream.
+                Unit::IdleSecond => declared_rate.map(|_| 0.0).or(measured.per_s),
+            };
             let bytes = measured
                 .bytes
                 .or(declared(|fact| if let Fact::Bytes(bytes) = fact { Some(*bytes as f64) } else { None }));

@@ -1,5 +1,6 @@
 //! Assumptions that the model makes about values that are neither declared nor measured.
 
+use crate::charge::Costs;
 use crate::{Profile, Rates};
 use serde::Serialize;
 use std::fmt;
@@ -13,6 +14,9 @@ pub(crate) const UNDRIVEN: &str = "assumed to be rare, because the workload does
 
 /// The number of unpriced closures that are named.
 const NAMED_MAX: usize = 5;
+
+/// The share of the bottleneck's CPU time from which the load of timers is reported.
+const TIMER_SHARE_MIN: f64 = 0.1;
 
 /// An assumption, described for the user.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -46,6 +50,17 @@ impl Assumption {
     pub fn lists_closures(&self) -> bool {
         self.sentence.contains(UNPRICED)
     }
+}
+
+/// Returns the share of the CPU time of `role` that the elements of timers are assumed to take, if it is significant.
+pub(crate) fn heavy_timers(costs: &Costs, role: usize) -> Option<Assumption> {
+    let charges = Vec::from_iter(costs.timer_charges().into_iter().filter(|it| costs.roles.role(it.at) == Some(role)));
+    let ns_per_s: f64 = charges.iter().map(|it| costs.at_instance(it) * it.each.hottest_ns).sum();
+    let share = ns_per_s / 1e9 / costs.target.machine.process_share();
+    let operator = charges.first().filter(|_| share > TIMER_SHARE_MIN)?.operator;
+    let (percent, name) = ((100.0 * share).min(100.0), &costs.roles.roles[role].name);
+    let sentence = format!("timers take {percent:.0} % of `{name}` at any load; use longer periods, or fewer shards");
+    Some(Assumption { operator, sentence })
 }
 
 /// Returns the assumption that closures add nothing to the price of their operators, and names those that run most often.

@@ -108,7 +108,7 @@ impl Costs<'_> {
         loads
     }
 
-    /// Returns all CPU charges in operator order, followed by those for logging.
+    /// Returns all CPU charges in operator order, followed by those for logging and for timers.
     pub fn charges(&self) -> Vec<Charge> {
         let replicated = replicated(self.program, self.streams);
         let (mut charges, mut logged) = (Vec::new(), Vec::new());
@@ -173,7 +173,17 @@ impl Costs<'_> {
             }
         }
         charges.extend(self.log_charges(&logged));
+        charges.extend(self.timer_charges());
         charges
+    }
+
+    /// Returns the charges for the elements that timers cause. They share the system calls of the turns that a busy process makes anyway.
+    pub fn timer_charges(&self) -> Vec<Charge> {
+        let (Some(rates), Some(connections)) = (&self.rates.of_timers, &self.connections.of_timers) else {
+            return Vec::new();
+        };
+        let charges = Costs { rates, connections, per_s: f64::MAX, ..*self }.charges().into_iter();
+        charges.filter(|it| !it.is_by_time && it.rate.total > 0.0).map(|it| Charge { is_by_time: true, ..it }).collect()
     }
 
     /// Returns the charges for logging and syncing the messages that durable processes receive.
@@ -330,6 +340,8 @@ pub(crate) struct Connections {
     /// True if each partition sends only to the one with its own number.
     is_aligned: Vec<bool>,
     routing: Vec<Routing>,
+    /// The connections for [`Rates::of_timers`].
+    of_timers: Option<Box<Connections>>,
 }
 
 /// Finds the operators that share connections: between two instances there is only one.
@@ -341,8 +353,14 @@ pub(crate) fn sharing(
     flush: Flush,
 ) -> Connections {
     let (is_aligned, routing) = (aligned(program, streams), Routing::all(program, streams, target));
+    let of_timers = rates.of_timers.as_ref().map(|rates| Box::new(sharing(program, streams, rates, target, flush)));
     if flush == Flush::Each {
-        return Connections { per_message: vec![f64::INFINITY; program.operators.len()], is_aligned, routing };
+        return Connections {
+            per_message: vec![f64::INFINITY; program.operators.len()],
+            is_aligned,
+            routing,
+            of_timers,
+        };
     }
     let replicated = replicated(program, streams);
     let parts = |at: LocationId| f64::from(program.parts(at).max(1));
@@ -378,7 +396,7 @@ pub(crate) fn sharing(
     routes.iter().flatten().for_each(|(route, of_one)| *messages.entry(*route).or_default() += of_one);
     let per_message =
         routes.iter().map(|route| route.map_or(f64::INFINITY, |(route, _)| 1.0 / messages[&route])).collect();
-    Connections { per_message, is_aligned, routing }
+    Connections { per_message, is_aligned, routing, of_timers }
 }
 
 /// Returns the number of copies that `op` sends of each element.

@@ -1,6 +1,6 @@
 //! Turns the counts of a run into the rates and sizes of a profile.
 
-use crate::annotations::{Annotations, keeps_rate, within_let};
+use crate::annotations::{Annotations, Unit, keeps_rate, within_let};
 use crate::bytes::{CLIENT_ID_BYTES, MEMBER_ID_BYTES};
 use crate::limits::RESTATED_STEPS;
 use crate::{Profile, rates};
@@ -20,6 +20,9 @@ pub struct Counts {
     requests: u64,
     /// Streams without elements are left out.
     streams: BTreeMap<String, Totals>,
+    /// The elements per second without requests, unless a timer was too slow for the run. Streams without elements are left out.
+    #[serde(default)]
+    idle_per_s: Option<BTreeMap<String, f64>>,
 }
 
 #[derive(Clone, Copy, Debug, Default, Deserialize)]
@@ -41,7 +44,7 @@ impl Counts {
     ///
     /// Returns the streams whose stated rate the run contradicts. The streams after them get no rates, which would undo the statement.
     pub fn complete(&self, profile: &mut Profile, program: &Program, streams: &[Stream]) -> Vec<String> {
-        let stated = Annotations::of(program, profile);
+        let stated = Annotations::of(program, profile, Unit::Workload);
         let driven = Vec::from_iter(program.operator_ids().filter(|id| weight(program, *id) > 0.0));
         let derived = rates(program, streams, profile);
         let requests_per_unit: f64 = driven.iter().map(|id| derived.of(*id).total).sum();
@@ -102,7 +105,20 @@ impl Counts {
                 (entry.rate, entry.bytes) = (entry.rate.or(rate), entry.bytes.or(bytes));
             }
         }
+        self.add_idle_rates(profile, program, &|id| totals(id).is_some());
         contradicted.iter().filter_map(|id| program.operator(*id).name.clone()).collect()
+    }
+
+    /// Adds the rate per second of each stream behind a timer that the run `has_counted`.
+    fn add_idle_rates(&self, profile: &mut Profile, program: &Program, has_counted: &dyn Fn(OperatorId) -> bool) {
+        let Some(idle_per_s) = &self.idle_per_s else { return };
+        let is_timer = |id: &OperatorId| matches!(program.operator(*id).op, Op::Interval { .. } | Op::Random { .. });
+        let timed = downstream(program, program.operator_ids().filter(is_timer).collect());
+        for name in timed.into_iter().filter(|id| has_counted(*id)).filter_map(|id| program.operator(id).name.as_ref())
+        {
+            let per_s = idle_per_s.get(name).copied().unwrap_or(0.0).round();
+            profile.streams.entry(name.clone()).or_default().per_s.get_or_insert(per_s);
+        }
     }
 }
 

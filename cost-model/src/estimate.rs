@@ -1,6 +1,6 @@
 //! The estimate for a whole program or plan.
 
-use crate::assumption::unpriced_closures;
+use crate::assumption::{heavy_timers, unpriced_closures};
 use crate::charge::{Costs, sharing};
 use crate::keys::is_aligned;
 use crate::latency::{OutputLatency, latencies};
@@ -168,6 +168,7 @@ pub fn estimate_within(
         operators: role.operators,
     });
     let (closures, alignment) = (unpriced_closures(program, &rates, profile), alignment(&costs));
+    let timers = heavy_timers(&costs, found.bottleneck);
     Estimate {
         throughput_per_s: found.per_s,
         latency_ns_p50: latencies.iter().map(|output| output.latency_ns_p50).fold(0.0, f64::max),
@@ -184,6 +185,7 @@ pub fn estimate_within(
         }),
         assumptions: ignored_regions(program, target)
             .into_iter()
+            .chain(timers)
             .chain(rates.assumptions)
             .chain(closures)
             .chain(alignment)

@@ -32,6 +32,9 @@ pub struct Measured {
     /// The number of elements per unit of workload, over all members.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rate: Option<f64>,
+    /// The number of elements per second that timers cause without any requests, over all members.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub per_s: Option<f64>,
     /// The average encoded size of one element.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bytes: Option<f64>,
@@ -72,7 +75,8 @@ impl Profile {
             return Err(ProfileError { line, message: "`hash_ns`: expected a number of at least 0".into() });
         }
         for (name, measured) in &self.streams {
-            let mut figures = measured.rate.iter().chain(&measured.bytes).chain(measured.cpu_ns.values());
+            let mut figures =
+                measured.rate.iter().chain(&measured.per_s).chain(&measured.bytes).chain(measured.cpu_ns.values());
             if figures.any(is_wrong) {
                 let line = 1 + text.lines().position(|line| line.contains(name.as_str())).unwrap_or(0);
                 return Err(ProfileError { line, message: format!("`{name}`: expected numbers of at least 0") });

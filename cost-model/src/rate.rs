@@ -4,7 +4,7 @@
 //! transfer functions of `rule.rs` and `cases/` to their least fixed point. If the rates diverge, it cuts the cycle and records an
 //! assumption.
 
-use crate::annotations::Annotations;
+use crate::annotations::{Annotations, Unit};
 use crate::bytes::{Size, fit_enums, sizes};
 use crate::cases::Traffic;
 use crate::graph::components;
@@ -14,7 +14,7 @@ use crate::{Assumption, Profile};
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
 use suki_ir::check::Vocabulary;
-use suki_ir::{Kind, OperatorId, Program, Stream};
+use suki_ir::{Kind, Op, OperatorId, Program, Stream};
 
 /// A number of elements per unit of workload.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
@@ -61,6 +61,9 @@ pub struct Rates {
     pub bytes: Vec<f64>,
     /// The assumptions made for values that are neither declared nor measured.
     pub assumptions: Vec<Assumption>,
+    /// The elements per second that timers cause without any requests, if the program has timers.
+    #[serde(skip)]
+    pub of_timers: Option<Box<Rates>>,
 }
 
 impl Rates {
@@ -73,7 +76,7 @@ impl Rates {
 /// Computes the rates and sizes of all streams of `program`. Measured values override declared ones, which override derived ones.
 ///
 /// `streams` must come from [`suki_ir::infer`]. The unit of workload is one element at each driven input. Timers do not depend on the
-/// workload, so their rate is 0. A `demux` to a cluster is assumed to send everything to one member, the leader, unless it is
+/// workload, so their rate is 0, and [`Rates::of_timers`] has their elements. A `demux` to a cluster is assumed to send everything to one member, the leader, unless it is
 /// `#[balanced]`. Rates in a cycle are the least fixed point; if they diverge, the feedback is assumed to be empty in steady state. A
 /// rate in a loop is the sum over all rounds. Closures are read to find the variants that each variant of their input causes.
 pub fn rates(program: &Program, streams: &[Stream], profile: &Profile) -> Rates {
@@ -82,7 +85,7 @@ pub fn rates(program: &Program, streams: &[Stream], profile: &Profile) -> Rates 
 
 /// Runs [`rates`] with a precomputed `vocabulary`, which programs with the same items can share.
 pub fn rates_by(program: &Program, streams: &[Stream], vocabulary: &Vocabulary, profile: &Profile) -> Rates {
-    let stated = Annotations::of(program, profile);
+    let stated = Annotations::of(program, profile, Unit::Workload);
     let rules = Rules::new(program, streams, &stated);
     let dependencies =
         program.operator_ids().map(|id| Vec::from_iter(rules.dependencies(id).into_iter().map(OperatorId::index)));
@@ -100,7 +103,14 @@ pub fn rates_by(program: &Program, streams: &[Stream], vocabulary: &Vocabulary, 
     let mut sizes = sizes(program, streams, vocabulary, &stated, &traffic, &order);
     fit_enums(&mut sizes, (program, streams, vocabulary), &stated, &traffic.rates);
     let assumptions = assumptions(&rules, &traffic.rates, &sizes, &cut, excess.abs() < RATE_TOLERANCE);
-    Rates { by_operator: traffic.rates, bytes: sizes.iter().map(|size| size.bytes).collect(), assumptions }
+    let bytes = Vec::from_iter(sizes.iter().map(|size| size.bytes));
+    let has_timers = program.operators.iter().any(|it| matches!(it.op, Op::Interval { .. } | Op::Random { .. }));
+    let of_timers = has_timers.then(|| {
+        let stated = Annotations::of(program, profile, Unit::IdleSecond);
+        let by_operator = solve(&Rules::new(program, streams, &stated), &order, 0.0).0.rates;
+        Box::new(Rates { by_operator, bytes: bytes.clone(), assumptions: Vec::new(), of_timers: None })
+    });
+    Rates { by_operator: traffic.rates, bytes, assumptions, of_timers }
 }
 
 /// Computes the rates of all components in `order`, if this share of the conditional replies is sent. Also returns the cut streams.

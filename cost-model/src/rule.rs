@@ -1,7 +1,7 @@
 //! The transfer functions of the rate analysis: the output rate of each operator, given its input rates.
 
 use crate::Rate;
-use crate::annotations::{Annotations, selects};
+use crate::annotations::{Annotations, Unit, selects};
 use crate::assumption::UNDRIVEN;
 use crate::cases::{Basis, SteadyState};
 use crate::limits::{EPOCH_KEY_SHARE, LOOP_ROUNDS, RATE_TOLERANCE, UNDRIVEN_INPUT_RATE};
@@ -150,6 +150,13 @@ impl<'a> Rules<'a> {
         let first = self.input(id, 0, of);
         let members = |at: LocationId| f64::from(self.program.members(at).max(1));
         let rate = match &self.program.operator(id).op {
+            Op::Interval { at, period_ms } | Op::Random { at, period_ms, .. }
+                if self.stated.unit == Unit::IdleSecond =>
+            {
+                let per_s = 1e3 / (*period_ms).max(1) as f64;
+                Rate { total: per_s * members(*at), hottest: per_s }
+            }
+            op if op.kind() == Kind::Source && self.stated.unit == Unit::IdleSecond => Rate::ZERO,
             Op::Input { port, .. } if self.is_undriven(port) => {
                 Rate { total: UNDRIVEN_INPUT_RATE, hottest: UNDRIVEN_INPUT_RATE }
             }

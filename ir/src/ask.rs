@@ -1,7 +1,7 @@
 //! Requests to other programs: `x.ask::<Request, Reply>("program", "input", "output", |id, x| .., |reply| id)`.
 //!
 //! The operator is written for existing ones. Its elements and the events of a timer reach one `scan` in arrival order, whose state
-//! is the runtime's `AskState`. A state that reads a timer stays whole in the root process, so plans neither copy nor partition it. An
+//! is the runtime's `AskState`. That `scan` stays whole in the root process, so plans neither copy nor partition it. An
 //! `inspect` follows, so that the requests are sent even if no operator reads the results.
 
 use crate::{Closure, ElementType, Op, Program, Quoted, Span};

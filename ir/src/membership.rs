@@ -64,9 +64,10 @@ impl Program {
         }
     }
 
-    /// Returns whether an operator exchanges membership events or readiness with the runtime, which only root processes do.
+    /// Returns whether an operator exchanges membership events, readiness or requests to another program with the runtime, which only
+    /// root processes do.
     pub fn needs_root(&self, op: &Op) -> bool {
-        *op == Op::Ready || self.observed(op).is_some()
+        *op == Op::Ready || crate::ask::is_ask(op) || self.observed(op).is_some()
     }
 }
 

@@ -23,6 +23,10 @@ const SHARD_OF: &str = "suki_shard_of_";
 pub const COUNT: &str = "SUKI_SHARDS";
 /// The function that adds a number to a hash. Its name ends with the [version](Function::version) that uses it.
 pub(crate) const MIX: &str = "suki_mix_2";
+/// The function that divides the shards into groups, so that their initial states can differ.
+pub(crate) const GROUP: &str = "shard_group";
+/// The definition of [`GROUP`] in a program without shards.
+pub(crate) const SINGLE_GROUP: &str = "fn shard_group(_groups: u64) -> u64 { 0 }";
 /// The last argument of an attribute that selects [`Function::Remainder`].
 pub const REMAINDER: &str = "remainder";
 

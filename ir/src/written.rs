@@ -96,6 +96,42 @@ impl Program {
     }
 }
 
+impl Program {
+    /// Returns the operator that the author has written, if `id` is a part of its expansion for shards.
+    pub fn authored(&self, id: OperatorId) -> Option<Authored<'_>> {
+        let record = self.written.record().filter(|record| record.expansion.is_some())?;
+        let number = self.operator(id).written?;
+        let id = record.program.operator_ids().find(|id| record.program.operator(*id).written == Some(number))?;
+        Some(Authored { record, id })
+    }
+}
+
+/// An operator of a program before the expansion of its shards.
+#[derive(Clone, Copy, Debug)]
+pub struct Authored<'a> {
+    record: &'a Record,
+    /// Its number in [`Record::program`].
+    pub id: OperatorId,
+}
+
+impl Authored<'_> {
+    /// Returns the name of the operator.
+    pub fn name(&self) -> &'static str {
+        crate::connectors::written_name(&self.record.program.operator(self.id).op)
+    }
+
+    /// Returns the operator with its arguments.
+    pub fn call(&self) -> String {
+        crate::view::call(&self.record.program, self.id)
+    }
+
+    /// Returns the name of its `let`, or its output.
+    pub fn statement(&self) -> String {
+        let name = self.record.statement(self.id).path.first().cloned().unwrap_or_default();
+        if name.starts_with('"') { format!("output {name}") } else { name }
+    }
+}
+
 impl Record {
     /// Returns the statement of an operator of [`Record::program`].
     pub fn statement(&self, id: OperatorId) -> &Statement {

@@ -29,6 +29,8 @@ pub const HELPERS_PER_DOMAIN: u8 = 1;
 pub const SCOPE_PARTS_MAX: u32 = 256;
 /// The maximum number of ways to partition one tick group by a key.
 pub const SPLITS_PER_TICK_MAX: usize = 4;
+/// The number of combinations of keys that are tried for the connected parts of one tick group.
+pub const KEY_COMBINATIONS_MAX: usize = 64;
 /// The maximum number of fields that are tried as the key of a tick group, or of a channel between partitions.
 pub const FIELDS_MAX: usize = 16;
 /// The maximum number of operators that are traversed to decide whether most elements share a key.

@@ -1,4 +1,4 @@
-//! Tests of the facts that are derived for a stream: order, timers and functional dependencies.
+//! Tests of the facts that are derived for a stream: order, membership events and functional dependencies.
 #![allow(missing_docs)]
 
 use suki_ir::{Diagnostic, Order, infer, parse};
@@ -7,7 +7,7 @@ use suki_rewrites::analyses::facts::{Dependency, StreamFacts};
 use suki_rewrites::encode;
 
 const PROGRAM: &str = r#"
-    process a; process b; cluster m[3]; external clients;
+    process a; process b; cluster m[3]; #[rejoin] cluster pool[2]; external clients;
     struct Vote { ballot: u64, slot: u64, value: u64 }
     let input = clients.input::<Vote>("in").send(a);
     let ordered = input.arrival_order();
@@ -17,7 +17,7 @@ const PROGRAM: &str = r#"
     let keyed = input.key_by(|(_, vote)| vote.slot);
     let kept = keyed.arrival_order();
     let values = kept.values();
-    let beats = a.interval(1s);
+    let beats = a.members(pool);
     let counted = beats.map(|_| 0u64);
     let either = counted.union(input.map(|(_, vote)| vote.slot));
     let state = either.arrival_order().scan(|| 0u64, |sum, n, out| { *sum += n; out.push(*sum); });
@@ -96,8 +96,8 @@ fn equal_choices_are_two() {
 }
 
 #[test]
-fn timer_dependence_ends_at_state_and_channels() {
-    let check = |name: &str, expect: bool| assert_eq!(facts(name).timed, expect, "{name}");
+fn membership_events_end_at_state_and_channels() {
+    let check = |name: &str, expect: bool| assert_eq!(facts(name).has_membership, expect, "{name}");
     check("beats", true);
     check("counted", true);
     check("either", true);

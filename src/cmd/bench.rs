@@ -78,7 +78,7 @@ pub struct Bench<'a> {
     args: Args,
     purpose: Purpose,
     /// The plan to measure as it is placed.
-    supplied: Option<Program>,
+    supplied: Option<cell::Supplied>,
     /// The number of operators whose cost was measured.
     measured_costs: usize,
     /// The directory for the state of a program that declares durable locations, if the flags name none.
@@ -109,7 +109,7 @@ impl<'a> Bench<'a> {
             None => FileRequest::read(&args.file, &search(&args), ui)?,
         };
         kept::warn_of_other_programs(&args, generate::program_name(&file.source()), ui)?;
-        let supplied = supplied(&args, purpose, &file, ui)?;
+        let supplied = supplied(&args, purpose, &file, ui)?.map(|plan| cell::Supplied { plan, profile: None });
         file.request.change(|options| {
             options.target.link.turn.clients = args.planned_clients(options.target.link.turn.clients);
             if options.target.has_gateway() {
@@ -151,6 +151,7 @@ impl<'a> Bench<'a> {
             announcements,
         };
         bench.measure_basis()?;
+        bench.count_supplied_rates()?;
         Ok(bench)
     }
 
@@ -174,6 +175,24 @@ impl<'a> Bench<'a> {
         if skips_simulation && !self.file.is_counted {
             self.file.count_rates(Profile::Dev, &self.asked)?;
         }
+        Ok(())
+    }
+
+    /// Counts the rates of the plan that `--plan` names, if those of the source were counted. It keeps the source's CPU times.
+    fn count_supplied_rates(&mut self) -> Result<(), Problem> {
+        let is_counted = self.file.is_counted && self.args.kept_plan().is_none() && self.rust.is_none();
+        let (Some(supplied), Some(path), true) = (&mut self.supplied, &self.args.plan, is_counted) else {
+            return Ok(());
+        };
+        let text = Text::new(&path.display().to_string(), supplied.plan.to_string());
+        let mut own = FileRequest::of(text, &supplied.plan, &search(&self.args), self.ui)?;
+        own.count_rates(Profile::Dev, &self.asked)?;
+        let (mut profile, of_source) = (own.request.options().profile.clone(), &self.file.request.options().profile);
+        profile.hash_ns = of_source.hash_ns;
+        for (name, measured) in of_source.streams.iter().filter(|(_, it)| !it.cpu_ns.is_empty()) {
+            profile.streams.entry(name.clone()).or_default().cpu_ns = measured.cpu_ns.clone();
+        }
+        supplied.profile = Some(profile);
         Ok(())
     }
 

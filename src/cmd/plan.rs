@@ -133,7 +133,7 @@ fn product(kind: Product, plan: &CheckedPlan, file: &FileRequest, args: &Args, u
     let costed = || CostedProgram::plan(plan);
     Ok(Made::Text(match kind {
         Product::Plan => {
-            let next = if ui.is_short() { None } else { next(plan, file, ui) };
+            let next = if ui.is_short() { Vec::new() } else { next(plan, file, ui) };
             let obstacle = if ui.is_short() { None } else { Limit::foremost(plan, &|| file.sources()) };
             let report = Report { obstacle, ..Report::of(plan, file.name(), file.warnings, next) };
             ui.render(&PlanPage { plan, report: &report, verbose: args.verbose })
@@ -155,7 +155,7 @@ fn product(kind: Product, plan: &CheckedPlan, file: &FileRequest, args: &Args, u
             let budgets = front::few_budgets(plan);
             live.say(&format!("planning for {}", counted(budgets.len(), "budget")));
             let points = front::plans(plan, &budgets).map_err(|error| file.problem(error))?;
-            let report = Report::of(plan, file.name(), file.warnings, None);
+            let report = Report::of(plan, file.name(), file.warnings, Vec::new());
             html::page(plan, &report, &front::front(points), file.sources().as_ref())
         }
         Product::Terraform => terraform::file(plan, &read::stem(Path::new(file.name())), ui)?,
@@ -166,9 +166,9 @@ fn product(kind: Product, plan: &CheckedPlan, file: &FileRequest, args: &Args, u
     }))
 }
 
-/// The change that would bring most, in words.
-fn next(plan: &CheckedPlan, file: &FileRequest, ui: &Ui) -> Option<Suggestion> {
+/// Returns the changes that would bring most, in words.
+fn next(plan: &CheckedPlan, file: &FileRequest, ui: &Ui) -> Vec<Suggestion> {
     let live = ui.live();
     live.say("evaluating alternatives");
-    Suggestion::best(plan, &|| file.sources(), explain::next_step(plan))
+    Suggestion::best(plan, &|| file.sources(), explain::next_steps(plan))
 }

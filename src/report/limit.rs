@@ -93,10 +93,10 @@ impl<'a> Writer<'a> {
 
     /// Names an operator and its statement.
     fn named(&self, id: OperatorId) -> String {
-        let title = &self.picture.cards[self.picture.card_of[id.index()]].title;
-        match self.op(id) {
-            Op::Output { .. } => format!("`{title}`"),
-            op => format!("`{}` in `{title}`", written_name(op)),
+        let own = || (written_name(self.op(id)), self.picture.cards[self.picture.card_of[id.index()]].title.clone());
+        match self.plan.source().authored(id).map_or_else(own, |it| (it.name(), it.statement())) {
+            ("output", title) => format!("`{title}`"),
+            (name, title) => format!("`{name}` in `{title}`"),
         }
     }
 
@@ -290,9 +290,9 @@ fn in_words(cause: Cause) -> (&'static str, &'static str) {
             "computes one result from all of its input",
             "keep one result per key, as a keyed aggregate or `scan` does",
         ),
-        Cause::Rejected(Rejection::Timer) => (
-            "depends on a timer, which stays at the root process",
-            "handle requests in a tick or `scan` that does not read the timer",
+        Cause::Rejected(Rejection::Membership) => (
+            "depends on `members`, whose events stay at the root process",
+            "handle requests in a tick or `scan` that does not read these events",
         ),
         Cause::Rejected(Rejection::Tick) => (
             "is in a tick whose operators have no common partitioning key",

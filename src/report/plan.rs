@@ -67,9 +67,11 @@ pub struct Report {
     pub certificate: Proof,
     /// The work that needs most of the CPU at the bottleneck.
     pub costliest: Option<Costliest>,
-    /// The step that would bring most and was refused, planned again as if it were allowed; none when no step that
-    /// was tried gains anything, or the program is too large to try.
+    /// The best change of the program, or else of a flag. It is null if no change that was tried gains anything, or if the program is
+    /// too large to try.
     pub refused: Option<Suggestion>,
+    /// The best change of a flag, if it gains more than the change of the program.
+    pub with_flag: Option<Suggestion>,
     /// The foremost reason why a plan that gains little, leaves most of its budget unused or lacks a rewrite for Rust is not faster.
     pub obstacle: Option<Limit>,
 }
@@ -177,7 +179,8 @@ pub struct Proof {
 
 impl Report {
     /// The report on the plan of `program`, a file with this number of `warnings`. `next` is the change that would bring most.
-    pub fn of(plan: &CheckedPlan, program: &str, warnings: usize, next: Option<Suggestion>) -> Report {
+    pub fn of(plan: &CheckedPlan, program: &str, warnings: usize, next: Vec<Suggestion>) -> Report {
+        let mut next = next.into_iter();
         let outcome = plan.outcome();
         let (egraph, extraction) = (&outcome.egraph, &outcome.extraction);
         let (source, planned) = (CostedProgram::source(plan), CostedProgram::plan(plan));
@@ -220,7 +223,8 @@ impl Report {
                 checked: true,
             },
             costliest: costliest(plan, &planned),
-            refused: next,
+            refused: next.next(),
+            with_flag: next.next(),
             obstacle: None,
         }
     }

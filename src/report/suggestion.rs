@@ -12,7 +12,7 @@ use suki_optimizer::alternatives::{Alternative, Change};
 use suki_rewrites::language::condition::Condition;
 use suki_supervisor::CommandLine;
 
-/// The gain from which an edit is a better suggestion than twice as many machines.
+/// The factor by which shards must exceed the gain of weaker edits.
 const EDIT_GAIN_MIN: f64 = 1.25;
 
 /// A change with what it would bring.
@@ -43,23 +43,22 @@ pub struct Suggestion {
 }
 
 impl Suggestion {
-    /// Returns the better of `alternative` and the weakest [restatement](Self::restatement).
+    /// Returns the best change of the program, followed by the best change of a flag if that gains more.
+    ///
+    /// The candidates are the `alternatives`, best first, and the weakest [restatement](Self::restatement).
     pub fn best(
         plan: &CheckedPlan,
         sources: &dyn Fn() -> Option<Sources>,
-        alternative: Option<Alternative>,
-    ) -> Option<Self> {
+        alternatives: Vec<Alternative>,
+    ) -> Vec<Self> {
+        let (edits, flags): (Vec<_>, Vec<_>) = alternatives.into_iter().partition(|it| is_statement(&it.change));
         let restated = Self::restatement(plan, sources);
-        let is_better = |it: &Alternative| match &restated {
-            Some(restated) if matches!(it.change, Change::Machines { .. }) => restated.alternative.gain < EDIT_GAIN_MIN,
-            // The author has chosen the mode of writing, but may not know of shards.
-            Some(restated) if it.change == Change::FlushTurn && restated.how == shards::HOW => false,
-            Some(restated) => !restated.supersedes(it),
-            None => true,
-        };
-        let alternative = alternative.filter(is_better).and_then(|it| Self::of(plan, sources, it));
+        let is_better = |it: &Alternative| restated.as_ref().is_none_or(|restated| !restated.supersedes(it));
+        let stated = edits.into_iter().next().filter(is_better).and_then(|it| Self::of(plan, sources, it));
         let gain = |it: &Self| it.alternative.gain;
-        restated.into_iter().chain(alternative).max_by(|one, other| gain(one).total_cmp(&gain(other)))
+        let edit = restated.into_iter().chain(stated).max_by(|one, other| gain(one).total_cmp(&gain(other)));
+        let flag = flags.into_iter().next().filter(|flag| edit.as_ref().is_none_or(|edit| flag.gain > gain(edit)));
+        edit.into_iter().chain(flag.and_then(|it| Self::of(plan, sources, it))).collect()
     }
 
     /// Returns the weakest edits of the `sources` that let the program scale, if there are any. Shards are the strongest.
@@ -100,12 +99,8 @@ impl Suggestion {
 
     /// Describes a change. Returns `None` if it is an edit of the `sources` that has errors, or that does not bring its gain.
     pub fn of(plan: &CheckedPlan, sources: &dyn Fn() -> Option<Sources>, alternative: Alternative) -> Option<Self> {
-        let is_statement = matches!(
-            alternative.change,
-            Change::Routed { .. } | Change::Balanced { .. } | Change::Unordered { .. } | Change::Together { .. }
-        );
-        let tried =
-            is_statement.then(sources).flatten().map(|sources| (try_edits(plan, &sources, &alternative), sources));
+        let sources = is_statement(&alternative.change).then(sources).flatten();
+        let tried = sources.map(|sources| (try_edits(plan, &sources, &alternative), sources));
         let weakens = parts(&alternative.change).iter().any(|change| matches!(change, Change::Unordered { .. }));
         let (lines, diff, test, edits) = match tried {
             Some((Edited::Confirmed(edits), sources)) => (
@@ -124,6 +119,14 @@ impl Suggestion {
         let (operator, port) = ((!is_of_operator).then_some(()), (!is_of_input).then_some(()));
         Some(Self { alternative, words, how, lines, diff, test, edits, operator, port })
     }
+}
+
+/// Returns whether a change adds statements to the program.
+fn is_statement(change: &Change) -> bool {
+    matches!(
+        change,
+        Change::Routed { .. } | Change::Balanced { .. } | Change::Unordered { .. } | Change::Together { .. }
+    )
 }
 
 fn in_words(plan: &CheckedPlan, change: &Change) -> (String, String) {

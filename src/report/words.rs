@@ -79,9 +79,6 @@ pub fn condition(condition: Condition) -> (&'static str, &'static str) {
             "an element that a tick drops may still trigger it",
             "filter before batch, or make a tick without input emit and change nothing",
         ),
-        Condition::TimerStays => {
-            ("a timer stays with the state that reads it", "separate timers from request handling")
-        }
         Condition::WatermarkEverywhere => ("a watermark reaches every partition", "a less frequent watermark"),
         Condition::CanonicalKey => (
             "a key has a known type, and equal keys have equal encodings",

@@ -105,7 +105,7 @@ impl Counted {
         let measured = |(name, elements): (&String, &u64)| {
             let bytes = self.sizes.get(name).copied();
             let cpu_ns = self.each_ns.get(name).cloned().unwrap_or_default();
-            (name.clone(), Measured { rate: Some(rounded(*elements as f64 / units)), bytes, cpu_ns })
+            (name.clone(), Measured { rate: Some(rounded(*elements as f64 / units)), per_s: None, bytes, cpu_ns })
         };
         let profile = Profile { hash_ns: self.hash_ns, streams: self.elements.iter().map(measured).collect() };
         let toml = toml::to_string(&profile).map_err(|error| Problem::could_not_run(error.to_string()))?;

@@ -436,7 +436,7 @@ fn advice(report: &Report) -> Vec<(&'static str, String)> {
         .iter()
         .flat_map(|limit| [("obstacle", limit.to_string()), ("help", format!("{} (gain not estimated)", limit.fix))]);
     let obstacle = obstacle.take(rows);
-    let suggestion = report.refused.iter().map(|step| {
+    let suggestion = report.with_flag.iter().chain(&report.refused).map(|step| {
         ("suggestion", format!("a further {:.2}x with {}: {}", step.alternative.gain, step.how, step.words))
     });
     let rows = |(name, text): (&'static str, String)| labelled(name, wrapped(&text));

@@ -23,6 +23,7 @@ mod fmt;
 mod generate;
 mod help;
 mod json;
+mod keyed;
 mod lsp;
 mod model;
 mod new;

@@ -1,7 +1,7 @@
 //! The summary suggests shards only if the workload shows that keys are independent, and its edit brings the predicted gain.
 
 use crate::advice::{report, summary};
-use crate::support::sharded_raft;
+use crate::support::{scratch, sharded_raft, suki_opt};
 
 const RAFT: &str = include_str!("../../examples/raft.ir");
 
@@ -47,4 +47,40 @@ fn the_summary_names_the_shard_as_the_key() {
         let summary = summary(&format!("shard_key_{name}"), text, &[]);
         assert!(summary.contains("partitioned by `shard`\n"), "{summary}");
     }
+}
+
+#[test]
+fn advice_shows_no_generated_operator() {
+    let file = scratch("shards_explained.ir", sharded_raft(RAFT)).display().to_string();
+    for machines in ["3", "20"] {
+        for command in ["plan", "explain"] {
+            let page = suki_opt(&[command, &file, "--max-machines", machines]).stdout;
+            assert!(page.contains("`servers"), "{page}");
+            assert_eq!(
+                ["ordered", "suki_", "SUKI_", "(shard", "key_by"].iter().find(|it| page.contains(**it)),
+                None,
+                "{page}"
+            );
+        }
+    }
+}
+
+#[test]
+fn the_heartbeats_of_many_shards_lower_the_prediction() {
+    let page = |shards: &str| {
+        let text = sharded_raft(RAFT).replace("#[shards(60,", &format!("#[shards({shards},"));
+        let flags = ["--max-machines", "3", "--message-format", "json"];
+        let report: serde_json::Value =
+            serde_json::from_str(&summary("heartbeats", &text, &flags)).expect("it is JSON");
+        let has_caveat = summary("heartbeats", &text, &flags[..2]).contains("timers take");
+        (report["after"]["throughput_per_s"].as_f64().expect("it is finite"), has_caveat)
+    };
+    let [(few, has_first_caveat), (many, has_second_caveat)] = ["60", "4096"].map(page);
+    assert!(many < 0.9 * few && !has_first_caveat && has_second_caveat, "{many} and {few}");
+}
+
+#[test]
+fn a_flag_that_gains_more_does_not_hide_the_edit() {
+    let page = summary("edit_and_flag", RAFT, &["--flush", "each", "--max-machines", "6"]);
+    assert!(page.contains("with --flush turn") && page.contains("+#[shards(60"), "{page}");
 }

@@ -106,13 +106,19 @@ clients.output("charged", charged);
 #[ignore = "slow: builds its own program"]
 fn a_resent_payment_of_another_crate_is_charged_once() {
     let folder = program_with_crate("dependency-equality");
-    write(folder.join("rate.ir"), PAYMENTS);
     let line = |(id, at)| format!(r#"{{"port": "payments", "value": {{"id": {id}, "at": {at}}}}}"#);
     write(folder.join("script"), [(71, 1), (71, 2), (72, 3)].map(line).join("\n"));
-    let arguments = ["run", "rate.ir", "--plan", "source", "--build", "dev", "--script", "script"];
-    let ran = run(cached(&arguments).current_dir(&folder));
-    let reply = |line| serde_json::from_str::<serde_json::Value>(line).ok()?["value"].as_u64();
-    assert_eq!(ran.stdout.lines().filter_map(reply).collect::<Vec<_>>(), [71, 72], "{ran:?}");
+    let horizon = "payments.map(|(_, payment)| payment.at.saturating_sub(3600))";
+    let sharded = PAYMENTS
+        .replace("let payments", "#[shards(4, |payment| -> u64 { payment.id })] let payments")
+        .replace(horizon, "server.interval(1s).map(|()| 0)");
+    for text in [PAYMENTS, &sharded] {
+        write(folder.join("rate.ir"), text);
+        let arguments = ["run", "rate.ir", "--plan", "source", "--build", "dev", "--script", "script"];
+        let ran = run(cached(&arguments).current_dir(&folder));
+        let reply = |line| serde_json::from_str::<serde_json::Value>(line).ok()?["value"].as_u64();
+        assert_eq!(ran.stdout.lines().filter_map(reply).collect::<Vec<_>>(), [71, 72], "{ran:?}");
+    }
 }
 
 /// Uses serde's attributes and imports, a derive with helper attributes, and macros and generic functions of other crates.

@@ -181,6 +181,54 @@ fn a_simulation_refutes_shards_whose_keys_depend_on_each_other() {
     assert!(done.code == 1 && (done.stdout.clone() + &done.stderr).contains("linearizable"), "{done:?}");
 }
 
+/// Each request gets its number within its shard, the number of requests with its key, and the group of its shard.
+#[test]
+#[ignore = "slow: builds its own programs"]
+fn keys_of_every_kind_spread_and_refute_an_invariant_that_spans_them() {
+    const KEYS: u64 = 80;
+    let kinds = [
+        ("u8", "*n as u8"),
+        ("i64", "-(*n as i64) * 1_024"),
+        ("u128", "(*n as u128) << 64"),
+        ("String", "format!(\"user-{n}\")"),
+        ("(u32, String)", "(7, n.to_string())"),
+        ("Nested", "Nested { id: Id { raw: *n << 22 }, is_new: true }"),
+    ];
+    for (ty, key) in kinds {
+        let text = format!(
+            r#"struct Id {{ raw: u64 }} struct Nested {{ id: Id, is_new: bool }} process p; external clients;
+            #[shards(8, |n| -> {ty} {{ {key} }})] let requests = clients.input::<u64>("in").send(p);
+            let replies: (ClientId, (u64, u64, u64)) = requests.arrival_order()
+                .scan(|| (Vec::<u64>::new(), shard_group(2)), |(log, group), (client, n), out| {{
+                    log.push(n);
+                    out.push((client, (log.len() as u64, log.iter().filter(|it| **it == n).count() as u64, *group)));
+                }});
+            clients.output("out", replies);
+            workload {{
+                drive("in", |i, _| i % {KEYS});
+                invariant("out", || std::collections::BTreeSet::new(), |numbers, reply| numbers.insert(reply.0));
+            }}"#
+        );
+        let file = scratch("shards_keys.ir", text).display().to_string();
+        let script =
+            String::from_iter((0..2 * KEYS).map(|n| format!("{{\"port\": \"in\", \"value\": {}}}\n", n % KEYS)));
+        let mut command = cached(&["run", &file, "--build", "dev", "--plan", "source", "--script"]);
+        let done = run(command.arg(scratch("shards_keys.jsonl", script)));
+        let value = |line| serde_json::from_str::<serde_json::Value>(line).expect("it is JSON")["value"].clone();
+        let replies = Vec::from_iter(done.stdout.lines().map(value));
+        let count = |field: usize, number: u64| replies.iter().filter(|it| it[field] == number).count() as u64;
+        assert_eq!([count(0, 1), count(1, 1), count(1, 2)], [8, KEYS, KEYS], "{ty}: {done:?}");
+        assert_eq!(
+            replies.iter().filter(|it| it[0] == 1 && it[2] == 1).count(),
+            4,
+            "{ty}: half of the shards are in group 1"
+        );
+
+        let done = run(&mut cached(&["simulate", &file, "--plan", "source", "--seeds", "20", "--faults", "none"]));
+        assert!(done.code == 1 && (done.stdout.clone() + &done.stderr).contains("invariant"), "{ty}: {done:?}");
+    }
+}
+
 /// Release 0.1.7 has written `released/`, with two votes for loan 5, the watermark 8 in the shard of loan 4, the settled invoice 2 and
 /// the open invoice 3.
 #[test]

@@ -81,7 +81,7 @@ const SOUND_DEFAULTS: [(&str, &[&str]); 3] = [
             "verification/src/ticks/idle.rs::opens_value",
             "verification/src/ticks/remainder.rs::made",
             "verification/src/ticks/remainder.rs::remainder",
-            "rewrites/src/analyses/ticks/idle.rs::is_stutter_invariant",
+            "rewrites/src/analyses/ticks/idle.rs::observer_of_idle_ticks",
             "rewrites/src/analyses/ticks/split.rs::keeps_key_order",
         ],
     ),

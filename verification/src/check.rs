@@ -225,9 +225,7 @@ fn verdict_with(
     let (mut memo, mut own_memo) = (Memo::default(), Memo::default());
     let source_streams = well_formed::streams(Side::Source, source, &vocabulary, &mut memo)?;
     let memo = if alike { &mut memo } else { &mut own_memo };
-    // Only a barrier may take timer events to a helper, so `unwire` has checked that before it removed the barriers.
-    let tolerated = (!barriers.is_empty()).then_some(suki_ir::Code::PartitionedTimer);
-    let plan_streams = well_formed::streams_despite(tolerated, Side::Plan, plan, planned, memo)?;
+    let plan_streams = well_formed::streams(Side::Plan, plan, planned, memo)?;
     let mut refusals = Vec::new();
     let Some(correspondence) = correspond((source, plan), &source_streams, certificate, permissions, &mut refusals)
     else {
@@ -484,8 +482,7 @@ fn lost_orders(
             *parts = 1;
         }
     }
-    let whole =
-        well_formed::streams_despite(Some(suki_ir::Code::PartitionedTimer), Side::Plan, &whole, vocabulary, memo)?;
+    let whole = well_formed::streams(Side::Plan, &whole, vocabulary, memo)?;
     lost.iter_mut().zip(&whole).for_each(|(lost, stream)| *lost &= stream.order != Order::None);
     Ok(lost)
 }

@@ -15,18 +15,7 @@ pub fn streams(
     vocabulary: &Vocabulary,
     memo: &mut Memo,
 ) -> Result<Vec<Stream>, Vec<Refusal>> {
-    streams_despite(None, side, program, vocabulary, memo)
-}
-
-/// Like [`streams`], but tolerates the errors with one code.
-pub fn streams_despite(
-    tolerated: Option<suki_ir::Code>,
-    side: Side,
-    program: &Program,
-    vocabulary: &Vocabulary,
-    memo: &mut Memo,
-) -> Result<Vec<Stream>, Vec<Refusal>> {
-    let streams = inferred(tolerated, side, program, vocabulary, memo)?;
+    let streams = inferred(side, program, vocabulary, memo)?;
     let wrong: Vec<Refusal> = program
         .operator_ids()
         .filter(|id| !suki_ir::scope::is_pinned(program, &streams, *id))
@@ -40,11 +29,10 @@ pub fn streams_despite(
 
 /// Returns the streams of a program with scopes. The rules for the clocks of edges do not apply to it.
 pub fn streams_in_scopes(side: Side, program: &Program) -> Result<Vec<Stream>, Vec<Refusal>> {
-    inferred(None, side, program, &Vocabulary::of(program).open(), &mut Memo::default())
+    inferred(side, program, &Vocabulary::of(program).open(), &mut Memo::default())
 }
 
 fn inferred(
-    tolerated: Option<suki_ir::Code>,
     side: Side,
     program: &Program,
     vocabulary: &Vocabulary,
@@ -58,7 +46,7 @@ fn inferred(
     let (streams, diagnostics) = infer_by(program, vocabulary, memo);
     let errors: Vec<Refusal> = diagnostics
         .iter()
-        .filter(|diagnostic| diagnostic.is_error() && Some(diagnostic.code) != tolerated)
+        .filter(|diagnostic| diagnostic.is_error())
         .map(|diagnostic| malformed(format!("{} {}", diagnostic.code.as_str(), diagnostic.message)))
         .collect();
     if !errors.is_empty() {

@@ -45,9 +45,10 @@ fn at_root(graph: &Graph, places: &[Place], id: OperatorId) -> Option<Diagnostic
     let op = &graph.op(id).op;
     let at = places[id.index()].at.filter(|at| graph.is_helper(*at))?;
     (op.kind() != Kind::Source && graph.program.needs_root(op)).then(|| {
-        let message = format!("`{}` cannot run at the helper `{}`", op.name(), graph.location_name(at));
+        let message =
+            format!("`{}` cannot run at the helper `{}`", connectors::written_name(op), graph.location_name(at));
         Diagnostic::new(Code::WrongLocation, graph.span(id), message)
-            .label("only the root process tracks the membership")
+            .label("only the root process tracks the membership, and asks other programs")
             .help("add `.gather(..)` before it")
     })
 }

@@ -1,8 +1,8 @@
-//! Timers: in a plan their beats stay at home; in a program a clock is no proof.
+//! Timers: they run at the root process, and a clock is no proof.
 
 use super::graph::Graph;
 use super::place::{Clock, Place};
-use crate::op::{ResultRetries, Timing};
+use crate::op::ResultRetries;
 use crate::reach::reached;
 use crate::{Clause, Code, Diagnostic, Kind, Op, OperatorId};
 use std::collections::{BTreeSet, HashSet};
@@ -14,7 +14,6 @@ pub(super) fn check(graph: &Graph, places: &[Place]) -> Vec<Diagnostic> {
     let timers: Vec<OperatorId> =
         graph.program.operator_ids().filter(|id| matches!(graph.op(*id).op, Op::Interval { .. })).collect();
     if !timers.is_empty() {
-        diagnostics.extend(strays(graph, places, &timers));
         diagnostics.extend(guards(graph, places, &timers));
     }
     diagnostics
@@ -38,31 +37,6 @@ fn away_from_home(graph: &Graph, id: OperatorId) -> Option<Diagnostic> {
         .label("expected a process or cluster")
         .help(format!("write `{home}.{name}(..)`: sources run at the root process")),
     )
-}
-
-/// Whether what comes in as a beat leaves as a beat.
-fn passes_on(op: &Op) -> bool {
-    op.properties().timing == Timing::AtOnce
-}
-
-/// Beats that are moved to helpers, where they arrive.
-fn strays(graph: &Graph, places: &[Place], timers: &[OperatorId]) -> Vec<Diagnostic> {
-    let beats = downstream(graph, timers, passes_on);
-    let away = |id: OperatorId| places[id.index()].at.filter(|at| graph.is_helper(*at));
-    let arrives = |id: &OperatorId| {
-        // A barrier gives all partitions the beat at one logical moment.
-        let moved = graph.op(*id).op.kind() == Kind::Move && !crate::barrier::is_announcement(graph.program, *id);
-        moved && beats.contains(id) && graph.inputs(*id).all(|input| away(input).is_none())
-    };
-    let report = |id: OperatorId| {
-        let message = format!("timer events are sent to the helper `{}`", graph.location_name(away(id)?));
-        Some(
-            Diagnostic::new(Code::PartitionedTimer, graph.span(id), message)
-                .label("each partition would see the timer at a different time")
-                .help("keep the state that reads the timer in the root process, unpartitioned"),
-        )
-    };
-    graph.program.operator_ids().filter(arrives).filter_map(report).collect()
 }
 
 /// Returns `from` and the operators behind them, as far as those `pass`.

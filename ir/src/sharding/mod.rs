@@ -8,6 +8,7 @@
 //! because each shard has its own watermark. `tagging` then translates each operator.
 
 mod code;
+pub(crate) mod groups;
 mod keys;
 mod released;
 mod tagging;
@@ -37,7 +38,9 @@ pub(crate) fn expand(source: Program, declarations: &[Declaration], edition: Edi
         let mut program = source.with_facts_at_hops();
         let count = keys::add_functions(&mut program, declarations, edition)?;
         let distinct = until::replace(&mut program, edition)?;
-        Ok(canonicalize(tagging::tagged(program, count, &distinct, edition)?))
+        let mut expansion = tagging::tagged(program, count, &distinct, edition)?;
+        groups::remove(&mut expansion)?;
+        Ok(canonicalize(expansion))
     })
 }
 

@@ -9,7 +9,7 @@
 //! | a timer event | one event for each shard |
 
 use super::code::{Parts, quoted, spelled};
-use super::{Edition, Editor, unsupported};
+use super::{Edition, Editor, groups, unsupported};
 use crate::check::{Vocabulary, infer_whole};
 use crate::connectors::{self, written_name};
 use crate::key_order;
@@ -249,8 +249,8 @@ impl Tagger<'_> {
         matches!(self.source.operator(origin).op, Op::Scan { .. }) && self.streams[origin.index()].shape != Shape::Keyed
     }
 
-    /// Returns the operators that give each shard the `value` of a timer event. The values pass a channel, because a plan never
-    /// partitions a state that reads a timer directly.
+    /// Returns the operators that give each shard the `value` of a timer event. The values pass a channel, because they would
+    /// otherwise be results of one element, which a plan must keep together.
     fn timer(&self, at: LocationId, value: &str) -> Result<Vec<Op>, Diagnostic> {
         let copies =
             self.editor.closure(&format!("|suki_event| (0..{COUNT}).map(move |{SHARD}| ({SHARD}, {value}))"))?;
@@ -301,7 +301,8 @@ impl Tagger<'_> {
         let (init, state) = match is_keyed {
             true => (init.clone(), "suki_state".into()),
             false => {
-                let state = format!("suki_state.entry({SHARD}).or_insert_with(|| {})", Parts::of(init).body);
+                let initial = groups::initial_state(self.source, init, Parts::of(init).body);
+                let state = format!("suki_state.entry({SHARD}).or_insert_with(|| {initial})");
                 (self.editor.closure("|| std::collections::BTreeMap::<u64, _>::new()")?, state)
             }
         };

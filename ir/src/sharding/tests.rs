@@ -157,3 +157,16 @@ fn state_that_the_source_frees_is_freed_or_refused() {
     let hidden = "let pairs = keys.map(|key| (key, ())).join(keys.filter_map(|key| Some((key, 1u8))));";
     check_error(&format!("{START} {ids} {hidden}"), "join", "not known to free");
 }
+
+#[test]
+fn only_an_initial_state_can_ask_for_the_group_of_its_shard() {
+    let scan = "let _y = x.arrival_order().scan(|| shard_group(2), |group, _, out| out.push(*group));";
+    assert!(!expanded(&format!("{START} {scan}")).items.iter().any(|item| item.text.contains("fn shard_group")));
+    check_error(&format!("{START} let _y = x.map(|_| shard_group(2));"), "|_| shard_group", "only the initial state");
+    let indirect = "fn first() -> u64 { shard_group(2) }";
+    check_error(
+        &format!("{START} {indirect} {}", scan.replace("shard_group(2)", "first()")),
+        indirect,
+        "only the initial state",
+    );
+}

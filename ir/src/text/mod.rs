@@ -97,7 +97,11 @@ pub fn parse(text: &str) -> (Program, Vec<Diagnostic>) {
 
 /// Reads a text with the files that it uses, without asking what follows from it.
 pub(crate) fn parsed(sources: &mut Sources, load: &mut Load) -> Read {
-    on_a_stack(|| reader::Reader::default().read(sources, load))
+    on_a_stack(|| {
+        let mut read = reader::Reader::default().read(sources, load);
+        crate::sharding::groups::declare(&mut read.program);
+        read
+    })
 }
 
 /// The program in full, or what remains of it when there are errors: ids of what is missing would lead nowhere, so nothing

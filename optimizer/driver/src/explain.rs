@@ -7,9 +7,12 @@ pub use crate::advice::obstacle::{Cause, Obstacle, obstacles, scales};
 use crate::reliance::Reliance;
 use crate::{CheckedPlan, CostedProgram, Options, parallel};
 use serde::Serialize;
+use std::collections::BTreeMap;
 use suki_cost_model::{Estimate, role_includes};
 use suki_ir::compare::twins;
+use suki_ir::shards::is_sharded;
 use suki_ir::view::Picture;
+use suki_ir::written::Authored;
 use suki_ir::{Kind, LocationId, LocationKind, OperatorId, Program};
 use suki_optimizer::alternatives::{
     Alternative, Change, alternative, colocations, facts, laws, settings, throughputs_under,
@@ -71,15 +74,30 @@ pub fn placed(plan: &CheckedPlan, place: Option<&str>) -> Result<Vec<Placed>, Un
     let (picture, source_picture) = (costed.picture(), source.picture());
     let twins = twins(plan.source(), plan.program());
     let operators = operators_at(plan.program(), &picture, place)?;
-    let placed = operators.into_iter().map(|id| Placed {
-        operator: picture.calls[id.index()].clone(),
-        statement: picture.cards[picture.card_of[id.index()]].title.clone(),
-        was_at: twins.back[id.index()].map(|twin| location_of(&source_picture, twin)),
-        at: location_of(&picture, id),
-        rule: rule_of(plan, id),
-        cpu_ns: costed.shares[id.index()].total_ns(),
-    });
-    Ok(placed.collect())
+    let mut placed: Vec<Placed> = Vec::new();
+    // With shards, several operators stand for one of the author. They share a row at each location.
+    let mut rows = BTreeMap::new();
+    for id in operators {
+        let twin = twins.back[id.index()];
+        let authored = twin.and_then(|twin| plan.source().authored(twin));
+        let (at, cpu_ns) = (location_of(&picture, id), costed.shares[id.index()].total_ns());
+        let row = authored.map_or(placed.len(), |it| *rows.entry((it.id, at.clone())).or_insert(placed.len()));
+        let (operator, statement) = described(&picture, id, authored);
+        let was_at = twin.map(|twin| location_of(&source_picture, twin));
+        let new = Placed { operator, statement, was_at, at, rule: rule_of(plan, id), cpu_ns };
+        match placed.get_mut(row) {
+            Some(known) if known.cpu_ns >= cpu_ns => known.cpu_ns += cpu_ns,
+            Some(known) => *known = Placed { cpu_ns: known.cpu_ns + cpu_ns, ..new },
+            None => placed.push(new),
+        }
+    }
+    Ok(placed)
+}
+
+/// Returns an operator of the plan and its statement in words. Those of an expansion are the words of the author.
+fn described(picture: &Picture, id: OperatorId, authored: Option<Authored<'_>>) -> (String, String) {
+    let own = || (picture.calls[id.index()].clone(), picture.cards[picture.card_of[id.index()]].title.clone());
+    authored.map_or_else(own, |it| (it.call(), it.statement()))
 }
 
 /// Returns the name of the rule that places an operator of the plan.
@@ -133,12 +151,9 @@ pub struct Costliest {
 /// `costed` must be [`CostedProgram::plan`] of the same plan.
 pub fn costliest(plan: &CheckedPlan, costed: &CostedProgram<'_>) -> Option<Costliest> {
     let ((id, share), picture) = (costliest_operator(plan, costed)?, costed.picture());
-    Some(Costliest {
-        operator: picture.calls[id.index()].clone(),
-        statement: picture.cards[picture.card_of[id.index()]].title.clone(),
-        share,
-        rule: rule_of(plan, id),
-    })
+    let twin = is_sharded(plan.source()).then(|| twins(plan.source(), plan.program()).back[id.index()]).flatten();
+    let (operator, statement) = described(&picture, id, twin.and_then(|twin| plan.source().authored(twin)));
+    Some(Costliest { operator, statement, share, rule: rule_of(plan, id) })
 }
 
 /// Returns the operator of the plan that [`costliest`] describes, and its share of the bottleneck's CPU time.
@@ -320,9 +335,14 @@ fn fewest_that_gain(plan: &CheckedPlan, mut changes: Vec<Change>) -> Option<Alte
 /// It tries a larger machine budget, if the current one is used up, and declarations about streams. If neither helps, it
 /// tries one write per turn. Each gain is that of a plan with the change. [`obstacles`] names causes without such a change.
 pub fn next_step(plan: &CheckedPlan) -> Option<Alternative> {
+    next_steps(plan).into_iter().next()
+}
+
+/// Returns all changes that [`next_step`] has found, best first.
+pub fn next_steps(plan: &CheckedPlan) -> Vec<Alternative> {
     let operators = plan.source().operators.len();
     if operators > BUDGET_OPERATORS_MAX {
-        return None;
+        return Vec::new();
     }
     let tried = settings(plan.goal(), plan.outcome().machines_max).into_iter();
     let tried = tried.filter(|change| plan.uses_budget() || !matches!(change, Change::Machines { .. }));
@@ -335,7 +355,7 @@ pub fn next_step(plan: &CheckedPlan) -> Option<Alternative> {
     if found.is_empty() {
         found = gains(plan, last);
     }
-    found.into_iter().next()
+    found
 }
 
 /// Returns the changes that raise throughput, best first, and skips those for which planning fails. The result is empty if

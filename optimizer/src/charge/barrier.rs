@@ -99,7 +99,7 @@ impl Charges {
 
 /// States the rates of the signals for rare events, in a plan that handles `per_s` units of workload per second.
 ///
-/// Each partition receives a signal from every partition. Timers count here, although the model otherwise takes them to be free.
+/// Each partition receives a signal from every partition. The signals of timers are part of these rates.
 pub(crate) fn state_signal_rates(plan: &mut Program, streams: &[Stream], profile: &Profile, per_s: f64) {
     if !has_barrier(plan) {
         return;

@@ -10,7 +10,7 @@ use egg::{Analysis, DidMerge, EGraph, Id};
 use std::collections::BTreeSet;
 use std::rc::Rc;
 use suki_ir::check::{Vocabulary, stage_type};
-use suki_ir::op::{ResultOrder, Timing};
+use suki_ir::op::ResultOrder;
 use suki_ir::{LocationId, LocationKind, Op, OperatorId, Order, Program, Stream, TickId, Ty};
 
 /// The e-graph with its facts.
@@ -84,8 +84,8 @@ pub struct StreamFacts {
     pub order: Order,
     /// True if it is a running value or a lattice stream, which cannot be exchanged within a fault domain.
     pub stays: bool,
-    /// True if it carries timer events that no stateful operator has absorbed yet.
-    pub timed: bool,
+    /// True if it carries events of `members` that no stateful operator has absorbed yet.
+    pub has_membership: bool,
     /// The element type as far as it is known.
     pub element: Rc<Ty>,
     /// The element type that inference would find in a plan. Unlike `element`, it is also known for derived streams. It decides whether they
@@ -177,7 +177,7 @@ fn merge_streams(a: &mut StreamFacts, b: StreamFacts) -> DidMerge {
     let before = a.clone();
     a.order = a.order.max(b.order);
     a.stays |= b.stays;
-    a.timed |= b.timed;
+    a.has_membership |= b.has_membership;
     if a.element != b.element {
         a.element = Rc::new(a.element.merged(&b.element));
     }
@@ -213,7 +213,7 @@ fn logical_facts(graph: &Graph, logical: &Logical, children: &[Id]) -> StreamFac
         clock,
         order,
         stays: false,
-        timed: false,
+        has_membership: false,
         element: graph.analysis.unknown.clone(),
         inferred: graph.analysis.unknown.clone(),
         constraints: Constraints::default(),
@@ -238,7 +238,7 @@ fn logical_facts(graph: &Graph, logical: &Logical, children: &[Id]) -> StreamFac
             let known = op.properties();
             let order = if known.order == ResultOrder::Total { Order::Total } else { Order::None };
             let at = op.stands_at().unwrap_or(LocationId(0));
-            StreamFacts { timed: known.timing == Timing::Beats, ..make(at, None, order) }
+            StreamFacts { has_membership: matches!(op, Op::Members { .. }), ..make(at, None, order) }
         }
         // A variable has only the facts that its network operator guarantees for any input.
         Logical::Variable { origin } => {
@@ -264,14 +264,18 @@ fn logical_facts(graph: &Graph, logical: &Logical, children: &[Id]) -> StreamFac
         Logical::Stateless(stages) => stateless_facts(&graph.analysis, child(0), stages),
         Logical::Union => {
             let any = |is: fn(&StreamFacts) -> bool| (0..children.len()).any(|index| is(child(index)));
-            let (timed, arrives) = (any(|child| child.timed), any(|child| child.arrives));
-            StreamFacts { timed, arrives, stays: any(|child| child.stays), ..make(child(0).family, None, Order::None) }
+            StreamFacts {
+                has_membership: any(|child| child.has_membership),
+                arrives: any(|child| child.arrives),
+                stays: any(|child| child.stays),
+                ..make(child(0).family, None, Order::None)
+            }
         }
         Logical::Keyed(_) | Logical::Whole(Op::CrossProduct) => make(child(0).family, None, Order::None),
         Logical::Whole(_) => StreamFacts { stays: true, ..make(child(0).family, None, Order::None) },
         Logical::Forget => StreamFacts { order: Order::None, ..child(0).clone() },
         Logical::Scan { .. } => StreamFacts {
-            timed: false,
+            has_membership: false,
             element: graph.analysis.unknown.clone(),
             dependencies: Vec::new(),
             ..child(0).clone()

@@ -8,7 +8,7 @@ use super::lineage::{apply, common_fields, components};
 use super::view::View;
 use crate::language::Demand;
 use crate::language::condition::Condition;
-use crate::{Distribution, Logical};
+use crate::{Distribution, Key, Logical};
 use egg::Id;
 use rustc_hash::{FxHashMap, FxHashSet};
 use suki_ir::{OperatorId, Program, Stream, key_order};
@@ -21,6 +21,8 @@ pub(crate) struct KeyOrders {
     keys_in_order: Vec<bool>,
     /// The streams that carry such an order, with their operators.
     kept: FxHashMap<Id, Vec<OperatorId>>,
+    /// The `values` of each `ordered_by`, by the class of its `key_by`.
+    values: FxHashMap<Id, OperatorId>,
     /// The `key_by` operators to which `order-by-key` applies.
     in_place: FxHashSet<Id>,
     /// The streams from their scans up to them, and the result of every such `key_by`.
@@ -34,6 +36,7 @@ impl KeyOrders {
             for class in view.classes_of(id).filter(|_| keys_in_order[id.index()]) {
                 found.kept.entry(class).or_default().push(id);
             }
+            found.values.extend(key_order::start(program, id).and_then(|key_by| Some((view.class(key_by)?, id))));
             if key_order::key(&program.operator(id).op).is_none() {
                 continue;
             }
@@ -51,6 +54,24 @@ impl KeyOrders {
     /// Returns whether `order-by-key` applies to the `key_by` that yields `stream`.
     pub(crate) fn is_ordered_in_place(&self, stream: Id) -> bool {
         self.in_place.contains(&stream)
+    }
+
+    /// Returns whether a stream must be read in the process that computes it.
+    pub(crate) fn is_unmoved(&self, stream: Id) -> bool {
+        self.unmoved.contains(&stream)
+    }
+
+    /// Returns whether a demand partitions the `key_by` of an `ordered_by` by a field of the elements that its key determines.
+    pub(crate) fn is_routed_by_its_key(&self, view: View<'_>, demand: &Demand) -> bool {
+        let (Distribution::Hash(Key::Path(path)), Some(values)) =
+            (&demand.place.distribution, self.values.get(&demand.stream))
+        else {
+            return false;
+        };
+        let Some(field) = path.strip_prefix(&[String::from("1")]) else { return false };
+        let route = field.iter().fold(Value::Element, |value, name| value.field(name));
+        let subset = view.graph.analysis.lineage.subset();
+        subset.is_fixed_by_order_key((view.program(), view.streams()), &|_| false, *values, &route)
     }
 
     /// Returns whether a demand leaves at one partition all elements that an `ordered_by` keeps in order.

@@ -17,8 +17,8 @@ pub enum Rejection {
     State,
     /// The operator computes one result from all of its input.
     Aggregate,
-    /// The stream depends on a timer, which stays at the root process.
-    Timer,
+    /// The stream has the events of `members`, which stay at the root process.
+    Membership,
     /// The operators of its tick cannot be partitioned together.
     Tick,
     /// Its key cannot be hashed.
@@ -46,10 +46,9 @@ impl Rejection {
     /// Returns the conditions of the rules that lead to it.
     pub fn conditions(self) -> Vec<Condition> {
         match self {
-            Rejection::NewClosure | Rejection::FewKeys => Vec::new(),
+            Rejection::NewClosure | Rejection::FewKeys | Rejection::Membership => Vec::new(),
             Rejection::State => vec![Condition::KeyDetermined],
             Rejection::Aggregate => vec![Condition::OneOracleOneMachine],
-            Rejection::Timer => vec![Condition::TimerStays],
             Rejection::Tick => vec![Condition::TickGroupWhole],
             Rejection::Key => vec![Condition::CanonicalKey],
             Rejection::Order { .. } => vec![Condition::OrderOnWire],

@@ -141,7 +141,7 @@ impl PlacementIndex {
 
         let transparency = &types.facts.transparency;
         let locks = LockedScans::of(view, locks::Inputs { guarantees, siblings, transparency, readers });
-        let splits = Vec::from_iter(all_ticks().map(|tick| ticks::splits(encoded, tick)));
+        let splits = Vec::from_iter(all_ticks().map(|tick| ticks::splits(encoded, tick).unwrap_or_default()));
         let divided = Divided {
             scans: barriers.scans.iter().filter_map(|shared| view.class(shared.scan)).chain(locks.classes()).collect(),
             ticks: all_ticks().filter(|tick| !splits[tick.index()].is_empty()).collect(),

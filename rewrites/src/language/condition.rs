@@ -23,8 +23,6 @@ pub enum Condition {
     TickGroupWhole,
     /// Filters cross the boundary of a group only if a tick without input changes nothing in it.
     StutterInvariant,
-    /// A timer stays at the root process, with the state that reads it.
-    TimerStays,
     /// A watermark reaches every partition.
     WatermarkEverywhere,
     /// A key is built from types whose equality is equality of their encoding.
@@ -81,7 +79,7 @@ impl Condition {
         [Condition::ClosedTypes, Condition::TransparentTypes, Condition::StateIsFreed, Condition::TotalClosures];
 
     /// All conditions of the rule table.
-    pub const ALL: [Condition; 21] = [
+    pub const ALL: [Condition; 20] = [
         Condition::StateInFamily,
         Condition::OrderOnWire,
         Condition::KeyDetermined,
@@ -89,7 +87,6 @@ impl Condition {
         Condition::OneOracleOneMachine,
         Condition::TickGroupWhole,
         Condition::StutterInvariant,
-        Condition::TimerStays,
         Condition::WatermarkEverywhere,
         Condition::CanonicalKey,
         Condition::ClientsDoNotChange,

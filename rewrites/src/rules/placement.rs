@@ -66,7 +66,7 @@ pub(crate) fn with_replicated_right(encoded: &Encoded, demand: &Demand, is: fn(&
     found.map(|(id, _, children)| offer(id, children)).collect()
 }
 
-/// Returns whether the stream's fault domain, timers, tick and order allow it to be at the demanded place.
+/// Returns whether the stream's fault domain, membership events, tick and order allow it to be at the demanded place.
 pub fn admissible(encoded: &Encoded, demand: &Demand) -> bool {
     if demand.place.role.is_split() && encoded.source_facts.unpartitioned.contains(&demand.place.role.domain()) {
         encoded.reject(demand, Rejection::Promise(Condition::WatermarkBehindData));
@@ -81,9 +81,8 @@ pub fn admissible(encoded: &Encoded, demand: &Demand) -> bool {
     if role.domain() != facts.family && encoded.conditions.hold(Condition::StateInFamily) && !is_sink() {
         return false;
     }
-    let is_away = !matches!(role, Role::Home(_));
-    if facts.timed && is_away && encoded.conditions.hold(Condition::TimerStays) {
-        encoded.reject(demand, Rejection::Timer);
+    if facts.has_membership && !matches!(role, Role::Home(_)) {
+        encoded.reject(demand, Rejection::Membership);
         return false;
     }
     // An operator on bags that has moved to the sender would not keep the order of each partition.
@@ -106,7 +105,8 @@ pub fn admissible(encoded: &Encoded, demand: &Demand) -> bool {
         return false;
     }
     let by_entry = || *distribution == Distribution::Any && scan::may_scatter(encoded, demand.stream);
-    let is_in_order = || order_survives(encoded, facts.order, distribution) || by_entry();
+    let by_order_key = || encoded.settled.key_orders.is_routed_by_its_key(encoded.view(), demand);
+    let is_in_order = || order_survives(encoded, facts.order, distribution) || by_entry() || by_order_key();
     *distribution != Distribution::One && is_in_order()
 }
 

@@ -7,6 +7,7 @@ use crate::analyses::Encoded;
 use crate::analyses::Rejection;
 use crate::analyses::reached;
 use crate::analyses::space::{Site, Space};
+use crate::language::condition::Condition;
 use crate::language::{Implementation, Need};
 use crate::rules::placement::{admissible, operators};
 use crate::rules::{Apply, Rule, rules};
@@ -27,6 +28,11 @@ impl Encoded {
         let mut recorded: Vec<(Id, Rejection)> = self.progress.rejected.borrow().iter().copied().collect();
         // A rule may reject one key, and accept another.
         recorded.retain(|(stream, reason)| reason.is_about_channel() || !partitioned.contains(stream));
+        // The operators before an `ordered_by` need no channel if they can run at the partitions of their `scan`.
+        let runs_with_scan = |stream: &Id| partitioned.contains(stream) && self.settled.key_orders.is_unmoved(*stream);
+        recorded.retain(|(stream, reason)| {
+            *reason != Rejection::Promise(Condition::SenderOrder) || !runs_with_scan(stream)
+        });
         recorded.sort_unstable();
         let recorded_for = |stream: Id| {
             let first = recorded.partition_point(|(other, _)| *other < stream);
@@ -52,8 +58,8 @@ impl Encoded {
                     false
                 }
                 Rejection::State => order.is_none() || !self.barriers.needs_only_bag(id),
-                // Outside ticks, the events of a timer only pass on to some state, which has its own reason.
-                Rejection::Timer => self.streams()[id.index()].group().is_some() || is_keyed_state(id),
+                // Outside ticks, membership events only pass on to some state, which has its own reason.
+                Rejection::Membership => self.streams()[id.index()].group().is_some() || is_keyed_state(id),
                 Rejection::FewKeys => is_keyed_state(id),
                 _ => true,
             };
@@ -102,8 +108,10 @@ impl Encoded {
         let is_observer = |at: &OperatorId| {
             // These need only the order of each key, which every operator but a `scan` can give them at their partitions.
             let is_keyed = matches!(op(*at), Op::Scan { .. } | Op::KeyBy(_)) && !matches!(op(id), Op::Scan { .. });
+            let is_in_place = self.class(*at).is_some_and(|it| self.settled.key_orders.is_ordered_in_place(it));
             !passes_on(*at)
                 && !is_keyed
+                && !is_in_place
                 && self.settled.observed.is_observer(self.view(), &self.written_facts.free_sends, *at)
         };
         behind.into_iter().filter(is_observer).min()

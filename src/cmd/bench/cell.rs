@@ -8,13 +8,20 @@ use crate::report::plan_hash;
 use crate::text::counted;
 use crate::ui::Ui;
 use suki_benches::quota::Quota;
-use suki_cost_model::{Estimate, Isolation, RoleUsage, machines_on, partitions_by_client, usage};
+use suki_cost_model::{Estimate, Isolation, Profile, RoleUsage, machines_on, partitions_by_client, usage};
 use suki_driver::{CheckedPlan, Options, PlacedProgram};
 use suki_ir::Program;
 use suki_supervisor::StopSignal;
 
 /// The smallest share to which quotas are lowered for the sake of the load driver. The kernel enforces smaller ones too coarsely.
 const SHARE_MIN: f64 = 0.025;
+
+/// A plan that is measured as it is placed.
+pub struct Supplied {
+    pub plan: Program,
+    /// Its own rates, if they were counted. A name of the source may mean another stream in it.
+    pub profile: Option<Profile>,
+}
 
 /// One plan.
 pub struct Cell {
@@ -49,9 +56,9 @@ pub struct Cell {
 }
 
 impl Cell {
-    fn new(file: &FileRequest, budget: u32, flush: When, sides: [(&Program, &Estimate); 2]) -> Self {
-        let Options { profile, target, .. } = file.request.options();
-        let [(source, before), (plan, after)] = sides;
+    fn new(file: &FileRequest, budget: u32, flush: When, sides: [(&Program, &Estimate, &Profile); 2]) -> Self {
+        let target = &file.request.options().target;
+        let [(source, before, source_profile), (plan, after, profile)] = sides;
         let [source_streams, streams] = [source, plan].map(|program| suki_ir::infer(program).0);
         let machines = machines_on(plan, &streams, target);
         let further_cores = machines.iter().map(|it| it.members.len() as u64 * u64::from(it.cores().saturating_sub(1)));
@@ -68,16 +75,19 @@ impl Cell {
             source_client_partitions: 1,
             source: before.clone(),
             optimised: after.clone(),
-            source_usage: usage(source, &source_streams, profile, target, flush.into(), before),
+            source_usage: usage(source, &source_streams, source_profile, target, flush.into(), before),
             optimised_usage: usage(plan, &streams, profile, target, flush.into(), after),
         }
     }
 
     /// Prices a supplied plan as it is placed.
-    fn supplied(file: &FileRequest, budget: Option<u32>, flush: When, plan: &Program) -> Result<Self, Problem> {
-        let price = |program| PlacedProgram::new(program, file.request.options()).map_err(|error| file.problem(error));
-        let (source, plan) = (price(file.request.program())?, price(plan)?);
-        let sides = [source.source(), plan.placed()].map(|side| (side.program, side.estimate));
+    fn supplied(file: &FileRequest, budget: Option<u32>, flush: When, supplied: &Supplied) -> Result<Self, Problem> {
+        let options = file.request.options();
+        let own = Options { profile: supplied.profile.as_ref().unwrap_or(&options.profile).clone(), ..options.clone() };
+        let price = |program, options| PlacedProgram::new(program, options).map_err(|error| file.problem(error));
+        let (source, plan) = (price(file.request.program(), options)?, price(&supplied.plan, &own)?);
+        let sides = [(source.source(), options), (plan.placed(), &own)];
+        let sides = sides.map(|(side, options)| (side.program, side.estimate, &options.profile));
         let machines = sides[1].1.machines as u32;
         if let Some(budget) = budget.filter(|budget| *budget < machines) {
             let problem = Problem::could_not_run(format!("--plan needs {machines} machines, but --budget is {budget}"));
@@ -142,7 +152,7 @@ fn drivable_plan(file: &mut FileRequest, flush: When, ui: &Ui) -> Result<Checked
 pub fn cells(
     args: &Args,
     file: &mut FileRequest,
-    supplied: Option<&Program>,
+    supplied: Option<&Supplied>,
     asked: &StopSignal,
     ui: &Ui,
 ) -> Result<Vec<Cell>, Problem> {
@@ -171,7 +181,8 @@ pub fn cells(
                     file.plan()
                 }
             })?;
-            let sides = [(plan.source(), plan.before()), (plan.program(), plan.after())];
+            let profile = &file.request.options().profile;
+            let sides = [(plan.source(), plan.before(), profile), (plan.program(), plan.after(), profile)];
             cells.push(Cell::new(file, plan.outcome().machines_max, *flush, sides));
         }
     }

@@ -14,7 +14,7 @@ pub fn fixes(documents: &Documents, plans: &Plans, asked: &CodeActionParams) -> 
         let reading = documents.read(uri)?;
         let (plan, alternative) = plans.fix(&reading.program)?;
         let Suggestion { alternative, words, how, edits, .. } =
-            Suggestion::best(&plan, &|| Some(reading.sources.clone()), Some(alternative))?;
+            Suggestion::best(&plan, &|| Some(reading.sources.clone()), vec![alternative]).into_iter().next()?;
         let file = reading.sources.files().first()?;
         let in_this_file = |edit: Edit| {
             (edit.file == file.name).then(|| TextEdit { range: range(&file.text, edit.bytes), new_text: edit.text })

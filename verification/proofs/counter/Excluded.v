@@ -34,9 +34,6 @@ Proof. intros N (E & F). apply N. rewrite (E tt). symmetry. apply F. Qed.
 Theorem excluded_tick_group_whole : ~ tick_group_whole (fun _ => Hash (fun a : nat => a)).
 Proof. intros H. specialize (H 0). discriminate. Qed.
 
-Theorem excluded_timer_stays : ~ timer_stays (fun _ => true) 0 1.
-Proof. intros H. specialize (H 0 eq_refl). discriminate. Qed.
-
 Theorem excluded_stutter_invariant : ~ stutter_invariant told_size.
 Proof. intros H. specialize (H tt). discriminate. Qed.
 

@@ -184,11 +184,6 @@ Theorem without_state_in_family :
     arrives alive_b (arrives alive_c [1]) <> arrives alive_b [1].
 Proof. exists (fun _ => true), (fun _ => false). split; auto. discriminate. Qed.
 
-(** timer-stays: the home has failed and its timer, on a helper that has not, goes on: a heartbeat of the dead. *)
-Theorem without_timer_stays :
-  exists (home helper : nat -> bool), arrives home [1; 2] = [1] /\ arrives helper [1; 2] = [1; 2].
-Proof. exists (fun beat => beat =? 1), (fun _ => true). auto. Qed.
-
 (** clients-do-not-change: clients that know only the first part send all there; that is no distribution by the key. *)
 Theorem without_clients_do_not_change :
   Permutation (whole 2 (two [0; 1] [])) [0; 1] /\ ~ held 2 (Hash (fun a => a)) NoOrder (two [0; 1] []) [0; 1].

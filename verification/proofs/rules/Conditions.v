@@ -56,9 +56,6 @@ Definition tick_group_whole {A} (ds : nat -> distribution A) := forall i, ds i =
 (** In a tick without input a group yields nothing and keeps its state. *)
 Definition stutter_invariant {S I O} (body : S -> list I -> S * list O) := forall s, body s [] = (s, []).
 
-(** A group that hears a timer is at home. *)
-Definition timer_stays (hears : nat -> bool) (home place : nat) := forall i, hears i = true -> place = home.
-
 (** What arrives under which watermark. *)
 Definition schedule (W A : Type) := list (W * list A).
 (** A schedule of all parts: every part sees the same watermarks, and its own arrivals between them. *)

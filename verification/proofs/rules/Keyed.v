@@ -362,26 +362,21 @@ Section Keyed.
   Qed.
 
   (** The group as a whole in one instance: what its ticks may take, and so what it may yield, is the same as in the
-      source program, for every assignment of elements to ticks. What a timer has beaten is what its home's crash let
-      it. *)
+      source program, for every assignment of elements to ticks. The events of a timer are an input like any other. *)
   (** rule: implement-region *)
   (** statement: at(L, one, region(body, x, ..)) => region(body) at L of at(L, one, x), .. *)
-  (** condition: the whole tick group and its oracles are in one instance, which is the root process if the group reads a timer *)
-  (** needs: tick-group-whole, timer-stays *)
+  (** condition: the whole tick group and its oracles are in one instance *)
+  (** needs: tick-group-whole *)
   Theorem implement_region {A B St} n (body : St -> (nat -> list A) -> St * list B) (init : St)
-    (inputs : list (order A)) (ds : nat -> distribution A) (s : nat -> family A) (x : nat -> list A)
-    (hears : nat -> bool) (home place : nat) (beats : nat -> list A) (alive : nat -> A -> bool) :
-    tick_group_whole ds -> timer_stays hears home place ->
-    (forall i, i < length inputs -> hears i = false -> held n (ds i) (nth i inputs NoOrder) (s i) (x i)) ->
-    (forall i, hears i = true -> s i 0 = filter (alive place) (beats i) /\ x i = filter (alive home) (beats i)) ->
+    (inputs : list (order A)) (ds : nat -> distribution A) (s : nat -> family A) (x : nat -> list A) :
+    tick_group_whole ds ->
+    (forall i, i < length inputs -> held n (ds i) (nth i inputs NoOrder) (s i) (x i)) ->
     forall t, (admissible inputs (fun i => s i 0) t <-> admissible inputs x t) /\
               held n One Total (fun _ => region body init t) (region body init t).
   Proof.
-    intros G T H R t. split; [|apply same_refl].
+    intros G H t. split; [|apply same_refl].
     assert (E : forall i, i < length inputs -> same (nth i inputs NoOrder) (s i 0) (x i)).
-    { intros i L. destruct (hears i) eqn:Y.
-      - destruct (R i Y) as (-> & ->). rewrite (T i Y). apply same_refl.
-      - specialize (H i L Y). rewrite (G i) in H. exact H. }
+    { intros i L. specialize (H i L). rewrite (G i) in H. exact H. }
     split; intros K i L.
     - apply same_trans with (s i 0); auto.
     - apply same_trans with (x i); auto. apply same_sym. auto.

@@ -20,12 +20,19 @@ pub(crate) struct Totals {
 pub(crate) struct Counts {
     pub requests: u64,
     pub streams: BTreeMap<&'static str, Totals>,
+    /// The elements per second that flow without requests, if each timer has kept its period.
+    pub idle_per_s: Option<BTreeMap<&'static str, f64>>,
 }
 
 impl Counts {
     /// Returns the encoded size of all elements.
     pub fn bytes(&self) -> u64 {
         self.streams.values().filter_map(|totals| totals.bytes).sum()
+    }
+
+    /// Returns the elements of each stream per second, if they were counted for `duration_us`.
+    pub fn per_s(&self, duration_us: u64) -> BTreeMap<&'static str, f64> {
+        self.streams.iter().map(|(name, totals)| (*name, totals.elements as f64 * 1e6 / duration_us as f64)).collect()
     }
 
     /// Removes the elements that flow without requests. `idle` has them for a period that is shorter by `factor`.
@@ -68,7 +75,7 @@ pub(crate) fn begin() {
 
 /// Returns the totals since the last call, which are those of `requests`.
 pub(crate) fn take(requests: u64) -> Counts {
-    Counts { requests, streams: STREAMS.replace(Some(BTreeMap::new())).unwrap_or_default() }
+    Counts { requests, streams: STREAMS.replace(Some(BTreeMap::new())).unwrap_or_default(), idle_per_s: None }
 }
 
 /// Returns whether this thread makes a counting run.

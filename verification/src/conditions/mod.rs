@@ -13,9 +13,9 @@ mod groups;
 mod keys;
 mod layout;
 mod logs;
+mod membership;
 mod merges;
 mod rows;
-mod timer;
 mod volatility;
 
 use crate::encode::View;
@@ -27,13 +27,13 @@ pub use delivery::{Classes, first_elements, reached, splits, synchronized_paths}
 use dependency::Dependencies;
 pub use dependency::{Votes, votes};
 pub use keys::Keys;
+use membership::MembershipEvents;
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
 use suki_ir::guarantees::Guarantee;
 use suki_ir::{Kind, LocationId, LocationKind, Op, OperatorId, Order, Program, Stream, Ty};
 use suki_rewrites::{Certificate, Distribution, Key, Layouts};
 use suki_subset::Subset;
-use timer::Timers;
 pub use volatility::changed_volatility;
 
 /// A plan with its claims.
@@ -47,7 +47,7 @@ pub(crate) struct Placing<'a> {
     view: &'a View<'a>,
     keys: Keys<'a>,
     dependencies: Dependencies<'a>,
-    timers: Timers,
+    membership: MembershipEvents,
     /// By tick of the plan, whether its group is stutter invariant.
     idle_ticks: Vec<bool>,
     /// Batches of the source that take a sequence which others know.
@@ -85,7 +85,7 @@ pub fn check(
         view,
         keys,
         dependencies,
-        timers: Timers::of(plan),
+        membership: MembershipEvents::of(plan),
         idle_ticks,
         heard,
         claims,
@@ -240,8 +240,8 @@ impl Placing<'_> {
         if !self.is_split(at) && *claim != Distribution::One {
             return Err("a location with one partition must have its streams at one instance".into());
         }
-        if self.is_helper(at) && self.timers.carries(id) && op.kind() != Kind::Source {
-            return Err("a timer and the state that reads it must stay at the root process".into());
+        if self.is_helper(at) && self.membership.contains(id) && op.kind() != Kind::Source {
+            return Err("membership events and the state that reads them must stay at the root process".into());
         }
         // A sink has no result; its row is about its input.
         if self.is_split(at) && op.kind() != Kind::Sink && *claim == Distribution::One {

@@ -1,43 +1,43 @@
-//! What a `defer_tick` keeps when whole groups have been taken out of it: those of which something is made. Of the others
-//! nothing is made in the next tick either, if nothing comes.
+//! Buffers from which whole groups leave. If only the elements of a group decide whether it leaves, the groups that remain also remain
+//! in the next tick, unless it has input.
 
 use crate::operators::any_aggregate;
 use suki_ir::{Op, OperatorId, Program, Shape, Stream};
-use suki_subset::{Passed, Subset, Value};
+use suki_subset::{Subset, Value};
 
 /// The elements of a tick, of which some groups leave and the others remain.
 #[derive(Clone, Copy)]
 pub struct Remainder {
-    /// What remains is read by it.
+    /// The operator that carries the remaining elements to the next tick.
     pub defer: OperatorId,
     /// All elements of the tick.
     pub all: OperatorId,
-    /// What is made of groups, as far as it decides which of them leave.
+    /// A stream that has elements only for the groups that leave.
     pub chosen: OperatorId,
 }
 
-/// What the `defer_tick` keeps, if it is such a remainder.
+/// The number of operators that are visited before the search gives up. Each path through a diamond counts.
+const VISITS_MAX: usize = 1_000;
+
+/// Returns the remainder that a `defer_tick` carries, if it is one.
 pub fn remainder(source: &Program, streams: &[Stream], subset: &Subset, defer: OperatorId) -> Option<Remainder> {
     let reader = Reader { source, streams, subset };
-    let parting = reader.start(source.operator(defer).inputs[0]);
-    let (Op::AntiJoin, [pairs, keys]) = (&source.operator(parting).op, &source.operator(parting).inputs[..]) else {
+    let remaining = source.operator(defer).inputs[0];
+    let (parting, remains) = reader.through_maps(remaining, Value::Element)?;
+    let (Op::AntiJoin, &[pairs, keys]) = (&source.operator(parting).op, &source.operator(parting).inputs[..]) else {
         return None;
     };
-    let (all, groups) = (reader.start(*pairs), reader.start(*keys));
-    let group = source.operator(groups);
-    if !matches!(group.op, any_aggregate!()) || streams[groups.index()].shape != Shape::Keyed {
-        return None;
+    let (all, group) = reader.through_maps(pairs, Value::Element.field("0"))?;
+    let is_unchanged = reader.through_maps(pairs, remains)?.1 == Value::Element;
+    let mut chosen = keys;
+    while reader.is_map(chosen) || source.operator(chosen).op == Op::Unique {
+        chosen = source.operator(chosen).inputs[0];
     }
-    // Whatever leaves is a group's key, and the pairs have the key that they are grouped by.
-    let told = reader.made(groups, groups, *keys, Value::Element)?;
-    let pair = reader.made(all, all, *pairs, Value::Element)?;
-    let grouped = reader.made(all, all, group.inputs[0], Value::Element)?;
-    let remains = reader.made(all, parting, source.operator(defer).inputs[0], pair.clone())?;
-    let known =
-        told == Value::Element.field("0") && pair.field("0") == grouped.field("0") && pair.field("0").is_known();
-    let decides = |id: &OperatorId| matches!(source.operator(*id).op, Op::Filter(_) | Op::FilterMap(_));
-    let chosen = reader.path(groups, *keys).into_iter().rev().find(decides)?;
-    (known && remains == Value::Element).then_some(Remainder { defer, all, chosen })
+    (is_unchanged && group.is_known() && reader.reads_only_group(keys, all, &group)).then_some(Remainder {
+        defer,
+        all,
+        chosen,
+    })
 }
 
 struct Reader<'a> {
@@ -47,49 +47,50 @@ struct Reader<'a> {
 }
 
 impl Reader<'_> {
-    /// Whether each of its elements is made of one element of its only input.
-    fn is_single(&self, id: OperatorId) -> bool {
-        use Op::{Entries, Filter, FilterMap, KeyBy, Keys, Map, Unordered, Values};
-        matches!(
-            self.source.operator(id).op,
-            Map(_) | Filter(_) | FilterMap(_) | KeyBy(_) | Entries | Keys | Values | Unordered
-        )
+    /// Returns whether an operator has exactly one result for each element of its only input.
+    fn is_map(&self, id: OperatorId) -> bool {
+        use Op::{Entries, KeyBy, Keys, Map, Unordered, Values};
+        matches!(self.source.operator(id).op, Map(_) | KeyBy(_) | Entries | Keys | Values | Unordered)
     }
 
-    /// Where what `id` yields begins.
-    fn start(&self, mut id: OperatorId) -> OperatorId {
-        while self.is_single(id) {
+    /// Turns a function of the results of a stateless operator into one of its input.
+    fn before(&self, id: OperatorId, value: &Value) -> Option<Value> {
+        let operator = self.source.operator(id);
+        let reader = self.subset.over(&self.streams[operator.inputs[0].index()].element);
+        Some(value.over(&reader.yielded(&operator.op, Value::Element)?))
+    }
+
+    /// Returns the input of the maps that end at `id`, and a function of their results as one of that input.
+    fn through_maps(&self, mut id: OperatorId, mut value: Value) -> Option<(OperatorId, Value)> {
+        while self.is_map(id) {
+            value = self.before(id, &value)?;
             id = self.source.operator(id).inputs[0];
         }
-        id
+        Some((id, value))
     }
 
-    /// The operators behind `from`, up to `to`.
-    fn path(&self, from: OperatorId, to: OperatorId) -> Vec<OperatorId> {
-        let before = |id: &OperatorId| self.source.operator(*id).inputs.first().copied();
-        let mut path: Vec<_> = std::iter::successors(Some(to), before).take_while(|id| *id != from).collect();
-        path.reverse();
-        path
-    }
-
-    /// What an element at `to` is, where one at `from` is `value`; none where it is not known, or some elements are left out
-    /// before a group is made. Values are functions of the elements at `base`.
-    fn made(&self, base: OperatorId, from: OperatorId, to: OperatorId, value: Value) -> Option<Value> {
-        if self.start(to) != from {
-            return None;
+    /// Returns whether each element of `keys` depends only on the elements of `all` whose `group` equals it.
+    fn reads_only_group(&self, keys: OperatorId, all: OperatorId, group: &Value) -> bool {
+        let first = Value::Element.field("0");
+        let mut open = vec![(keys, Value::Element)];
+        for _ in 0..VISITS_MAX {
+            let Some((id, key)) = open.pop() else { return true };
+            let (operator, stream) = (self.source.operator(id), &self.streams[id.index()]);
+            let before = match &operator.op {
+                _ if id == all => (key == *group).then(Vec::new),
+                Op::Union => Some(vec![key.clone(), key]),
+                // Elements with different keys must not count as copies.
+                Op::Unique => self.subset.over(&stream.element).hashable(&Value::Element).is_ok().then(|| vec![key]),
+                Op::Join { until: None } if key == first => Some(vec![key.clone(), key]),
+                Op::AntiJoin if key == first => Some(vec![key, Value::Element]),
+                any_aggregate!() if key == first && stream.shape == Shape::Keyed => Some(vec![key]),
+                Op::Filter(_) | Op::FilterMap(_) => self.before(id, &key).map(|key| vec![key]),
+                _ if self.is_map(id) => self.before(id, &key).map(|key| vec![key]),
+                _ => None,
+            };
+            let Some(before) = before else { return false };
+            open.extend(operator.inputs.iter().copied().zip(before));
         }
-        let reader = self.subset.over(&self.streams[base.index()].element);
-        let of_groups = matches!(self.source.operator(from).op, any_aggregate!());
-        let made = self.path(from, to).into_iter().try_fold(value, |value, id| match &self.source.operator(id).op {
-            Op::Map(f) => Some(reader.result(f.text(), Passed::ByValue, &value)),
-            Op::KeyBy(f) => Some(Value::tuple(vec![reader.result(f.text(), Passed::ByReference, &value), value])),
-            Op::Entries | Op::Unordered => Some(value),
-            Op::Keys => Some(value.field("0")),
-            Op::Values => Some(value.field("1")),
-            Op::Filter(_) if of_groups => Some(value),
-            Op::FilterMap(f) if of_groups => Some(reader.result(f.text(), Passed::ByValue, &value).if_some()),
-            _ => None,
-        });
-        made.filter(Value::is_known)
+        false
     }
 }

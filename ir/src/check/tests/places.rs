@@ -12,18 +12,7 @@ fn timers_in_parts() {
             help: write `leader.interval(..)`: sources run at the root process
         "#,
     );
-    check(
-        "helper fan of leader[3]; let _x = leader.interval(1s).exchange(fan, |x| 1);",
-        r#"
-            S0039 timer events are sent to the helper `fan`
-            at exchange(fan, |x| 1) -- each partition would see the timer at a different time
-            help: keep the state that reads the timer in the root process, unpartitioned
-        "#,
-    );
-    check(
-        "helper fan of leader[3]; let _x = leader.interval(1s).arrival_order().scan(|| 0, |n, _, out| { *n += 1; out.push(*n); }).exchange(fan, |x| *x);",
-        "",
-    );
+    check("helper fan of leader[3]; let _x = leader.interval(1s).exchange(fan, |x| 1);", "");
 }
 
 #[test]

@@ -5,12 +5,12 @@ use crate::{CheckedPlan, CostedProgram, Options};
 use serde::Serialize;
 use suki_cost_model::role_includes;
 use suki_ir::compare::twins;
-use suki_ir::{Op, OperatorId, Shape};
+use suki_ir::{Op, OperatorId, Shape, TickId};
 use suki_optimizer::alternatives::inspect;
 use suki_optimizer::saturate::Saturated;
 use suki_rewrites::Rejection;
-use suki_rewrites::analyses::combiner;
 use suki_rewrites::analyses::lineage::{Memo, Unknown};
+use suki_rewrites::analyses::{combiner, ticks};
 
 /// An expression or operator of the source that prevents partitioning.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -56,6 +56,8 @@ pub(crate) enum Subject {
     Key,
     Barrier,
     Combiner,
+    /// A tick that cannot be partitioned by key, for this reason.
+    Tick(ticks::Cause),
 }
 
 /// The first expression or condition that keeps a mechanism from an operator.
@@ -80,9 +82,13 @@ pub(crate) fn reasons(plan: &CheckedPlan) -> &Reasons {
         let (program, source, goal) = (plan.source(), CostedProgram::source(plan), plan.goal());
         let rate = |id| source.rates.of(id).total;
         let look = |Saturated { encoded, space, .. }: &Saturated| {
-            (encoded.rejections(space), encoded.barrier_obstacles(&rate, &|id| !is_harmless[id.index()]))
+            let barriers = encoded.barrier_obstacles(&rate, &|id| !is_harmless[id.index()]);
+            let whole_ticks =
+                (0..program.ticks.len()).filter_map(|tick| ticks::splits(encoded, TickId::new(tick)).err());
+            (encoded.rejections(space), barriers, Vec::from_iter(whole_ticks))
         };
-        let (rejections, barriers) = inspect((program, profile, target), goal, look).ok().flatten().unwrap_or_default();
+        let (rejections, barriers, whole_ticks) =
+            inspect((program, profile, target), goal, look).ok().flatten().unwrap_or_default();
         let is_busy = |id| rate(id) >= combiner::RATE_MIN;
         let scope = combiner::Scope { keeps_closures: goal.keeps_closures, with_keys: true, is_busy: &is_busy };
         let combiners = combiner::obstacles(program, &source.streams, scope, plan.certificate());
@@ -103,6 +109,9 @@ pub(crate) fn reasons(plan: &CheckedPlan) -> &Reasons {
         let mut findings = Vec::from_iter(program.operator_ids().filter_map(of_closure));
         findings.extend(combiners.into_iter().map(about(Subject::Combiner)));
         findings.extend(barriers.into_iter().map(about(Subject::Barrier)));
+        findings.extend(
+            whole_ticks.into_iter().filter_map(|it| Some(about(Subject::Tick(it.cause))(it.describe(program)?))),
+        );
         Reasons { rejections, findings, is_harmless }
     })
 }

@@ -5,11 +5,11 @@ use crate::{CheckedPlan, CostedProgram};
 use std::collections::BTreeSet;
 use suki_cost_model::{Bound, KeySpread, role_includes};
 use suki_ir::compare::twins;
-use suki_ir::{Fact, LocationId, OperatorId};
+use suki_ir::{Fact, LocationId, Op, OperatorId};
 use suki_optimizer::Objective;
 use suki_rewrites::Rejection;
 use suki_rewrites::analyses::lineage::Unknown;
-use suki_rewrites::analyses::{combiner, private_stages};
+use suki_rewrites::analyses::{combiner, private_stages, ticks};
 use suki_rewrites::language::condition::Condition;
 
 /// The rate, relative to that of the busiest operator at the bottleneck, from which an operator counts as busy.
@@ -117,21 +117,34 @@ fn rejected(plan: &CheckedPlan, source: &CostedProgram<'_>, rates: &[Option<f64>
         let tick = source.streams[id.index()].group();
         seen.insert((*reason, tick, (tick.is_none() && !reason.is_about_channel()).then_some(*id)))
     });
-    let obstacle = |(id, reason, _): (OperatorId, Rejection, f64)| {
-        let tick = |id: OperatorId| source.streams[id.index()].group();
-        let is_related = |it: &&Finding| {
-            matches!(it.subject, Subject::Combiner | Subject::Barrier)
-                && (it.operator == id || tick(id).is_some() && tick(it.operator) == tick(id))
+    let obstacles = |(id, reason, _): (OperatorId, Rejection, f64)| {
+        let tick = |id: OperatorId| {
+            let input =
+                plan.source().operator(id).inputs.first().filter(|_| plan.source().operator(id).op == Op::AllTicks);
+            source.streams[input.unwrap_or(&id).index()].group()
         };
-        let finding = match reason {
-            Rejection::State => state_cause(plan, id),
-            Rejection::Aggregate | Rejection::Tick => findings.iter().find(is_related),
-            _ => None,
+        let related =
+            findings.iter().filter(|it| it.operator == id || tick(id).is_some() && tick(it.operator) == tick(id));
+        let of_mechanism = related.clone().find(|it| matches!(it.subject, Subject::Combiner | Subject::Barrier));
+        let of_tick = related.clone().find(|it| matches!(it.subject, Subject::Tick(_)));
+        let causes: Vec<&Finding> = match (reason, of_tick.map(|it| it.subject)) {
+            (Rejection::State, _) => Vec::from_iter(state_cause(plan, id)),
+            (Rejection::Aggregate, _) => Vec::from_iter(of_mechanism),
+            // State without a key needs a combiner or a barrier.
+            (Rejection::Tick, Some(Subject::Tick(ticks::Cause::Unkeyed))) => Vec::from_iter(of_mechanism.or(of_tick)),
+            (Rejection::Tick, _) => of_tick.into_iter().chain(of_mechanism).collect(),
+            _ => Vec::new(),
         };
-        let (operator, detail) = finding.map(|it| (it.operator, it.detail.clone())).unzip();
-        Obstacle { operator: operator.unwrap_or(id), cause: Cause::Rejected(reason), detail }
+        let cause = Cause::Rejected(reason);
+        let mut found = Vec::from_iter(causes.iter().map(|it| Obstacle {
+            operator: it.operator,
+            cause,
+            detail: Some(it.detail.clone()),
+        }));
+        found.extend(causes.is_empty().then_some(Obstacle { operator: id, cause, detail: None }));
+        found
     };
-    let mut found: Vec<Obstacle> = found.into_iter().map(obstacle).collect();
+    let mut found: Vec<Obstacle> = found.into_iter().flat_map(obstacles).collect();
     // A combiner gains nothing while the results of one element keep its input in one process.
     if found.first().and_then(|first| first.detail.as_ref()).is_some_and(combiner::was_not_chosen) {
         let together = [Rejection::Promise(Condition::SiblingsTogether), Rejection::NewPacking].map(Cause::Rejected);

@@ -205,7 +205,7 @@ impl Finder<'_> {
         busiest.map(|operand| operand.forms).unwrap_or_default()
     }
 
-    /// Returns whether a stream has the events of a timer, which stay at the root process.
+    /// Returns whether a stream has the events of a timer or of `members`, which count as rare.
     fn is_timed(&self, id: OperatorId) -> bool {
         let before =
             |id: &OperatorId| self.inputs(*id).first().copied().filter(|_| self.op(*id).kind() == Kind::Stateless);

@@ -9,8 +9,9 @@ use crate::Key;
 use std::rc::Rc;
 use suki_ir::check::stage_type;
 use suki_ir::projection::selects_by_variant;
-use suki_ir::{Closure, Op, Ty};
+use suki_ir::{Closure, Op, Span, Ty};
 use suki_subset::{Passed, Reader, Unknown, Value};
+use syn::{Expr, Pat, ReturnType};
 
 /// Applies `key` to `element`.
 pub(crate) fn apply(reader: &Reader<'_>, key: &Key, element: &Value) -> Value {
@@ -90,6 +91,12 @@ impl Memo {
             let value = apply(&reader, key, &output);
             tables::fields(&value).or_else(|| match (key, stage) {
                 (Key::Path(path), Op::KeyBy(computed)) if *path == ["0"] => Some(Key::Closure(computed.clone())),
+                (Key::Path(path), Op::Map(map))
+                    if *path == ["0"]
+                        && let Some(tag) = tag_of(map) =>
+                {
+                    Some(Key::Closure(tag))
+                }
                 (Key::Closure(_), _) if *output == Value::Element => Some(key.clone()),
                 // The sender would repeat the operator's own computations, at a cost that no plan accounts for.
                 (Key::Closure(_), _) => self.printed(&apply(&reader, key, &without_computations(&output)), element),
@@ -118,4 +125,19 @@ impl Memo {
         let group = reader.result(group.text(), Passed::ByReference, &Value::Element.field("1"));
         tables::fields(&apply(&reader, key, &group))
     }
+}
+
+/// Returns the key of a `map` of the form `|x| (key(&x.field), x)`, which is a `key_by` that keeps the order of each sender.
+fn tag_of(map: &Closure) -> Option<Closure> {
+    let closure = map.parsed().filter(|it| it.attrs.is_empty() && matches!(it.output, ReturnType::Default))?;
+    let (Some(Pat::Ident(parameter)), Expr::Tuple(pair)) = (closure.inputs.first(), &*closure.body) else {
+        return None;
+    };
+    let is_element = |it: &Expr| matches!(it, Expr::Path(it) if it.path.is_ident(&parameter.ident));
+    let [Expr::Call(call), element] = Vec::from_iter(&pair.elems)[..] else { return None };
+    let [Expr::Reference(argument)] = Vec::from_iter(&call.args)[..] else { return None };
+    let is_of_field =
+        matches!(&*argument.expr, Expr::Field(it) if is_element(&it.base)) && argument.mutability.is_none();
+    (is_element(element) && is_of_field && matches!(*call.func, Expr::Path(_)))
+        .then(|| Closure::from_canonical(suki_ir::text::tokens(quote::quote!(|#parameter| #call)), Span::NONE))
 }

@@ -20,8 +20,13 @@ enum Idle {
     Other,
 }
 
-/// Returns whether the group of `tick` is stutter invariant.
-pub fn is_stutter_invariant(program: &Program, streams: &[Stream], lineage: &Memo, tick: TickId) -> bool {
+/// Returns an operator through which an idle tick may be observable, or `None` if the group of `tick` is stutter invariant.
+pub fn observer_of_idle_ticks(
+    program: &Program,
+    streams: &[Stream],
+    lineage: &Memo,
+    tick: TickId,
+) -> Option<OperatorId> {
     let is_inside = |id: &OperatorId| streams[id.index()].group() == Some(tick);
     let mut graph = DiGraph::<OperatorId, ()>::new();
     for id in program.operator_ids() {
@@ -35,7 +40,10 @@ pub fn is_stutter_invariant(program: &Program, streams: &[Stream], lineage: &Mem
             graph.add_edge(NodeIndex::new(input.index()), NodeIndex::new(id.index()), ());
         }
     }
-    let Ok(order) = toposort(&graph, None) else { return false };
+    let order = match toposort(&graph, None) {
+        Ok(order) => order,
+        Err(cycle) => return Some(graph[cycle.node_id()]),
+    };
     let leaves = |id: &OperatorId| program.operator(*id).inputs.iter().any(is_inside);
     let remainders = remainders(program, streams, lineage, |id| is_inside(&id));
     let mut found = vec![Idle::Other; program.operators.len()];
@@ -56,7 +64,7 @@ pub fn is_stutter_invariant(program: &Program, streams: &[Stream], lineage: &Mem
             // A singleton has a value even in an idle first tick, so its elements may be new.
             (Op::FlatMap(_), Some(_)) if of_value => Idle::Other,
             (_, Some(idle)) => idle,
-            (_, None) => return false,
+            (_, None) => return Some(id),
         };
     }
     // An idle tick must pass the deferred elements on unchanged.
@@ -64,7 +72,7 @@ pub fn is_stutter_invariant(program: &Program, streams: &[Stream], lineage: &Mem
         let operator = program.operator(id);
         !matches!(operator.op, Op::DeferTick { .. }) || found[operator.inputs[0].index()] == Idle::Kept(id)
     };
-    program.operator_ids().filter(is_inside).all(preserves_deferred)
+    program.operator_ids().filter(is_inside).find(|id| !preserves_deferred(*id))
 }
 
 /// Returns the result of an operator in an idle tick, given those of its inputs.

@@ -4,9 +4,11 @@
 //! therefore stays one node, and its boundary may lie at any point of such a chain.
 
 mod idle;
+mod obstacle;
 mod remainder;
 mod split;
 
+pub use obstacle::{Cause, Obstacle};
 pub use split::Split;
 
 use crate::analyses::lineage::Memo;
@@ -50,7 +52,8 @@ impl Edges {
         };
         let boundaries = |is: fn(&Op) -> bool| program.operator_ids().filter(move |id| is(&program.operator(*id).op));
         let skips_check = !conditions.hold(Condition::StutterInvariant);
-        let idles = |tick: TickId| skips_check || idle::is_stutter_invariant(program, streams, lineage, tick);
+        let idles =
+            |tick: TickId| skips_check || idle::observer_of_idle_ticks(program, streams, lineage, tick).is_none();
         let idles: Vec<bool> = (0..program.ticks.len()).map(|tick| idles(TickId::new(tick))).collect();
         for batch in boundaries(|op| matches!(op, Op::Batch(_))) {
             let filters = program.operator(batch).op.tick().is_some_and(|tick| idles[tick.index()]);
@@ -171,7 +174,10 @@ pub(crate) fn split_distribution(number: usize) -> crate::Distribution {
 }
 
 /// Returns the ways to partition a tick group. The group must be stutter invariant, which then also holds for each key.
-pub fn splits(encoded: &Encoded, tick: TickId) -> Vec<Split> {
+///
+/// # Errors
+/// Returns the first condition that fails, if there is no way.
+pub fn splits(encoded: &Encoded, tick: TickId) -> Result<Vec<Split>, Obstacle> {
     let facts = &encoded.source_facts;
     split::find(
         encoded.view(),

@@ -1,23 +1,25 @@
 //! Partitioning of tick groups by key.
 //!
-//! A group can be partitioned if all elements that interact in a tick have the same key. Each candidate key of one keyed operator is
-//! propagated forwards and backwards through the group, and is dropped if two streams disagree.
+//! A group can be partitioned if all elements that interact in a tick have the same key. Each connected part of the group has
+//! its own key. Each candidate key of one operator is propagated forwards and backwards through that part, and is dropped if two streams
+//! disagree.
 
-use super::Edges;
+use super::{Cause, Edges, Obstacle};
 use crate::Key;
 use crate::analyses::barrier::SharedTick;
 use crate::analyses::keys;
 use crate::analyses::keys::within_group_key;
 use crate::analyses::lineage::apply;
 use crate::analyses::senders::{bundles, has_sender_order, sender_keys};
-use crate::analyses::ticks::idle::is_stutter_invariant;
+use crate::analyses::ticks::idle::observer_of_idle_ticks;
 use crate::analyses::view::View;
-use crate::limits::{FIELDS_MAX, SPLITS_PER_TICK_MAX};
+use crate::limits::{FIELDS_MAX, KEY_COMBINATIONS_MAX, SPLITS_PER_TICK_MAX};
 use egg::Id;
 use rustc_hash::FxHashMap;
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use suki_ir::delivery::Delivery;
 use suki_ir::guarantees::Guarantees;
+use suki_ir::reach::reached;
 use suki_ir::{Kind, Op, OperatorId, Order, Shape, TickId, Ty};
 use suki_subset::Value;
 
@@ -40,10 +42,7 @@ pub(super) fn find(
     delivery: &Delivery,
     shared: Option<&SharedTick>,
     tick: TickId,
-) -> Vec<Split> {
-    if !is_stutter_invariant(view.program(), view.streams(), &view.graph.analysis.lineage, tick) {
-        return Vec::new();
-    }
+) -> Result<Vec<Split>, Obstacle> {
     let unkeyed: Vec<OperatorId> = shared.into_iter().flat_map(|shared| shared.unkeyed()).collect();
     let is_inside = |id: &OperatorId| {
         view.streams()[id.index()].group() == Some(tick) && view.is_needed(*id) && !unkeyed.contains(id)
@@ -57,19 +56,40 @@ pub(super) fn find(
         readers,
         inside: view.program().operator_ids().filter(is_inside).collect(),
     };
-    if !group.inside.iter().all(|id| group.is_keyed(*id)) {
-        return Vec::new();
+    let find = |fails: &dyn Fn(OperatorId) -> bool| group.inside.iter().copied().find(|id| fails(*id));
+    if let Some(id) = find(&|id| !group.is_keyed(id)) {
+        return Err(Cause::Unkeyed.at(id));
     }
-    // The first operator that groups by key supplies the candidate keys.
-    let Some(anchor) = group.inside.iter().copied().find(|id| group.has_group_key(*id)) else { return Vec::new() };
-    let candidates = group.paths(&view.streams()[anchor.index()].element);
-    let splits = candidates.into_iter().filter_map(|key| group.spread(anchor, key));
-    let splits = splits.filter(|split| group.stays_in_step(split));
-    let splits = splits.filter(|split| group.inside.iter().all(|id| group.keeps_key_order(split, *id)));
+    let anchor = find(&|id| group.has_group_key(id)).ok_or(Obstacle { operator: None, cause: Cause::Unkeyed })?;
+    if let Some(id) = observer_of_idle_ticks(view.program(), view.streams(), &view.graph.analysis.lineage, tick) {
+        return Err(Cause::Idle.at(id));
+    }
+    if let Some(id) = find(&|id| matches!(group.op(id), Op::Batch(_)) && group.has_observable_input_order(id)) {
+        return Err(Cause::OrderedInput.at(id));
+    }
     // A shared value reveals the order of requests with different keys, so all requests of a sender must go to one partition.
     let requests = shared.map_or_else(Vec::new, |shared| shared.requests(view.program()));
-    let splits = splits.filter(|split| requests.iter().all(|batch| group.keeps_senders_together(split, *batch)));
-    splits.take(SPLITS_PER_TICK_MAX).collect()
+    let check = |split: Split| {
+        let reordered = find(&|id| !group.keeps_key_order(&split, id))
+            .or_else(|| requests.iter().copied().find(|batch| !group.keeps_senders_together(&split, *batch)));
+        let obstacle =
+            group.out_of_step(&split).map(|id| Cause::Fork.at(id)).or(reordered.map(|id| Cause::Order.at(id)));
+        obstacle.map_or(Ok(split), Err)
+    };
+    successes(group.candidates()?.into_iter().map(check), SPLITS_PER_TICK_MAX, Cause::NoCommonKey.at(anchor))
+}
+
+/// Returns the first `count` successes. If there are none, it returns the first failure, or else `otherwise`.
+fn successes<T>(
+    results: impl Iterator<Item = Result<T, Obstacle>>,
+    count: usize,
+    otherwise: Obstacle,
+) -> Result<Vec<T>, Obstacle> {
+    let mut failure = None;
+    let found = Vec::from_iter(
+        results.filter_map(|it| it.map_err(|error| failure.get_or_insert(error).cause).ok()).take(count),
+    );
+    if found.is_empty() { Err(failure.unwrap_or(otherwise)) } else { Ok(found) }
 }
 
 struct Group<'a> {
@@ -92,8 +112,7 @@ impl Group<'_> {
         let shape = self.view.streams()[id.index()].shape;
         match self.op(id) {
             _ if !matches!(shape, Shape::Collection | Shape::Keyed) => false,
-            Op::Batch(_) => !self.has_observable_input_order(id),
-            Op::Persist | Op::Delta | Op::AntiJoin | Op::Unique | Op::Join { until: None } => true,
+            Op::Batch(_) | Op::Persist | Op::Delta | Op::AntiJoin | Op::Unique | Op::Join { until: None } => true,
             Op::DeferTick { init: None } => true,
             Op::Snapshot(_) => self.is_by_key(id),
             // Behind a barrier, the shared value is not part of the group.
@@ -156,29 +175,28 @@ impl Group<'_> {
         stream.shape == Shape::RunningKeyed && stream.atomic.is_none()
     }
 
-    /// Returns whether all entries that one stream feeds need it by the same key. Otherwise it would reach them on several channels.
-    fn stays_in_step(&self, split: &Split) -> bool {
+    /// Returns an entry that needs its stream by another key than a second entry does. The stream would reach them on several channels.
+    fn out_of_step(&self, split: &Split) -> Option<OperatorId> {
         let (view, program) = (self.view, self.view.program());
-        bundles(view, self.delivery).filter(|bundle| bundle.ends.iter().any(|end| self.inside.contains(end))).all(
-            |bundle| {
-                let at_root = |end: &OperatorId| {
-                    let mut key = split.key_of(view, view.classes[end.index()]?)?.clone();
-                    let mut id = program.operator(*end).inputs[0];
-                    while !bundle.roots.contains(&id) {
-                        let input = program.operator(id).inputs[0];
-                        if self.op(id).kind() == Kind::Stateless {
-                            let (stage, element) =
-                                (std::slice::from_ref(self.op(id)), &view.streams()[input.index()].element);
-                            key = view.graph.analysis.lineage.pull_back_confirmed(&key, stage, element)?;
-                        }
-                        id = input;
+        bundles(view, self.delivery).find_map(|bundle| {
+            let entry = bundle.ends.iter().copied().find(|end| self.inside.contains(end))?;
+            let at_root = |end: &OperatorId| {
+                let mut key = split.key_of(view, view.classes[end.index()]?)?.clone();
+                let mut id = program.operator(*end).inputs[0];
+                while !bundle.roots.contains(&id) {
+                    let input = program.operator(id).inputs[0];
+                    if self.op(id).kind() == Kind::Stateless {
+                        let (stage, element) =
+                            (std::slice::from_ref(self.op(id)), &view.streams()[input.index()].element);
+                        key = view.graph.analysis.lineage.pull_back_confirmed(&key, stage, element)?;
                     }
-                    Some(key)
-                };
-                let keys: Vec<Option<Key>> = bundle.ends.iter().map(at_root).collect();
-                keys.iter().all(|key| key.is_some() && *key == keys[0])
-            },
-        )
+                    id = input;
+                }
+                Some(key)
+            };
+            let keys: Vec<Option<Key>> = bundle.ends.iter().map(at_root).collect();
+            keys.iter().any(|key| key.is_none() || *key != keys[0]).then_some(entry)
+        })
     }
 
     /// Returns whether a `batch` is partitioned by the sender, or has no order for each sender.
@@ -195,8 +213,39 @@ impl Group<'_> {
         matches!(self.op(id), Op::Join { .. } | Op::AntiJoin | Op::Scan { .. }) || self.op(id).kind() == Kind::Aggregate
     }
 
-    /// Propagates `key` from `anchor` to all streams of the group. Returns `None` if a stream gets no key, or two different ones.
-    fn spread(&self, anchor: OperatorId, key: Key) -> Option<Split> {
+    /// Combines the keys of the connected parts of the group. Combinations of earlier keys come first.
+    fn candidates(&self) -> Result<Vec<Split>, Obstacle> {
+        let mut combined = vec![(0, Split::default())];
+        let mut rest = BTreeSet::from_iter(self.inside.iter().copied());
+        while let Some(&start) = rest.first() {
+            let neighbors = |id: OperatorId| {
+                let all = self.view.program().operator(id).inputs.iter().chain(&self.readers[id.index()]);
+                all.copied().filter(|id| rest.contains(id))
+            };
+            let part = reached([start], neighbors);
+            // The first operator that groups by key supplies the candidate keys.
+            let is_entry = |id: &&OperatorId| matches!(self.op(**id), Op::Batch(_));
+            let anchor =
+                *part.iter().find(|id| self.has_group_key(**id)).or(part.iter().find(is_entry)).unwrap_or(&start);
+            let keys = self.paths(&self.view.streams()[anchor.index()].element).into_iter();
+            let splits =
+                successes(keys.map(|key| self.spread(&part, anchor, key)), FIELDS_MAX, Cause::NoCommonKey.at(anchor))?;
+            let with_each = |(rank, earlier): &(usize, Split)| {
+                let with = |(at, split): (usize, &Split)| {
+                    (rank + at, Split(earlier.0.clone().into_iter().chain(split.0.clone()).collect()))
+                };
+                Vec::from_iter(splits.iter().enumerate().map(with))
+            };
+            combined = combined.iter().flat_map(with_each).collect();
+            combined.sort_by_key(|(rank, _)| *rank);
+            combined.truncate(KEY_COMBINATIONS_MAX);
+            rest.retain(|id| !part.contains(id));
+        }
+        Ok(combined.into_iter().map(|(_, split)| split).collect())
+    }
+
+    /// Propagates `key` from `anchor` to all streams of its connected `part`. Fails if a stream gets no key, or two different ones.
+    fn spread(&self, part: &BTreeSet<OperatorId>, anchor: OperatorId, key: Key) -> Result<Split, Obstacle> {
         let mut found: FxHashMap<OperatorId, Key> = FxHashMap::from_iter([(anchor, key)]);
         let mut open = VecDeque::from([anchor]);
         while let Some(id) = open.pop_front() {
@@ -213,7 +262,7 @@ impl Group<'_> {
                     (Some(before), Some(known)) if before == *known => {}
                     // An operator without a key is acceptable if it can move out of the tick.
                     (None, None) if self.edges.contains(id) => {}
-                    _ => return None,
+                    _ => return Err(Cause::NoCommonKey.at(id)),
                 }
             }
             for reader in self.inside.iter().copied().filter(|reader| !found.contains_key(reader)).collect::<Vec<_>>() {
@@ -230,13 +279,14 @@ impl Group<'_> {
                         open.push_back(reader);
                     }
                     None if self.edges.contains(reader) => {}
-                    None => return None,
+                    None => return Err(Cause::NoCommonKey.at(reader)),
                 }
             }
         }
-        let all = self.inside.iter().all(|id| found.contains_key(id) || self.edges.contains(*id));
-        let by_class = found.into_iter().filter_map(|(id, key)| Some((self.view.class(id)?, key)));
-        all.then(|| Split(by_class.collect()))
+        if let Some(id) = part.iter().find(|id| !found.contains_key(id) && !self.edges.contains(**id)) {
+            return Err(Cause::NoCommonKey.at(*id));
+        }
+        Ok(Split(found.into_iter().filter_map(|(id, key)| Some((self.view.class(id)?, key))).collect()))
     }
 
     /// Returns the key of the input at `position`, given the key of the result.

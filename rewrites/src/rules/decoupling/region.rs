@@ -23,11 +23,11 @@ pub(crate) const RULE: Rule = Rule {
     name: "implement-region",
     strength: Strength::Equal,
     statement: "at(L, one, region(body, x, ..)) => region(body) at L of at(L, one, x), ..",
-    condition: "the whole tick group and its oracles are in one instance, which is the root process if the group reads a timer",
+    condition: "the whole tick group and its oracles are in one instance",
     reason: "Simultaneous events remain simultaneous; only the arrival times of inputs change, and these are unobservable.",
     counter_example: "One sender writes k1, then k2; a client sees the reply for k2, then reads the old k1 from another instance.",
     theorem: "implement_region",
-    conditions: &[Condition::TickGroupWhole, Condition::TimerStays],
+    conditions: &[Condition::TickGroupWhole],
     armed_by: &[Sort::Region, Sort::Trigger, Sort::Project, Sort::InTick, Sort::Argument, Sort::Deferred],
     apply: Apply::Placement(apply),
 };

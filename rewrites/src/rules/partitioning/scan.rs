@@ -20,7 +20,7 @@ use crate::limits::{KEYS_PER_OPERATOR_MAX, SENDER_DEPTH_MAX};
 use crate::rules::partitioning::{send_by_key, widen};
 use crate::rules::placement::{execute, in_place, is_by_group, operators};
 use crate::rules::{Apply, Rule, Strength};
-use crate::{Distribution, Key, Logical, Sort};
+use crate::{Distribution, Key, Logical, Role, Sort};
 use egg::Id;
 use suki_ir::Op;
 
@@ -42,7 +42,10 @@ pub(crate) const RULE: Rule = Rule {
 fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     let mut offers = Vec::new();
     for (id, logical, children) in operators(encoded, demand) {
-        let Logical::Scan { keyed, .. } = logical else { continue };
+        let Logical::Scan { op, keyed } = logical else { continue };
+        if encoded.program().needs_root(op) && !matches!(demand.place.role, Role::Home(_)) {
+            continue;
+        }
         let determined = !encoded.conditions.hold(Condition::KeyDetermined);
         match &demand.place.distribution {
             Distribution::One => offers.push(in_place(demand, id, children)),

@@ -56,13 +56,16 @@ where
         self.await_answers(Oracle::Lost)?;
         self.await_timers()?;
         let (mut counts, ended_us) = (count::take(self.clients.next_number() - first), self.now_us);
-        self.await_timers()?;
-        counts.subtract(&count::take(0), (ended_us - began_us) as f64 / (self.now_us - ended_us) as f64);
+        let is_on_time = self.await_timers()?;
+        let (idle, idle_us) = (count::take(0), self.now_us - ended_us);
+        counts.subtract(&idle, (ended_us - began_us) as f64 / idle_us as f64);
+        counts.idle_per_s = is_on_time.then(|| idle.per_s(idle_us));
         Ok(counts)
     }
 
     /// Runs until the remaining messages have arrived and each timer has fired. A timer fires early if it is too slow to wait for.
-    fn await_timers(&mut self) -> Result<(), Violation> {
+    /// Returns whether none has.
+    fn await_timers(&mut self) -> Result<bool, Violation> {
         let topology = self.setting.topology;
         let periods_us = Vec::from_iter(topology.plan.timers.iter().map(|timer| timer.period_ms.max(1) * 1_000));
         let wanted_us = periods_us.iter().map(|period_us| TIMER_PAUSE_US_MIN.max(2 * period_us)).max();
@@ -73,6 +76,7 @@ where
             let slow = timers.iter().filter(|timer| 2 * periods_us[usize::from(**timer)] > pause_us);
             slow.for_each(|timer| self.fire_now(place, *timer));
         }
-        self.run_for(pause_us)
+        self.run_for(pause_us)?;
+        Ok(periods_us.iter().all(|period_us| 2 * period_us <= pause_us))
     }
 }

@@ -6,7 +6,7 @@ use super::{Broken, Classes, Flow, Graph, reached};
 use crate::conditions::Placing;
 use std::collections::BTreeSet;
 use suki_ir::{OperatorId, Order, key_order};
-use suki_rewrites::Distribution;
+use suki_rewrites::{Distribution, Key};
 use suki_subset::{Subset, Value};
 
 impl Graph<'_> {
@@ -75,15 +75,17 @@ impl Placing<'_> {
             }
         }
         for id in kept.iter().copied().filter(|id| self.is_split(self.place(*id))) {
+            let is_routed_by_order_key = |route: &Key| {
+                self.keys.over(&self.stream(id).element);
+                self.keys.of(route, &Value::Element).is_ok_and(|route| {
+                    let plan = (self.view.program, self.view.streams);
+                    self.keys.subset.is_fixed_by_order_key(plan, &|id| kept.contains(&id), id, &route)
+                })
+            };
             let is_together = match (key_order::start(self.view.program, id), self.distribution(id)) {
+                (Some(_), Distribution::Hash(route)) if is_routed_by_order_key(route) => true,
                 (Some(key_by), _) => self.has_each_key_at_one_partition(key_by),
-                (None, Distribution::Hash(route)) if plan.flow(id).is_channel() => {
-                    self.keys.over(&self.stream(id).element);
-                    self.keys.of(route, &Value::Element).is_ok_and(|route| {
-                        let plan = (self.view.program, self.view.streams);
-                        self.keys.subset.is_fixed_by_order_key(plan, &|id| kept.contains(&id), id, &route)
-                    })
-                }
+                (None, Distribution::Hash(route)) if plan.flow(id).is_channel() => is_routed_by_order_key(route),
                 (None, _) => true,
             };
             broken.extend((!is_together).then(|| lost(id)));
