@@ -9,8 +9,8 @@ use suki_ir::{Fact, Kind, Op, OperatorId, Program};
 pub(crate) enum Unit {
     /// A unit of workload. Timers cause no elements.
     Workload,
-    /// A second without any requests.
-    IdleSecond,
+    /// A millisecond without any requests. The rates of a whole second could be taken for those of a cycle that diverges.
+    IdleMillisecond,
 }
 
 /// The measured or declared values of each operator.
@@ -57,7 +57,7 @@ impl Annotations {
             let rate = match unit {
                 Unit::Workload => measured.rate.or(declared_rate),
                 // The rate that the author has declared covers all elements of the stream.
-                Unit::IdleSecond => declared_rate.map(|_| 0.0).or(measured.per_s),
+                Unit::IdleMillisecond => declared_rate.map(|_| 0.0).or(measured.per_s.map(|per_s| per_s / 1e3)),
             };
             let bytes = measured
                 .bytes
@@ -78,6 +78,8 @@ impl Annotations {
                 stated.balanced[decides(program, id, demux).index()] = true;
             }
             stated.balanced[id.index()] |= is_dealt(program, id);
+            // The timers of all members fire, so their messages have no single receiver.
+            stated.balanced[id.index()] |= unit == Unit::IdleMillisecond && matches!(operator.op, Op::Demux { .. });
         }
         // A message is priced by the stream that is sent, so that stream needs the measured size even if it has its own `let`.
         for operator in program.operators.iter().filter(|operator| operator.op.kind() == Kind::Hop) {

@@ -1,6 +1,7 @@
 //! Attributes the CPU time of operators, messages and logs to the locations that spend it.
 
 use crate::alignment::aligned;
+use crate::limits::FIXED_SHARE_MAX;
 use crate::op_cost::{lock_ns, stated_ns};
 use crate::role::{Role, Roles, lives_at};
 use crate::routing::Routing;
@@ -104,6 +105,10 @@ impl Costs<'_> {
             load.fixed_ns = (load.fixed_ns + root_ns) * slowdown;
             load.divisible_ns *= slowdown;
             load.calls = (load.calls + calls) * slowdown;
+        }
+        if self.rates.of_timers.is_some() {
+            let share_max = FIXED_SHARE_MAX * self.target.machine.process_share();
+            loads.iter_mut().for_each(|load| load.calls = load.calls.min(share_max));
         }
         loads
     }

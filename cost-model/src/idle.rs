@@ -3,11 +3,8 @@
 //! A saturated process handles timers and pings in turns that it makes anyway. A root process is mostly idle, so each of them wakes it.
 
 use crate::Target;
-use crate::limits::PINGS_PER_S;
+use crate::limits::{FIXED_SHARE_MAX, PINGS_PER_S};
 use suki_ir::{LocationId, Op, Program};
-
-/// The largest share of a machine that the model gives to wake-ups, so that some throughput remains.
-const SHARE_MAX: f64 = 0.99;
 
 /// The wake-ups of a root process, which take the same time in each second at any load.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
@@ -34,7 +31,7 @@ impl IdleRoot {
     pub fn slowdown(&self, partitions: u32) -> f64 {
         // The root process sends all its pings in one wake-up, and receives one from each partition.
         let wakes_per_s = self.timer_events_per_s + PINGS_PER_S * f64::from(1 + partitions);
-        1.0 / (1.0 - (wakes_per_s * self.wake_share).min(SHARE_MAX))
+        1.0 / (1.0 - (wakes_per_s * self.wake_share).min(FIXED_SHARE_MAX))
     }
 }
 

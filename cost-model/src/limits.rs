@@ -56,3 +56,5 @@ pub const DEALT_ROW_NS: f64 = 10.0;
 pub const LOOP_ROUNDS: f64 = 10.0;
 /// The number of values up to which the type of a key limits the partitions that it keeps busy.
 pub(crate) const KEY_VALUES_MAX: u64 = 1_000;
+/// The largest share of a machine that the model gives to timers and wake-ups, so that some throughput remains.
+pub(crate) const FIXED_SHARE_MAX: f64 = 0.99;

@@ -106,8 +106,9 @@ pub fn rates_by(program: &Program, streams: &[Stream], vocabulary: &Vocabulary, 
     let bytes = Vec::from_iter(sizes.iter().map(|size| size.bytes));
     let has_timers = program.operators.iter().any(|it| matches!(it.op, Op::Interval { .. } | Op::Random { .. }));
     let of_timers = has_timers.then(|| {
-        let stated = Annotations::of(program, profile, Unit::IdleSecond);
-        let by_operator = solve(&Rules::new(program, streams, &stated), &order, 0.0).0.rates;
+        let stated = Annotations::of(program, profile, Unit::IdleMillisecond);
+        let per_ms = solve(&Rules::new(program, streams, &stated), &order, 0.0).0.rates;
+        let by_operator = per_ms.into_iter().map(|rate| rate.times(1e3)).collect();
         Box::new(Rates { by_operator, bytes: bytes.clone(), assumptions: Vec::new(), of_timers: None })
     });
     Rates { by_operator: traffic.rates, bytes, assumptions, of_timers }

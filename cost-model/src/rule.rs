@@ -151,12 +151,11 @@ impl<'a> Rules<'a> {
         let members = |at: LocationId| f64::from(self.program.members(at).max(1));
         let rate = match &self.program.operator(id).op {
             Op::Interval { at, period_ms } | Op::Random { at, period_ms, .. }
-                if self.stated.unit == Unit::IdleSecond =>
+                if self.stated.unit == Unit::IdleMillisecond =>
             {
-                let per_s = 1e3 / (*period_ms).max(1) as f64;
-                Rate { total: per_s * members(*at), hottest: per_s }
+                Rate { total: members(*at), hottest: 1.0 }.times(1.0 / (*period_ms).max(1) as f64)
             }
-            op if op.kind() == Kind::Source && self.stated.unit == Unit::IdleSecond => Rate::ZERO,
+            op if op.kind() == Kind::Source && self.stated.unit == Unit::IdleMillisecond => Rate::ZERO,
             Op::Input { port, .. } if self.is_undriven(port) => {
                 Rate { total: UNDRIVEN_INPUT_RATE, hottest: UNDRIVEN_INPUT_RATE }
             }

@@ -64,10 +64,11 @@ impl Program {
         }
     }
 
-    /// Returns whether an operator exchanges membership events, readiness or requests to another program with the runtime, which only
-    /// root processes do.
+    /// Returns whether only a root process can run an operator, because it exchanges membership events or readiness with the runtime, or
+    /// polls a file or another program.
     pub fn needs_root(&self, op: &Op) -> bool {
-        *op == Op::Ready || crate::ask::is_ask(op) || self.observed(op).is_some()
+        let polls = crate::ask::is_ask(op) || crate::connectors::polled(op).is_some();
+        *op == Op::Ready || polls || self.observed(op).is_some()
     }
 }
 

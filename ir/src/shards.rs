@@ -25,8 +25,8 @@ pub const COUNT: &str = "SUKI_SHARDS";
 pub(crate) const MIX: &str = "suki_mix_2";
 /// The function that divides the shards into groups, so that their initial states can differ.
 pub(crate) const GROUP: &str = "shard_group";
-/// The definition of [`GROUP`] in a program without shards.
-pub(crate) const SINGLE_GROUP: &str = "fn shard_group(_groups: u64) -> u64 { 0 }";
+/// The definition of [`GROUP`] in a program without shards, in its canonical form.
+pub(crate) const SINGLE_GROUP: &str = "fn shard_group(_groups: u64) -> u64 {\n    0\n}";
 /// The last argument of an attribute that selects [`Function::Remainder`].
 pub const REMAINDER: &str = "remainder";
 
@@ -94,6 +94,27 @@ pub(crate) fn is_freeing_join(op: &Op) -> bool {
 /// Returns whether `program` is an expansion, or a plan of one.
 pub fn is_sharded(program: &Program) -> bool {
     Function::of(program).is_some()
+}
+
+/// Returns the place of a closure or an item that refers to [`GROUP`].
+pub(crate) fn first_use_of_group(program: &Program) -> Option<Span> {
+    let closures = program.operators.iter().flat_map(|it| it.op.closures());
+    // A type of the program may have an associated function of this name.
+    let is_unqualified = |text: &str| text.match_indices(GROUP).any(|(at, _)| !text[..at].ends_with("::"));
+    let items = program.items.iter().filter(|it| it.mentions(GROUP) && is_unqualified(&it.text)).map(|it| it.span);
+    closures.filter(|it| it.mentions(GROUP) && is_unqualified(it.text())).map(Closure::span).chain(items).next()
+}
+
+/// Adds [`SINGLE_GROUP`] to a program that uses that function, unless the program defines or imports one of the same name.
+pub(crate) fn declare_group(program: &mut Program) {
+    let defines = |item: &Item| match syn::parse_str(&item.text) {
+        Ok(syn::Item::Fn(function)) => function.sig.ident == GROUP,
+        parsed => matches!(parsed, Ok(syn::Item::Use(_))),
+    };
+    if first_use_of_group(program).is_some() && !program.items.iter().filter(|it| it.text.contains(GROUP)).any(defines)
+    {
+        program.items.push(Item { text: SINGLE_GROUP.into(), span: Span::NONE });
+    }
 }
 
 /// One `#[shards(..)]`.

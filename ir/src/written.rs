@@ -109,7 +109,8 @@ impl Program {
 /// An operator of a program before the expansion of its shards.
 #[derive(Clone, Copy, Debug)]
 pub struct Authored<'a> {
-    record: &'a Record,
+    /// The record of that program.
+    pub record: &'a Record,
     /// Its number in [`Record::program`].
     pub id: OperatorId,
 }
@@ -118,11 +119,6 @@ impl Authored<'_> {
     /// Returns the name of the operator.
     pub fn name(&self) -> &'static str {
         crate::connectors::written_name(&self.record.program.operator(self.id).op)
-    }
-
-    /// Returns the operator with its arguments.
-    pub fn call(&self) -> String {
-        crate::view::call(&self.record.program, self.id)
     }
 
     /// Returns the name of its `let`, or its output.

@@ -75,8 +75,25 @@ fn the_obstacle_of_a_whole_tick_names_its_condition() {
     check("two_keys", "", rekeyed, "has no key in common");
     check(
         "ordered_tick",
-        ".arrival_order().enumerate().map(|(_, it)| it)",
+        ".arrival_order(); let _log = input.persist_to(\"log\")",
         "new.join(new.persist())",
         "reads a sequence",
     );
+}
+
+/// Only a root process pauses its sources while a receiver is slow.
+#[test]
+fn a_file_is_read_at_the_root_process() {
+    let plan = plan(
+        r#"process p; external clients;
+        #[rate(1.0)] let rows = p.read_from::<u64>(json_lines("rows.jsonl"));
+        let sums = rows.scan(|| 0u64, #[cost_ns(3_000)] |sum, row, out| { *sum ^= row; out.push((ClientId::new(0), *sum)); });
+        clients.output("sums", sums);
+        let asks = clients.input::<u64>("asks").send(p).arrival_order();
+        clients.output("answers", asks.scan(|| 0u64, #[cost_ns(3_000)] |last, (client, n), out| { out.push((client, *last)); *last = n; }));"#,
+    );
+    let (program, streams) = (plan.program(), suki_ir::infer(plan.program()).0);
+    let reader = program.operator_ids().find(|id| suki_ir::scope::polled_source(&program.operator(*id).op).is_some());
+    let at = streams[reader.expect("it has a reader").index()].at;
+    assert!(program.family(at) == at && plan.gain() > 1.5, "{program}");
 }

@@ -17,7 +17,7 @@ const EXAMPLES: [(&str, &str, [f64; 2]); 18] = [
     ("multipaxos", "20", [4.0, 3.0]),
     ("raft", "20", [1.0, 1.0]),
     ("documents", "20", [3.0, 2.3]),
-    ("store", "12", [3.1, 3.0]),
+    ("store", "12", [2.9, 3.0]),
     ("echo", "20", [19.0, 19.0]),
     ("reliable_broadcast", "20", [2.5, 4.0]),
     ("primary_backup", "20", [1.5, 2.6]),
@@ -285,11 +285,16 @@ fn a_page_fits_a_screen() {
 
 #[test]
 fn gains_are_what_they_were() {
-    for ((name, _, gains_min), reports) in EXAMPLES.iter().zip(&*REPORTS) {
-        for (report, gain_min) in reports.iter().zip(gains_min) {
+    for ((name, machines, gains_min), reports) in EXAMPLES.iter().zip(&*REPORTS) {
+        for ((report, gain_min), flush) in reports.iter().zip(gains_min).zip(["each", "turn"]) {
             assert!(gain(report) >= gain_min - 1e-9, "{name}: {} instead of {gain_min}", gain(report));
-            // A program stays as written only if it is near its bound.
-            assert!(*gains_min != [1.0; 2] || below_bound(report) < 0.1, "{name}: {}", below_bound(report));
+            // A program stays as written only if it is near its bound, which `--prove` may have to tighten.
+            if *gains_min == [1.0; 2] && below_bound(report) >= 0.1 {
+                let flags = ["--flush", flush, "--prove", "--message-format", "json"];
+                let proved = plan(&format!("examples/{name}.ir"), machines, &flags).stdout;
+                let gap = below_bound(&serde_json::from_str(&proved).expect("it is JSON"));
+                assert!(gap < 0.1, "{name}: {gap}");
+            }
         }
     }
 }

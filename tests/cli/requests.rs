@@ -3,6 +3,7 @@
 use std::iter::successors;
 use suki_driver::Options;
 use suki_ir::check::{overtaken_requests, request_paths};
+use suki_ir::dataflow::Dataflow;
 use suki_ir::{Kind, Op, OperatorId, Program};
 
 const JOBS: &str = r#"#[unique(id)] let jobs = clients.input::<Job>("jobs").send(api);"#;
@@ -183,4 +184,35 @@ fn no_operator_moves_before_the_channel_of_forwarded_requests() {
     };
     assert!(forwards_whole_requests(text));
     assert!(!forwards_whole_requests(&text.replace("#[unique(id)]", "")));
+}
+
+/// Returns the names of the readers of `jobs`, in the order in which a process serves them.
+fn served(statements: &str) -> Vec<String> {
+    let (program, errors) = suki_ir::parse(&format!("process api; external clients; {statements}"));
+    assert_eq!(errors, []);
+    let name = |id: OperatorId| program.operator(id).name.clone();
+    let jobs = program.operator_ids().find(|id| name(*id).as_deref() == Some("jobs")).expect("it has jobs");
+    let edges = &Dataflow::of(&program, &suki_ir::infer(&program).0).edges[jobs.index()];
+    edges.iter().filter_map(|edge| name(edge.reader)).collect()
+}
+
+const BRANCHES: &str = r#"let priced = jobs.filter(|(_, value)| *value > 0);
+    let waiting = jobs.map(|(id, value)| (id, value / 2));
+    clients.output("prices", waiting.join(priced).map(|(id, _)| (ClientId::new(0), id)));"#;
+
+#[test]
+fn a_second_join_does_not_undo_the_order_of_the_first() {
+    let jobs = r#"#[unique(0)] let jobs = clients.input::<(u64, u64)>("jobs").send(api).map(|(_, job)| job);"#;
+    let second = r#"let large = waiting.filter(|(_, value)| *value > 9);
+        clients.output("large", jobs.join(large).map(|(id, _)| (ClientId::new(0), id)));"#;
+    assert_eq!(served(&format!("{jobs} {BRANCHES} {second}")), ["waiting", "priced"]);
+}
+
+#[test]
+fn the_branches_of_a_recovered_log_keep_their_order_if_a_state_depends_on_it() {
+    let jobs = r#"let logged = clients.input::<(u64, u64)>("jobs").send(api).map(|(_, job)| job).persist_to("log");
+        #[unique(0)] let jobs = logged.union(api.recover::<(u64, u64)>("log"));"#;
+    let state = r#"clients.output("all", priced.union(waiting).arrival_order().enumerate().map(|(at, _)| (ClientId::new(0), at)));"#;
+    assert_eq!(served(&format!("{jobs} {BRANCHES}")), ["waiting", "priced"]);
+    assert_eq!(served(&format!("{jobs} {BRANCHES} {state}")), ["priced", "waiting"]);
 }

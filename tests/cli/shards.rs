@@ -81,6 +81,6 @@ fn the_heartbeats_of_many_shards_lower_the_prediction() {
 
 #[test]
 fn a_flag_that_gains_more_does_not_hide_the_edit() {
-    let page = summary("edit_and_flag", RAFT, &["--flush", "each", "--max-machines", "6"]);
+    let page = summary("edit_and_flag", RAFT, &["--flush", "each"]);
     assert!(page.contains("with --flush turn") && page.contains("+#[shards(60"), "{page}");
 }

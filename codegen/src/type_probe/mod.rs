@@ -93,7 +93,7 @@ const RUNTIME: &str = "pub mod suki_runtime {
             impl<P, K> QuorumUntil<P, K> {
                 pub fn default() -> Self { QuorumUntil(Vec::new()) }
                 pub fn advance(&mut self, _: P) {}
-                pub fn vote(&mut self, _: P, _: K, _: u32, _: u32) -> Option<K> { None }
+                pub fn vote(&mut self, _: P, _: K, _: u32, _: u32, _: Option<super::Repeat>) -> Option<K> { None }
             }
             #[derive(Clone, Debug)]
             pub struct JoinUntil<P, K, L, R>(Vec<(P, K, L, R)>);

@@ -66,11 +66,6 @@ impl Vocabulary {
         is_prelude || self.declares(name) || self.imported.contains(name)
     }
 
-    /// Returns whether the program declares or imports a function with this name.
-    pub(crate) fn is_function_in_scope(&self, name: &str) -> bool {
-        self.functions.contains_key(name) || self.imported.contains(name)
-    }
-
     /// Returns the type of the field at `path`, if the types on the way are known.
     pub(super) fn field_type(&self, ty: &Ty, path: &[String]) -> Option<Ty> {
         let field = |ty: Ty, name: &String| Some(self.fields_of(&ty)?.into_iter().find(|(field, _)| field == name)?.1);

@@ -48,7 +48,7 @@ fn at_root(graph: &Graph, places: &[Place], id: OperatorId) -> Option<Diagnostic
         let message =
             format!("`{}` cannot run at the helper `{}`", connectors::written_name(op), graph.location_name(at));
         Diagnostic::new(Code::WrongLocation, graph.span(id), message)
-            .label("only the root process tracks the membership, and asks other programs")
+            .label("only the root process tracks the membership, and polls files and programs")
             .help("add `.gather(..)` before it")
     })
 }

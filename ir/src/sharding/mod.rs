@@ -8,7 +8,7 @@
 //! because each shard has its own watermark. `tagging` then translates each operator.
 
 mod code;
-pub(crate) mod groups;
+mod groups;
 mod keys;
 mod released;
 mod tagging;

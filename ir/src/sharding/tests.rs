@@ -161,8 +161,16 @@ fn state_that_the_source_frees_is_freed_or_refused() {
 #[test]
 fn only_an_initial_state_can_ask_for_the_group_of_its_shard() {
     let scan = "let _y = x.arrival_order().scan(|| shard_group(2), |group, _, out| out.push(*group));";
+    let single = expanded(&format!("{} {scan}", START.replace("#[shards(4, |request| request.key)]", "")));
+    assert_eq!(crate::parse(&single.to_string()).0, single);
     assert!(!expanded(&format!("{START} {scan}")).items.iter().any(|item| item.text.contains("fn shard_group")));
-    check_error(&format!("{START} let _y = x.map(|_| shard_group(2));"), "|_| shard_group", "only the initial state");
+    check_error(
+        &format!("{START} let _y = x.map(|_| shard_group(2));"),
+        "map(|_| shard_group",
+        "only the initial state",
+    );
+    let own = "impl Request { fn shard_group() -> u64 { 1 } } let _y = x.map(|_| Request::shard_group());";
+    expanded(&format!("{START} {own}"));
     let indirect = "fn first() -> u64 { shard_group(2) }";
     check_error(
         &format!("{START} {indirect} {}", scan.replace("shard_group(2)", "first()")),

@@ -31,8 +31,12 @@ pub(super) fn replace(program: &mut Program, edition: Edition) -> Result<Vec<Ope
         let (state, step) = match (&operator.op, edition) {
             (Op::Quorum { key, members, .. }, _) => {
                 distinct.push(id);
-                let count = if edition == Edition::Released { released::count_votes } else { count_votes };
-                ("QuorumUntil", count(&Parts::of(key).applied("&suki_vote"), &position, *members))
+                let key = Parts::of(key).applied("&suki_vote");
+                let step = match edition {
+                    Edition::Current => count_votes(&key, &position, *members, &repeated_vote(program, id)),
+                    Edition::Released => released::count_votes(&key, &position, *members),
+                };
+                ("QuorumUntil", step)
             }
             (_, Edition::Released) => ("JoinUntil", released::match_pairs(&position)),
             (_, Edition::Current) => ("JoinUntil", match_pairs(&position, repeats(program, id))),
@@ -77,19 +81,29 @@ pub(super) fn replace(program: &mut Program, edition: Edition) -> Result<Vec<Ope
 
 const ADVANCE: &str = "if let Some(suki_low) = suki_watermark { suki_state.advance(suki_low); }";
 
-fn count_votes(key: &str, position: &str, members: u32) -> String {
+fn count_votes(key: &str, position: &str, members: u32, repeat: &str) -> String {
     format!(
         "|suki_state, (suki_vote, suki_watermark), suki_out| {{
             {ADVANCE}
             if let Some((suki_member, suki_vote)) = suki_vote {{
                 let suki_key = {key};
                 let suki_position = {position};
-                if let Some(suki_key) = suki_state.vote(suki_position, suki_key, suki_member.index(), {members}) {{
+                if let Some(suki_key) = suki_state.vote(suki_position, suki_key, suki_member.index(), {members}, {repeat}) {{
                     suki_out.push(suki_key);
                 }}
             }}
         }}"
     )
+}
+
+/// Returns the expression with the meaning of a member's second vote. It is `None` unless the quorum frees its keys.
+///
+/// A quorum whose members may vote again retains its keys, because later operators of the expansion would not expect copies.
+fn repeated_vote(program: &Program, quorum: OperatorId) -> String {
+    match operators_that_free(program)[quorum.index()] && !streams_with_copies(program)[quorum.index()] {
+        true => format!("Some({REPEAT}::Violation({:?}))", statement_name(program, quorum)),
+        false => "None".into(),
+    }
 }
 
 fn match_pairs(position: &str, [left_repeat, right_repeat]: [String; 2]) -> String {

@@ -99,7 +99,7 @@ pub fn parse(text: &str) -> (Program, Vec<Diagnostic>) {
 pub(crate) fn parsed(sources: &mut Sources, load: &mut Load) -> Read {
     on_a_stack(|| {
         let mut read = reader::Reader::default().read(sources, load);
-        crate::sharding::groups::declare(&mut read.program);
+        crate::shards::declare_group(&mut read.program);
         read
     })
 }

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use suki_cost_model::{Estimate, role_includes};
 use suki_ir::compare::twins;
 use suki_ir::shards::is_sharded;
-use suki_ir::view::Picture;
+use suki_ir::view::{self, Picture};
 use suki_ir::written::Authored;
 use suki_ir::{Kind, LocationId, LocationKind, OperatorId, Program};
 use suki_optimizer::alternatives::{
@@ -97,7 +97,7 @@ pub fn placed(plan: &CheckedPlan, place: Option<&str>) -> Result<Vec<Placed>, Un
 /// Returns an operator of the plan and its statement in words. Those of an expansion are the words of the author.
 fn described(picture: &Picture, id: OperatorId, authored: Option<Authored<'_>>) -> (String, String) {
     let own = || (picture.calls[id.index()].clone(), picture.cards[picture.card_of[id.index()]].title.clone());
-    authored.map_or_else(own, |it| (it.call(), it.statement()))
+    authored.map_or_else(own, |it| (view::call(&it.record.program, it.id), it.statement()))
 }
 
 /// Returns the name of the rule that places an operator of the plan.

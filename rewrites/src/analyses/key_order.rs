@@ -56,6 +56,11 @@ impl KeyOrders {
         self.in_place.contains(&stream)
     }
 
+    /// Returns whether the `key_by` of an `ordered_by` yields `stream`.
+    pub(crate) fn is_key_by(&self, stream: Id) -> bool {
+        self.values.contains_key(&stream)
+    }
+
     /// Returns whether a stream must be read in the process that computes it.
     pub(crate) fn is_unmoved(&self, stream: Id) -> bool {
         self.unmoved.contains(&stream)

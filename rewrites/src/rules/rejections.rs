@@ -25,13 +25,17 @@ impl Encoded {
         let outside = || program.operator_ids().filter(|id| !self.is_inside[id.index()] && self.is_needed(*id));
         outside().flat_map(|id| self.view().classes_of(id)).for_each(|stream| self.probe(stream));
         let partitioned: FxHashSet<Id> = space.sites.iter().filter(is_partitioned).map(|site| site.stream).collect();
+        let is_by_key = |site: &&Site| is_partitioned(site) && matches!(site.place.distribution, Distribution::Hash(_));
+        let by_key: FxHashSet<Id> = space.sites.iter().filter(is_by_key).map(|site| site.stream).collect();
         let mut recorded: Vec<(Id, Rejection)> = self.progress.rejected.borrow().iter().copied().collect();
         // A rule may reject one key, and accept another.
         recorded.retain(|(stream, reason)| reason.is_about_channel() || !partitioned.contains(stream));
-        // The operators before an `ordered_by` need no channel if they can run at the partitions of their `scan`.
-        let runs_with_scan = |stream: &Id| partitioned.contains(stream) && self.settled.key_orders.is_unmoved(*stream);
+        // An `ordered_by` needs no channel between its two operators, nor before them if it can run at the partitions of its `scan`.
+        let orders = &self.settled.key_orders;
+        let needs_no_channel =
+            |stream: Id| orders.is_key_by(stream) || partitioned.contains(&stream) && orders.is_unmoved(stream);
         recorded.retain(|(stream, reason)| {
-            *reason != Rejection::Promise(Condition::SenderOrder) || !runs_with_scan(stream)
+            *reason != Rejection::Promise(Condition::SenderOrder) || !needs_no_channel(*stream)
         });
         recorded.sort_unstable();
         let recorded_for = |stream: Id| {
@@ -46,7 +50,16 @@ impl Encoded {
             _ => false,
         };
         let foremost = |id: OperatorId| {
-            let order = self.order_observer(readers, id).map(|observer| Rejection::Order { observer });
+            // A `scan` whose results have their key can stay at its partitions, and so can a reader with that key.
+            let follows = |observer: &OperatorId| {
+                let is_in = |classes: &FxHashSet<Id>, id| self.class(id).is_some_and(|it| classes.contains(&it));
+                let is_scan = |id| matches!(program.operator(id).op, Op::Scan { .. });
+                is_scan(id) && is_scan(*observer) && is_in(&by_key, id) && is_in(&partitioned, *observer)
+            };
+            let order = self
+                .order_observer(readers, id)
+                .filter(|it| !follows(it))
+                .map(|observer| Rejection::Order { observer });
             let applies = |reason: &Rejection| match reason {
                 // A barrier can share this state. Its rare events or its results have the real reason.
                 Rejection::State

@@ -91,7 +91,7 @@ impl Members for Many {
 pub struct Quorum<K, V = u64> {
     pub(super) votes: HashMap<K, V>,
     pub(super) wanted: u32,
-    members: u32,
+    pub(super) members: u32,
     /// The keys whose positions were the highest so far when they arrived. These are not in `votes`, and are never hashed.
     #[cfg_attr(feature = "durable", serde(skip, default = "Window::default"))]
     window: Window<(K, V)>,

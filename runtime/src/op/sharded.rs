@@ -7,6 +7,7 @@
 use super::quorum::Members;
 use super::unique_join::Side;
 use super::{Forget, Join, Many, Quorum, Repeat, UniqueJoin, Until, Voters};
+use foldhash::HashMap;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::collections::BTreeMap;
 use std::hash::{Hash, Hasher};
@@ -29,6 +30,20 @@ impl<P, K: Eq> Eq for Positioned<P, K> {}
 impl<P, K: Hash> Hash for Positioned<P, K> {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
         self.key.hash(hasher);
+    }
+}
+
+/// Removes the entry with the key of `at`, if it is below the watermark or `is_finished`.
+///
+/// [`Until`] frees such entries only from time to time, and a snapshot does not record when. They must therefore never be found.
+fn remove_expired<P: Ord + Clone, K: Hash + Eq, V>(
+    entries: &mut HashMap<Positioned<P, K>, V>,
+    at: &Positioned<P, K>,
+    low: &Until<P>,
+    is_finished: impl Fn(&V) -> bool,
+) {
+    if entries.get_key_value(at).is_some_and(|(first, entry)| !low.passes(&first.position) || is_finished(entry)) {
+        entries.remove(at);
     }
 }
 
@@ -59,7 +74,7 @@ pub struct QuorumUntil<P, K> {
 
 impl<P: Clone, K: Hash + Eq + Clone> Default for QuorumUntil<P, K> {
     fn default() -> Self {
-        // Only the watermark frees a key, so the number of members does not matter.
+        // Each vote sets these numbers.
         Self { low: Until::default(), votes: Quorum::new(1, u32::MAX) }
     }
 }
@@ -71,12 +86,18 @@ impl<P: Ord + Clone, K: Hash + Eq + Clone> QuorumUntil<P, K> {
     }
 
     /// Counts the vote of a member, unless its position is below the watermark. Returns the key if it now has `wanted` votes.
-    pub fn vote(&mut self, position: P, key: K, member: u32, wanted: u32) -> Option<K> {
+    ///
+    /// With the meaning of a `repeat`, these are the votes of all members, and the key is then freed.
+    pub fn vote(&mut self, position: P, key: K, member: u32, wanted: u32, repeat: Option<Repeat<'_>>) -> Option<K> {
         if !self.low.passes(&position) {
             return None;
         }
+        let at = Positioned { position, key };
+        // Release 0.1.7 has stored complete keys too.
+        remove_expired(&mut self.votes.votes, &at, &self.low, |voters| repeat.is_some() && voters.count() >= wanted);
         self.votes.wanted = wanted;
-        self.votes.vote(Positioned { position, key }, member).map(|at| at.key)
+        self.votes.members = if repeat.is_some() { wanted } else { u32::MAX };
+        self.votes.vote_at(&(), at, member, repeat, |_| {}).map(|at| at.key)
     }
 }
 
@@ -164,7 +185,7 @@ impl<P: Ord + Clone, K: Hash + Eq + Clone, L: Clone, R: Clone> JoinUntil<P, K, L
 
     /// Adds an element to the left side, unless its position is below the watermark, and returns its pairs.
     pub fn left(&mut self, position: P, key: K, left: L, repeat: Option<Repeat<'_>>) -> Vec<(K, (L, R))> {
-        let at = Positioned { position, key };
+        let at = self.without_expired(Positioned { position, key });
         let mut freed = None;
         match repeat {
             _ if !self.low.passes(&at.position) => {}
@@ -176,7 +197,7 @@ impl<P: Ord + Clone, K: Hash + Eq + Clone, L: Clone, R: Clone> JoinUntil<P, K, L
 
     /// Adds an element to the right side, unless its position is below the watermark, and returns its pairs.
     pub fn right(&mut self, position: P, key: K, right: R, repeat: Option<Repeat<'_>>) -> Vec<(K, (L, R))> {
-        let at = Positioned { position, key };
+        let at = self.without_expired(Positioned { position, key });
         let mut freed = None;
         match repeat {
             _ if !self.low.passes(&at.position) => {}
@@ -184,6 +205,12 @@ impl<P: Ord + Clone, K: Hash + Eq + Clone, L: Clone, R: Clone> JoinUntil<P, K, L
             None => self.tables.all.right(at, right),
         }
         self.pairs(freed)
+    }
+
+    fn without_expired(&mut self, at: Positioned<P, K>) -> Positioned<P, K> {
+        remove_expired(&mut self.tables.all.sides, &at, &self.low, |_| false);
+        remove_expired(&mut self.tables.unmatched.open, &at, &self.low, |_| false);
+        at
     }
 
     fn pairs(&mut self, freed: Option<(Positioned<P, K>, (L, R))>) -> Vec<(K, (L, R))> {
@@ -244,7 +271,7 @@ mod tests {
     #[test]
     fn equal_keys_at_different_positions_are_one_key() {
         let mut seen = QuorumUntil::default();
-        let votes = [(1, 71), (2, 71), (3, 72)].map(|(position, key)| seen.vote(position, key, 0, 1));
+        let votes = [(1, 71), (2, 71), (3, 72)].map(|(position, key)| seen.vote(position, key, 0, 1, None));
         assert_eq!(votes, [Some(71), None, Some(72)]);
         let mut join = JoinUntil::default();
         assert_eq!([join.left(1, 71, 'a', None), join.right(2, 71, 'B', None)], [vec![], vec![(71, ('a', 'B'))]]);
@@ -252,24 +279,45 @@ mod tests {
 
     #[test]
     fn the_watermark_frees_keys_and_ignores_later_elements() {
-        let (mut quorum, mut join) = (QuorumUntil::default(), JoinUntil::<_, _, _, ()>::default());
+        let mut quorum = QuorumUntil::default();
+        let mut join = JoinUntil::<_, _, _, ()>::default();
         for slot in 0..100 {
-            quorum.vote(slot, slot, 0, 2);
+            quorum.vote(slot, slot, 0, 2, None);
             join.left(slot, slot, (), UNIQUE.filter(|_| slot % 2 == 0));
         }
         quorum.advance(99);
         join.advance(99);
-        assert_eq!([quorum.vote(98, 98, 1, 1), quorum.vote(99, 99, 1, 2)], [None, Some(99)]);
+        assert_eq!([quorum.vote(98, 98, 1, 1, None), quorum.vote(99, 99, 1, 2, None)], [None, Some(99)]);
         assert_eq!([join.right(98, 98, (), UNIQUE).len(), join.right(99, 99, (), None).len()], [0, 1]);
         assert_eq!([quorum.votes.entries().count(), join.tables.keys()], [1, 1]);
+    }
+
+    #[test]
+    fn an_entry_below_the_watermark_is_not_found_before_it_is_freed() {
+        let mut seen = QuorumUntil::default();
+        let mut join = JoinUntil::default();
+        seen.vote(1, 71, 0, 1, None);
+        join.left(1, 71, 'a', None);
+        seen.advance(2);
+        join.advance(2);
+        assert_eq!((seen.vote(2, 71, 0, 1, None), join.right(2, 71, 'B', None)), (Some(71), vec![]));
+    }
+
+    #[test]
+    fn a_quorum_of_all_members_frees_its_key_and_reports_a_second_vote() {
+        let stored: Stored<u64, u64, Vec<u32>> = (None, [((7, 7), vec![0, 1])].into());
+        let mut quorum: QuorumUntil<u64, u64> = loaded(&stored);
+        let votes = [0, 0, 1, 0, 1].map(|member| quorum.vote(7, 7, member, 2, UNIQUE));
+        assert_eq!(votes, [None, None, Some(7), None, Some(7)]);
+        assert_eq!((violation::take().remove("replies"), quorum.votes.keys()), (Some(1), 0));
     }
 
     #[test]
     fn stored_votes_continue() {
         let stored: Stored<u64, u64, Vec<u32>> = (Some(4), [((5, 50), vec![0, 70]), ((6, 60), vec![1])].into());
         let mut quorum: QuorumUntil<u64, u64> = loaded(&stored);
-        let votes =
-            [(3, 30, 0), (5, 50, 70), (5, 50, 2)].map(|(position, key, member)| quorum.vote(position, key, member, 3));
+        let votes = [(3, 30, 0), (5, 50, 70), (5, 50, 2)]
+            .map(|(position, key, member)| quorum.vote(position, key, member, 3, None));
         assert_eq!(votes, [None, None, Some(50)]);
     }
 

@@ -72,7 +72,7 @@ impl Reader<'_> {
             }
             Expr::Range(Some(start), Some(end), is_closed) => {
                 self.combine(&[start, end], path, &|bounds| match bounds[..] {
-                    [Value::Number(start), Value::Number(end)] if start <= end && end - start <= RANGE_MAX => {
+                    [Value::Number(start), Value::Number(end)] if start <= end && end - start <= self.range_max() => {
                         let count = (end - start) as u32 + u32::from(*is_closed);
                         Value::List(vec![(Value::Index(count), count)])
                     }
@@ -120,6 +120,11 @@ impl Reader<'_> {
                 path.yields(Value::Unknown)
             }
         }
+    }
+
+    /// Returns the length up to which a range counts exactly. Each timer event is copied for all shards, however many there are.
+    fn range_max(&self) -> u64 {
+        self.items.vocabulary.constants.get(suki_ir::shards::COUNT).map_or(RANGE_MAX, |shards| RANGE_MAX.max(*shards))
     }
 
     /// Returns the value of a variable, a constant or a variant without fields.
