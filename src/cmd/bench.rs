@@ -180,7 +180,7 @@ impl<'a> Bench<'a> {
 
     /// Counts the rates of the plan that `--plan` names, if those of the source were counted. It keeps the source's CPU times.
     fn count_supplied_rates(&mut self) -> Result<(), Problem> {
-        let is_counted = self.file.is_counted && self.args.kept_plan().is_none() && self.rust.is_none();
+        let is_counted = self.file.is_counted && self.rust.is_none();
         let (Some(supplied), Some(path), true) = (&mut self.supplied, &self.args.plan, is_counted) else {
             return Ok(());
         };

@@ -52,7 +52,7 @@ fn a_channel_from_a_location_to_itself_never_improves_a_plan() {
 
 #[test]
 fn ordered_channels_are_routed_by_shard_without_an_exchange() {
-    let plan = plan(include_str!("programs/primary_backup_shards.ir"));
+    let plan = plan(include_str!("../../benches/spellings/ordered.ir"));
     let has_exchange = plan.program().operators.iter().any(|it| matches!(it.op, Op::Exchange { .. }));
     assert!(!has_exchange && plan.gain() > 8.0, "{}", plan.program());
 }

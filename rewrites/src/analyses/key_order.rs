@@ -61,9 +61,9 @@ impl KeyOrders {
         self.values.contains_key(&stream)
     }
 
-    /// Returns whether a stream must be read in the process that computes it.
-    pub(crate) fn is_unmoved(&self, stream: Id) -> bool {
-        self.unmoved.contains(&stream)
+    /// Returns whether an `ordered_by` restricts the places or the keys of a stream.
+    pub(crate) fn restricts(&self, stream: Id) -> bool {
+        self.unmoved.contains(&stream) || self.kept.contains_key(&stream)
     }
 
     /// Returns whether a demand partitions the `key_by` of an `ordered_by` by a field of the elements that its key determines.

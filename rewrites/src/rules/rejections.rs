@@ -30,13 +30,12 @@ impl Encoded {
         let mut recorded: Vec<(Id, Rejection)> = self.progress.rejected.borrow().iter().copied().collect();
         // A rule may reject one key, and accept another.
         recorded.retain(|(stream, reason)| reason.is_about_channel() || !partitioned.contains(stream));
-        // An `ordered_by` needs no channel between its two operators, nor before them if it can run at the partitions of its `scan`.
+        // An `ordered_by` is no obstacle between its two operators, nor for a stream that can be partitioned by its key.
         let orders = &self.settled.key_orders;
-        let needs_no_channel =
-            |stream: Id| orders.is_key_by(stream) || partitioned.contains(&stream) && orders.is_unmoved(stream);
-        recorded.retain(|(stream, reason)| {
-            *reason != Rejection::Promise(Condition::SenderOrder) || !needs_no_channel(*stream)
-        });
+        let is_harmless =
+            |stream: Id| orders.is_key_by(stream) || partitioned.contains(&stream) && orders.restricts(stream);
+        recorded
+            .retain(|(stream, reason)| *reason != Rejection::Promise(Condition::SenderOrder) || !is_harmless(*stream));
         recorded.sort_unstable();
         let recorded_for = |stream: Id| {
             let first = recorded.partition_point(|(other, _)| *other < stream);
