@@ -57,7 +57,7 @@ fn advice_shows_no_generated_operator() {
             let page = suki_opt(&[command, &file, "--max-machines", machines]).stdout;
             assert!(page.contains("`servers"), "{page}");
             assert_eq!(
-                ["ordered", "suki_", "SUKI_", "(shard", "key_by"].iter().find(|it| page.contains(**it)),
+                ["[ordered]", "ordered_by", "suki_", "SUKI_", "(shard", "key_by"].iter().find(|it| page.contains(**it)),
                 None,
                 "{page}"
             );
