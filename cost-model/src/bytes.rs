@@ -3,7 +3,7 @@
 use crate::Rate;
 use crate::annotations::{Annotations, keeps_elements};
 use crate::cases::{Case, Traffic};
-use crate::limits::{RESTATED_STEPS, TYPE_DEPTH_MAX, UNKNOWN_BYTES};
+use crate::limits::{CYCLE_SIZE_PASSES, RESTATED_STEPS, TYPE_DEPTH_MAX, UNKNOWN_BYTES};
 use std::cell::RefCell;
 use std::collections::HashMap;
 use suki_ir::check::Vocabulary;
@@ -136,7 +136,13 @@ pub(crate) fn sizes(
     let mut sizes = vec![UNKNOWN; program.operators.len()];
     // The bytes by which the payloads of each result exceed their default size.
     let mut excess = vec![0.0; program.operators.len()];
-    for i in order.iter().flatten().copied() {
+    // In a cycle, a stated size also reaches the operators that come before it in the text.
+    let passes = |component: &[usize]| match component.len() > 1 && component.iter().any(|i| stated.bytes[*i].is_some())
+    {
+        true => CYCLE_SIZE_PASSES,
+        false => 1,
+    };
+    for i in order.iter().flat_map(|component| component.repeat(passes(component))) {
         let operator = &program.operators[i];
         let own = size(vocabulary, &streams[i].element);
         let weighted = by_cases(vocabulary, traffic, OperatorId::new(i), &streams[i]);
@@ -258,6 +264,20 @@ mod tests {
         assert_eq!(bytes("map(|(c, text)| (text, c)).map(|(text, c)| (c, (1u32, text)))"), 1012.0);
         assert_eq!(bytes("map(|(c, _)| (c, 1u32))"), 12.0);
         assert_eq!(bytes("flat_map(|(c, text)| -> Vec<(ClientId, String)> { vec![(c, text)] })"), 8.0 + UNKNOWN_BYTES);
+    }
+
+    #[test]
+    fn a_size_in_a_cycle_does_not_depend_on_the_order_of_the_text() {
+        let stated = "#[bytes(1000)] #[rate(1.0)] let texts: (u64, String) = input.union(back);";
+        let swapped =
+            "let swapped = texts.map(|(n, text)| (text, n)); let back = swapped.map(|(text, n)| (n, text)).send(p);";
+        for [first, second] in [[stated, swapped], [swapped, stated]] {
+            let fixture = Fixture::of(&format!(
+                r#"process p; external clients; let input = clients.input::<(u64, String)>("in").send(p).map(|(_, it)| it);
+                {first} {second} clients.output("out", back.map(|(n, _)| (ClientId::new(0), n)));"#
+            ));
+            assert_eq!(fixture.rates().bytes[fixture.id("swapped").index()], 1000.0, "{first}");
+        }
     }
 
     #[test]

@@ -58,3 +58,5 @@ pub const LOOP_ROUNDS: f64 = 10.0;
 pub(crate) const KEY_VALUES_MAX: u64 = 1_000;
 /// The largest share of a machine that the model gives to timers and wake-ups, so that some throughput remains.
 pub(crate) const FIXED_SHARE_MAX: f64 = 0.99;
+/// The number of passes over a cycle that has a stated size. Each carries it one more step against the order of the text.
+pub(crate) const CYCLE_SIZE_PASSES: usize = 3;

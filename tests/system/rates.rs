@@ -112,3 +112,22 @@ fn multipaxos_in_rust_gets_proxy_leaders_without_declared_rates() {
     assert!(plan.lines().any(is_proxy), "{plan}");
     program.run(&["simulate", "--seeds", "5"]).succeeds();
 }
+
+/// Raft repairs a reordered message with a long one, which real connections never cause. Its heartbeats flow without requests.
+#[test]
+#[ignore = "slow: builds its own programs"]
+fn the_counts_of_raft_are_those_of_ordered_connections() {
+    let raft = include_str!("../../examples/raft.ir");
+    let report = |text: &str, rates: &str| {
+        succeeded("counted_raft", text, &format!("plan --rates {rates} --message-format json")).json()
+    };
+    let throughput = |report: &Value| report["before"]["throughput_per_s"].as_f64().expect("it is finite");
+    let ratio = throughput(&report(raft, "counted")) / throughput(&report(raft, "derived"));
+    assert!((0.8..1.25).contains(&ratio), "{ratio}");
+
+    let [few, many] = ["60", "2048"].map(|shards| {
+        let text = crate::support::sharded_raft(raft).replace("#[shards(60,", &format!("#[shards({shards},"));
+        succeeded("counted_raft", &text, "plan --rates counted --max-machines 3").stdout.contains("timers take")
+    });
+    assert_eq!((few, many), (false, true));
+}

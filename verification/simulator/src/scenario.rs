@@ -52,6 +52,8 @@ pub struct LastingPartition {
 pub struct Scenario {
     /// The largest additional delay of most messages, above [`LATENCY_MIN_US`].
     pub jitter_us: u32,
+    /// Whether every channel keeps its order, as a real connection does, although the program does not rely on that.
+    pub keeps_order: bool,
     /// Of 1,000 messages, how many are delayed by up to `tail_us` more.
     pub tail_permille: u32,
     /// The largest extra delay of these.
@@ -151,6 +153,7 @@ impl Scenario {
         let (places, clients) = (topology.places.len(), 10);
         Scenario {
             jitter_us: BASE_JITTER_US,
+            keeps_order: true,
             sync_us: 100,
             clock_permille: vec![1_000; places],
             clients,

@@ -23,6 +23,8 @@ where
 {
     count::begin();
     let mut simulation = Simulation::new(setting, spec, record, &|_| Scenario::steady(setting.topology));
+    // Real processes reorder nothing. A protocol would repair each gap with more and larger messages.
+    crate::open_order::end_simulation();
     simulation.begin()?;
     // The first answer of each client is not counted, because it may wait for an election.
     simulation.await_answers(Oracle::Lost)?;

@@ -128,7 +128,7 @@ where
         let lag_us = self.scenario.channel_lag_us.get(channel).filter(|_| !self.faults_have_ended());
         let lag_us = lag_us.map_or(0, |lag_us| u64::from(self.record.choices.below(*lag_us)));
         let at_us = up_us.unwrap_or(self.now_us) + self.delay_us(message.to) + lag_us;
-        if self.setting.simulated.ordered[channel] {
+        if self.setting.simulated.ordered[channel] || self.scenario.keeps_order {
             let (stream, at_us) = self.network.insert_ordered(message, at_us);
             self.event_queue.push(at_us, Event::OrderedArrival(stream));
         } else {
