@@ -215,4 +215,6 @@ fn the_branches_of_a_recovered_log_keep_their_order_if_a_state_depends_on_it() {
     let state = r#"clients.output("all", priced.union(waiting).arrival_order().enumerate().map(|(at, _)| (ClientId::new(0), at)));"#;
     assert_eq!(served(&format!("{jobs} {BRANCHES}")), ["waiting", "priced"]);
     assert_eq!(served(&format!("{jobs} {BRANCHES} {state}")), ["priced", "waiting"]);
+    let other = format!("let first = jobs.filter(|(id, _)| *id > 9); {BRANCHES} {}", state.replace("waiting", "first"));
+    assert_eq!(served(&format!("{jobs} {other}")), ["first", "waiting", "priced"]);
 }

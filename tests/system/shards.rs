@@ -192,11 +192,11 @@ fn keys_of_every_kind_spread_and_refute_an_invariant_that_spans_them() {
         ("u128", "(*n as u128) << 64"),
         ("String", "format!(\"user-{n}\")"),
         ("(u32, String)", "(7, n.to_string())"),
-        ("Nested", "Nested { id: Id { raw: *n << 22 }, is_new: true }"),
+        ("Nested", "Nested { id: Id { raw: *n << 22 }, region: 3 }"),
     ];
     for (ty, key) in kinds {
         let text = format!(
-            r#"struct Id {{ raw: u64 }} struct Nested {{ id: Id, is_new: bool }} process p; external clients;
+            r#"struct Id {{ raw: u64 }} struct Nested {{ id: Id, region: u8 }} process p; external clients;
             #[shards(8, |n| -> {ty} {{ {key} }})] let requests = clients.input::<u64>("in").send(p);
             let replies: (ClientId, (u64, u64, u64)) = requests.arrival_order()
                 .scan(|| (Vec::<u64>::new(), shard_group(2)), |(log, group), (client, n), out| {{
@@ -251,6 +251,27 @@ fn data_of_0_1_7_keeps_its_shards_and_its_open_votes() {
     let expired = [("votes", "[0, 4]"), ("votes", "[1, 4]"), ("votes", "[2, 4]")];
     assert_eq!(play(&[&expired[..], &[("votes", "[1, 5]"), ("votes", "[2, 5]")]].concat()), ["5".into()].into());
     assert_eq!(play(&[("payments", r#"{"id": 3, "cents": 31}"#)]), ["[3,[30,31]]".into()].into());
+}
+
+/// Clients route these requests by their shard, which no other channel of the plan shows.
+#[test]
+#[ignore = "slow: builds its own programs"]
+fn the_state_behind_an_ordered_input_migrates_between_plans() {
+    let text = r#"process p; external clients;
+        #[shards(60, |add| add.0)] let adds = clients.input::<(u64, u64)>("adds").send(p);
+        let totals: (ClientId, (u64, u64)) = adds.arrival_order()
+            .scan(|| 0u64, #[cost_ns(20_000)] |total, (client, add), out| { *total += add.1; out.push((client, (add.0, *total))); });
+        clients.output("totals", totals.unordered());"#;
+    let file = scratch("shards_migrated.ir", text).display().to_string();
+    let data = tempfile::tempdir().expect("a directory");
+    // These keys are in different shards.
+    let script = String::from_iter((0..4).map(|key| format!("{{\"port\": \"adds\", \"value\": [{key}, 1]}}\n")));
+    for (total, machines) in (1..).zip(["1", "3", "4", "1"]) {
+        let mut command = cached(&["run", &file, "--build", "dev", "--max-machines", machines, "--data"]);
+        let done = run(command.arg(data.path()).arg("--script").arg(scratch("shards_migrated.jsonl", &script)));
+        let value = |line| serde_json::from_str::<serde_json::Value>(line).expect("it is JSON")["value"][1].as_u64();
+        assert_eq!(Vec::from_iter(done.stdout.lines().map(value)), [Some(total); 4], "{machines} machines: {done:?}");
+    }
 }
 
 fn check_simulation(file: &str) {

@@ -32,7 +32,7 @@ const SOUND_DEFAULTS: [(&str, &[&str]); 3] = [
             "verification/src/states.rs::unmatched",
             "ir/src/check/bound.rs::redundant_uniques",
             "ir/src/check/connector.rs::lines",
-            "ir/src/check/request_order.rs::keeps_textual_order",
+            "ir/src/check/request_order.rs::order_of_replay",
             "ir/src/check/request_order.rs::ranks",
             "rewrites/src/analyses/facts.rs::logical_facts",
             "rewrites/src/analyses/ticks/split.rs::candidates",

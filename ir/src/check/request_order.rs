@@ -21,8 +21,6 @@ struct BranchRank {
 }
 
 /// Returns for each pair of a fork and a reader that must wait for other readers a number, by which the readers are sorted.
-///
-/// The forks of a recovered log are left out if they [keep the order of the text](keeps_textual_order).
 pub(crate) fn late_branches(program: &Program) -> BTreeMap<(OperatorId, OperatorId), usize> {
     let mut paths: BTreeMap<OperatorId, BTreeSet<OperatorId>> = BTreeMap::new();
     request_paths(program).into_iter().for_each(|path| paths.entry(path.join).or_default().extend(path.streams));
@@ -41,7 +39,11 @@ pub(crate) fn late_branches(program: &Program) -> BTreeMap<(OperatorId, Operator
         }
     }
     let mut late = BTreeMap::new();
-    for (fork, pairs) in orders.into_iter().filter(|(fork, _)| !keeps_textual_order(program, *fork)) {
+    for (fork, mut pairs) in orders {
+        for [earlier, later] in order_of_replay(program, fork) {
+            pairs.remove(&[later, earlier]);
+            pairs.insert([earlier, later]);
+        }
         let before =
             |reader: OperatorId| pairs.iter().filter(move |[_, later]| *later == reader).map(|[earlier, _]| *earlier);
         // A reader has more ancestors than each reader before it. Readers on a cycle have equally many, so the text decides.
@@ -50,18 +52,26 @@ pub(crate) fn late_branches(program: &Program) -> BTreeMap<(OperatorId, Operator
     late
 }
 
-/// Returns whether a fork has the elements of a recovered log, and two of its stateless branches reach an operator that fixes their order.
-fn keeps_textual_order(program: &Program, fork: OperatorId) -> bool {
-    let (op, readers) = (|id: OperatorId| &program.operator(id).op, program.consumers());
-    let fixes_order = |id: &OperatorId| matches!(op(*id), Op::ArrivalOrder | Op::Batch(_)) || is_write(op(*id));
+/// Lists the pairs of readers that keep the order of the text, because they bring the elements of a recovered log to one operator that
+/// fixes their order.
+fn order_of_replay(program: &Program, fork: OperatorId) -> Vec<[OperatorId; 2]> {
+    let op = |id: OperatorId| &program.operator(id).op;
     let passes_on = |id: OperatorId| matches!(op(id).kind(), Kind::Stateless | Kind::Effect);
-    let observers = |reader: &OperatorId| {
-        let behind = reached([*reader], |id| if passes_on(id) { readers[id.index()].clone() } else { Vec::new() });
-        behind.into_iter().filter(fixes_order)
+    if !upstream(program, fork, passes_on)
+        .iter()
+        .any(|id| op(*id).recovers().is_some() || matches!(op(*id), Op::PersistTo { .. }))
+    {
+        return Vec::new();
+    }
+    let consumers = program.consumers();
+    let observers = |reader: OperatorId| {
+        let mut behind = reached([reader], |id| if passes_on(id) { consumers[id.index()].clone() } else { Vec::new() });
+        behind.retain(|id| matches!(op(*id), Op::ArrivalOrder | Op::Batch(_)) || is_write(op(*id)));
+        behind
     };
-    let mut seen = BTreeSet::new();
-    upstream(program, fork, |id| op(id).kind() != Kind::Hop).iter().any(|id| op(*id).recovers().is_some())
-        && readers[fork.index()].iter().flat_map(observers).any(|id| !seen.insert(id))
+    let readers = &consumers[fork.index()];
+    let pairs = readers.iter().flat_map(|earlier| readers.iter().map(move |later| [*earlier, *later]));
+    pairs.filter(|[earlier, later]| earlier < later && !observers(*earlier).is_disjoint(&observers(*later))).collect()
 }
 
 /// Ranks the operators that lead to `join` without a channel. `paths` has the streams from its forks.

@@ -16,9 +16,6 @@ pub struct Remainder {
     pub chosen: OperatorId,
 }
 
-/// The number of operators that are visited before the search gives up. Each path through a diamond counts.
-const VISITS_MAX: usize = 1_000;
-
 /// Returns the remainder that a `defer_tick` carries, if it is one.
 pub fn remainder(source: &Program, streams: &[Stream], subset: &Subset, defer: OperatorId) -> Option<Remainder> {
     let reader = Reader { source, streams, subset };
@@ -73,8 +70,13 @@ impl Reader<'_> {
     fn reads_only_group(&self, keys: OperatorId, all: OperatorId, group: &Value) -> bool {
         let first = Value::Element.field("0");
         let mut open = vec![(keys, Value::Element)];
-        for _ in 0..VISITS_MAX {
-            let Some((id, key)) = open.pop() else { return true };
+        let mut seen = Vec::new();
+        while let Some(visit) = open.pop() {
+            if seen.contains(&visit) {
+                continue;
+            }
+            seen.push(visit.clone());
+            let (id, key) = visit;
             let (operator, stream) = (self.source.operator(id), &self.streams[id.index()]);
             let before = match &operator.op {
                 _ if id == all => (key == *group).then(Vec::new),
@@ -91,6 +93,6 @@ impl Reader<'_> {
             let Some(before) = before else { return false };
             open.extend(operator.inputs.iter().copied().zip(before));
         }
-        false
+        true
     }
 }

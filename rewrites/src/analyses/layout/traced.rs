@@ -84,8 +84,13 @@ impl Tracer<'_> {
     /// Follows a key of the output of the stateless operator `id` to its input.
     pub(super) fn before_stage(&self, traced: &Traced, id: OperatorId) -> Option<Traced> {
         let (stage, input) = (&self.plan.operator(id).op, self.input(id));
-        if let Op::KeyBy(computed) = stage {
-            let group = Traced::of(&Key::Closure(computed.clone()));
+        let computed = match stage {
+            Op::KeyBy(key) => Some(key.clone()),
+            Op::Map(map) => crate::analyses::lineage::tag_of(map),
+            _ => None,
+        };
+        if let Some(computed) = computed {
+            let group = Traced::of(&Key::Closure(computed));
             return match self.value(traced, id) == Value::Element.field("0") {
                 true => Some(group),
                 false => traced.over(&Value::tuple(vec![self.value(&group, input), Value::Element])),

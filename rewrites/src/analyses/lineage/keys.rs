@@ -128,7 +128,7 @@ impl Memo {
 }
 
 /// Returns the key of a `map` of the form `|x| (key(&x.field), x)`, which is a `key_by` that keeps the order of each sender.
-fn tag_of(map: &Closure) -> Option<Closure> {
+pub(crate) fn tag_of(map: &Closure) -> Option<Closure> {
     let closure = map.parsed().filter(|it| it.attrs.is_empty() && matches!(it.output, ReturnType::Default))?;
     let (Some(Pat::Ident(parameter)), Expr::Tuple(pair)) = (closure.inputs.first(), &*closure.body) else {
         return None;

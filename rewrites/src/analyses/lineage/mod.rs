@@ -19,8 +19,8 @@ mod tests;
 mod untyped;
 mod value;
 
-pub(crate) use keys::apply;
 pub use keys::without_computations;
+pub(crate) use keys::{apply, tag_of};
 pub(crate) use memo::Known;
 pub use memo::Memo;
 pub(crate) use state::unescaped;
