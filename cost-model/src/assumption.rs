@@ -1,10 +1,11 @@
 //! Assumptions that the model makes about values that are neither declared nor measured.
 
 use crate::charge::Costs;
+use crate::limits::FIXED_SHARE_MAX;
 use crate::{Profile, Rates};
 use serde::Serialize;
 use std::fmt;
-use suki_ir::{Op, OperatorId, Program};
+use suki_ir::{LocationKind, Op, OperatorId, Program};
 
 /// The text between the number of unpriced closures and their list.
 const UNPRICED: &str = "without #[cost_ns], priced at 0: ";
@@ -58,8 +59,14 @@ pub(crate) fn heavy_timers(costs: &Costs, role: usize) -> Option<Assumption> {
     let ns_per_s: f64 = charges.iter().map(|it| costs.at_instance(it) * it.each.hottest_ns).sum();
     let share = ns_per_s / 1e9 / costs.target.machine.process_share();
     let operator = charges.first().filter(|_| share > TIMER_SHARE_MIN)?.operator;
-    let (percent, name) = ((100.0 * share).min(100.0), &costs.roles.roles[role].name);
-    let sentence = format!("timers take {percent:.0} % of `{name}` at any load; use longer periods, or fewer shards");
+    let name = &costs.roles.roles[role].name;
+    let is_placed = costs.program.locations.iter().any(|it| matches!(it.kind, LocationKind::Helper { .. }));
+    let place = format!("`{name}`{}", if is_placed { "" } else { " as written" });
+    let load = match share < FIXED_SHARE_MAX {
+        true => format!("timers take {:.0} % of {place} at any load", 100.0 * share),
+        false => format!("timers alone overload {place}, so its throughput means nothing"),
+    };
+    let sentence = format!("{load}; use longer periods, or fewer shards");
     Some(Assumption { operator, sentence })
 }
 

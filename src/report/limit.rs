@@ -11,6 +11,7 @@ use suki_driver::{CheckedPlan, CostedProgram};
 use suki_ir::check::unpartitioned_locations;
 use suki_ir::compare::twins;
 use suki_ir::connectors::written_name;
+use suki_ir::shards::is_sharded;
 use suki_ir::view::Picture;
 use suki_ir::{Kind, Op, OperatorId, Sources};
 use suki_optimizer::{Objective, Stop};
@@ -189,6 +190,9 @@ impl<'a> Writer<'a> {
             }
             Cause::Rejected(Rejection::Aggregate) if matches!(self.op(operator), Op::Deal { .. }) => {
                 ("chooses all members at one instance", "compute the member from the element in a `map` instead")
+            }
+            Cause::Skew if is_sharded(self.plan.source()) => {
+                ("has too few shards to spread its work evenly", "raise the number in `#[shards]`")
             }
             cause => in_words(cause),
         };

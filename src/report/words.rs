@@ -74,7 +74,7 @@ pub fn condition(condition: Condition) -> (&'static str, &'static str) {
         Condition::OneOracleOneMachine => {
             ("each order is chosen at one instance", "key_by before arrival_order, if only the order per key matters")
         }
-        Condition::TickGroupWhole => ("a tick is not split", "move work that needs no atomicity out of the tick"),
+        Condition::TickGroupWhole => ("a tick is not split", "the work that needs no atomicity outside the tick"),
         Condition::StutterInvariant => (
             "an element that a tick drops may still trigger it",
             "filter before batch, or make a tick without input emit and change nothing",

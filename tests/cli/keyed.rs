@@ -71,6 +71,8 @@ fn the_obstacle_of_a_whole_tick_names_its_condition() {
         assert!(found.contains(cause), "{found}\n{}", unwrapped(&summary(name, &text, &[])));
     };
     check("idle_tick", "", "new.persist().join(new.persist())", "in a tick without input");
+    let counted = "new.join(all.cross_singleton(all.count()).map(|(it, _)| it)); let all: (u64, (ClientId, u64)) = new.union(all.defer_tick())";
+    check("counted_buffer", "", counted, "does not work key by key");
     let rekeyed = "new.join(new.persist().map(|(key, (client, value))| (value, (client, key))))";
     check("two_keys", "", rekeyed, "has no key in common");
     check(

@@ -72,7 +72,7 @@ fn the_heartbeats_of_many_shards_lower_the_prediction() {
         let flags = ["--max-machines", "3", "--message-format", "json"];
         let report: serde_json::Value =
             serde_json::from_str(&summary("heartbeats", &text, &flags)).expect("it is JSON");
-        let has_caveat = summary("heartbeats", &text, &flags[..2]).contains("timers take");
+        let has_caveat = summary("heartbeats", &text, &flags[..2]).contains("or fewer shards");
         (report["after"]["throughput_per_s"].as_f64().expect("it is finite"), has_caveat)
     };
     let [(few, has_first_caveat), (many, has_second_caveat)] = ["60", "4096"].map(page);
@@ -83,4 +83,10 @@ fn the_heartbeats_of_many_shards_lower_the_prediction() {
 fn a_flag_that_gains_more_does_not_hide_the_edit() {
     let page = summary("edit_and_flag", RAFT, &["--flush", "each"]);
     assert!(page.contains("with --flush turn") && page.contains("+#[shards(60"), "{page}");
+}
+
+#[test]
+fn too_few_shards_are_named_as_the_obstacle() {
+    let found = report("two_shards", &sharded_raft(RAFT).replace("#[shards(60,", "#[shards(2,"));
+    assert!(found["obstacle"]["fix"].to_string().contains("raise the number in `#[shards]`"), "{}", found["obstacle"]);
 }

@@ -127,11 +127,15 @@ fn rejected(plan: &CheckedPlan, source: &CostedProgram<'_>, rates: &[Option<f64>
             findings.iter().filter(|it| it.operator == id || tick(id).is_some() && tick(it.operator) == tick(id));
         let of_mechanism = related.clone().find(|it| matches!(it.subject, Subject::Combiner | Subject::Barrier));
         let of_tick = related.clone().find(|it| matches!(it.subject, Subject::Tick(_)));
+        let is_buffer = |it: OperatorId| plan.source().operator(it).op == Op::DeferTick { init: None };
+        let has_buffer = || plan.source().operator_ids().any(|it| is_buffer(it) && tick(it) == tick(id));
         let causes: Vec<&Finding> = match (reason, of_tick.map(|it| it.subject)) {
             (Rejection::State, _) => Vec::from_iter(state_cause(plan, id)),
             (Rejection::Aggregate, _) => Vec::from_iter(of_mechanism),
-            // State without a key needs a combiner or a barrier.
-            (Rejection::Tick, Some(Subject::Tick(ticks::Cause::Unkeyed))) => Vec::from_iter(of_mechanism.or(of_tick)),
+            // State without a key needs a combiner or a barrier, but neither applies to a buffer.
+            (Rejection::Tick, Some(Subject::Tick(ticks::Cause::Unkeyed))) if !has_buffer() => {
+                Vec::from_iter(of_mechanism.or(of_tick))
+            }
             (Rejection::Tick, _) => of_tick.into_iter().chain(of_mechanism).collect(),
             _ => Vec::new(),
         };
