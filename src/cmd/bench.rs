@@ -184,7 +184,7 @@ impl<'a> Bench<'a> {
         let (Some(supplied), Some(path), true) = (&mut self.supplied, &self.args.plan, is_counted) else {
             return Ok(());
         };
-        let text = Text::new(&path.display().to_string(), supplied.plan.to_string());
+        let text = Text::new(path.display().to_string(), supplied.plan.to_string());
         let mut own = FileRequest::of(text, &supplied.plan, &search(&self.args), self.ui)?;
         own.count_rates(Profile::Dev, &self.asked)?;
         let (mut profile, of_source) = (own.request.options().profile.clone(), &self.file.request.options().profile);
