@@ -11,6 +11,8 @@ use suki_ir::{Program, infer, parse};
 use suki_optimizer::saturate::saturate;
 use suki_optimizer::{Goal, optimize};
 use suki_rewrites::encode;
+use suki_rewrites::limits::NODES_MAX;
+use suki_rewrites::rules;
 use suki_verification::check;
 
 /// The programs, with the number of machines that their figures are for.
@@ -32,7 +34,8 @@ fn plan(criterion: &mut Criterion) {
         let program = read(text);
         let (streams, _) = infer(&program);
         group.bench_function("saturate", |bencher| {
-            bencher.iter(|| saturate(encode(black_box(&program), &streams)).nodes)
+            bencher
+                .iter(|| saturate(rules(), encode(black_box(&program), &streams, Default::default()), NODES_MAX).nodes)
         });
         group.bench_function("optimize", |bencher| {
             bencher.iter(|| {
@@ -41,7 +44,11 @@ fn plan(criterion: &mut Criterion) {
         });
         if let Ok(outcome) = optimize(&program, &profile, &target, &goal) {
             group.bench_function("check", |bencher| {
-                bencher.iter(|| check(black_box(&program), &outcome.plan, &outcome.certificate).is_ok())
+                let layouts = suki_rewrites::layouts(&outcome.plan, &outcome.streams);
+                bencher.iter(|| {
+                    check(black_box(&program), &outcome.plan, &outcome.certificate, &layouts, &Default::default())
+                        .is_ok()
+                })
             });
         }
         group.finish();

@@ -24,6 +24,8 @@ use suki_ir::{Program, Stream, infer, parse};
 use suki_optimizer::saturate::saturate;
 use suki_optimizer::{Goal, optimize};
 use suki_rewrites::encode;
+use suki_rewrites::limits::NODES_MAX;
+use suki_rewrites::rules;
 use suki_verification::check;
 
 /// The allocator of `suki-opt`.
@@ -65,7 +67,7 @@ fn saturation(name: &str, text: &str) {
     let _ = fs::write("/proc/self/clear_refs", "5");
     let before_kib = memory_kib("VmRSS:");
     let mut nodes = 0;
-    let ns = median_ns(|| nodes = saturate(encode(&program, &streams)).nodes);
+    let ns = median_ns(|| nodes = saturate(rules(), encode(&program, &streams, Default::default()), NODES_MAX).nodes);
     let mib = memory_kib("VmHWM:").saturating_sub(before_kib) / 1024;
     println!("| {name} | {nodes} | {:.0} ms | {:.0} | {mib} MiB |", ns / 1e6, nodes as f64 / ns * 1e9);
 }
@@ -91,7 +93,9 @@ fn certificate(name: &str, machines: u32, text: &str) {
     // The checker runs on its own thread, which has its own CPU clock.
     let ns = median_of(|| {
         let before = process_cpu_ns();
-        assert!(check(&program, &outcome.plan, &outcome.certificate).is_ok(), "{name}: the certificate holds");
+        let layouts = suki_rewrites::layouts(&outcome.plan, &outcome.streams);
+        let verdict = check(&program, &outcome.plan, &outcome.certificate, &layouts, &Default::default());
+        assert!(verdict.is_ok(), "{name}: the certificate holds");
         (process_cpu_ns() - before) as f64
     });
     let instances = outcome.certificate.instances.len();

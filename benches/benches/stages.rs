@@ -8,6 +8,7 @@ use criterion::{Criterion, criterion_group, criterion_main};
 use std::hint::black_box;
 use suki_codegen::{Options, Source, Types, rust};
 use suki_cost_model::{Flush, Profile, Target, estimate, rates};
+use suki_ir::check::Vocabulary;
 use suki_ir::text::format;
 use suki_ir::{infer, parse};
 use suki_rewrites::encode;
@@ -26,10 +27,16 @@ fn stages(criterion: &mut Criterion) {
         let (streams, _) = infer(&program);
         let mut group = criterion.benchmark_group(format!("stages/{name}"));
         group.bench_function("infer", |bencher| bencher.iter(|| infer(black_box(&program))));
-        group.bench_function("encode", |bencher| bencher.iter(|| encode(black_box(&program), &streams)));
-        group.bench_function("rates", |bencher| bencher.iter(|| rates(black_box(&program), &streams, &profile)));
+        group.bench_function("encode", |bencher| {
+            bencher.iter(|| encode(black_box(&program), &streams, Default::default()))
+        });
+        group.bench_function("rates", |bencher| {
+            bencher.iter(|| rates(black_box(&program), &streams, &Vocabulary::of(&program), &profile))
+        });
         group.bench_function("estimate", |bencher| {
-            bencher.iter(|| estimate(black_box(&program), &streams, &profile, &target, Flush::Each))
+            bencher.iter(|| {
+                estimate(black_box(&program), &streams, &Vocabulary::of(&program), &profile, &target, Flush::Each)
+            })
         });
         group.bench_function("print", |bencher| bencher.iter(|| black_box(&program).to_string()));
         group.bench_function("format", |bencher| bencher.iter(|| format(black_box(text))));

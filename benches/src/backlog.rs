@@ -46,7 +46,7 @@ impl Queues {
     }
 
     /// Returns for each process the bytes in its sockets and in the send queues of their other ends, which are on any of the `hosts`.
-    pub fn unread_bytes<'a>(&self, hosts: impl IntoIterator<Item = &'a Queues>) -> Vec<u64> {
+    pub(crate) fn unread_bytes<'a>(&self, hosts: impl IntoIterator<Item = &'a Queues>) -> Vec<u64> {
         let unsent = hosts.into_iter().flat_map(|host| &host.unsent);
         let unsent = BTreeMap::from_iter(unsent.map(|((local, remote), bytes)| ((remote, local), *bytes)));
         let waiting = |((local, remote), unread): &(Ends, u64)| unread + unsent.get(&(local, remote)).unwrap_or(&0);

@@ -57,14 +57,6 @@ pub struct RunOptions<'a> {
 /// # Errors
 /// A process does not start, or ends too early; or the run was stopped.
 pub fn measure(cluster: &Cluster, options: &RunOptions<'_>) -> Result<Run, Error> {
-    measure_with_memory(cluster, options).map(|(run, _)| run)
-}
-
-/// Runs `cluster` like [`measure`], and also returns the sum of its servers' peak resident sets in bytes, if the system reports them.
-///
-/// # Errors
-/// Fails as [`measure`] does.
-pub fn measure_with_memory(cluster: &Cluster, options: &RunOptions<'_>) -> Result<(Run, Option<u64>), Error> {
     let machines = Machines::new(&cluster.servers, options.slow_cpu)?;
     let kept_by = machines.quotas();
     // Unwritten data, as after a build, would be written by the first process that syncs its log, at the expense of its
@@ -108,7 +100,7 @@ pub fn measure_with_memory(cluster: &Cluster, options: &RunOptions<'_>) -> Resul
     let bottleneck = busiest(&locations);
     let load_average = load_average()?;
     let memory_bytes = servers.iter().map(Process::peak_memory_bytes).sum();
-    Ok((Run { outcome, locations, bottleneck, client_cores, core_speed, load_average, kept_by }, memory_bytes))
+    Ok(Run { outcome, locations, bottleneck, client_cores, core_speed, load_average, kept_by, memory_bytes })
 }
 
 /// Waits until no server misses a peer, for at most [`START_UP_MAX`].
@@ -255,7 +247,3 @@ fn load_average() -> Result<f64, Error> {
     let text = fs::read_to_string("/proc/loadavg").map_err(Error::file("/proc/loadavg"))?;
     Ok(text.split(' ').next().and_then(|number| number.parse().ok()).unwrap_or(0.0))
 }
-
-/// The former name of [`RunOptions`].
-#[deprecated(since = "0.1.1", note = "renamed to `RunOptions`")]
-pub type Watch<'a> = RunOptions<'a>;

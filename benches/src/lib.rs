@@ -26,7 +26,6 @@ pub mod pin;
 pub mod ports;
 pub mod process;
 pub mod quota;
-#[doc(hidden)]
 pub mod remote;
 pub mod report;
 pub mod run;

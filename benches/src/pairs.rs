@@ -143,7 +143,7 @@ impl Comparison {
 
     /// Throughput of the other side.
     #[must_use]
-    pub fn other_per_s(&self) -> Spread {
+    pub(crate) fn other_per_s(&self) -> Spread {
         Spread::of(self.pairs.iter().map(Pair::other_per_s))
     }
 

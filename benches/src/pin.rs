@@ -19,7 +19,7 @@ pub fn cores() -> Result<Vec<usize>, Error> {
 /// # Errors
 /// Those of `start`, or a system call fails.
 #[cfg(target_os = "linux")]
-pub fn on_core<T>(core: usize, start: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
+pub(crate) fn on_core<T>(core: usize, start: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
     let refused = |error: rustix::io::Errno| Error::file("sched_setaffinity")(error.into());
     let before = sched_getaffinity(None).map_err(refused)?;
     let mut one = CpuSet::new();
@@ -44,7 +44,7 @@ pub fn cores() -> Result<Vec<usize>, Error> {
 /// # Errors
 /// Always: this system has no such call. [`crate::require_linux`] explains it to users.
 #[cfg(not(target_os = "linux"))]
-pub fn on_core<T>(_core: usize, _start: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
+pub(crate) fn on_core<T>(_core: usize, _start: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
     Err(Error::file("sched_setaffinity")(std::io::ErrorKind::Unsupported.into()))
 }
 

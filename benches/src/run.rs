@@ -22,6 +22,9 @@ pub struct Run {
     pub load_average: f64,
     /// How quotas were enforced.
     pub kept_by: Quotas,
+    /// The sum of the servers' peak resident sets in bytes, if the system reports them.
+    #[serde(skip)]
+    pub memory_bytes: Option<u64>,
 }
 
 /// How quotas are enforced.
@@ -81,7 +84,7 @@ pub struct Role {
 impl Run {
     /// The sum of all quotas.
     #[must_use]
-    pub fn quotas_cores(&self) -> f64 {
+    pub(crate) fn quotas_cores(&self) -> f64 {
         self.locations.iter().filter_map(|location| location.quota).sum()
     }
 
@@ -140,18 +143,6 @@ pub fn mode<'a>(names: impl Iterator<Item = &'a str>) -> String {
     let count = |name: &str| names.iter().filter(|other| **other == name).count();
     let most = names.iter().copied().reduce(|best, name| if count(name) > count(best) { name } else { best });
     most.unwrap_or_default().to_string()
-}
-
-/// The former name of [`median_roles`].
-#[deprecated(since = "0.1.1", note = "renamed to `median_roles`")]
-pub fn middle(runs: &[&Run]) -> Vec<Role> {
-    median_roles(runs)
-}
-
-/// The former name of [`mode`].
-#[deprecated(since = "0.1.1", note = "renamed to `mode`")]
-pub fn most_often<'a>(names: impl Iterator<Item = &'a str>) -> String {
-    mode(names)
 }
 
 #[cfg(test)]

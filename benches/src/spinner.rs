@@ -72,7 +72,7 @@ impl Spinner {
 impl Work {
     /// Units of work per second of CPU time since `before`; none if there were too few.
     #[must_use]
-    pub fn speed_since(&self, before: &Work) -> Option<f64> {
+    pub(crate) fn speed_since(&self, before: &Work) -> Option<f64> {
         let pieces = self.pieces.saturating_sub(before.pieces);
         let seconds = self.cpu_ns.saturating_sub(before.cpu_ns) as f64 / 1e9;
         (pieces >= PIECES_MIN).then(|| pieces as f64 / seconds)

@@ -60,7 +60,3 @@ impl Usage {
         }
     }
 }
-
-/// The former name of [`Snapshot`].
-#[deprecated(since = "0.1.1", note = "renamed to `Snapshot`")]
-pub type Moment = Snapshot;

@@ -106,10 +106,6 @@ pub fn simulations(plans: &[(&str, &std::path::Path)]) -> Files {
 /// The program of the workspace made by [`closures`].
 pub use closure_server::NAME as CLOSURE_SERVER;
 
-/// The former name of [`CLOSURE_SERVER`].
-#[deprecated(since = "0.1.1", note = "renamed to `CLOSURE_SERVER`")]
-pub const CLOSURES_ON_REQUEST: &str = CLOSURE_SERVER;
-
 /// The workspace of a server that calls the closures of a checked program, runs turns of its processes, and draws
 /// elements of its workload if it has one.
 pub fn closures(program: &Program, types: &Types, source: Source<'_>) -> Files {
@@ -169,18 +165,4 @@ pub fn compiled_manifest(program: &Program, source: Source<'_>) -> Manifest {
 /// What such a program needs to take over the state of another plan, and to work with its processes and clients meanwhile.
 pub fn compiled_annex(program: &Program, source: Source<'_>) -> suki_ir::state::Annex {
     state::annex(&plan::Plan::new(program, &Types::said(program), source))
-}
-
-/// The former name of [`ResourceRequest`].
-#[deprecated(since = "0.1.2", note = "renamed to `ResourceRequest`")]
-pub type MachineWishes = ResourceRequest;
-
-/// The former name of [`TypeProbe`].
-#[deprecated(since = "0.1.1", note = "renamed to `TypeProbe`")]
-pub type Mirror = TypeProbe;
-
-/// The former name of [`type_probe`].
-#[deprecated(since = "0.1.1", note = "renamed to `type_probe`")]
-pub fn mirror(program: &Program) -> TypeProbe {
-    type_probe(program)
 }

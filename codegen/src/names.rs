@@ -129,7 +129,7 @@ impl Crates {
     }
 
     /// Returns the name of a process's executable. Unless it is that of its only location, the process has a crate of its own.
-    pub fn claim_process(&self, process: &Process) -> String {
+    pub(crate) fn claim_process(&self, process: &Process) -> String {
         match Vec::from_iter(process.locations.iter().map(|at| self.get(*at)))[..] {
             [name] if CARGO_DIRECTORIES.contains(&name) => self.taken.claim(&format!("{name}_location")),
             [name] => name.to_string(),

@@ -46,7 +46,7 @@ pub(crate) fn of_all(plans: &[(&str, &Path)]) -> Files {
     let manifest = format!("{head}\n[dependencies]\n{dependencies}{features}{PROFILE}{SIMULATOR_PROFILE}");
     let names = plans.iter().skip(1).map(|(name, _)| {
         let plan = format_ident!("{name}");
-        quote!(Some(#name) => #plan::main_with(&callees),)
+        quote!(Some(#name) => #plan::main(&callees),)
     });
     let programs = plans.iter().map(|(name, _)| {
         let plan = format_ident!("{name}");
@@ -63,7 +63,7 @@ pub(crate) fn of_all(plans: &[(&str, &Path)]) -> Files {
             let kind = plan.as_deref().unwrap_or_default().split('_').next().unwrap_or_default();
             let callees = [#(#programs),*].into_iter().filter(|(name, _)| name.starts_with(kind));
             let callees: Vec<_> = callees.map(|(_, program)| program).collect();
-            match plan.as_deref() { #(#names)* _ => #(#first::main_with(&callees))* }
+            match plan.as_deref() { #(#names)* _ => #(#first::main(&callees))* }
         }
     };
     Files::from([("Cargo.toml".into(), manifest), ("src/main.rs".into(), print::file(main, &[]))])
@@ -90,7 +90,7 @@ fn main(plan: &Plan) -> TokenStream {
     let (imports, constant) = (crate::program_scope::imports(), plan.constant());
     let simulate = match plan.is_finite() {
         true => quote!(let _ = callees; suki_simulator::epochs::main(&program())),
-        false => quote!(suki_simulator::main_with(&program(), callees, ::client::Clients, ::client::spec)),
+        false => quote!(suki_simulator::main(&program(), callees, ::client::Clients, ::client::spec)),
     };
     quote! {
         #![doc = #docs]
@@ -120,13 +120,8 @@ fn main(plan: &Plan) -> TokenStream {
             }
         }
 
-        #[doc = " Reads the flags, simulates, and prints a report."]
-        pub fn main() -> ExitCode {
-            main_with(&[])
-        }
-
-        #[doc = " Implements `main` for a program that may ask any of the `callees`."]
-        pub fn main_with(callees: &[SimulatedProgram]) -> ExitCode {
+        #[doc = " Reads the flags, simulates, and prints a report. The program may ask any of the `callees`."]
+        pub fn main(callees: &[SimulatedProgram]) -> ExitCode {
             #simulate
         }
     }

@@ -61,7 +61,6 @@ impl Types {
     }
 
     /// Returns whether the element or state type of an operator contains a type whose path ends with `name`.
-    #[doc(hidden)]
     pub fn mentions(&self, id: OperatorId, name: &str) -> bool {
         let types = self.elements.get(&id).into_iter().chain(self.states.get(&id));
         let is_between = |letter: char| !letter.is_alphanumeric() && letter != '_';

@@ -3,7 +3,7 @@
 use crate::annotations::{selects, within_let};
 use crate::limits::{RESTATED_MAX, RESTATED_STEPS};
 use crate::variants::selected_variants;
-use crate::{Profile, Rates, rates_by};
+use crate::{Profile, Rates, rates};
 use suki_ir::check::Vocabulary;
 use suki_ir::{Fact, OperatorId, Program, Stream};
 
@@ -12,13 +12,7 @@ use suki_ir::{Fact, OperatorId, Program, Stream};
 /// `carried` has the rate of each operator in elements per unit of workload, or `None` if it is unknown.
 ///
 /// A plan may move an operator to another `let`. A fact that described the whole original `let` may then apply twice, or not at all.
-pub fn annotate(program: &mut Program, streams: &[Stream], profile: &Profile, carried: &[Option<f64>]) {
-    let vocabulary = Vocabulary::of(program);
-    annotate_by(program, streams, &vocabulary, profile, carried);
-}
-
-/// Runs [`annotate`] with a precomputed `vocabulary`, which programs with the same items can share.
-pub fn annotate_by(
+pub fn annotate(
     program: &mut Program,
     streams: &[Stream],
     vocabulary: &Vocabulary,
@@ -27,7 +21,7 @@ pub fn annotate_by(
 ) {
     let mut annotated = vec![false; program.operators.len()];
     for _ in 0..RESTATED_MAX {
-        let rates = rates_by(program, streams, vocabulary, profile);
+        let rates = rates(program, streams, vocabulary, profile);
         let mismatches = mismatches(program, streams, &rates, carried, &annotated);
         if mismatches.is_empty() {
             return;
@@ -98,7 +92,8 @@ mod tests {
         split.iter().for_each(|fact| fixture.declare("words", fact.clone()));
         sent.iter().for_each(|fact| fixture.declare("sent", fact.clone()));
         let carried = [None, Some(1.0), Some(8.0), Some(8.0)];
-        annotate(&mut fixture.program, &fixture.streams, &Profile::default(), &carried);
+        let vocabulary = Vocabulary::of(&fixture.program);
+        annotate(&mut fixture.program, &fixture.streams, &vocabulary, &Profile::default(), &carried);
         assert_eq!(["words", "sent"].map(|name| fixture.rate(name).total), [8.0, 8.0]);
         let found = ["words", "sent"].map(|name| fixture.program.operator(fixture.id(name)).facts.as_slice());
         assert_eq!(found, expect, "{split:?} {sent:?}");

@@ -327,7 +327,7 @@ mod tests {
     fn a_measured_size_applies_to_the_enum_that_a_plan_could_send_instead() {
         let fixture = Fixture::of(include_str!("../../examples/multipaxos.ir"));
         let profile = crate::Profile::parse("[streams]\naccepts = { bytes = 65 }").unwrap();
-        let bytes = crate::rates(&fixture.program, &fixture.streams, &profile).bytes;
+        let bytes = crate::rates(&fixture.program, &fixture.streams, &Vocabulary::of(&fixture.program), &profile).bytes;
         assert_eq!(["to_accept", "proposer_out"].map(|name| bytes[fixture.id(name).index()].round()), [65.0, 69.0]);
     }
 }

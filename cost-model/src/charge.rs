@@ -183,7 +183,7 @@ impl Costs<'_> {
     }
 
     /// Returns the charges for the elements that timers cause. They share the system calls of the turns that a busy process makes anyway.
-    pub fn timer_charges(&self) -> Vec<Charge> {
+    pub(crate) fn timer_charges(&self) -> Vec<Charge> {
         let (Some(rates), Some(connections)) = (&self.rates.of_timers, &self.connections.of_timers) else {
             return Vec::new();
         };
@@ -243,7 +243,7 @@ impl Costs<'_> {
     }
 
     /// Returns the rate of a charge's elements at one partition of the hottest member, ignoring key skew.
-    pub fn at_instance(&self, charge: &Charge) -> f64 {
+    pub(crate) fn at_instance(&self, charge: &Charge) -> f64 {
         charge.rate.hottest / if charge.is_replicated { 1.0 } else { self.parts(charge.at) }
     }
 
@@ -299,7 +299,7 @@ impl Costs<'_> {
     /// Returns the cost of one client's connections to all processes: CPU time for each unit of workload, and a share of a core.
     ///
     /// Each call of a process has its counterpart at the client.
-    pub fn client_calls(&self) -> (f64, f64) {
+    pub(crate) fn client_calls(&self) -> (f64, f64) {
         let (mut own_ns, mut shared_ns) = (0.0, 0.0);
         for id in self.program.operator_ids().filter(|_| self.flush == Flush::Turn) {
             let operator = self.program.operator(id);

@@ -6,6 +6,7 @@ use crate::limits::RESTATED_STEPS;
 use crate::{Profile, rates};
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
+use suki_ir::check::Vocabulary;
 use suki_ir::reach::reached;
 use suki_ir::{Clause, Kind, LocationKind, Op, OperatorId, Program, Shape, Stream};
 
@@ -35,7 +36,6 @@ struct Totals {
 
 impl Counts {
     /// Lists the streams whose rate was still changing when the run ended. [`Counts::complete`] gives them no rate.
-    #[doc(hidden)]
     pub fn unsettled(&self) -> impl Iterator<Item = &str> {
         self.streams.iter().filter(|(_, totals)| totals.is_unsettled).map(|(name, _)| name.as_str())
     }
@@ -46,7 +46,7 @@ impl Counts {
     pub fn complete(&self, profile: &mut Profile, program: &Program, streams: &[Stream]) -> Vec<String> {
         let stated = Annotations::of(program, profile, Unit::Workload);
         let driven = Vec::from_iter(program.operator_ids().filter(|id| weight(program, *id) > 0.0));
-        let derived = rates(program, streams, profile);
+        let derived = rates(program, streams, &Vocabulary::of(program), profile);
         let requests_per_unit: f64 = driven.iter().map(|id| derived.of(*id).total).sum();
         let weights: f64 = driven.iter().map(|id| weight(program, *id)).sum();
         let totals = |id: OperatorId| {
@@ -87,7 +87,7 @@ impl Counts {
             let entry = all.streams.entry(name.clone()).or_default();
             entry.rate = entry.rate.or(*rate);
         }
-        let expected = rates(program, streams, &all);
+        let expected = rates(program, streams, &Vocabulary::of(program), &all);
         let is_contradicted = |id: &OperatorId| {
             let is_input = matches!(program.operator(*id).op, Op::Input { .. });
             let found = if is_input { Some(requests_per_unit * weight(program, *id) / weights) } else { rate(*id) };
@@ -168,7 +168,7 @@ mod tests {
             streams.plain = { elements = 10, bytes = 900 }";
         let (streams, mut profile) = (suki_ir::infer(&program).0, Profile::default());
         let contradicted = toml::from_str::<Counts>(counts).unwrap().complete(&mut profile, &program, &streams);
-        let found = rates(&program, &streams, &profile);
+        let found = rates(&program, &streams, &Vocabulary::of(&program), &profile);
         assert_eq!(found.bytes[0], 50.0, "a request is sent without the ID of its client");
         ([2, 3].map(|at| (found.by_operator[at].total, found.bytes[at])).into(), contradicted)
     }

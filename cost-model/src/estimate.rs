@@ -6,7 +6,7 @@ use crate::keys::is_aligned;
 use crate::latency::{OutputLatency, latencies};
 use crate::limits::PACE_ROUNDS_MAX;
 use crate::queueing_delay::waits_ns;
-use crate::rate::rates_by;
+use crate::rate::rates;
 use crate::role::Roles;
 use crate::throughput_limit::ceiling;
 use crate::turn_rate::with_turn_rate;
@@ -82,12 +82,7 @@ pub struct RoleEstimate {
 /// An operator is charged at the location of its input, and a message at both its sender and its receiver. Work at clients is not
 /// counted. A location whose operators have all moved elsewhere needs no machine. If the target has a gateway, it gets one instance;
 /// [`estimate_within`] allows more.
-pub fn estimate(program: &Program, streams: &[Stream], profile: &Profile, target: &Target, flush: Flush) -> Estimate {
-    estimate_by(program, streams, &Vocabulary::of(program), profile, target, flush)
-}
-
-/// Runs [`estimate`] with a precomputed `vocabulary`, which programs with the same items can share.
-pub fn estimate_by(
+pub fn estimate(
     program: &Program,
     streams: &[Stream],
     vocabulary: &Vocabulary,
@@ -110,7 +105,7 @@ pub fn estimate_within(
     flush: Flush,
     machines_max: u32,
 ) -> Estimate {
-    let rates = rates_by(program, streams, vocabulary, profile);
+    let rates = rates(program, streams, vocabulary, profile);
     let mut roles = Roles::of(program, streams);
     roles.machines = crate::machines_on(program, streams, target);
     let connections = &sharing(program, streams, &rates, target, flush);

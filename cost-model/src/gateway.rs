@@ -57,7 +57,7 @@ impl Gateway {
     }
 
     /// Returns the fewest instances that serve `per_s` units of workload per second, and at least one.
-    pub fn instances_for(&self, per_s: f64) -> u32 {
+    pub(crate) fn instances_for(&self, per_s: f64) -> u32 {
         // The margin absorbs rounding, so that this inverts `per_s`.
         let free_ns = ((self.share - self.calls) * 1e9 / per_s - self.connections_ns).max(0.0);
         ((self.load_ns / free_ns - 1e-9).ceil() as u32).max(1)

@@ -31,7 +31,7 @@ impl<'a> KeyOrigins<'a> {
     }
 
     /// Returns whether two fault domains have no common key for the requests of some port that reach both.
-    pub fn differ_from(&self, other: &Self) -> bool {
+    pub(crate) fn differ_from(&self, other: &Self) -> bool {
         self.0.iter().any(|(port, own)| other.0.get(port).is_some_and(|keys| keys.iter().all(|key| !own.contains(key))))
     }
 }

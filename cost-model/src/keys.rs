@@ -117,7 +117,7 @@ impl KeySpread {
     /// Returns the share of the partitioned work that falls to the hottest of `parts` partitions.
     ///
     /// It is at least `1 / parts`, and never rises with `parts`.
-    pub fn hottest_share(&self, parts: u32) -> f64 {
+    pub(crate) fn hottest_share(&self, parts: u32) -> f64 {
         let parts = parts.max(1);
         let skewed = self.hot_share + (1.0 - self.hot_share) / f64::from(parts);
         let fullest = |count: u64, is_hashed: bool| {

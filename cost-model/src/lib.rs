@@ -22,7 +22,6 @@ mod charge;
 mod cloud;
 mod cores;
 mod counts;
-mod deprecated;
 mod edge;
 mod estimate;
 mod factors;
@@ -61,20 +60,17 @@ mod variants;
 #[cfg(test)]
 mod testing;
 
-pub use annotate::{annotate, annotate_by};
+pub use annotate::annotate;
 pub use assumption::Assumption;
 pub use base::Load;
 pub use bytes::element_bytes;
 pub use cloud::{Cloud, Provider};
-#[doc(hidden)]
 pub use cores::{LOOPBACK_DELAY_NS, machines_on, usable_cores};
 pub use counts::Counts;
-#[allow(deprecated)]
-pub use deprecated::{Says, restate, says};
 pub use edge::{
     Edge, Flush, MessageCalls, Peer, UnknownFlush, connections, edge, local_edge, message_calls, turn_calls,
 };
-pub use estimate::{Estimate, RoleEstimate, estimate, estimate_by, estimate_within, role_includes};
+pub use estimate::{Estimate, RoleEstimate, estimate, estimate_within, role_includes};
 pub use factors::{PriceFactors, TunedProfile};
 pub use fit::{Observation, fit};
 pub use gateway::{Gateway, GatewayEstimate};
@@ -87,9 +83,8 @@ pub use message::{LocalShare, MessageCost};
 pub use op_cost::{lock_ns, op_ns, stated_ns, whole_key_ns};
 pub use piggyback::piggyback;
 pub use profile::{Measured, Profile, ProfileError, operators_of_lets};
-pub use rate::{Rate, Rates, rates, rates_by};
+pub use rate::{Rate, Rates, rates};
 pub use region::Regions;
-#[doc(hidden)]
 pub use routing::Routing;
 pub use runtime::{LogCost, Runtime};
 pub use shares::{RateSource, Share, rate_source, shares};

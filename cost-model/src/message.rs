@@ -48,7 +48,7 @@ impl LocalShare {
     }
 
     /// Returns the local share when the receiver has `parts` partitions, each in its own process.
-    pub fn over_parts(self, parts: f64) -> LocalShare {
+    pub(crate) fn over_parts(self, parts: f64) -> LocalShare {
         LocalShare { sent: self.sent / parts, received: self.received / parts, average: self.average / parts }
     }
 }

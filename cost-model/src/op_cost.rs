@@ -22,7 +22,6 @@ pub fn op_ns(target: &Target, flush: Flush, op: &Op) -> f64 {
 }
 
 /// Returns the part of [`op_ns`] that the closures of `op` take.
-#[doc(hidden)]
 pub fn stated_ns(target: &Target, op: &Op) -> f64 {
     let stated: u64 = op.closures().iter().filter_map(|closure| closure.cost_ns()).sum();
     let waits = calls_program(op) && !op.states_cost();
@@ -30,7 +29,6 @@ pub fn stated_ns(target: &Target, op: &Op) -> f64 {
 }
 
 /// Returns the CPU time for one message of locks beyond its transport: listing its keys, and copying and storing its entries.
-#[doc(hidden)]
 pub fn lock_ns(target: &Target) -> f64 {
     /// The price in lookups of a key, so that it follows the speed of the target. `TARGETS.md` has the measurement.
     const LOOKUPS: f64 = 48.0;

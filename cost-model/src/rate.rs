@@ -79,12 +79,9 @@ impl Rates {
 /// workload, so their rate is 0, and [`Rates::of_timers`] has their elements. A `demux` to a cluster is assumed to send everything to one member, the leader, unless it is
 /// `#[balanced]`. Rates in a cycle are the least fixed point; if they diverge, the feedback is assumed to be empty in steady state. A
 /// rate in a loop is the sum over all rounds. Closures are read to find the variants that each variant of their input causes.
-pub fn rates(program: &Program, streams: &[Stream], profile: &Profile) -> Rates {
-    rates_by(program, streams, &Vocabulary::of(program), profile)
-}
-
-/// Runs [`rates`] with a precomputed `vocabulary`, which programs with the same items can share.
-pub fn rates_by(program: &Program, streams: &[Stream], vocabulary: &Vocabulary, profile: &Profile) -> Rates {
+///
+/// Programs with the same items can share a `vocabulary`.
+pub fn rates(program: &Program, streams: &[Stream], vocabulary: &Vocabulary, profile: &Profile) -> Rates {
     let stated = Annotations::of(program, profile, Unit::Workload);
     let rules = Rules::new(program, streams, &stated);
     let dependencies =
@@ -296,7 +293,7 @@ mod tests {
         );
         assert!(said(&declared.rates().assumptions).is_empty());
         let profile = Profile::parse("[streams]\nkept = { rate = 0.25, bytes = 7 }").unwrap();
-        let found = rates(&declared.program, &declared.streams, &profile);
+        let found = rates(&declared.program, &declared.streams, &Vocabulary::of(&declared.program), &profile);
         assert_eq!((found.of(kept).total, found.bytes[kept.index()]), (0.25, 7.0));
     }
 

@@ -120,7 +120,7 @@ impl<'a> Route<'a> {
 
 impl Target {
     /// Returns the hourly price in US dollars of one machine in `region`, or `None` if the target specifies no price.
-    pub fn price_per_hour_in(&self, region: Option<&str>) -> Option<f64> {
+    pub(crate) fn price_per_hour_in(&self, region: Option<&str>) -> Option<f64> {
         let usual = self.machine.price_per_hour?;
         let there = self.regions.as_ref().zip(region).and_then(|(regions, region)| regions.price_per_hour.get(region));
         Some(there.copied().unwrap_or(usual))

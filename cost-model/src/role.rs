@@ -79,7 +79,7 @@ impl Roles {
 
     /// Returns the number of machines of each role. A shared machine counts for the first role that has a core there. On a single-machine
     /// target, each process counts.
-    pub fn machine_counts(&self) -> Vec<u64> {
+    pub(crate) fn machine_counts(&self) -> Vec<u64> {
         if self.machines.is_empty() {
             return self.roles.iter().map(|it| u64::from(it.members) * u64::from(it.parts)).collect();
         }
@@ -98,7 +98,7 @@ impl Roles {
     }
 
     /// Returns the share of the partitions of `at` that a member runs on `machine`. It is 0 if the machine uses only one core.
-    pub fn share_on(&self, machine: &Machine, at: LocationId) -> f64 {
+    pub(crate) fn share_on(&self, machine: &Machine, at: LocationId) -> f64 {
         let here = machine.processes.iter().find(|it| it.locations.contains(&at)).filter(|_| machine.cores() > 1);
         here.zip(self.role(at)).map_or(0.0, |(it, role)| it.parts.len() as f64 / f64::from(self.roles[role].parts))
     }

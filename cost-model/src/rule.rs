@@ -26,7 +26,7 @@ impl<'a> Rules<'a> {
     }
 
     /// Returns the rate of the replies to the requests that must be answered, minus the rate of these requests.
-    pub fn excess_replies(&self, of: &dyn Fn(OperatorId) -> Rate) -> f64 {
+    pub(crate) fn excess_replies(&self, of: &dyn Fn(OperatorId) -> Rate) -> f64 {
         let sum = |ports: &[OperatorId]| ports.iter().map(|id| of(*id).total).sum::<f64>();
         sum(&self.steady.replies) - sum(&self.steady.requests)
     }
@@ -46,7 +46,7 @@ impl<'a> Rules<'a> {
     }
 
     /// Returns the highest rate of a `next_round`: each further round has as many elements as have entered the loop.
-    pub fn feedback_max(&self, id: OperatorId, of: &dyn Fn(OperatorId) -> Rate) -> Option<Rate> {
+    pub(crate) fn feedback_max(&self, id: OperatorId, of: &dyn Fn(OperatorId) -> Rate) -> Option<Rate> {
         let limit = round_limit(self.program, &self.streams[id.index()])?;
         let entered = self.loop_entries(id).map(of).reduce(Rate::plus)?;
         Some(entered.times((limit.unwrap_or(LOOP_ROUNDS) - 1.0).max(0.0)))
@@ -124,7 +124,7 @@ impl<'a> Rules<'a> {
     /// Returns whether clients choose a member with `demux` and no distribution is declared, so that one member is charged for all requests.
     ///
     /// Returns `false` if the workload has a `redirect` clause, because redirects do send all clients to one member.
-    pub fn is_charged_to_one(&self, id: OperatorId) -> bool {
+    pub(crate) fn is_charged_to_one(&self, id: OperatorId) -> bool {
         let operator = self.program.operator(id);
         let Op::Demux { to, .. } = &operator.op else { return false };
         let from_clients =

@@ -86,7 +86,6 @@ impl Runtime {
     }
 }
 
-#[doc(hidden)]
 impl Target {
     /// Returns this target as releases up to 0.1.5 priced it: without positions, without a limit on syncs, and with the full prices
     /// of logs. A stored plan without a certificate is checked by finding it again, which takes the prices that chose it.

@@ -252,7 +252,6 @@ impl Target {
     }
 
     /// Returns whether this target is the result of [`Self::durable`].
-    #[doc(hidden)]
     pub fn is_durable(&self) -> bool {
         self.runtime.is_durable
     }

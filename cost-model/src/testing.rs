@@ -1,6 +1,7 @@
 //! The programs, plans and targets that tests share.
 
 use crate::{Assumption, Estimate, Flush, Operators, Profile, Rate, Rates, Target, estimate, rates};
+use suki_ir::check::Vocabulary;
 use suki_ir::{Fact, OperatorId, Program, Stream, Ty};
 
 /// A program with its streams.
@@ -43,7 +44,7 @@ impl Fixture {
     }
 
     pub fn rates(&self) -> Rates {
-        rates(&self.program, &self.streams, &Profile::default())
+        rates(&self.program, &self.streams, &Vocabulary::of(&self.program), &Profile::default())
     }
 
     pub fn rate(&self, name: &str) -> Rate {
@@ -51,7 +52,7 @@ impl Fixture {
     }
 
     pub fn estimate(&self, target: &Target, flush: Flush) -> Estimate {
-        estimate(&self.program, &self.streams, &Profile::default(), target, flush)
+        estimate(&self.program, &self.streams, &Vocabulary::of(&self.program), &Profile::default(), target, flush)
     }
 }
 

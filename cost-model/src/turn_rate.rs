@@ -25,7 +25,6 @@ const SYNC_SHARE_MAX: f64 = 0.125;
 
 impl Target {
     /// Returns this target with the lowest rate of turns that any plan of `program` has, whatever its hops.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_fewest_turns(&self, program: &Program, streams: &[Stream], flush: Flush) -> Target {
         let (mut target, syncs_ns) = (self.clone(), syncs_ns(program, streams, self, flush));

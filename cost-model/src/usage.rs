@@ -7,6 +7,7 @@ use crate::role::Roles;
 use crate::turn_rate::with_turn_rate;
 use crate::{Estimate, Flush, Gateway, KeySpread, Profile, Target, rates};
 use serde::Serialize;
+use suki_ir::check::Vocabulary;
 use suki_ir::durability::Durability;
 use suki_ir::{Program, Stream};
 
@@ -39,9 +40,11 @@ pub fn usage(
     flush: Flush,
     estimate: &Estimate,
 ) -> Vec<RoleUsage> {
-    let (rates, roles) = (&rates(program, streams, profile), &Roles::of(program, streams));
+    let vocabulary = Vocabulary::of(program);
+    let rates = &rates(program, streams, &vocabulary, profile);
+    let roles = &Roles::of(program, streams);
     let connections = &sharing(program, streams, rates, target, flush);
-    let keys = &KeySpread::of_plan(program, streams, &suki_ir::check::Vocabulary::of(program), rates, target);
+    let keys = &KeySpread::of_plan(program, streams, &vocabulary, rates, target);
     let (durability, per_s) = (&Durability::of(program, streams), estimate.throughput_per_s);
     let costs = Costs { program, streams, rates, target, flush, per_s, roles, connections, keys, durability };
     let target = &with_turn_rate(&costs);

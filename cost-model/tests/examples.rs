@@ -1,6 +1,7 @@
 //! Checks the model's predictions for the example programs, mostly on the emulated cluster with one write per message.
 
 use suki_cost_model::{Estimate, Flush, Profile, Rate, Target, estimate, rates};
+use suki_ir::check::Vocabulary;
 use suki_ir::{Program, Stream};
 
 const VOTING: &str = include_str!("../../examples/voting.ir");
@@ -25,8 +26,12 @@ fn cluster() -> Target {
 fn on_cluster(text: &str) -> Estimate {
     let (program, streams) = read(text);
     let target = cluster();
-    let found = estimate(&program, &streams, &Profile::default(), &target, Flush::Each);
-    assert_eq!(found, estimate(&program, &streams, &Profile::default(), &target, Flush::Each), "not deterministic");
+    let found = estimate(&program, &streams, &Vocabulary::of(&program), &Profile::default(), &target, Flush::Each);
+    assert_eq!(
+        found,
+        estimate(&program, &streams, &Vocabulary::of(&program), &Profile::default(), &target, Flush::Each),
+        "not deterministic"
+    );
     found
 }
 
@@ -65,7 +70,7 @@ fn paxos_proposer_has_ten_messages() {
 #[test]
 fn paxos_streams_have_the_expected_rates() {
     let (program, streams) = read(PAXOS);
-    let found = rates(&program, &streams, &Profile::default());
+    let found = rates(&program, &streams, &Vocabulary::of(&program), &Profile::default());
     let check = |name: &str, total: f64, hottest: f64| {
         let id = program.operator_ids().find(|id| program.operator(*id).name.as_deref() == Some(name)).unwrap();
         let Rate { total: t, hottest: h } = found.of(id);
@@ -108,9 +113,10 @@ fn voting_plan_in_text() {
 #[test]
 fn fusing_raises_throughput_on_a_single_machine() {
     let box_of_two_cores = Target::shipped("loopback").unwrap();
-    let [apart, together] = [PAXOS, &format!("{PAXOS} fuse(proposers, acceptors, replicas);")]
-        .map(read)
-        .map(|(program, streams)| estimate(&program, &streams, &Profile::default(), &box_of_two_cores, Flush::Each));
+    let [apart, together] =
+        [PAXOS, &format!("{PAXOS} fuse(proposers, acceptors, replicas);")].map(read).map(|(program, streams)| {
+            estimate(&program, &streams, &Vocabulary::of(&program), &Profile::default(), &box_of_two_cores, Flush::Each)
+        });
     assert_eq!((apart.machines, together.machines), (8, 3));
     assert!(together.latency_ns_p50 <= apart.latency_ns_p50);
     let gain = together.throughput_per_s / apart.throughput_per_s;
@@ -123,7 +129,7 @@ fn fusing_raises_throughput_on_a_single_machine() {
 fn coalesced_paxos_loads_match_measurements() {
     let (program, streams) = read(include_str!("../../benches/programs/paxos_steady.ir"));
     let target = Target::shipped("loopback").unwrap();
-    let found = estimate(&program, &streams, &Profile::default(), &target, Flush::Turn);
+    let found = estimate(&program, &streams, &Vocabulary::of(&program), &Profile::default(), &target, Flush::Turn);
     for (name, measured_ns) in [("leader", 970.0), ("acceptors", 165.0), ("replicas", 561.0)] {
         let load_ns = found.roles.iter().find(|role| role.name == name).unwrap().load_ns;
         assert!((load_ns / measured_ns - 1.0).abs() < 0.25, "{name}: {load_ns} instead of {measured_ns}");
@@ -168,5 +174,5 @@ fn bytes(text: &str, name: &str) -> f64 {
     let (program, streams) = read(text);
     let named = |id: &suki_ir::OperatorId| program.operator(*id).name.as_deref() == Some(name);
     let id = program.operator_ids().find(named).expect("it is there");
-    rates(&program, &streams, &Profile::default()).bytes[id.index()]
+    rates(&program, &streams, &Vocabulary::of(&program), &Profile::default()).bytes[id.index()]
 }

@@ -12,7 +12,7 @@ pub const POLL_MS: u64 = 5;
 /// The name of the state's type.
 pub const STATE: &str = "AskState";
 /// The name of the result of a request without a reply.
-pub const UNDECIDED: &str = "Undecided";
+pub(crate) const UNDECIDED: &str = "Undecided";
 
 /// The start of the `scan`'s initializer.
 const INIT: &str = "|| AskState::<_, ";

@@ -200,7 +200,7 @@ pub fn leaves_first(program: &Program, exit: OperatorId) -> bool {
 }
 
 /// Returns whether an operator is a `max` of which a barrier gives each partition the whole value.
-pub fn is_shared_maximum(program: &Program, id: OperatorId) -> bool {
+pub(crate) fn is_shared_maximum(program: &Program, id: OperatorId) -> bool {
     program.operator(id).op == Op::Max
         && program.operator_ids().any(|exit| program.operator(exit).inputs == [id] && leaves_first(program, exit))
 }

@@ -117,14 +117,12 @@ pub(crate) fn appended_sink(op: &Op) -> Option<(&str, &str)> {
 }
 
 /// Returns the expression that makes the connector of an [`Op::Read`] or [`Op::Write`].
-#[doc(hidden)]
 pub fn expression(op: &Op) -> Option<&str> {
     let (Op::Read { source: connector, .. } | Op::Write(connector)) = op else { return None };
     Some(connector.text().split_once("|| ")?.1)
 }
 
 /// Returns the function with which that [`expression`] begins, such as `csv`.
-#[doc(hidden)]
 pub fn constructor(op: &Op) -> Option<&'static str> {
     leading_function(expression(op)?)
 }
@@ -135,7 +133,6 @@ pub fn is_write(op: &Op) -> bool {
 }
 
 /// Returns whether `op` writes to an external program, of which only one copy may run.
-#[doc(hidden)]
 pub fn writes_to_program(op: &Op) -> bool {
     matches!(op, Op::Inspect(f) if f.mentions(PROGRAM) && f.may_call(&["write"]))
 }

@@ -17,7 +17,6 @@ pub use bundle::Bundle;
 use std::collections::BTreeSet;
 
 /// Returns whether `op` fixes the order in which its elements arrive: an `arrival_order` or a `write_to`.
-#[doc(hidden)]
 pub fn fixes_order(op: &Op) -> bool {
     *op == Op::ArrivalOrder || is_write(op)
 }
@@ -89,7 +88,6 @@ impl Delivery {
 }
 
 /// Returns for each operator whether its stream carries the order of an [`ordered_by`](key_order) to an operator that can observe it.
-#[doc(hidden)]
 pub fn keys_in_order(program: &Program, streams: &[Stream]) -> Vec<bool> {
     match program.operators.iter().any(|operator| key_order::key(&operator.op).is_some()) {
         true => Graph::of(program, streams).keys_in_order(),
@@ -98,7 +96,6 @@ pub fn keys_in_order(program: &Program, streams: &[Stream]) -> Vec<bool> {
 }
 
 /// Returns whether `id` is an output whose clients may rely on its order, as a whole or for each key.
-#[doc(hidden)]
 pub fn is_ordered_output(program: &Program, streams: &[Stream], id: OperatorId) -> bool {
     let (op @ Op::Output { .. }, [input]) = (&program.operator(id).op, &program.operator(id).inputs[..]) else {
         return false;

@@ -75,7 +75,7 @@ impl Fact {
     }
 
     /// Returns whether the fact is an `#[accept]`.
-    pub fn is_acceptance(&self) -> bool {
+    pub(crate) fn is_acceptance(&self) -> bool {
         matches!(self, Fact::Accept(_))
     }
 

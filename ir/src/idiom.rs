@@ -41,7 +41,6 @@ pub enum Idiom<'a> {
 
 impl Op {
     /// Returns the class of an operator that plans add.
-    #[doc(hidden)]
     pub fn idiom(&self) -> Option<Idiom<'_>> {
         Some(match self {
             Op::FlatMap(closure) => match closure.text() {
@@ -67,7 +66,6 @@ impl Op {
 
 impl Closure {
     /// Returns whether the closure may refer to a function, type or constant called `name`. Its own variables, and fields, do not count.
-    #[doc(hidden)]
     pub fn mentions(&self, name: &str) -> bool {
         self.text().contains(name)
             && self.parsed().is_none_or(|closure| mentions(Code::Closure(&closure), self.text(), name))
@@ -93,7 +91,6 @@ impl Closure {
     }
 
     /// Returns the path of the field that a closure of the form `|x| x.a.b.clone()` selects.
-    #[doc(hidden)]
     pub fn cloned_field(&self) -> Option<Vec<String>> {
         // Most closures need not be parsed.
         let closure = self.text().ends_with(".clone()").then(|| self.parsed())??;
@@ -112,7 +109,6 @@ impl Closure {
 
 impl Item {
     /// Returns whether the item may refer to a function, type or constant called `name`, which it does not declare.
-    #[doc(hidden)]
     pub fn mentions(&self, name: &str) -> bool {
         self.text.contains(name)
             && syn::parse_file(&self.text).ok().is_none_or(|file| mentions(Code::File(&file), &self.text, name))

@@ -27,7 +27,6 @@
 
 pub mod ask;
 pub mod barrier;
-#[doc(hidden)]
 pub mod blocks;
 pub mod check;
 mod closure;
@@ -41,25 +40,19 @@ mod diagnostic;
 pub mod durability;
 mod explain;
 mod fact;
-#[doc(hidden)]
 pub mod guarantees;
-#[doc(hidden)]
 pub mod handler_part;
 mod hop_facts;
 mod id;
 mod idiom;
 pub mod json;
-#[doc(hidden)]
 pub mod key_order;
 mod library;
 pub mod limits;
 mod location;
-#[doc(hidden)]
 pub mod locks;
-#[doc(hidden)]
 pub mod machines;
 pub mod membership;
-#[doc(hidden)]
 pub mod omitted;
 pub mod op;
 pub mod packing;
@@ -67,13 +60,11 @@ mod placed;
 mod positions;
 mod program;
 pub mod projection;
-#[doc(hidden)]
 pub mod reach;
 mod reading;
 pub mod scope;
 mod serde_attribute;
 mod sharding;
-#[doc(hidden)]
 pub mod shards;
 pub mod slots;
 mod source;
@@ -81,10 +72,8 @@ mod span;
 pub mod state;
 mod stream;
 mod suggest;
-#[doc(hidden)]
 pub mod syntax;
 pub mod text;
-#[doc(hidden)]
 pub mod unique_ids;
 pub mod view;
 mod workload;
@@ -96,7 +85,6 @@ pub use diagnostic::{Code, Diagnostic, Severity, Word};
 pub use explain::{Page, explain};
 pub use fact::Fact;
 pub use id::{LocationId, OperatorId, TickId};
-#[doc(hidden)]
 pub use idiom::Idiom;
 pub use library::{LIBRARY, LibraryModule};
 pub use location::{Affinity, AffinityKind, Location, LocationKind, Wishes, member_region};

@@ -42,7 +42,7 @@ impl Program {
     }
 
     /// Returns whether a channel loses elements when a member leaves. Clients have sessions of their own.
-    pub fn ends_with_member(&self, from: LocationId, to: LocationId) -> bool {
+    pub(crate) fn ends_with_member(&self, from: LocationId, to: LocationId) -> bool {
         let is_external = self.locations.get(from.index()).is_some_and(|from| from.kind == LocationKind::External);
         !is_external && (self.rejoins(from) || self.rejoins(to))
     }

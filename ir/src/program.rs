@@ -156,7 +156,6 @@ impl Operator {
 
 impl Program {
     /// Returns the clauses of the workload, if there is one.
-    #[doc(hidden)]
     pub fn clauses(&self) -> impl DoubleEndedIterator<Item = &Clause> {
         self.workload.iter().flat_map(|workload| &workload.clauses)
     }
@@ -169,7 +168,6 @@ impl Program {
     }
 
     /// Returns whether `id` is an input whose requests the workload sends again if they get no answer.
-    #[doc(hidden)]
     pub fn is_retried(&self, id: OperatorId) -> bool {
         let Op::Input { port, .. } = &self.operator(id).op else { return false };
         self.clauses().any(|clause| matches!(clause, Clause::RetryAfter { .. }))

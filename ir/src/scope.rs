@@ -126,16 +126,8 @@ pub fn is_elementwise(op: &Op) -> bool {
 }
 
 /// Returns whether `op` is a source that ends.
-pub fn is_finite_source(op: &Op) -> bool {
+pub(crate) fn is_finite_source(op: &Op) -> bool {
     matches!(op, Op::Read { .. } | Op::SourceIter { .. })
-}
-
-/// Returns the [`origins`] of `entry`, if all are finite sources. [`ends()`] also follows the end through other operators.
-///
-/// The sources are at the location of the entry, and each of their elements reaches it in the same turn.
-pub fn finite_sources(program: &Program, entry: OperatorId) -> Option<Vec<OperatorId>> {
-    let origins = origins(program, entry);
-    origins.iter().all(|id| is_finite_source(&program.operator(*id).op)).then_some(origins)
 }
 
 /// Returns the locations that take part in `scope`: those with a stream in it or in one of its loops, and the clock of an epoch.

@@ -9,7 +9,7 @@ use crate::{Closure, HASH_START, Item, Op, Program, Span, hash_text};
 /// The name of the attribute.
 pub const ATTRIBUTE: &str = "shards";
 /// The largest number of shards. Each timer event is copied for each shard.
-pub const SHARDS_MAX: u64 = 4_096;
+pub(crate) const SHARDS_MAX: u64 = 4_096;
 /// The start of all names that the expansion introduces.
 pub(crate) const PREFIX: &str = "suki_";
 /// The variable for the shard of an element, in the closures of an expansion.
@@ -28,7 +28,7 @@ pub(crate) const GROUP: &str = "shard_group";
 /// The definition of [`GROUP`] in a program without shards, in its canonical form.
 pub(crate) const SINGLE_GROUP: &str = "fn shard_group(_groups: u64) -> u64 {\n    0\n}";
 /// The last argument of an attribute that selects [`Function::Remainder`].
-pub const REMAINDER: &str = "remainder";
+pub(crate) const REMAINDER: &str = "remainder";
 
 /// The function that maps a key to its shard. State cannot move between shards, so its data keeps the function that it began with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -15,7 +15,6 @@ pub fn in_order(span: Span) -> Op {
 }
 
 /// Returns whether `op` is this `scan`.
-#[doc(hidden)]
 pub fn is_in_order(op: &Op) -> bool {
     matches!(op, Op::Scan { init, step } if init.text() == INIT && step.with_cost_ns(None).text() == STEP)
 }

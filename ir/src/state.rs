@@ -12,11 +12,9 @@ mod plan_file;
 pub use annex::{Annex, Guarded, Route};
 pub use copies::{copied_side, copied_state, is_spread};
 pub use initializer::has_pure_initializer;
-#[doc(hidden)]
 pub use initializer::is_pure;
 pub use items::{Items, hash_tokens, items, types_and_constants};
 pub use meaning::{Meanings, key_text, own_meaning, unmoved};
 pub use names::names;
-#[doc(hidden)]
 pub use names::{NARROWED_JOIN, identifier, named_states, stem};
 pub use plan_file::{CHECKER_VERSION, Stamp, plan_file, split_plan_file};

@@ -13,6 +13,7 @@ use serde::Serialize;
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 use suki_cost_model::{Estimate, Flush, Profile, Target, estimate};
+use suki_ir::check::Vocabulary;
 use suki_ir::reach::reached;
 use suki_ir::{
     AffinityKind, Diagnostic, Fact, Kind, LocationKind, Op, Operator, OperatorId, Order, Program, Shape, Stream,
@@ -228,7 +229,15 @@ pub fn alternative(
     changed.apply(&change);
     let base_per_s = if change.is_about_rates() {
         let as_written = |program: &Program| {
-            estimate(program, &suki_ir::infer(program).0, profile, &changed.target, changed.goal.flush).throughput_per_s
+            estimate(
+                program,
+                &suki_ir::infer(program).0,
+                &Vocabulary::of(program),
+                profile,
+                &changed.target,
+                changed.goal.flush,
+            )
+            .throughput_per_s
         };
         base_per_s * as_written(&changed.program) / as_written(program)
     } else {
@@ -275,22 +284,11 @@ pub fn throughputs_under(
 
 /// Predicts the best plan within each of `budgets`, if there is one. One search serves all, because it passes every smaller budget.
 ///
-/// # Errors
-/// As [`optimize`](crate::optimize()).
-pub fn estimates_within<const N: usize>(
-    budgets: [u32; N],
-    given: (&Program, &Profile, &Target),
-    goal: &Goal,
-) -> Result<[Option<Estimate>; N], Failure> {
-    estimates_near(None, budgets, given, goal)
-}
-
-/// Predicts like [`estimates_within`]. If there are many ways of fusing locations, it tries only that of the `known` plan, and none.
+/// If there are many ways of fusing locations, it tries only that of the `known` plan, and none.
 ///
 /// # Errors
 /// As [`optimize`](crate::optimize()).
-#[doc(hidden)]
-pub fn estimates_near<const N: usize>(
+pub fn estimates_within<const N: usize>(
     known: Option<&Program>,
     budgets: [u32; N],
     (program, profile, target): (&Program, &Profile, &Target),

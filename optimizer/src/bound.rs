@@ -44,7 +44,7 @@ impl Effort {
     /// The effort of a thorough search, as with `--prove`.
     pub const FULL: Self = Self { rounds: 200, tightening_rounds: 40, idle_rounds_max: usize::MAX };
     /// The default effort, which gives a slightly weaker bound.
-    pub const BRIEF: Self = Self { rounds: 60, tightening_rounds: 10, idle_rounds_max: 12 };
+    pub(crate) const BRIEF: Self = Self { rounds: 60, tightening_rounds: 10, idle_rounds_max: 12 };
 }
 
 /// The Lagrange multipliers from which a bound follows: the prices of resources, and the shares of streams with several consumers.
@@ -114,9 +114,7 @@ pub struct Weight {
 /// machines that are left for partitions, all machines, and all cores.
 pub struct Resources<'a> {
     relaxation: &'a Relaxation<'a>,
-    /// The number of machines that every plan has for unpartitioned hosts.
-    certain: f64,
-    /// The number of those that no partition can use. Root processes may share theirs.
+    /// The number of machines that every plan has for unpartitioned hosts, and that no partition can use. Root processes may share theirs.
     reserved: f64,
     /// For each slot, the resources that it uses, each with a lower bound on that use as a fraction of the capacity.
     of_slots: IdVec<SlotId, Vec<(u32, Weight)>>,
@@ -127,18 +125,13 @@ impl<'a> Resources<'a> {
     pub fn of(relaxation: &'a Relaxation<'a>) -> Self {
         let certain = relaxation.problem.machines_certain(&relaxation.order) as f64;
         let reserved = if relaxation.problem.root_of.is_empty() { certain } else { 0.0 };
-        let mut resources = Self { relaxation, certain, reserved, of_slots: IdVec::default() };
+        let mut resources = Self { relaxation, reserved, of_slots: IdVec::default() };
         resources.of_slots = resources.weights();
         resources
     }
 
     fn problem(&self) -> &'a Problem {
         self.relaxation.problem
-    }
-
-    /// Returns whether the budget covers the machines that every plan needs.
-    pub fn suffice(&self) -> bool {
-        self.certain <= f64::from(self.problem().machines.instances_max)
     }
 
     fn hosts(&self) -> usize {
@@ -175,7 +168,7 @@ impl<'a> Resources<'a> {
     }
 
     /// Returns prices that are 1 for `resource` and 0 for all others.
-    pub fn prices_of_one(&self, resource: usize) -> NsPrices {
+    pub(crate) fn prices_of_one(&self, resource: usize) -> NsPrices {
         let mut weights = vec![0.0; self.hosts() + 3];
         weights[resource] = 1.0;
         self.prices(&weights)
@@ -196,7 +189,7 @@ impl<'a> Resources<'a> {
     }
 
     /// Returns the lower bound on the period that follows if every plan costs at least `least`.
-    pub fn period_ns(&self, prices: &NsPrices, least: f64) -> f64 {
+    pub(crate) fn period_ns(&self, prices: &NsPrices, least: f64) -> f64 {
         (least / self.capacity(prices)).max(0.0)
     }
 
@@ -278,7 +271,7 @@ impl<'a> Resources<'a> {
     }
 
     /// Bounds the period of all plans like [`bound`](Self::bound), with the given effort.
-    pub fn bound_with(&self, known: Option<&Plan>, effort: Effort) -> Bound {
+    pub(crate) fn bound_with(&self, known: Option<&Plan>, effort: Effort) -> Bound {
         let mask = Mask::all(self.problem());
         let mut shares = self.relaxation.sharing.equal();
         if let Some(plan) = known {

@@ -62,13 +62,6 @@ pub struct SharedCalls {
     pub with_gateway: bool,
 }
 
-impl SharedCalls {
-    /// Returns how many of the `other_parts` partitions at the other end each of `own_parts` partitions talks to.
-    pub fn peers(&self, own_parts: f64, other_parts: f64) -> f64 {
-        if self.aligned && own_parts == other_parts { 1.0 } else { other_parts }
-    }
-}
-
 /// The roles that pay for the choices of a space, under one way of fusing locations.
 pub struct Charges {
     /// The roles of the space, sorted. The root processes of fused locations share a machine, but have separate entries.
@@ -125,18 +118,6 @@ impl NetworkWeights {
     }
 }
 
-impl Charge {
-    /// Returns the minimum cost at the busiest member, over all numbers of partitions.
-    pub fn least_hottest_ns(&self) -> f64 {
-        self.hottest_ns - self.kept_hottest_ns
-    }
-
-    /// Returns the minimum cost to all members together, over all numbers of partitions.
-    pub fn least_total_ns(&self) -> f64 {
-        self.total_ns - self.kept_total_ns
-    }
-}
-
 impl Charges {
     /// Collects the roles of `space`. The locations of each group in `fused` share one root process.
     pub fn of(space: &Space, program: &Program, fused: &[Vec<LocationId>]) -> Self {
@@ -184,7 +165,7 @@ impl Charges {
     }
 
     /// Returns the charges for filling `site` with `choice`.
-    pub fn of_choice(&self, space: &Space, prices: &Prices, site: &Site, choice: &Choice) -> Vec<Charge> {
+    pub(crate) fn of_choice(&self, space: &Space, prices: &Prices, site: &Site, choice: &Choice) -> Vec<Charge> {
         if let Some(charges) = self.in_scope(space, prices, site, choice) {
             return charges;
         }

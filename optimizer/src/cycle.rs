@@ -16,7 +16,7 @@ impl Relaxation<'_> {
     /// Returns a lower bound on the time per unit of workload, for all plans that use only the choices that `allows` accepts.
     ///
     /// The bound follows from the in-flight limits of the cycles, and is 0 if there are none.
-    pub fn cycles_ns(&self, allows: impl Fn(SiteId, WayId) -> bool) -> f64 {
+    pub(crate) fn cycles_ns(&self, allows: impl Fn(SiteId, WayId) -> bool) -> f64 {
         let periods_ns = self.problem.cycles.iter().map(|cycle| {
             let around_ns = cycle.definitions.iter().map(|definition| self.round_trip_ns(*definition, &allows));
             // A cycle that no element completes imposes no limit.

@@ -31,7 +31,7 @@ pub fn sent(encoded: &Encoded) -> FxHashSet<Id> {
 }
 
 /// Returns whether a plan places one network operator at two sites, or has more of them between two fault domains than the source.
-pub fn sends_copies(encoded: &Encoded, space: &Space, selection: &Selection) -> bool {
+pub(crate) fn sends_copies(encoded: &Encoded, space: &Space, selection: &Selection) -> bool {
     let program = encoded.program();
     let mut left: FxHashMap<(LocationId, LocationId), usize> = FxHashMap::default();
     for operator in program.operators.iter().filter(|operator| HopKind::of(&operator.op).is_some()) {

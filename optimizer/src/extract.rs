@@ -35,7 +35,7 @@ mod undoable_tally;
 
 use crate::goal::{Constraints, Interrupt};
 use crate::limits::LABELS_MAX;
-use crate::problem::{Plan, Problem};
+use crate::problem::Plan;
 use crate::relaxation::Relaxation;
 use crate::score::Score;
 use crate::stop::Stop;
@@ -61,7 +61,6 @@ impl Task<'_> {
 }
 
 /// The result of an extraction.
-#[allow(deprecated, reason = "it keeps the fields of released versions")]
 pub struct Extracted {
     /// The plan.
     pub plan: Plan,
@@ -73,39 +72,19 @@ pub struct Extracted {
     pub bound: f64,
     /// The reason why the search ended.
     pub stop: Stop,
-    /// An empty claim.
-    #[deprecated(since = "0.1.2", note = "bounds no longer have proofs; use `bound`")]
-    pub claim: crate::bound_checker::Claim,
-    /// The proof of the empty claim.
-    #[deprecated(since = "0.1.2", note = "bounds no longer have proofs; use `bound`")]
-    pub proof: crate::bound_checker::Proof,
-}
-
-impl Extracted {
-    /// Returns the result unchanged.
-    #[deprecated(since = "0.1.1", note = "bounds no longer have proofs")]
-    pub fn proved(self, _: &Problem, _: &Constraints) -> Self {
-        self
-    }
 }
 
 /// Returns the best plan found, or `None` if the budget does not suffice for any.
-#[allow(deprecated, reason = "it fills the fields of released versions")]
 pub fn extract(relaxation: &Relaxation, task: &Task) -> Option<Extracted> {
-    use crate::bound_checker::{Case, Claim, Proof};
     let Staircase { steps, bounds, has_withheld, ended, .. } = Staircase::of(relaxation, task, LABELS_MAX, true)?;
     let (constraints, budget) = (&task.constraints, relaxation.problem.machines_max());
     let chosen = choose(steps.iter(), constraints, |step| Some((steps[step].found.score.clone(), ())))?;
     let (shape, bound) = (&steps[chosen.position].found.shape, bounds.figure(constraints, budget));
-    let sharing = &relaxation.sharing;
-    let (payers, variables, parties) = (sharing.payers.clone(), sharing.variables.clone(), sharing.party.clone());
     Some(Extracted {
         plan: shape.plan.clone(),
         stop: stop((&chosen, shape.is_plain), (bound, constraints), (ended, has_withheld)),
         score: chosen.score,
         bound_per_s: bounds.per_s(budget),
         bound,
-        claim: Claim { period_ns: 0.0, latency_ns: 0.0, machines: 0 },
-        proof: Proof { multipliers: Vec::new(), payers, variables, parties, cases: vec![Case::Closed(None)] },
     })
 }

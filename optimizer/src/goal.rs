@@ -176,21 +176,9 @@ impl Interrupt {
         self.0.store(true, Ordering::Relaxed);
     }
 
-    /// Asks the search to stop soon.
-    #[deprecated(since = "0.1.1", note = "renamed to `cancel`")]
-    pub fn pull(&self) {
-        self.cancel();
-    }
-
     /// Returns whether the search has been cancelled.
     pub fn is_cancelled(&self) -> bool {
         self.0.load(Ordering::Relaxed)
-    }
-
-    /// Returns whether the search has been cancelled.
-    #[deprecated(since = "0.1.1", note = "renamed to `is_cancelled`")]
-    pub fn is_pulled(&self) -> bool {
-        self.is_cancelled()
     }
 }
 

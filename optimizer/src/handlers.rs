@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use suki_cost_model::{Profile, rates};
+use suki_ir::check::Vocabulary;
 use suki_ir::handler_part::{HandlerPart, HandlerSplit, SplitRule};
 use suki_ir::state::Meanings;
 use suki_ir::{Diagnostic, Fact, Kind, Op, Operator, OperatorId, Program, Shape, Stream};
@@ -35,7 +36,7 @@ impl CaseRates {
                 streams.push(streams[operand.index()].clone());
             }
         }
-        let (rates, mut found) = (rates(&probed, &streams, profile), BTreeMap::new());
+        let (rates, mut found) = (rates(&probed, &streams, &Vocabulary::of(&probed), profile), BTreeMap::new());
         for (operand, cases) in &handler.operands {
             // The filters only divide the rate of the operand.
             let weight = |case: &usize| rates.of(filters[&(*operand, *case)]).total.max(1e-12);
@@ -108,7 +109,8 @@ fn offers(
 
 /// Applies splits in the order of their handlers, as the checker does.
 fn write((source, written, profile): (&Program, &[Stream], &Profile), offers: &[&Offer]) -> Option<Program> {
-    let (rates, mut program, mut streams) = (rates(source, written, profile), source.clone(), written.to_vec());
+    let (rates, mut program, mut streams) =
+        (rates(source, written, &Vocabulary::of(source), profile), source.clone(), written.to_vec());
     for ((id, operator), name) in source.operator_ids().zip(&mut program.operators).zip(state_names(source)) {
         // A split changes the semantic hashes near it, so a migration must find these states by the names that they have in the source.
         let has_state = matches!(operator.op.kind(), Kind::Keyed | Kind::Ordered | Kind::Aggregate)
@@ -127,7 +129,8 @@ fn write((source, written, profile): (&Program, &[Stream], &Profile), offers: &[
     }
     let mut replaced = Vec::new();
     for Offer { split, cases, .. } in offers {
-        let (memo, known) = (Memo::of(&program), suki_cost_model::rates(&program, &streams, profile));
+        let (memo, known) =
+            (Memo::of(&program), suki_cost_model::rates(&program, &streams, &Vocabulary::of(&program), profile));
         let rates = SplitRates {
             stream: &|id| known.of(id).total,
             case: &|id, case| cases.0.get(&(id, case)).copied().unwrap_or(0.0),

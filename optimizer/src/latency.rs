@@ -10,7 +10,7 @@ impl Relaxation<'_> {
     }
 
     /// Returns a lower bound on the median latency of all plans that `mask` allows, in nanoseconds.
-    pub fn latency_least_of_all_ns(&self, mask: &Mask) -> f64 {
+    pub(crate) fn latency_least_of_all_ns(&self, mask: &Mask) -> f64 {
         self.critical_path_ns(|_, way| mask.allows(way))
     }
 

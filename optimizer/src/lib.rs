@@ -8,19 +8,14 @@
 
 pub mod alternatives;
 pub mod bound;
-#[deprecated(since = "0.1.2", note = "extraction no longer produces proofs of its bounds")]
-#[allow(deprecated)]
-pub mod bound_checker;
 pub mod charge;
 mod cycle;
-mod deprecated;
 mod disjoint_sets;
 mod duplicate_sends;
 pub mod export;
 pub mod extract;
 mod goal;
 mod groupings;
-#[doc(hidden)]
 pub mod handlers;
 mod helpers;
 mod inference;
@@ -38,8 +33,6 @@ mod skew;
 mod stop;
 pub mod volume;
 
-#[allow(deprecated)]
-pub use deprecated::{Missed, Wish, replay};
 pub use goal::{ConstraintViolation, Constraints, Goal, Interrupt, Objective};
 pub use helpers::configure_helpers;
 pub use optimize::{

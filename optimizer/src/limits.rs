@@ -1,8 +1,5 @@
 //! The limits of the optimizer.
 
-#[allow(deprecated)]
-pub use crate::deprecated::limits::*;
-
 /// The factor by which the algebraic rules may multiply the e-nodes of a program.
 ///
 /// They need about 12 if nearly every operator can move across nearly every channel. The limit stops rules that would expand a
@@ -15,7 +12,7 @@ pub const ALGEBRA_WORK_MAX: usize = 20_000_000;
 /// The machine budget if neither the goal nor the target specifies one.
 pub const MACHINES_DEFAULT: u32 = 20;
 /// The gap between a plan and its bound below which no alternatives are tried.
-pub const GAP_TOLERANCE: f64 = 0.002;
+pub(crate) const GAP_TOLERANCE: f64 = 0.002;
 /// The maximum number of ways of fusing locations that are searched.
 pub const FUSIONS_MAX: usize = 16;
 /// The predicted gain that a more complex plan needs, because the model is not exact enough for less.
@@ -30,21 +27,21 @@ pub const ORDERS_MAX: usize = 40;
 /// The number of rejected candidates after which the program is left unchanged. Each candidate costs a whole search.
 pub const CANDIDATES_MAX: usize = 3;
 /// A throughput that no program reaches, in units of workload per second. At this rate, any two messages share a system call.
-pub const THROUGHPUT_MAX: f64 = 1e12;
+pub(crate) const THROUGHPUT_MAX: f64 = 1e12;
 /// The number of partial placements of one fault domain that the search keeps at a time.
 pub const LABELS_MAX: usize = 512;
 /// The first relative difference up to which partial placements are merged when there are too many.
-pub const TOLERANCE_MIN: f64 = 0.0025;
+pub(crate) const TOLERANCE_MIN: f64 = 0.0025;
 /// The largest such difference. Beyond it, placements are discarded and the fault domain has no bound of its own.
-pub const TOLERANCE_MAX: f64 = 0.04;
+pub(crate) const TOLERANCE_MAX: f64 = 0.04;
 /// The number of streams from which channels keep the form that they have in the source program, and a fault domain is placed
 /// by cutting its dataflow as soon as it has too many labels.
-pub const MEDIUM_STREAMS_MIN: usize = 600;
+pub(crate) const MEDIUM_STREAMS_MIN: usize = 600;
 /// The number of streams from which a program is placed by cutting its dataflow, without the dynamic program.
-pub const LARGE_STREAMS_MIN: usize = 2_000;
+pub(crate) const LARGE_STREAMS_MIN: usize = 2_000;
 /// The number of times that the fault domains are solved again with fixed forms of the streams between them.
 pub const FORMS_MAX: usize = 3;
 /// The steps of one local search. A step tries one change.
-pub const CLIMB_STEPS_MAX: usize = 20_000;
+pub(crate) const CLIMB_STEPS_MAX: usize = 20_000;
 /// The number of machines beyond the program's own for which new placements are searched. More only add partitions.
-pub const SWEPT_MACHINES_MAX: u64 = 256;
+pub(crate) const SWEPT_MACHINES_MAX: u64 = 256;

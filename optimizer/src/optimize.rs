@@ -31,16 +31,16 @@ use crate::inference::Inference;
 use crate::limits::CANDIDATES_MAX;
 use crate::outcome::Outcome;
 use crate::relaxation::Relaxation;
-use crate::saturate::{Saturated, saturate_by};
+use crate::saturate::{Saturated, saturate};
 use candidate::{AsWritten, Candidate};
 use egg::Id;
 use given::{machines_max, well_formed};
 use refused::Forbidden;
 use std::cell::OnceCell;
-use suki_cost_model::{Estimate, Flush, Profile, Rates, Target, estimate_by, piggyback, rates_by};
+use suki_cost_model::{Estimate, Flush, Profile, Rates, Target, estimate, piggyback, rates};
 use suki_ir::{Affinity, AffinityKind, Diagnostic, Fact, LocationId, OperatorId, Program, Span, Stream};
 use suki_rewrites::analyses::combiner::{Combiners, RATE_MIN, Scope};
-use suki_rewrites::analyses::encode::encode_with_states;
+use suki_rewrites::analyses::encode::{Encoding, encode};
 use suki_rewrites::analyses::hoist_stages;
 use suki_rewrites::language::condition::{Condition, Conditions};
 use suki_rewrites::limits::NODES_MAX;
@@ -199,7 +199,7 @@ fn optimize_with(
 ) -> Result<(Outcome, Vec<RefusedCandidate>), Failure> {
     let inference = Inference::default();
     let streams = well_formed(program, &inference)?;
-    let before = inference.read(program, |items, _| estimate_by(program, &streams, items, profile, target, goal.flush));
+    let before = inference.read(program, |items, _| estimate(program, &streams, items, profile, target, goal.flush));
     let written = AsWritten { program, streams: &streams, estimate: &before };
     if unsupported(program, &streams).is_some() {
         let mut outcome = written.alone(goal, machines_max(program, goal, target))?;
@@ -238,7 +238,7 @@ fn search(
     let (streams, program) = hoisted.as_ref().map_or((streams, program), |(streams, program)| (streams, program));
     let conditions = purpose.conditions();
     let mut fusions = fusions(program, goal, conditions)?;
-    let rates = inference.read(program, |items, _| rates_by(program, streams, items, profile));
+    let rates = inference.read(program, |items, _| rates(program, streams, items, profile));
     let colocated = fusions.concat();
     let fusable = fusions::without_declared_keys(program, &fusions);
     // Advice encodes the program again for each lifted condition, and the analysis of a large `scan` is slow.
@@ -250,8 +250,9 @@ fn search(
         let combiners = Combiners::of((program, streams), (scope, conditions), &|it| {
             traffic::partial_rates(it, &rates, written.estimate, target)
         });
-        let states = (suki_ir::state::named_states(written.program, written.streams), target.has_exact_states());
-        let mut encoded = encode_with_states(program, streams, conditions, combiners, states);
+        let state_names = Some(suki_ir::state::named_states(written.program, written.streams));
+        let separates_states = target.has_exact_states();
+        let mut encoded = encode(program, streams, Encoding { conditions, combiners, state_names, separates_states });
         (encoded.keeps_closures, encoded.has_gateway) = (goal.keeps_closures, target.has_gateway());
         if target.is_legacy() {
             encoded.ignore_positions();
@@ -262,7 +263,7 @@ fn search(
         encoded.share_partial_results(&rate);
         encoded
     };
-    let saturated = saturate_by(rules, encoded(conditions), NODES_MAX);
+    let saturated = saturate(rules, encoded(conditions), NODES_MAX);
     let machines_max = machines_max(program, goal, target);
     // Only fusion removes hops, so without it no plan makes fewer turns than the source.
     let prices = &match colocated.is_empty() {
@@ -272,8 +273,8 @@ fn search(
     let mut planner =
         Planner { profile, rates: &rates, target, prices, goal, machines_max, saturated, inference, purpose };
     planner.limit_price(&fusions, &written)?;
-    let saturate = |conditions| saturate_by(rules, encoded(conditions), NODES_MAX);
-    if let Some(outcome) = planner.without_plan(&written, &mut fusions, &saturate)? {
+    let saturate_under = |conditions| saturate(rules, encoded(conditions), NODES_MAX);
+    if let Some(outcome) = planner.without_plan(&written, &mut fusions, &saturate_under)? {
         return Ok((outcome, Vec::new()));
     }
     let (mut forbidden, mut refused, mut bounds) = (Forbidden::default(), Vec::new(), None);
@@ -294,7 +295,7 @@ fn search(
             break;
         }
         forbidden.restrict(&mut fusions);
-        let mut saturated = saturate_by(&forbidden.left(rules), encoded(conditions), NODES_MAX);
+        let mut saturated = saturate(&forbidden.left(rules), encoded(conditions), NODES_MAX);
         forbidden.cut(&mut saturated);
         planner.saturated = saturated;
     }

@@ -17,7 +17,6 @@ mod domains;
 mod ids;
 mod order;
 
-pub use crate::deprecated::Means;
 pub use calls::SharedCalls;
 pub(crate) use channels::{Channels, Form};
 pub use compile::Source;
@@ -27,7 +26,6 @@ pub use ids::{ConsumerId, HostId, Id, IdVec, Ids, SiteId, SlotId, StreamId, WayI
 pub use order::Order;
 
 use rustc_hash::FxHashMap;
-use std::collections::BTreeSet;
 use std::ops::Range;
 use suki_rewrites::analyses::space::{Selection, SiteIndex};
 
@@ -285,17 +283,17 @@ impl Problem {
     }
 
     /// Returns the total number of ways.
-    pub fn ways_count(&self) -> usize {
+    pub(crate) fn ways_count(&self) -> usize {
         self.ways.len()
     }
 
     /// Returns the ways of all sites.
-    pub fn all_ways(&self) -> Ids<WayId> {
+    pub(crate) fn all_ways(&self) -> Ids<WayId> {
         self.ways.ids()
     }
 
     /// Returns the total number of needs of all ways.
-    pub fn needs_count(&self) -> usize {
+    pub(crate) fn needs_count(&self) -> usize {
         self.needs.len()
     }
 
@@ -311,7 +309,7 @@ impl Problem {
     }
 
     /// Returns the positions of a way's needs among the needs of all ways.
-    pub fn needs_range(&self, way: WayId) -> Range<usize> {
+    pub(crate) fn needs_range(&self, way: WayId) -> Range<usize> {
         let end = self.ways.get(way.index() + 1).map_or(self.needs.len(), |next| next.needs as usize);
         self.ways[way].needs as usize..end
     }
@@ -345,13 +343,8 @@ impl Problem {
         self.ways(here).nth(choice).map(|way| (here, way))
     }
 
-    /// Returns the locations of all hosts, in ascending order and without duplicates.
-    pub fn families(&self) -> Vec<u32> {
-        Vec::from_iter(BTreeSet::from_iter(self.hosts.iter().map(|host| host.family)))
-    }
-
     /// Returns the sites of each stream.
-    pub fn sites_of_streams(&self) -> IdVec<StreamId, Vec<SiteId>> {
+    pub(crate) fn sites_of_streams(&self) -> IdVec<StreamId, Vec<SiteId>> {
         let mut sites = IdVec::filled(Vec::new(), self.is_single.len());
         for (id, site) in self.sites.entries() {
             sites[site.stream].push(id);

@@ -58,11 +58,6 @@ impl Mask {
         self.0[way]
     }
 
-    /// Allows ways.
-    pub fn allow(&mut self, ways: impl IntoIterator<Item = WayId>) {
-        ways.into_iter().for_each(|way| self.0[way] = true);
-    }
-
     /// Forbids ways.
     pub fn forbid(&mut self, ways: impl IntoIterator<Item = WayId>) {
         ways.into_iter().for_each(|way| self.0[way] = false);
@@ -167,36 +162,13 @@ impl<'a> Relaxation<'a> {
     }
 
     /// Counts one pass over all ways.
-    pub fn count_pass(&self) {
+    pub(crate) fn count_pass(&self) {
         self.count(self.problem.ways_count());
     }
 
     /// Returns the strongly connected component of a site. Only sites of the same group can form a cycle.
     pub fn group(&self, site: SiteId) -> u32 {
         self.order.group[site]
-    }
-
-    /// Returns the circular ways of a site's group, each with its site.
-    pub fn circular(&self, site: SiteId) -> &[(SiteId, WayId)] {
-        &self.circular[self.group(site) as usize]
-    }
-
-    /// Calls `fill` for each way of `sites` that is not circular. The sites must belong to one group, and `circular` must list their
-    /// circular ways in the same order.
-    pub fn fill_at_once<'c>(
-        &self,
-        sites: &[SiteId],
-        circular: impl Iterator<Item = &'c (SiteId, WayId)>,
-        mut fill: impl FnMut(SiteId, WayId),
-    ) {
-        let mut later = circular.map(|(_, way)| *way).peekable();
-        for site in sites {
-            for way in self.problem.ways(*site) {
-                if later.next_if_eq(&way).is_none() {
-                    fill(*site, way);
-                }
-            }
-        }
     }
 
     /// Computes the cheapest allowed way for every site.
@@ -234,7 +206,7 @@ impl<'a> Relaxation<'a> {
     }
 
     /// Returns the price of a nanosecond in each slot. `parts` has the number of partitions of each host.
-    pub fn slot_prices(&self, prices: &NsPrices, parts: &IdVec<HostId, f64>) -> IdVec<SlotId, SlotPrice> {
+    pub(crate) fn slot_prices(&self, prices: &NsPrices, parts: &IdVec<HostId, f64>) -> IdVec<SlotId, SlotPrice> {
         let of_slot = |(position, slot): (SlotId, &Slot)| {
             let host = &self.problem.hosts[slot.host];
             let members = f64::from(host.members);
@@ -251,7 +223,7 @@ impl<'a> Relaxation<'a> {
     }
 
     /// Returns the cost of filling a site with `way`, including its shares of its needs.
-    pub fn way_cost(&self, table: &Table, way: WayId, shares: &IdVec<ConsumerId, f64>) -> f64 {
+    pub(crate) fn way_cost(&self, table: &Table, way: WayId, shares: &IdVec<ConsumerId, f64>) -> f64 {
         table.own[way] + self.needs_cost(table, way, shares)
     }
 
@@ -405,7 +377,12 @@ impl<'a> Relaxation<'a> {
     }
 
     /// Returns the cheapest way for every site if the ways of `plan` are free. Ties are resolved in favor of the plan.
-    pub fn solve_beside(&self, slots: &IdVec<SlotId, SlotPrice>, plan: &Plan, mask: &Mask) -> IdVec<SiteId, WayId> {
+    pub(crate) fn solve_beside(
+        &self,
+        slots: &IdVec<SlotId, SlotPrice>,
+        plan: &Plan,
+        mask: &Mask,
+    ) -> IdVec<SiteId, WayId> {
         self.count_pass();
         let count = plan.0.len();
         let (mut ways, mut costs) = (IdVec::filled(WayId::NONE, count), IdVec::filled(f64::INFINITY, count));

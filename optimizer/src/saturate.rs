@@ -23,8 +23,6 @@ use suki_rewrites::analyses::facts::Facts;
 use suki_rewrites::analyses::space::Space;
 use suki_rewrites::analyses::spread::Shared;
 use suki_rewrites::language::{Derived, Need};
-use suki_rewrites::limits::NODES_MAX;
-use suki_rewrites::rules;
 use suki_rewrites::rules::Rule;
 
 /// A saturated e-graph.
@@ -63,20 +61,10 @@ pub struct Coverage {
     pub explored: usize,
 }
 
-/// Applies all rules to a program until they add nothing new or a limit is reached.
-pub fn saturate(encoded: Encoded) -> Saturated {
-    saturate_within(encoded, NODES_MAX)
-}
-
-/// Runs [`saturate`] with a custom limit on e-nodes.
+/// Applies `rules` to a program until they add nothing new, or it has `nodes_max` e-nodes.
 ///
 /// The algebraic rules may use half of them. At the limit, streams are still placed at their root processes, but not at helpers.
-pub fn saturate_within(encoded: Encoded, nodes_max: usize) -> Saturated {
-    saturate_by(rules(), encoded, nodes_max)
-}
-
-/// Runs [`saturate_within`] with custom `rules`. Tests use it to show the effect of an unsound rule.
-pub fn saturate_by(rules: &[Rule], encoded: Encoded, nodes_max: usize) -> Saturated {
+pub fn saturate(rules: &[Rule], encoded: Encoded, nodes_max: usize) -> Saturated {
     let mut driver = Driver {
         armed: RuleIndex::of(rules),
         encoded,

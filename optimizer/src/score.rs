@@ -54,16 +54,10 @@ impl Score {
     }
 
     /// Returns the logarithm of the gain that the plan's machines must provide, minus that of its throughput. Lower is better.
-    pub fn machine_penalty(&self, constraints: &Constraints) -> i64 {
+    pub(crate) fn machine_penalty(&self, constraints: &Constraints) -> i64 {
         let (machines, usual) = (self.machines as f64, f64::from(MACHINES_DEFAULT));
         let counted = if machines <= usual { machines } else { usual * (1.0 + (machines / usual).ln()) };
         fixed_log((1.0 + constraints.machine_gain_min).powf(counted)) - fixed_log(self.per_s)
-    }
-
-    /// Returns the throughput at which a plan with this many `machines` has the same [`Self::machine_penalty`].
-    pub fn per_s_worth(&self, constraints: &Constraints, machines: u64) -> f64 {
-        let other = Score { machines, per_s: 1.0, ..self.clone() };
-        ((other.machine_penalty(constraints) - self.machine_penalty(constraints)) as f64 / 1e9).exp()
     }
 
     /// Returns the factor by which the plan violates `constraints`, as a fixed-point logarithm. It is 0 if the plan meets them.
@@ -85,18 +79,6 @@ impl Score {
 fn fixed_log(figure: f64) -> i64 {
     if figure > 0.0 { (figure.ln() * 1e9).round() as i64 } else { i64::MIN / 4 }
 }
-
-/// The shortfall of a plan against a load limit.
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Missing {
-    /// The excess work of the hosts that more partitions cannot relieve, as a number of fully loaded instances.
-    pub instances: f64,
-    /// The number of instances that the plan needs for the remaining work.
-    pub machines: u64,
-}
-
-/// The fraction of its time that a partition must have left for divisible work, or else adding partitions does not pay.
-const PART_MIN: f64 = 0.05;
 
 /// The costs of a plan or a partial plan, summed by slot.
 #[derive(Clone, Debug, Default)]
@@ -253,7 +235,12 @@ impl Tally {
     /// Returns the fewest partitions with which no instance is busy for more than `limit_ns`, and the cores of a shared machine suffice.
     ///
     /// Returns `None` if that takes more than `instances_max` machines.
-    pub fn parts_within(&self, problem: &Problem, limit_ns: f64, instances_max: u64) -> Option<IdVec<HostId, u32>> {
+    pub(crate) fn parts_within(
+        &self,
+        problem: &Problem,
+        limit_ns: f64,
+        instances_max: u64,
+    ) -> Option<IdVec<HostId, u32>> {
         self.sizing_within(problem, limit_ns, instances_max).map(|sizing| sizing.parts)
     }
 
@@ -261,48 +248,6 @@ impl Tally {
         let members = self.members(problem);
         let fewest = self.fewest_parts(problem, &members);
         self.parts_from(problem, (&members, fewest), limit_ns, instances_max)
-    }
-
-    /// Returns whether the plan can meet a load limit that depends on its number of machines. `limit_ns` must not rise with that number.
-    pub fn may_keep_to(&self, problem: &Problem, instances_max: u64, limit_ns: impl Fn(u64) -> f64) -> bool {
-        let members = self.members(problem);
-        let mut parts = self.fewest_parts(problem, &members);
-        let mut now_ns = limit_ns(instances(&parts, &members));
-        loop {
-            let Some(needed) = self.parts_from(problem, (&members, parts), now_ns, instances_max) else { return false };
-            let next_ns = limit_ns(needed.machines(&members));
-            if next_ns >= now_ns {
-                return self.period_ns_min * problem.machines.share <= now_ns;
-            }
-            (parts, now_ns) = (needed.parts, next_ns);
-        }
-    }
-
-    /// Returns the work that exceeds `limit_ns` per instance despite partitioning, and the number of instances used.
-    pub fn missing_within(&self, problem: &Problem, limit_ns: f64) -> Missing {
-        let members = self.members(problem);
-        let mut parts = self.fewest_parts(problem, &members);
-        loop {
-            let loads = self.loads(problem, &parts, limit_ns / problem.machines.share);
-            let (mut grows, mut instances_ns) = (false, 0.0);
-            for (host, load) in loads.entries().filter(|(host, _)| members[*host] > 0) {
-                let free_ns = limit_ns - load.fixed_ns;
-                let over_ns = load.divisible_ns - free_ns * f64::from(parts[host]);
-                if over_ns <= 0.0 {
-                    continue;
-                }
-                if problem.hosts[host].is_split && free_ns > limit_ns * PART_MIN {
-                    parts[host] = ((load.divisible_ns / free_ns).ceil() as u32).max(parts[host] + 1);
-                    grows = true;
-                } else {
-                    instances_ns += over_ns * f64::from(members[host]);
-                }
-            }
-            // The partitions of two hosts can add work for each other without end, so their growth is capped.
-            if !grows || instances(&parts, &members) > 2 * u64::from(problem.machines.instances_max) {
-                return Missing { instances: instances_ns / limit_ns, machines: instances(&parts, &members) };
-            }
-        }
     }
 
     /// Returns the total number of instances, given the number of partitions of each host.
@@ -317,20 +262,6 @@ impl Tally {
         let loads = self.loads(problem, parts, period_ns);
         let cores = problem.machines.is_one_box.then(|| cores_ns(problem, &loads));
         hottest_ns(&loads, parts).chain(cores).collect()
-    }
-
-    /// Returns the time per unit of workload, given the number of partitions of each host.
-    pub fn period_ns(&self, problem: &Problem, parts: &IdVec<HostId, u32>) -> f64 {
-        let mut period_ns = f64::MAX;
-        // At a higher rate more messages share a system call, so this iteration descends to a fixed point.
-        loop {
-            let busy_ns = self.loads_ns(problem, parts, period_ns).iter().copied().fold(0.0, f64::max);
-            let next_ns = (busy_ns / problem.machines.share).max(self.period_ns_min);
-            if next_ns >= period_ns * (1.0 - 1e-9) {
-                return next_ns;
-            }
-            period_ns = next_ns;
-        }
     }
 
     /// Returns the lowest load limit that `sizing` meets, given that it meets `limit_ns`.
@@ -421,7 +352,7 @@ impl Tally {
     }
 
     /// Returns the score of the plan on at most `instances_max` machines, without its latency.
-    pub fn score_within(&self, problem: &Problem, constraints: &Constraints, instances_max: u64) -> Score {
+    pub(crate) fn score_within(&self, problem: &Problem, constraints: &Constraints, instances_max: u64) -> Score {
         let best = self.best_sizing(problem, constraints, instances_max);
         let feasible = best.is_some();
         let members = self.members(problem);

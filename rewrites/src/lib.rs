@@ -12,7 +12,6 @@
 
 pub mod analyses;
 pub mod decode;
-mod deprecated;
 pub mod language;
 pub mod limits;
 pub mod rules;
@@ -20,8 +19,6 @@ pub mod rules;
 pub use analyses::encode::{encode, unsupported};
 pub use analyses::layout::layouts;
 pub use analyses::{Encoded, Rejection};
-#[allow(deprecated)]
-pub use deprecated::*;
-pub use language::{Certificate, FORMAT_VERSION, FieldLayout, Instance, Layout, Layouts, Origin, Placement, Term};
-pub use language::{Distribution, HopKind, Key, Logical, Place, Role, Sort, Sorts};
+pub use language::{Place, Role};
 pub use rules::{Rule, admissible, rules};
+pub use suki_certificate::*;

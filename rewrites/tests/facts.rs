@@ -53,7 +53,7 @@ fn facts(name: &str) -> StreamFacts {
     no_errors(&diagnostics);
     let (streams, diagnostics) = infer(&program);
     no_errors(&diagnostics);
-    let encoded = encode(&program, &streams);
+    let encoded = encode(&program, &streams, Default::default());
     let id = program.operator_ids().find(|id| program.operator(*id).name.as_deref() == Some(name)).expect("a name");
     encoded.graph[encoded.classes[id.index()].expect("a stream that is needed")].data.stream().clone()
 }
@@ -86,7 +86,7 @@ fn equal_choices_are_two() {
     "#;
     let (program, diagnostics) = parse(text);
     no_errors(&diagnostics);
-    let encoded = encode(&program, &infer(&program).0);
+    let encoded = encode(&program, &infer(&program).0, Default::default());
     let class = |name: &str| {
         let id = program.operator_ids().find(|id| program.operator(*id).name.as_deref() == Some(name)).expect("a name");
         encoded.graph.find(encoded.classes[id.index()].expect("a stream that is needed"))

@@ -7,7 +7,6 @@ use crate::disk;
 pub use crate::environment::is_simulated;
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, VecDeque};
-use std::fs::File;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -33,7 +32,7 @@ process_local! {
     static TURN: RefCell<Turn> = const { RefCell::new(Turn::Plain) };
     static WAITED_NS: Cell<u64> = const { Cell::new(0) };
     static CALLED_NS: Cell<u64> = const { Cell::new(0) };
-    static UNSYNCED: RefCell<Vec<Arc<dyn Unsynced>>> = const { RefCell::new(Vec::new()) };
+    static UNSYNCED: RefCell<Vec<Arc<OutputFile>>> = const { RefCell::new(Vec::new()) };
     static FINISHERS: RefCell<BTreeMap<&'static str, fn()>> = const { RefCell::new(BTreeMap::new()) };
     static ARE_EXPECTED: Cell<bool> = const { Cell::new(false) };
     static ARE_HELD: Cell<bool> = const { Cell::new(false) };
@@ -125,57 +124,24 @@ pub struct OutputFile {
 impl OutputFile {
     /// Has a durable process sync the file before it logs the current turn, because replay does not repeat the turn's writes.
     pub fn sync_with_turn(self: &Arc<Self>) {
-        sync_before_log(self);
+        if is_logged() {
+            UNSYNCED.with_borrow_mut(|files| add_once(files, self.clone()));
+        }
     }
-}
 
-/// An [`OutputFile`] that was opened without the [`disk`] interface.
-#[derive(Debug)]
-pub struct SinkFile {
-    /// The file.
-    pub file: File,
-    /// Its path, for error messages.
-    pub path: String,
-}
-
-/// Has a durable process sync `file` before it logs the current turn. See [`OutputFile::sync_with_turn`].
-pub fn sync_with_turn(file: &Arc<SinkFile>) {
-    sync_before_log(file);
-}
-
-/// A file that a turn has written to.
-pub(crate) trait Unsynced: std::fmt::Debug + Send + Sync {
-    fn sync(&self) -> std::io::Result<()>;
-}
-
-impl Unsynced for OutputFile {
-    fn sync(&self) -> std::io::Result<()> {
-        sync(&self.file, &self.path)
-    }
-}
-
-impl Unsynced for SinkFile {
-    fn sync(&self) -> std::io::Result<()> {
-        sync(&self.file.try_clone()?.into(), &self.path)
-    }
-}
-
-fn sync(file: &disk::File, path: &str) -> std::io::Result<()> {
-    file.sync_contents().map_err(|error| std::io::Error::new(error.kind(), format!("cannot sync {path}: {error}")))
-}
-
-fn sync_before_log(file: &Arc<impl Unsynced + 'static>) {
-    if is_logged() {
-        UNSYNCED.with_borrow_mut(|files| add_once(files, file.clone()));
+    pub(crate) fn sync(&self) -> std::io::Result<()> {
+        let named =
+            |error: std::io::Error| std::io::Error::new(error.kind(), format!("cannot sync {}: {error}", self.path));
+        self.file.sync_contents().map_err(named)
     }
 }
 
 /// Moves the files that have to be synced with the turn to `into`.
-pub(crate) fn take_unsynced(into: &mut Vec<Arc<dyn Unsynced>>) {
+pub(crate) fn take_unsynced(into: &mut Vec<Arc<OutputFile>>) {
     UNSYNCED.with_borrow_mut(|files| files.drain(..).for_each(|file| add_once(into, file)));
 }
 
-fn add_once(files: &mut Vec<Arc<dyn Unsynced>>, file: Arc<dyn Unsynced>) {
+fn add_once(files: &mut Vec<Arc<OutputFile>>, file: Arc<OutputFile>) {
     if !files.iter().any(|known| Arc::ptr_eq(known, &file)) {
         files.push(file);
     }

@@ -6,14 +6,14 @@
 use crate::counters::Progress;
 pub use crate::environment::{random, wall_clock_ms};
 use crate::keep::KeepError;
+use crate::net::Net;
 pub use crate::net::Receiver;
-use crate::net::{Blocks, Net, Storage};
 use crate::notice::{self, Kind, Notice};
 use crate::rejoin::{Change, Incarnation, self_incarnation, set_self_incarnation};
 use crate::turn::step;
 use crate::wire::WireError;
 use crate::wire::frame::Frame;
-use crate::{ClientId, ExitReason, Node, Place, Plan, Recovered, Sender, answers};
+use crate::{ClientId, ExitReason, Node, Place, Plan, Recovered, Sender};
 
 #[cfg(feature = "mutants")]
 pub use crate::mutants::{choose_mutant, mutant};
@@ -115,31 +115,6 @@ impl Host {
         self.net.cx.take_again()
     }
 
-    /// Runs a turn of a durable process that becomes block `current` of its log, which is on disk up to block `written`.
-    ///
-    /// Returns whether another turn is needed, and the answers of files and programs, which the host logs with the turn.
-    #[deprecated(since = "0.1.3", note = "`simulation::Process` runs the recovery of a real process")]
-    pub fn logged_turn(
-        &mut self,
-        current: u64,
-        written: u64,
-        sent: impl FnMut(Receiver, Frame<'_>),
-    ) -> (bool, Vec<Vec<u8>>) {
-        self.net.cx.storage = Storage::Hosted(Some(Blocks { current, written }));
-        answers::log();
-        (self.turn(sent), answers::logged())
-    }
-
-    /// Repeats a [`logged_turn`](Self::logged_turn) after a crash. Returns whether another turn is needed.
-    #[deprecated(since = "0.1.3", note = "`simulation::Process` runs the recovery of a real process")]
-    pub fn replay_turn(&mut self, logged: &[Vec<u8>], sent: impl FnMut(Receiver, Frame<'_>)) -> bool {
-        answers::begin_repeating();
-        logged.iter().for_each(|answer| answers::repeat(answer));
-        let again = self.turn(sent);
-        answers::repeated();
-        again
-    }
-
     /// Returns the progress of a process with scopes, from its first turn on.
     pub fn progress(&self) -> Option<Progress> {
         self.net.scopes.progress
@@ -191,19 +166,6 @@ impl Host {
     pub fn snapshot(&mut self) -> Result<Vec<u8>, KeepError> {
         #[cfg(feature = "durable")]
         return crate::keep::Image::of(&mut *self.node).map(crate::keep::Image::into_bytes);
-        #[cfg(not(feature = "durable"))]
-        Err(KeepError::new("the program was built without `--features durable`"))
-    }
-
-    /// Replaces a process by `node` with the state of a [`snapshot`](Self::snapshot). It has no clients.
-    ///
-    /// # Errors
-    /// Fails if the snapshot belongs to another program, or if the feature `durable` is off.
-    #[deprecated(since = "0.1.3", note = "`simulation::Process` runs the recovery of a real process")]
-    pub fn restore(&mut self, node: Box<dyn Node>, snapshot: &[u8]) -> Result<(), KeepError> {
-        (self.node, self.net) = (node, Net::hosted(self.net.cx.plan, self.net.cx.me, self.net.cx.incarnation));
-        #[cfg(feature = "durable")]
-        return crate::keep::Image::from_bytes(snapshot.to_vec()).restore(&mut *self.node);
         #[cfg(not(feature = "durable"))]
         Err(KeepError::new("the program was built without `--features durable`"))
     }

@@ -41,9 +41,9 @@ pub(crate) mod tests;
 #[cfg(feature = "durable")]
 mod validity;
 
-pub use crate::stored::{KeepError, SectionHeader, Stream};
 #[cfg(feature = "durable")]
-pub(crate) use crate::stored::{first_form, sections};
+pub(crate) use crate::stored::sections;
+pub use crate::stored::{KeepError, SectionHeader, Stream};
 #[cfg(feature = "durable")]
 pub(crate) use fields::unsavable;
 pub use fields::{Part, Savable, Unsavable};
@@ -60,7 +60,7 @@ use serde::de::DeserializeOwned;
 #[cfg(feature = "durable")]
 pub use table::{Entries, Share, Table};
 #[cfg(feature = "durable")]
-use {first_form::FirstReader, loading::Loading, sections::Writer};
+use {loading::Loading, sections::Writer};
 
 /// The name of the section that [`Parts::clients`] writes.
 pub(crate) const CLIENTS_FORM: &str = "what clients depend on";
@@ -129,9 +129,6 @@ enum Mode<'a> {
     Save(&'a mut Writer),
     #[cfg(feature = "durable")]
     Load(&'a mut Loading),
-    /// A snapshot in the first form.
-    #[cfg(feature = "durable")]
-    LoadFirst(&'a mut FirstReader),
 }
 
 impl<'a> Parts<'a> {
@@ -174,17 +171,12 @@ impl<'a> Parts<'a> {
         Parts::new(Mode::Load(from))
     }
 
-    #[cfg(feature = "durable")]
-    pub(crate) fn load_first(from: &'a mut FirstReader) -> Self {
-        Parts::new(Mode::LoadFirst(from))
-    }
-
     /// Says what the next part belongs to.
     pub fn of(&mut self, stream: &'static Stream) {
         match &mut self.mode {
             Mode::Check(found) => found.push(stream),
             #[cfg(feature = "durable")]
-            Mode::Save(_) | Mode::Load(_) | Mode::LoadFirst(_) => {}
+            Mode::Save(_) | Mode::Load(_) => {}
         }
         self.stream = Some(stream);
     }
@@ -241,34 +233,17 @@ impl<'a> Parts<'a> {
                         *value = found;
                     }
                 }
-                Mode::LoadFirst(from) => *value = from.part(name)?,
             }
         }
         Ok(())
     }
 
-    /// The same for a state of many entries. Those are loaded that belong to this part of the location, which `share` says.
+    /// Saves or loads a state of many entries. It loads those that `share` assigns to this partition.
     ///
     /// # Errors
-    /// An entry cannot be written, or what was saved is none.
+    /// Fails if an entry cannot be written, or if a saved one has another type.
     #[cfg(feature = "durable")]
-    pub fn table<T: Table + Serialize + DeserializeOwned>(
-        &mut self,
-        name: &str,
-        table: &mut T,
-        share: impl Fn(&T::Key) -> Share,
-    ) -> Result<(), KeepError> {
-        let Mode::LoadFirst(from) = &mut self.mode else { return self.rows(name, table, &share) };
-        *table = from.part(name)?;
-        Ok(())
-    }
-
-    /// The same for a program that has never written the first form of snapshots, which needs no code for that form.
-    ///
-    /// # Errors
-    /// An entry cannot be written, or what was saved is none.
-    #[cfg(feature = "durable")]
-    pub fn rows<T: Table>(
+    pub fn table<T: Table>(
         &mut self,
         name: &str,
         table: &mut T,
@@ -283,12 +258,11 @@ impl<'a> Parts<'a> {
                 to.end()?;
             }
             Mode::Load(from) => table::load(from, &title, table, share)?,
-            Mode::LoadFirst(_) => return Err(KeepError::new(NAMELESS)),
         }
         Ok(())
     }
 
-    /// The same for a state that has several tables, saved as a whole. `take` moves the entries of a saved one into it for which it
+    /// Saves or loads a state that has several tables, as one value. `take` moves the entries of a saved one into it for which it
     /// is told that they belong to this part. Numbers outside the tables keep their saved values, except for
     /// [accumulators](Parts::accumulators).
     ///
@@ -366,7 +340,6 @@ impl<'a> Parts<'a> {
     /// # Errors
     /// Fails like [`Parts::part`].
     #[cfg(feature = "durable")]
-    #[doc(hidden)]
     pub fn locks<E: Serialize + DeserializeOwned>(
         &mut self,
         name: &str,
@@ -412,7 +385,7 @@ impl<'a> Parts<'a> {
             Mode::Save(to) => return to.value(CLIENTS_FORM, &form).and_then(|()| to.value(GUARDED, &1_u32)),
             Mode::Load(from) if from.is_nameless() => return Err(KeepError::new(NAMELESS)),
             Mode::Load(from) => from.clients_form = Some(form),
-            Mode::Check(_) | Mode::LoadFirst(_) => {}
+            Mode::Check(_) => {}
         }
         Ok(())
     }
@@ -422,7 +395,6 @@ impl<'a> Parts<'a> {
     /// # Errors
     /// Fails if the `list` cannot be written, or a saved one cannot be read.
     #[cfg(feature = "durable")]
-    #[doc(hidden)]
     pub fn states(&mut self, list: &str) -> Result<(), KeepError> {
         match &mut self.mode {
             Mode::Save(to) => to.value(identity::SECTION, &list),
@@ -431,7 +403,7 @@ impl<'a> Parts<'a> {
                 self.list = Some(list.into());
                 Ok(())
             }
-            Mode::Load(_) | Mode::LoadFirst(_) => Ok(()),
+            Mode::Load(_) => Ok(()),
         }
     }
 

@@ -39,7 +39,6 @@ pub mod host;
 mod initial_state;
 pub mod keep;
 pub mod lattice;
-#[doc(hidden)]
 pub mod locks;
 mod metrics;
 #[cfg(feature = "mutants")]
@@ -62,7 +61,6 @@ pub mod staged;
 mod tests;
 mod turn;
 mod turn_log;
-#[doc(hidden)]
 pub mod unique_ids;
 mod untyped;
 pub mod value;
@@ -75,9 +73,7 @@ pub use net::{Net, Relay};
 pub use node::Node;
 pub use serve::{install_panic_hook, run, run_embedded, serve, serve_compiled};
 #[cfg(feature = "simulation")]
-#[doc(hidden)]
 pub use suki_runtime_base::faults;
-#[doc(hidden)]
 pub use suki_runtime_base::stored::{
     closure_text::{UNCONFIRMED, is_same_closure, without_unconfirmed},
     log_file::PROGRAMS,
@@ -98,12 +94,7 @@ pub use suki_runtime_base::{
     rejoin, release, status, tls, wire,
 };
 pub use suki_runtime_base::{de_methods, decode_if_possible, ser_compounds, ser_methods};
-#[doc(hidden)]
 pub use suki_runtime_base::{exposure, inlined_codec, json};
 #[cfg(feature = "client")]
 pub use suki_runtime_client as client;
 pub use unique_ids::UniqueIds;
-
-/// The former name of [`ExitReason`].
-#[deprecated(since = "0.1.1", note = "renamed to `ExitReason`")]
-pub type Ended = ExitReason;

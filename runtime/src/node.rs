@@ -19,7 +19,6 @@ pub trait Node {
     fn receive(&mut self, channel: u16, from: Sender, payload: &[u8]) -> Result<(), WireError>;
 
     /// Decodes all frames of a run, as [`receive`](Self::receive) does one after the other.
-    #[doc(hidden)]
     fn receive_run(&mut self, from: Sender, run: &mut Run<'_>) -> Result<(), WireError> {
         let channel = run.channel();
         run.for_each(|payload| self.receive(channel, from, payload))

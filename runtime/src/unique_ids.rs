@@ -83,8 +83,11 @@ pub mod prelude {
 /// One partition of a helper.
 #[derive(Clone, Copy, Debug)]
 pub struct Partition {
+    /// The number of the partition.
     pub part: u32,
+    /// The number of partitions of the helper.
     pub parts: u32,
+    /// Whether the helper is `#[striped]`.
     pub is_striped: bool,
 }
 

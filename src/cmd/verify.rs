@@ -84,10 +84,6 @@ pub struct Args {
     #[arg(long, value_name = "N")]
     states: Option<usize>,
 
-    /// The former name of --states
-    #[arg(long, value_name = "N", hide = true, conflicts_with = "states")]
-    budget: Option<usize>,
-
     /// Number of random schedules, each with its own requests, timer events and faults
     #[arg(long, value_name = "N", default_value_t = 100)]
     schedules: usize,
@@ -122,13 +118,6 @@ pub struct Args {
     build: Profile,
 }
 
-impl Args {
-    /// Returns the value of `--states`, under either of its names.
-    fn states(&self) -> Option<usize> {
-        self.budget.or(self.states)
-    }
-}
-
 /// Runs the checks in turn, and reports what each has covered.
 pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     if let (Some(source), Some(plan)) = (&args.source, &args.plan) {
@@ -137,10 +126,6 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     let texts = [&args.file].into_iter().chain(&args.plan).map(|path| read::source(path)).collect::<Result<_, _>>()?;
     let mut texts = constants::set_all(texts, &args.set)?;
     let (source, supplied) = (texts.remove(0), texts.pop());
-    if let Some(states) = args.budget {
-        let help = format!("use `--states {states}`, or `--max-machines` to limit the machines of the plan");
-        ui.warning("--budget is the former name of --states: it counts states, not machines", &help);
-    }
     args.diagram.as_deref().map_or(Ok(()), |path| destination::check_file("--diagram", path))?;
     let name = read::stem(&args.file);
     let text = Text::new(&source.name, &source.text);
@@ -251,8 +236,7 @@ fn interpret(
         }
         started => started?,
     };
-    let states_max =
-        args.states().unwrap_or(STATES * SMALL_PROGRAM / source.program.operators.len().max(SMALL_PROGRAM));
+    let states_max = args.states.unwrap_or(STATES * SMALL_PROGRAM / source.program.operators.len().max(SMALL_PROGRAM));
     let check = || clauses::check(source, &bounds::explored(args, source)?, states_max);
     report.clauses = match ui.during("checking the clauses of the workload", check) {
         Ok(found) => found,
@@ -305,10 +289,10 @@ fn refine(
     ui: &Ui,
 ) -> Result<Option<Box<Violation>>, InterpretError> {
     let bounds = bounds::explored(args, compiled.source)?;
-    let explore = || refinement::check(compiled, &bounds, args.states().unwrap_or(STATES));
+    let explore = || refinement::check(compiled, &bounds, args.states.unwrap_or(STATES));
     let (verdict, sets) = ui.during("checking that the plan refines the source", explore)?;
     let lacks_replies = matches!(verdict, Verdict::Proven { .. })
-        && !clauses::has_reply(compiled.source, &sets, args.states().unwrap_or(STATES))?;
+        && !clauses::has_reply(compiled.source, &sets, args.states.unwrap_or(STATES))?;
     report.refinement.add_explored(&verdict, sets.len(), lacks_replies);
     match verdict {
         Verdict::Violated(violation) => return Ok(Some(violation)),

@@ -29,7 +29,8 @@ pub fn plan(file: &mut FileRequest, written: &Program, search: &Search) -> Resul
     let options = file.request.options().clone();
     let (profile, target, flush) = (&options.profile, &options.target, options.goal.flush);
     let source = file.request.program();
-    let needed = estimate(source, &suki_ir::infer(source).0, profile, target, flush).machines as u32;
+    let needed =
+        estimate(source, &suki_ir::infer(source).0, &Vocabulary::of(source), profile, target, flush).machines as u32;
     let baseline = predict(if file.request.is_replanned() { written } else { source }, profile, target, flush);
     file.request.change(|options| options.goal.machines_max = Some(needed.max(target.machine.cores as u32)));
     let plan = file.plan()?;
@@ -50,7 +51,7 @@ fn threads_on(target: Target, plan: &Program, is_durable: bool) -> u32 {
 /// Estimates a program whose gateway may have a thread on every core but one.
 fn predict(program: &Program, profile: &Profile, target: &Target, flush: Flush) -> Estimate {
     let streams = suki_ir::infer(program).0;
-    let with_one_thread = estimate(program, &streams, profile, target, flush).machines as u32;
+    let with_one_thread = estimate(program, &streams, &Vocabulary::of(program), profile, target, flush).machines as u32;
     let budget = with_one_thread + (target.machine.cores as u32).saturating_sub(2);
     estimate_within(program, &streams, &Vocabulary::of(program), profile, target, flush, budget)
 }

@@ -17,7 +17,7 @@ use suki_ir::check::{keeps_all, overtaken_requests, unordered_watermarks, unpart
 use suki_ir::state::{Annex, Stamp, is_spread, names, split_plan_file};
 use suki_ir::{AffinityKind, Fact, Kind, LocationId, Op, Program, dataflow};
 use suki_rewrites::{Certificate, Layouts};
-use suki_verification::{Permissions, check_with_layouts};
+use suki_verification::Permissions;
 
 /// A stored plan that the checker does not accept.
 pub struct Unproved {
@@ -158,8 +158,9 @@ fn objections(source: &Program, stored: &Program, certificate: &Certificate, wra
         return Some(Vec::new());
     };
     let layouts = layouts(stored);
-    let check =
-        |permissions: &Permissions| check_with_layouts(request.program(), stored, certificate, &layouts, permissions);
+    let check = |permissions: &Permissions| {
+        suki_verification::check(request.program(), stored, certificate, &layouts, permissions)
+    };
     let refusals = check(&permissions).err()?;
     // The merges of a plan fit only the assumption under which it was made.
     if wrapping && check(&Permissions { wrapping, ..permissions }).is_ok() {
@@ -208,7 +209,7 @@ fn find_proof_with(
     let layouts = layouts(stored);
     let growing = |plan: &Program| keeps_all(plan).into_iter().filter(|grows| *grows).count();
     let proves = |found: &CheckedPlan, certificate: &Certificate| {
-        check_with_layouts(found.source(), stored, certificate, &layouts, &permissions).is_ok()
+        suki_verification::check(found.source(), stored, certificate, &layouts, &permissions).is_ok()
             && growing(stored) <= growing(found.program())
     };
     let best = suki_driver::plan(source, options)?;

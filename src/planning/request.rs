@@ -13,6 +13,7 @@ use crate::ui::Ui;
 use std::path::{Path, PathBuf};
 use suki_cost_model::{Assumption, Counts, Target, rates};
 use suki_driver::{CheckedPlan, Options, PlanError, Request, UnknownMeasurement};
+use suki_ir::check::Vocabulary;
 use suki_ir::{Program, Sources};
 use suki_optimizer::{Failure, Goal};
 use suki_supervisor::StopSignal;
@@ -77,7 +78,10 @@ impl FileRequest {
     /// Returns whether the cost model makes an assumption of the given `kind` about the program.
     pub fn guesses(&self, kind: fn(&Assumption) -> bool) -> bool {
         let program = self.request.program();
-        rates(program, &suki_ir::infer(program).0, &self.request.options().profile).assumptions.iter().any(kind)
+        rates(program, &suki_ir::infer(program).0, &Vocabulary::of(program), &self.request.options().profile)
+            .assumptions
+            .iter()
+            .any(kind)
     }
 
     /// Replaces guessed rates and sizes by the counts of a simulated run. If that run fails, it warns and keeps the guesses.

@@ -9,53 +9,10 @@ use suki_rewrites::language::condition::Condition;
 /// Rules whose uses say the same to a reader: what an operator needs to be where it is.
 const ORDINARY: &str = "implement";
 
-/// What a use of the rule `name` did to the program. A rule without words of its own goes by its name.
-pub fn of(name: &str) -> Option<&'static str> {
-    Some(match name {
-        "fuse-stateless" => "consecutive stateless operators fused",
-        "push-down" => "stateless work moved to the sender",
-        "push-down-tagged" => "stateless work moved to the sending cluster members",
-        "project-early" => "unused fields dropped early",
-        "project-before-join" => "unused fields dropped before a join",
-        "filter-before-join" => "filters moved before a join",
-        "filter-before-map" => "filters moved before a map",
-        "reorder-joins" => "joins on one key reordered",
-        "stateless-before-union" => "stateless work moved before a union",
-        "unique-elimination" => "redundant deduplication removed",
-        "unique-early" => "deduplication moved to the sender",
-        "combine-early" => "streams also combined at the sender",
-        "forget-early" => "order discarded before work that does not need it",
-        "forget-before-hop" => "order discarded at the sender, since the receiver does not read it",
-        "split-behind-barrier" => "operators partitioned behind a barrier, with a copy of the shared state",
-        "split-merge" => "lattice merges partitioned: each instance merges its share",
-        "map-across-batch" => "maps moved before a tick",
-        "filter-across-batch" => "filters moved before a tick",
-        "split-log" => "logs partitioned by key: each instance writes and recovers its own",
-        "split-by-key" => "ticks partitioned by the key of their state",
-        "split-stateless-tick" => "ticks that aggregate a batch run at every partition",
-        "combine-before-send" => "aggregates that merge partial results instead of elements",
-        "split-file" => "files whose rows the partitions parse or format",
-        "split-epoch" => "operators of an epoch that run at every partition",
-        "stateless-across-all-ticks" => "stateless work moved after a tick",
-        "decouple" => "streams moved to a helper",
-        "partition" => "streams partitioned by a key",
-        "send-by-key" => "sequences sent between partitions with the same key",
-        "lock-keys" => "locks for steps with several keys",
-        "split-handler" => "handlers divided into two scans that share no changed field",
-        "split-counter" => "handlers whose counter runs in front of its tables",
-        "split-with-copies" => "handlers divided into two scans, one with a copy of some fields",
-        "order-by-key" => "results that partitions send in the order of each key",
-        "partition-together" => "operators that send the results of one element in one message for each key",
-        "gather-together" => "operators that gather the results of one element in one message",
-        "gather" => "streams gathered from partitions",
-        "replicate" => "streams replicated to every partition",
-        "widen" => "existing partitioning reused",
-        "fuse" => "groups of locations fused into one process each",
-        "enter" => "messages between locations, unchanged",
-        "refer" => "feedback read where it is defined",
-        ORDINARY => "operators and messages that are unchanged or follow their inputs",
-        _ => return None,
-    })
+/// Describes what uses of the rule `name` do to a program.
+pub fn effect(name: &str) -> &'static str {
+    let effect = suki_rewrites::rules().iter().find(|rule| rule.name == name).and_then(|rule| rule.effect);
+    effect.unwrap_or("operators and messages that are unchanged or follow their inputs")
 }
 
 /// What a condition of the rules forbids, and what a program can say so that it does not stand in the way.
@@ -198,7 +155,7 @@ pub fn in_a_row(words: &[String]) -> String {
 /// Describes what the author gives up with an `unordered()` after `operator`.
 pub fn unordered_promise(program: &Program, operator: OperatorId) -> String {
     let mut promise = format!("the output order of `{}` does not matter", written_name(&program.operator(operator).op));
-    if suki_rewrites::encode(program, &suki_ir::infer(program).0).carries_siblings(operator) {
+    if suki_rewrites::encode(program, &suki_ir::infer(program).0, Default::default()).carries_siblings(operator) {
         promise += ", and a tick or scan may see only some results of one element";
     }
     promise
@@ -223,17 +180,4 @@ pub fn statement(program: &Program, operator: OperatorId) -> String {
         }
     }
     program.operator(operator).op.name().to_string()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use suki_rewrites::rules;
-
-    #[test]
-    fn every_rule_has_words() {
-        for rule in rules() {
-            assert!(rule.name.starts_with("implement-") || of(rule.name).is_some(), "{} has no words", rule.name);
-        }
-    }
 }

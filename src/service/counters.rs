@@ -12,8 +12,9 @@ use std::fmt::Write;
 use std::time::Duration;
 use suki_cost_model::limits::CLOSURE_NS_MIN;
 use suki_cost_model::{Counts, Measured, Profile, operators_of_lets, rates};
+use suki_ir::check::Vocabulary;
 use suki_ir::{Clause, Fact, Kind, Op, OperatorId, Program};
-use suki_supervisor::run::drive_observed;
+use suki_supervisor::run::drive;
 use suki_supervisor::{GroupOptions, ProcessGroup, RunDirectory, StopSignal};
 
 /// Bytes of a frame's header, which are no part of an element.
@@ -153,7 +154,7 @@ pub fn significant_costs(program: &Program, counters: &[(&str, Value)], requests
 ///
 /// A count is too short to fill the state of a program, so it underestimates messages that grow with that state.
 pub fn add_large_sizes(costs: &mut Profile, program: &Program, counters: &[(&str, Value)], assumed: &Profile) {
-    let assumed = rates(program, &suki_ir::infer(program).0, assumed).bytes;
+    let assumed = rates(program, &suki_ir::infer(program).0, &Vocabulary::of(program), assumed).bytes;
     for (id, name, bytes) in sizes(program, counters) {
         let is_declared = program.operator(id).facts.iter().any(|fact| matches!(fact, Fact::Bytes(_)));
         if !is_declared && bytes >= SIGNIFICANT_BYTES_MIN.max(2.0 * assumed[id.index()]) {
@@ -286,7 +287,7 @@ pub fn observe<T>(
     let mut group = ProcessGroup::start(&manifest, options, context)?;
     let flags = [flags, supervisor::driver_flags(flush, &context.dir)].concat();
     let mut marks = Vec::new();
-    let driven = drive_observed(&mut group, &flags, None, ui.live().is_seen(), &mut |group| {
+    let driven = drive(&mut group, &flags, None, ui.live().is_seen(), &mut |group| {
         marks.extend(group.counters().map(|all| Vec::from_iter(all.into_iter().map(|(_, counters)| counters))));
     })?;
     let report = Report::new(name, "source", flush, driven, [Duration::ZERO; 2]);

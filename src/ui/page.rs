@@ -343,7 +343,7 @@ fn reasons(planned: &CheckedPlan, report: &Report, verbose: bool, rows_max: usiz
     let mut table = untitled();
     for (name, times) in words::uses(&report.rules).into_iter().filter(|_| verbose) {
         let times = Cell::new(grouped(times as u64)).set_alignment(CellAlignment::Right);
-        table.add_row([Cell::new(name), times, Cell::new(words::of(name).unwrap_or_default())]);
+        table.add_row([Cell::new(name), times, Cell::new(words::effect(name))]);
     }
     let advice = advice(report);
     let rows_max = rows_max.saturating_sub(caveats(&planned.outcome().assumptions, 0).len() + advice.len());

@@ -166,7 +166,7 @@ impl Simulation {
         let callees = Vec::from_iter(self.callees.iter().map(|callee| simulated(callee, false)));
         let successor = self.successor.as_ref().map(|next| simulated(next, self.is_planned));
         let companions = Companions { callees: &callees, successor: successor.as_ref() };
-        match campaign(flow, &executable, companions, seeds.into_iter().chain(self.flags)) {
+        match campaign(flow, &executable, companions, seeds.into_iter().chain(self.flags)).map(|(report, _)| report) {
             Ok(report) => {
                 if let Some(violation) = violation(flow, &report) {
                     panic!("{violation}");
@@ -223,19 +223,11 @@ fn refuse_ask(flow: &Flow) {
 
 /// Simulates seed after seed of any plan. `flags` are those of the command `simulate`.
 ///
+/// Returns the report, and the elements that its checks have seen.
+///
 /// # Errors
 /// Fails if a flag is wrong, or if the workload or a callee is missing.
 pub fn campaign(
-    flow: &Flow,
-    executable: &Executable,
-    companions: Companions<'_>,
-    flags: impl Iterator<Item = String>,
-) -> Result<Report, String> {
-    campaign_with_evidence(flow, executable, companions, flags).map(|(report, _)| report)
-}
-
-/// Runs a [`campaign`], and also returns the elements that its checks have seen.
-pub(crate) fn campaign_with_evidence(
     flow: &Flow,
     executable: &Executable,
     companions: Companions<'_>,
@@ -251,13 +243,7 @@ pub(crate) fn campaign_with_evidence(
     let level = flow.program.declares_all_durable().then(|| "--level=both".to_string());
     let (clients, flags) = (Clients::new(flow, executable), tolerance.chain(level).chain(flags));
     let specification = clients.specification();
-    suki_simulator::simulate_with_evidence(
-        &executable.simulated(),
-        companions,
-        clients,
-        || specification.clone(),
-        flags,
-    )
+    suki_simulator::simulate_program(&executable.simulated(), companions, clients, || specification.clone(), flags)
 }
 
 /// The seed that failed, with what happened, and where the streams are that it speaks of.

@@ -6,10 +6,10 @@ use crate::{rustc, translate};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 use std::time::{Duration, Instant};
-use suki_driver::cost_model::Flush;
-use suki_driver::rewrites::analyses::lineage::Memo;
+use suki_cost_model::Flush;
 use suki_driver::{CheckedPlan, Options};
 use suki_ir::{Op, Program};
+use suki_rewrites::analyses::lineage::Memo;
 
 /// The number of executed cases that are compiled as one crate.
 const BATCH: usize = 600;

@@ -6,9 +6,9 @@
 
 use crate::rustc;
 use std::collections::BTreeSet;
-use suki_driver::rewrites::analyses::handlers::movable;
 use suki_ir::Op;
 use suki_ir::handler_part::{HandlerPart, HandlerSplit, PartRole, SplitRule};
+use suki_rewrites::analyses::handlers::movable;
 use suki_subset::{SplitRates, Subset};
 
 const EXPRESSIONS: &str = include_str!("grammar/handlers.txt");

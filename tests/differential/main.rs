@@ -39,7 +39,7 @@ mod translate;
 
 use campaign::Report;
 use case::{Case, Language, Tier};
-use suki_driver::rewrites::analyses::barrier;
+use suki_rewrites::analyses::barrier;
 
 /// Planning takes a quarter less time with it.
 #[global_allocator]

@@ -8,9 +8,9 @@ use crate::generator::Case;
 use crate::read;
 use std::collections::BTreeSet;
 use suki_driver::CheckedPlan;
-use suki_driver::rewrites::Distribution;
 use suki_ir::barrier::Step;
 use suki_ir::{Kind, Op, Operator, OperatorId, Program};
+use suki_rewrites::Distribution;
 
 /// A test for an operator of a plan.
 type Mark = fn(&Program, &Operator) -> bool;
@@ -74,7 +74,7 @@ pub fn required() -> BTreeSet<String> {
     let constants = parser.split("\nconst ").skip(1).filter_map(|rest| Some(rest.split_once(";\n")?.0));
     let names = constants.flat_map(|list| list.split('"')).filter(|name| !name.is_empty() && word(name) == *name);
     let attributes = names.chain([suki_ir::check::transparency::ATTRIBUTE]).map(|name| format!("attribute {name}"));
-    let rules = suki_driver::rewrites::rules().iter().map(|rule| format!("rule {}", rule.name));
+    let rules = suki_rewrites::rules().iter().map(|rule| format!("rule {}", rule.name));
     let fragments = FRAGMENTS.iter().flat_map(|it| if it.role == "table" { it.lines.clone() } else { vec![it.name] });
     let fragments = fragments.chain(EDITS.iter().map(|edit| edit.name)).map(|name| format!("fragment {name}"));
     let barriers = BARRIERS.map(|(kind, _)| format!("barrier {kind}"));

@@ -3,8 +3,8 @@
 use crate::compiled;
 use crate::generator::Case;
 use std::collections::BTreeSet;
+use suki_cost_model::Flush;
 use suki_driver::Options;
-use suki_driver::cost_model::Flush;
 use suki_ir::{OperatorId, Program};
 
 /// A program whose certified plan differs from it.

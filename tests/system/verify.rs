@@ -103,12 +103,10 @@ fn an_input_without_requests_is_named() {
 }
 
 #[test]
-fn budget_is_the_former_name_of_states() {
-    let with =
-        |flag| verify(&[flag, "3", "--max-machines", "6", "--schedules", "1", "--compare", "0", "examples/voting.ir"]);
-    let (new, old) = (with("--states"), with("--budget"));
-    assert!(new.stdout.contains("the first 3 states") && new.stderr.is_empty(), "{new:?}");
-    assert!(old.stdout == new.stdout && old.stderr.contains("use `--states 3`"), "{old:?}");
+fn states_limits_the_model_check() {
+    let run =
+        verify(&["--states", "3", "--max-machines", "6", "--schedules", "1", "--compare", "0", "examples/voting.ir"]);
+    assert!(run.stdout.contains("the first 3 states") && run.stderr.is_empty(), "{run:?}");
 }
 
 /// The timer gives the program more than one state, although no request arrives. No plan fits into the budget of one machine.
@@ -135,7 +133,6 @@ fn wrong_flags_are_reported_before_anything_is_compiled() {
         ("simulate --bounded leader --level processes", "remove `--level processes`"),
         ("verify --diagram nowhere/x.svg", "directory nowhere does not exist"),
         ("simulate --diagram nowhere/x.svg", "directory nowhere does not exist"),
-        ("verify --states 1 --budget 2", "cannot be used with"),
     ] {
         let args: Vec<&str> = args.split(' ').chain(["examples/voting.ir"]).collect();
         run(&mut without_compiler("flags", &args)).exits(2, words);

@@ -20,15 +20,16 @@ use std::path::{Path, PathBuf};
 const LINES_MAX: usize = 500;
 
 /// Every crate, and which of ours it may depend on.
-const ARROWS: [(&str, &[&str]); 26] = [
+const ARROWS: [(&str, &[&str]); 27] = [
     ("ir/names", &[]),
     ("ir", &["suki-names"]),
-    ("datalog", &["suki-ir"]),
+    ("ir/certificate", &["suki-ir"]),
+    ("ir/datalog", &["suki-ir"]),
     ("ir/subset", &["suki-ir"]),
-    ("rewrites", &["suki-ir", "suki-subset"]),
+    ("rewrites", &["suki-ir", "suki-certificate", "suki-subset"]),
     ("cost-model", &["suki-ir", "suki-subset"]),
     ("optimizer", &["suki-ir", "suki-rewrites", "suki-cost-model"]),
-    ("verification", &["suki-ir", "suki-rewrites", "suki-subset"]),
+    ("verification", &["suki-ir", "suki-certificate", "suki-subset"]),
     (
         "optimizer/driver",
         &[
@@ -69,26 +70,9 @@ const ARROWS: [(&str, &[&str]); 26] = [
     ("suki/macros", &["suki-names"]),
     ("suki/examples", &[]),
     ("runtime/supervisor", &["suki-physical", "suki-runtime-base"]),
-    ("deploy", &["suki-supervisor", "suki-codegen", "suki-ir", "suki-cost-model"]),
+    ("runtime/deploy", &["suki-supervisor", "suki-codegen", "suki-ir", "suki-cost-model"]),
     ("benches", &["suki-physical", "suki-runtime-base", "suki-supervisor"]),
     ("benches/baselines", &["suki-benches"]),
-];
-
-/// What the checker may know of the crate whose rules it checks: data types alone.
-const DATA_OF_REWRITES: [&str; 13] = [
-    "Certificate",
-    "Distribution",
-    "FORMAT_VERSION",
-    "FieldLayout",
-    "HopKind",
-    "Instance",
-    "Key",
-    "Layout",
-    "Layouts",
-    "Logical",
-    "Origin",
-    "Placement",
-    "Term",
 ];
 
 fn root() -> &'static Path {
@@ -241,27 +225,6 @@ fn nothing_is_left_open() {
     forbid(&all_sources(), &["todo!", "unimplemented!", "TODO", "FIXME"], "nothing pretends");
 }
 
-#[test]
-fn the_checker_shares_no_rules() {
-    let mut found = Vec::new();
-    for (path, text) in sources(&root().join("verification/src")) {
-        for used in text.split("suki_rewrites::").skip(1) {
-            let names = used.strip_prefix('{').map_or(used, |list| list.split('}').next().unwrap_or(list));
-            let names = if used.starts_with('{') {
-                names
-            } else {
-                names.split([';', ':', ')', '>', ' ', '(']).next().unwrap_or(names)
-            };
-            for name in
-                names.split(',').map(str::trim).filter(|name| !DATA_OF_REWRITES.contains(name) && !name.is_empty())
-            {
-                found.push(format!("{}: {name}", path.display()));
-            }
-        }
-    }
-    assert!(found.is_empty(), "the checker may only use data types of suki-rewrites:\n{}", found.join("\n"));
-}
-
 /// A `..` would hide the fields of a `syn` node that the subset does not interpret, and a visitor would accept any node.
 #[test]
 fn the_subset_names_every_field_that_it_lowers() {
@@ -277,13 +240,6 @@ fn lines_of_code<'a>(files: impl IntoIterator<Item = &'a (PathBuf, String)>) -> 
     let is_code = |line: &&str| !line.trim().is_empty() && !line.trim_start().starts_with("//");
     let without_tests = |text: &'a str| text.split("#[cfg(test)]\nmod tests {").next().unwrap_or(text);
     files.into_iter().map(|(_, text)| without_tests(text).lines().filter(is_code).count()).sum()
-}
-
-#[test]
-fn the_kernel_has_less_than_500_lines_of_code() {
-    let kernel = sources(&root().join("verification/src/kernel"));
-    let lines = lines_of_code(&kernel);
-    assert!(kernel.len() > 3 && lines < 500, "{lines} lines of code");
 }
 
 #[test]

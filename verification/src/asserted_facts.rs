@@ -7,8 +7,8 @@ use crate::kernel::terms::{TermId, Terms};
 use crate::operators::{Copies, properties};
 use crate::refusal::{Refusal, Side, Site};
 use std::collections::BTreeMap;
+use suki_certificate::Logical;
 use suki_ir::{ElementType, Fact, Kind, LocationId, LocationKind, Op, OperatorId};
-use suki_rewrites::Logical;
 use suki_subset::Subset;
 
 /// Both programs under the equalities that the certificate proves.

@@ -9,10 +9,10 @@ mod sequencer;
 use crate::refusal::{Refusal, Side, Site};
 use crate::well_formed;
 use std::collections::{BTreeMap, BTreeSet};
+use suki_certificate::{Certificate, Distribution, Origin};
 use suki_ir::barrier::{Gathered, Step, has_barrier};
 use suki_ir::check::{Memo, Vocabulary, operators_that_free};
 use suki_ir::{Closure, Fact, Op, Operator, OperatorId, Program, Stream, Ty};
-use suki_rewrites::{Certificate, Distribution, Origin};
 
 pub const RULE: &str = "split-behind-barrier";
 
@@ -52,7 +52,7 @@ pub struct Unwired {
 }
 
 /// Removes the barriers of a plan. Returns `None` if it has none.
-pub fn unwire(plan: &Program, certificate: &Certificate) -> Result<Option<Unwired>, Vec<Refusal>> {
+pub(crate) fn unwire(plan: &Program, certificate: &Certificate) -> Result<Option<Unwired>, Vec<Refusal>> {
     if !has_barrier(plan) {
         return Ok(None);
     }

@@ -15,10 +15,10 @@ use crate::refusal::{Refusal, Side, Site};
 use crate::{barrier, combiner, handlers, hoisting, locks, packing, scopes, ticks, well_formed};
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::borrow::Cow;
+use suki_certificate::{Certificate, Distribution, FORMAT_VERSION, Layouts, Logical};
 use suki_ir::check::{Memo, Vocabulary, parsed_items};
 use suki_ir::reach::reached;
 use suki_ir::{Kind, LocationId, LocationKind, Op, OperatorId, Order, Program, Stream, TickId};
-use suki_rewrites::{Certificate, Distribution, FORMAT_VERSION, Logical};
 use suki_subset::Subset;
 
 /// What a user allows beyond the program's text.
@@ -40,25 +40,26 @@ pub struct Checked {
     pub placements: usize,
 }
 
-/// Whether `certificate` proves that `plan` may replace `source`; all that speaks against it otherwise.
-pub fn check(source: &Program, plan: &Program, certificate: &Certificate) -> Result<Checked, Vec<Refusal>> {
-    check_with(source, plan, certificate, &Permissions::default())
-}
-
-/// [`check`] with permissions that the program's text does not give.
-pub fn check_with(
+/// Checks that `certificate` proves that `plan` may replace `source`, and that the plan holds its state exactly as `layouts` states.
+///
+/// The certificate covers runs that begin with the initial state. The layouts extend that to migrated state.
+///
+/// # Errors
+/// Returns all objections.
+pub fn check(
     source: &Program,
     plan: &Program,
     certificate: &Certificate,
+    layouts: &Layouts,
     permissions: &Permissions,
 ) -> Result<Checked, Vec<Refusal>> {
-    on_own_stack(|| checked(source, plan, (certificate, None), permissions))
+    on_own_stack(|| checked(source, plan, (certificate, Some(layouts)), permissions))
 }
 
 /// Returns the streams that a certificate proves to have the same elements, as pairs of an operator of the plan and one of the source.
 ///
 /// # Errors
-/// Fails as [`check_with`] does.
+/// Fails as [`check`] does.
 pub fn equated(
     source: &Program,
     plan: &Program,
@@ -79,7 +80,7 @@ pub(crate) fn on_own_stack<T: Send>(work: impl Fn() -> T + Sync) -> T {
     })
 }
 
-/// [`check_with`] on the stack that there is.
+/// Runs [`check`] on the stack of the caller.
 pub(crate) fn checked(
     source: &Program,
     plan: &Program,

@@ -15,9 +15,9 @@ use crate::operators::any_aggregate;
 use crate::refusal::{Refusal, Side, Site};
 use crate::well_formed;
 use std::collections::{BTreeMap, BTreeSet};
+use suki_certificate::{Certificate, Logical};
 use suki_ir::check::{Closedness, Memo, Vocabulary, closedness};
 use suki_ir::{Closure, Kind, LocationKind, Op, OperatorId, Order, Program, Shape, Stream, Ty};
-use suki_rewrites::{Certificate, Logical};
 use suki_subset::{Combine, FieldPath, Subset, Value};
 
 const RULE: &str = "combine-before-send";
@@ -182,7 +182,7 @@ impl Combined {
     ///
     /// Each channel keeps that order, but results that are spread over partitions and collected again lose it. A client's later
     /// elements could then take effect before its earlier ones.
-    pub fn check_order(&self, plan: &Program) -> Result<(), Vec<Refusal>> {
+    pub(crate) fn check_order(&self, plan: &Program) -> Result<(), Vec<Refusal>> {
         let readers = plan.consumers();
         let exits = self.certificate.origins.iter().filter(|origin| self.exits.contains(&origin.source));
         let mut open: Vec<(OperatorId, bool)> = exits.map(|origin| (origin.plan, false)).collect();

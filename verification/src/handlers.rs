@@ -8,10 +8,10 @@ use crate::encode::View;
 use crate::refusal::{Refusal, Side};
 use crate::well_formed;
 use std::collections::BTreeSet;
+use suki_certificate::{FieldLayout, Layouts};
 use suki_ir::check::{Memo, Vocabulary};
 use suki_ir::handler_part::{HandlerPart, HandlerSplit, PartRole, SplitRule, pattern, splits};
 use suki_ir::{LocationKind, Op, OperatorId, Program, Stream};
-use suki_rewrites::{FieldLayout, Layouts};
 use suki_subset::{Handler, SplitRates, Subset};
 
 fn require(holds: bool, reason: &'static str) -> Result<(), &'static str> {

@@ -4,8 +4,8 @@
 //! operator reads the streams between the `arrival_order` and the `scan`: every order of the results comes from an order of the elements.
 
 use crate::operators::{TermKind, properties};
+use suki_certificate::{Certificate, Origin};
 use suki_ir::{Fact, OperatorId, Program};
-use suki_rewrites::{Certificate, Origin};
 
 /// Returns the source with the stages moved as in the plan, and the `arrival_order` operators that now yield other elements.
 pub fn apply(source: &Program, plan: &Program, certificate: &Certificate) -> Option<(Program, Vec<OperatorId>)> {

@@ -3,8 +3,8 @@
 //! **Scope**: [`check`] with its own encoder (`encode`), its own kernel (`kernel`: correspondence, instances,
 //! congruence closure), its own reading of what closures compute (`algebra`), instances about ticks (`ticks`) and its own conditions of placement
 //! (`conditions`), and the promises about types, encodings, panics and memory (`promises`). It reads keys and states through `suki-subset`.
-//! **Out of scope**: rules that search, e-graphs, costs. From `suki-rewrites` come data types alone: a mistake
-//! there must not be repeated here. Nothing here does I/O, and no certificate makes it panic or hang.
+//! **Out of scope**: rules that search, e-graphs, costs. This crate does not link `suki-rewrites`, so a mistake
+//! there cannot be repeated here. Nothing here does I/O, and no certificate makes it panic or hang.
 //!
 //! How a verdict comes about: the source gets the combiners that the certificate names (`combiner`); both programs are
 //! read and inferred; the certificate's `origins` say which choice and
@@ -37,9 +37,7 @@ mod states;
 mod ticks;
 mod well_formed;
 
-pub use check::{Checked, Permissions, check, check_with, equated};
-pub use layouts::check_with_layouts;
+pub use check::{Checked, Permissions, check, equated};
 pub use refusal::{Refusal, Side, Site};
-pub use slice::{slice, slice_checked, slice_with_layouts};
-#[doc(hidden)]
+pub use slice::slice;
 pub use states::{check_states, rewritten_states};

@@ -1,7 +1,7 @@
 //! Every limit of the checker, with its name. A certificate that exceeds one is refused, never half checked.
 
 /// Terms of one certificate.
-pub const TERMS_MAX: usize = 4_000_000;
+pub(crate) const TERMS_MAX: usize = 4_000_000;
 /// Instances of one certificate.
 pub const INSTANCES_MAX: usize = 4_000_000;
 /// Children of all unions together, after flattening: shared unions would double with every level.
@@ -11,13 +11,13 @@ pub const WORK_MAX: usize = 100_000_000;
 /// Parts of one key, and their nesting.
 pub const KEY_PARTS_MAX: usize = 64;
 /// Characters outside names in what a run of stages computes, with all closures unfolded.
-pub const SPELLING_MAX: usize = 8_192;
+pub(crate) const SPELLING_MAX: usize = 8_192;
 /// Characters outside names in one closure that is unfolded. The stack must suffice for as many nested expressions.
-pub const UNFOLDED_MAX: usize = 4_096;
+pub(crate) const UNFOLDED_MAX: usize = 4_096;
 /// Operators through which the key of a stream is followed.
 pub const KEYED_DEPTH_MAX: usize = 64;
 /// Parts of a value that functional dependencies are followed through.
-pub const DEPENDENCY_VALUE_MAX: usize = 256;
+pub(crate) const DEPENDENCY_VALUE_MAX: usize = 256;
 /// Instances of a certificate that is sliced.
 pub const SLICED_INSTANCES_MAX: usize = 32;
 /// Refusals of one check; finding more adds nothing.

@@ -6,10 +6,10 @@
 use crate::packing::Unpacked;
 use crate::refusal::{Refusal, Side, Site};
 use crate::well_formed;
+use suki_certificate::{Certificate, Distribution, Origin};
 use suki_ir::check::{Memo, Transparency, Vocabulary};
 use suki_ir::locks::{LockedScan, Wiring, closure, is_locked};
 use suki_ir::{Fact, Op, Operator, OperatorId, Program, Stream};
-use suki_rewrites::{Certificate, Distribution, Origin};
 use suki_subset::Subset;
 
 pub const RULE: &str = "lock-keys";

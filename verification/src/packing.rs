@@ -9,13 +9,13 @@ use crate::combiner::closure;
 use crate::refusal::{Refusal, Side, Site};
 use crate::well_formed;
 use std::collections::BTreeSet;
+use suki_certificate::{Certificate, Distribution, Origin};
 use suki_ir::check::{Memo, Vocabulary, operators_that_free};
 use suki_ir::{Fact, Op, Operator, OperatorId, Program, Shape, Stream, TickId};
-use suki_rewrites::{Certificate, Distribution, Origin};
 use suki_subset::Subset;
 
 pub const RULE: &str = "gather-together";
-pub const KEYED_RULE: &str = "partition-together";
+pub(crate) const KEYED_RULE: &str = "partition-together";
 
 /// A plan and its certificate without their packing.
 pub struct Unpacked {

@@ -26,12 +26,12 @@ use crate::kernel::structure::{is_placed, source_is_no_plan};
 use crate::promises::types::is_same_type;
 use crate::refusal::{Refusal, Side, Site};
 use crate::{combiner, well_formed};
+use suki_certificate::{Certificate, Placement};
 use suki_ir::check::{Closedness, Memo, Transparency, Vocabulary, closedness};
 use suki_ir::scope::split;
 use suki_ir::{
     Fact, Kind, LocationId, LocationKind, Op, Operator, OperatorId, Order, Program, Shape, Stream, TickKind, Wishes,
 };
-use suki_rewrites::{Certificate, Placement};
 use suki_subset::{Passed, Subset};
 
 const COMBINE: &str = "combine-before-send";
@@ -391,7 +391,7 @@ impl Claims<'_> {
 }
 
 /// Lists the facts that say more than what an operator costs.
-pub fn binding_facts(operator: &Operator) -> impl Iterator<Item = &Fact> {
+pub(crate) fn binding_facts(operator: &Operator) -> impl Iterator<Item = &Fact> {
     operator.facts.iter().filter(|fact| match fact {
         Fact::Rate(_) | Fact::Selectivity(_) | Fact::Bytes(_) | Fact::Keys(_) | Fact::HotKey(_) => false,
         Fact::Accept(_) => false,

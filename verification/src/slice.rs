@@ -2,35 +2,20 @@
 
 use crate::check::{checked, on_own_stack};
 use crate::{Checked, Permissions, Refusal, limits};
+use suki_certificate::{Certificate, Instance, Layouts, Term};
 use suki_ir::Program;
-use suki_rewrites::{Certificate, Instance, Layouts, Term};
 
-/// A certificate that holds, without instances that the proof does not need; as it is when it does not hold, or has more
-/// than [`limits::SLICED_INSTANCES_MAX`]: each of them is a check.
-pub fn slice(source: &Program, plan: &Program, certificate: Certificate, permissions: &Permissions) -> Certificate {
-    slice_checked(source, plan, certificate, permissions).0
-}
-
-/// [`slice()`], with what the checker says of the certificate that comes back.
-pub fn slice_checked(
+/// Removes the instances that the proof does not need, and returns the certificate with the verdict of [`check`](crate::check()).
+///
+/// Each instance costs a check. A certificate with more than [`limits::SLICED_INSTANCES_MAX`], or one that is refused, stays as it is.
+pub fn slice(
     source: &Program,
     plan: &Program,
     certificate: Certificate,
+    layouts: &Layouts,
     permissions: &Permissions,
 ) -> (Certificate, Result<Checked, Vec<Refusal>>) {
-    slice_with_layouts(source, plan, certificate, None, permissions)
-}
-
-/// Slices and checks a certificate like [`slice_checked`], together with its `layouts` if they are given.
-#[doc(hidden)]
-pub fn slice_with_layouts(
-    source: &Program,
-    plan: &Program,
-    certificate: Certificate,
-    layouts: Option<&Layouts>,
-    permissions: &Permissions,
-) -> (Certificate, Result<Checked, Vec<Refusal>>) {
-    let check = |certificate: &Certificate| checked(source, plan, (certificate, layouts), permissions);
+    let check = |certificate: &Certificate| checked(source, plan, (certificate, Some(layouts)), permissions);
     on_own_stack(|| {
         let (mut kept, mut verdict) = (certificate.clone(), check(&certificate));
         if kept.instances.len() > limits::SLICED_INSTANCES_MAX || verdict.is_err() {

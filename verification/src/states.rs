@@ -6,6 +6,7 @@
 use crate::check::equated;
 use crate::{Permissions, Refusal, Side, Site};
 use std::collections::{BTreeMap, BTreeSet};
+use suki_certificate::{Certificate, Logical};
 use suki_ir::combiner::{is_exit, partial_of};
 use suki_ir::durability::has_state;
 use suki_ir::handler_part::HandlerPart;
@@ -13,9 +14,8 @@ use suki_ir::locks::Wiring;
 use suki_ir::reach::reached;
 use suki_ir::state::named_states;
 use suki_ir::{Op, OperatorId, Program, Stream};
-use suki_rewrites::{Certificate, Logical};
 
-/// Checks a certificate like [`check_with`](crate::check_with), and also that the states of the plan and of the source correspond one to
+/// Checks a certificate like [`check`](crate::check()), and also that the states of the plan and of the source correspond one to
 /// one: each has the same name, operator, fault domain, elements and readers in both.
 ///
 /// # Errors

@@ -28,7 +28,7 @@ pub fn streams(
 }
 
 /// Returns the streams of a program with scopes. The rules for the clocks of edges do not apply to it.
-pub fn streams_in_scopes(side: Side, program: &Program) -> Result<Vec<Stream>, Vec<Refusal>> {
+pub(crate) fn streams_in_scopes(side: Side, program: &Program) -> Result<Vec<Stream>, Vec<Refusal>> {
     inferred(side, program, &Vocabulary::of(program).open(), &mut Memo::default())
 }
 

@@ -1,6 +1,8 @@
 //! Ten thousand corruptions of certificates and plans, all refused.
 #![allow(missing_docs)]
 
+#[path = "../../tests/support/checker.rs"]
+mod checker;
 mod corruption;
 mod plans;
 #[path = "../../tests/support/stopwatch.rs"]

@@ -9,7 +9,7 @@ const ROUNDS: usize = 9;
 
 /// CPU time of this thread for each of `count` steps, in nanoseconds. `steps` runs all of them. The result is the
 /// median of several rounds, after a warm-up.
-pub fn per_step_ns(count: usize, mut steps: impl FnMut(usize)) -> f64 {
+pub(crate) fn per_step_ns(count: usize, mut steps: impl FnMut(usize)) -> f64 {
     steps(count);
     let rounds = (0..ROUNDS).map(|_| {
         let before = cpu_ns();
@@ -30,7 +30,7 @@ pub fn process_cpu_ns() -> u64 {
 }
 
 /// The time of reading the clock twice, in nanoseconds.
-pub fn overhead_ns() -> f64 {
+pub(crate) fn overhead_ns() -> f64 {
     Spread::of((0..1_000).map(|_| {
         let before = Instant::now();
         before.elapsed().as_nanos() as f64

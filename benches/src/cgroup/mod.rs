@@ -90,7 +90,7 @@ impl Group {
     ///
     /// # Errors
     /// The group is gone.
-    pub fn periods_throttled(&self) -> Result<u64, Error> {
+    pub(crate) fn periods_throttled(&self) -> Result<u64, Error> {
         let path = self.folder.join("cpu.stat");
         let text = fs::read_to_string(&path).map_err(Error::file(&path))?;
         let count = text.lines().find_map(|line| line.strip_prefix("nr_throttled ")?.parse().ok());

@@ -23,8 +23,6 @@ const OVERTIME_MAX: Duration = Duration::from_secs(300);
 pub struct HostRun {
     /// The sum of all drivers. Its `client_cores` are those of the busiest one.
     pub run: Run,
-    /// The sum of the peak resident sets of the servers.
-    pub memory_bytes: Option<u64>,
     /// Whether several drivers can share the workload.
     pub is_divisible: bool,
 }
@@ -73,11 +71,8 @@ impl<C: Connection> Hosts<C> {
             (sampled_s, (run.outcome.throughput_per_s * sampled_s).ceil() as u64);
         run.bottleneck = busiest(&run.locations);
         run.client_cores = drivers.iter().map(Driver::cores).fold(0.0, f64::max);
-        Ok(HostRun {
-            run,
-            memory_bytes: samples.iter().map(|it| it.memory_bytes).sum(),
-            is_divisible: drivers[0].is_divisible,
-        })
+        run.memory_bytes = samples.iter().map(|it| it.memory_bytes).sum();
+        Ok(HostRun { run, is_divisible: drivers[0].is_divisible })
     }
 
     /// Samples all hosts, beginning with the servers.

@@ -16,7 +16,6 @@ mod schema;
 mod shape;
 
 pub use answer::{Keys, keys};
-#[doc(hidden)]
 pub use attributes::{FieldEncoding, field_encoding};
 pub use body::Parameter;
 pub use document::{Input, Interface, Method, Output, document, encoded};

@@ -168,29 +168,6 @@ impl PhysicalPlan {
         let channels = self.topology.channels.iter().map(|channel| is_fifo(channel.id));
         channels.chain(self.schedule.channels.iter().map(|_| true)).collect()
     }
-
-    /// Returns the claims about a channel: the facts of its operator, followed by those of the stream that it sends.
-    ///
-    /// Facts in a scope hold for each of its times, which a simulation does not check.
-    #[deprecated(since = "0.1.7", note = "use `PhysicalPlan::constraints`, which covers all streams")]
-    pub fn claims(&self, channel: &Channel) -> Vec<Claim<'_>> {
-        if channel.is_in_scope {
-            return Vec::new();
-        }
-        let of = |id: OperatorId, of_all: bool| {
-            self.program.operator(id).facts.iter().filter_map(move |fact| {
-                let (text, determinant, dependent) = match fact {
-                    Fact::Unique(names) => (format!("unique({})", names.join(", ")), names, None),
-                    Fact::Fd { determinant: left, dependent: right } => {
-                        (format!("fd({} -> {})", left.join(", "), right.join(", ")), left, Some(&right[..]))
-                    }
-                    _ => return None,
-                };
-                Some(Claim { text, of_all, determinant, dependent })
-            })
-        };
-        of(channel.id, true).chain(of(self.input(channel.id, 0), false)).collect()
-    }
 }
 
 #[cfg(test)]

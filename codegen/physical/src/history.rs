@@ -62,7 +62,6 @@ impl Effect {
 }
 
 /// Returns the hash of each stream, which is 0 if nothing that counts comes before it.
-#[doc(hidden)]
 pub fn histories(program: &Program, streams: &[Stream]) -> Vec<u64> {
     let items = Items::of(program);
     unrolled(program, &Vec::from_iter(program.operator_ids().map(|id| Effect::of(program, streams, &items, id))))

@@ -9,7 +9,6 @@
 //! **Out of scope**: token generation, I/O, key lineage, and the order of evaluation within a tick. The reference semantics and
 //! the certificate checker must not use this crate, because a mistake here affects both back ends and only they can reveal it.
 
-#[doc(hidden)]
 pub mod assignment;
 mod channel;
 pub mod fingerprint;
@@ -45,7 +44,6 @@ pub use plan::PhysicalPlan;
 pub use skipped::skipped_member;
 pub use stages::{ControlChannel, ControlTimer, Ending, Schedule, Stages};
 pub use state::{Partitioning, REFUSED_KEY, State, StateLayout, WAITING, WATERMARK};
-#[doc(hidden)]
 pub use state_hashes::{describes_state, record_source_hashes};
 pub use suki_ir::dataflow::Edge;
 pub use ticks::{BuildSideRule, TickOperator, TickPlan};

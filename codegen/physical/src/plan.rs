@@ -97,7 +97,6 @@ impl PhysicalPlan {
     }
 
     /// Returns whether an operator is a quorum that may look its keys up by their positions, instead of hashing them.
-    #[doc(hidden)]
     pub fn has_window(&self, id: OperatorId) -> bool {
         self.windows[id.index()]
     }

@@ -59,7 +59,6 @@ impl Ending {
     }
 
     /// Returns whether a checked program ends by itself or has a `whole`, so that no later epoch can start with another version.
-    #[doc(hidden)]
     pub fn runs_once(program: &Program) -> bool {
         program.scopes().any(|scope| program.tick_kind(scope) == suki_ir::TickKind::Whole)
             || Self::of(program) == Some(Ending::ByItself)

@@ -88,7 +88,6 @@ impl PhysicalPlan {
     /// Describes for each log the partitions that issue IDs when it is replayed. The text is empty if its replay issues none.
     ///
     /// It is stored beside the log, because only a plan with the same text issues the same IDs again.
-    #[doc(hidden)]
     pub fn log_issuers(&self) -> Vec<String> {
         let describe = |log: &crate::Log| {
             let replaying = unique_ids::replaying(&self.program, &log.readers);

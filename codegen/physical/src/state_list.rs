@@ -14,7 +14,6 @@ use suki_ir::{Op, OperatorId};
 impl StateLayout {
     /// Returns for each process the states of its fault domains, as `suki_runtime::keep::Parts::states` reads them. `name` returns the
     /// name of an operator's sections.
-    #[doc(hidden)]
     pub fn lists<'a>(&self, plan: &PhysicalPlan, name: impl Fn(OperatorId) -> &'a str) -> Vec<String> {
         let written = plan.written();
         let inferred = plan.stages.as_ref().map(|_| suki_ir::infer(written).0);

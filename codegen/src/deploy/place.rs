@@ -151,7 +151,6 @@ fn affinity(near: &[Term], far: &[Term]) -> Value {
 
 impl Deployment {
     /// Returns for each process the first one on its machine, as in [`Self::machines`]. The result is empty unless the plan shares machines.
-    #[doc(hidden)]
     pub fn planned_machines(&self, manifest: &Manifest) -> BTreeMap<String, String> {
         let Some(plan) = &self.plan else { return BTreeMap::new() };
         let Assignment { machines } = Assignment::of(&suki_ir::parse(plan).0, manifest);

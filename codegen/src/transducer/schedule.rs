@@ -46,7 +46,7 @@ impl Schedule {
     }
 
     /// Returns whether a `delta` needs a buffer only because it runs early. No release stores that buffer with the state.
-    pub fn waits_only_if_early(&self, plan: &Plan, id: OperatorId) -> bool {
+    pub(crate) fn waits_only_if_early(&self, plan: &Plan, id: OperatorId) -> bool {
         let waits = |edge: &Edge| self.is_later(plan, *edge, self.stratum.get(&id));
         runs_early(plan, id) && !plan.edges(id).iter().any(waits)
     }
@@ -143,12 +143,12 @@ impl Schedule {
     }
 
     /// The stratum from which a singleton or optional can be read.
-    pub fn ready_at(&self, id: OperatorId) -> Option<usize> {
+    pub(crate) fn ready_at(&self, id: OperatorId) -> Option<usize> {
         self.ready.get(&id).copied()
     }
 
     /// Returns the first stratum in which the result of an operator exists, whether it is a value or a stream.
-    pub fn available_at(&self, id: OperatorId) -> Option<usize> {
+    pub(crate) fn available_at(&self, id: OperatorId) -> Option<usize> {
         self.ready.get(&id).or_else(|| self.stratum.get(&id)).copied()
     }
 

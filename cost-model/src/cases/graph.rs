@@ -117,7 +117,7 @@ impl CaseGraph {
         self.cases.len() - 1
     }
 
-    pub fn cases_of(&self, streams: &[OperatorId]) -> Vec<CaseId> {
+    pub(crate) fn cases_of(&self, streams: &[OperatorId]) -> Vec<CaseId> {
         streams.iter().flat_map(|stream| &self.by_stream[stream.index()]).copied().collect()
     }
 

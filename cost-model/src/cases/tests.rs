@@ -2,6 +2,7 @@
 
 use crate::testing::Fixture;
 use crate::{Profile, rates};
+use suki_ir::check::Vocabulary;
 
 impl Fixture {
     fn totals<const N: usize>(&self, names: [&str; N]) -> [f64; N] {
@@ -205,7 +206,11 @@ fn the_measured_size_of_a_channel_prices_its_named_input() {
     let found =
         server("process q; let texts = requests.map(|(c, n)| (c, n.to_string())); let replies = texts.send(q);");
     let profile = Profile::parse("streams.replies.bytes = 65").unwrap();
-    assert_eq!(rates(&found.program, &found.streams, &profile).bytes[found.id("texts").index()], 65.0);
+    assert_eq!(
+        rates(&found.program, &found.streams, &Vocabulary::of(&found.program), &profile).bytes
+            [found.id("texts").index()],
+        65.0
+    );
 }
 
 #[test]

@@ -220,7 +220,6 @@ pub fn keeps_all(program: &Program) -> Vec<bool> {
 }
 
 /// Returns for each operator whether it is a `unique` whose input has no duplicates, so that a plan may remove it.
-#[doc(hidden)]
 pub fn redundant_uniques(program: &Program) -> Vec<bool> {
     by_operator(program, |Known { graph, keys, .. }, id| {
         graph.op(id).op == Op::Unique

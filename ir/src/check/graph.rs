@@ -95,7 +95,7 @@ impl<'a> Graph<'a> {
     }
 
     /// Where a tick domain ticks.
-    pub fn tick_at(&self, id: TickId) -> Option<LocationId> {
+    pub(crate) fn tick_at(&self, id: TickId) -> Option<LocationId> {
         let at = self.program.ticks.get(id.index())?.at;
         (at.index() < self.program.locations.len()).then_some(at)
     }

@@ -147,29 +147,29 @@ impl Keys {
     }
 
     /// Returns the flaw of a type for which a network operator on the way to `id` has lost a key.
-    pub fn loss_before(&self, graph: &Graph, id: OperatorId) -> Option<&Opaque> {
+    pub(crate) fn loss_before(&self, graph: &Graph, id: OperatorId) -> Option<&Opaque> {
         let mut path = std::iter::successors(Some(id), |id| graph.input(*id, 0)).take(self.streams.len());
         path.find_map(|hop| self.losses.get(&hop))
     }
 
     /// Returns whether no two elements agree on their component `part`.
-    pub fn are_unique(&self, id: OperatorId, part: &str) -> bool {
+    pub(crate) fn are_unique(&self, id: OperatorId, part: &str) -> bool {
         let scope = self.streams[id.index()].scope_of(part);
         !self.has_retries(id) && scope.is_some_and(|it| it.suffices(self.is_durable[id.index()]))
     }
 
     /// Returns whether no two elements are equal, apart from retries.
-    pub fn are_different(&self, id: OperatorId) -> bool {
+    pub(crate) fn are_different(&self, id: OperatorId) -> bool {
         self.streams[id.index()].keys.iter().any(|key| key.compared_from == 0)
     }
 
     /// Returns whether the stream is known to have the retries of clients.
-    pub fn has_retries(&self, id: OperatorId) -> bool {
+    pub(crate) fn has_retries(&self, id: OperatorId) -> bool {
         self.streams[id.index()].has_retries
     }
 
     /// Returns whether no member sends two votes to `quorum` for which its closure `quorum_key` gives equal results.
-    pub fn votes_once(
+    pub(crate) fn votes_once(
         &self,
         graph: &Graph,
         vocabulary: &Vocabulary,

@@ -70,7 +70,6 @@ pub use bound::{
     is_own_growth, joins_that_free, keeps_all, operators_that_free, redundant_uniques, streams_with_copies,
 };
 pub use closed::{Closedness, closedness, is_determined};
-#[doc(hidden)]
 pub use closure::copies::{PUBLIC_INPUT, may_disclose_input};
 pub use closure::{result_type, stage_type};
 pub use constant::constants;
@@ -78,16 +77,13 @@ pub use constraint::{Constraint, constraints, declared_constraints};
 pub use dependency::{Dependency, dependencies};
 pub(crate) use infer::infer_whole;
 pub use infer::{infer, infer_by};
-#[doc(hidden)]
 pub use loss::implicitly_lossy_hop;
 pub use memo::Memo;
 pub(crate) use request_order::late_branches;
 pub use requests::{RequestPath, keeps_forks, overtaken_requests, request_paths};
-#[doc(hidden)]
 pub use retries::retried_streams;
 pub use transparency::Transparency;
 pub use vocabulary::{Vocabulary, items, parsed_items};
-#[doc(hidden)]
 pub use watermark::{unordered_watermarks, unpartitioned_locations};
 
 /// Everything that is wrong or doubtful about `program`, in textual order.

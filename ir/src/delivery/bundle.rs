@@ -26,7 +26,6 @@ pub struct Bundle {
 
 impl Bundle {
     /// Returns the local streams that must stay ahead of the watermark. The bundle of a tick has none.
-    #[doc(hidden)]
     pub fn data(&self) -> &BTreeSet<OperatorId> {
         &self.data
     }

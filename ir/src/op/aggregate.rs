@@ -48,7 +48,7 @@ macro_rules! aggregates {
             result: $result,
         }),*];
 
-        #[doc(hidden)]
+        /// Expands to a pattern that matches every built-in aggregate.
         #[macro_export]
         macro_rules! __builtin_aggregate {
             () => { $($crate::Op::$op)|* };

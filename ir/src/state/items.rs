@@ -63,7 +63,6 @@ impl Items {
     }
 
     /// Returns the items of [`Items::of`], and the constants of `impl` blocks. The stored hashes of states omit those.
-    #[doc(hidden)]
     pub fn with_associated_constants(program: &Program) -> Self {
         let mut found = Self::of(program);
         for item in items(program) {
@@ -106,7 +105,6 @@ impl Items {
     }
 
     /// Returns the hash of each function and constant that `tokens` use, directly or not. Comments do not count.
-    #[doc(hidden)]
     pub fn function_hashes(&self, tokens: TokenStream) -> BTreeMap<String, u64> {
         let is_keyword = |token: TokenTree| matches!(token, TokenTree::Ident(word) if word == "fn" || word == "const");
         let used = self.behind(tokens).into_iter().map(|name| (bare(self.0[&name].clone()), name));

@@ -22,7 +22,6 @@ pub struct Stamp {
     /// The hash of the program and the plan, so that an edit of either voids the stamp.
     hash: String,
     /// The certificate, with which a later checker validates the plan again. Stamps before version 6 have none.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate: Option<serde_json::Value>,
 }

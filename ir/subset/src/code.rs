@@ -22,6 +22,7 @@ pub struct Code {
 }
 
 impl Code {
+    /// Reads the items of `program`.
     pub fn of(program: &Program) -> Self {
         let files = suki_ir::check::parsed_items(program);
         let all = Vec::from_iter(files.iter().flatten().flat_map(|file| &file.items));

@@ -48,7 +48,6 @@ impl Reader<'_> {
     ///
     /// That holds for any function of a key with a [hashable](Self::hashable) type. Otherwise `value` may read only hashable fields, and
     /// each struct around them must have a derived equality. Equal keys then have equal fields, whatever the other fields are.
-    #[doc(hidden)]
     pub fn follows_from_equality(&self, group: &Value, value: &Value) -> bool {
         match value {
             _ if self.is_compared(group, value) && self.hashable(value).is_ok() => true,

@@ -17,7 +17,6 @@ pub enum FieldKind {
 
 impl Subset {
     /// Lists the fields of a `scan`'s state by their paths, which are joined by dots. Returns `None` if the state cannot be read.
-    #[doc(hidden)]
     pub fn state_fields(&self, init: &str, step: &str) -> Option<Vec<(String, FieldKind)>> {
         Some(self.state(init, step).ok()?.leaves().into_iter().map(|part| part.described()).collect())
     }
@@ -25,7 +24,6 @@ impl Subset {
 
 impl Reader<'_> {
     /// Returns whether the state of a `scan` has values other than numbers beside the tables that it accesses.
-    #[doc(hidden)]
     pub fn has_values_beside_tables(&self, init: &str, step: &str) -> bool {
         let Ok(accesses) = self.accesses(init, step) else { return false };
         let mut fields = self.subset.state_fields(init, step).into_iter().flatten();

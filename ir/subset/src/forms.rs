@@ -156,7 +156,6 @@ impl Reader<'_> {
     }
 
     /// Returns the field of the element that a stateless operator copies to the field at `path` of its result.
-    #[doc(hidden)]
     pub fn copied_field(&self, stage: &Op, path: &[String]) -> Option<Vec<String>> {
         let mut value = path.iter().fold(self.yielded(stage, Value::Element)?, |value, name| value.field(name));
         let mut found = Vec::new();

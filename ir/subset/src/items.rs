@@ -330,7 +330,7 @@ impl Items {
     }
 
     /// Returns whether any `impl` of the program has a function called `name`.
-    pub fn declares_method(&self, name: &str) -> bool {
+    pub(crate) fn declares_method(&self, name: &str) -> bool {
         self.methods.contains(name)
     }
 
@@ -351,7 +351,7 @@ impl Items {
     }
 
     /// Returns whether a key of this type cannot be partitioned by anything but its whole value.
-    pub fn is_atomic_key(&self, ty: &Type) -> bool {
+    pub(crate) fn is_atomic_key(&self, ty: &Type) -> bool {
         let is_atomic = |ty: &Type| matches!(ty, Type::Int(Some(_)) | Type::Text | Type::Id(_));
         let wraps = |name: &str| {
             self.constructor(name).is_some_and(|(_, fields)| matches!(fields.as_slice(), [(_, ty)] if is_atomic(ty)))
@@ -442,7 +442,7 @@ impl Items {
     }
 
     /// Returns whether a type, one of its arguments or one of its fields satisfies `is`. It looks only into the types that it `enters`.
-    pub fn has_part(&self, ty: &Type, enters: impl Fn(&Type) -> bool, is: impl Fn(&Type) -> bool) -> bool {
+    pub(crate) fn has_part(&self, ty: &Type, enters: impl Fn(&Type) -> bool, is: impl Fn(&Type) -> bool) -> bool {
         let (mut open, mut seen) = (vec![ty], FxHashSet::default());
         while let Some(ty) = open.pop() {
             match ty {

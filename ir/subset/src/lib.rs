@@ -24,7 +24,6 @@
 
 mod arrays;
 mod changes;
-#[doc(hidden)]
 pub mod code;
 mod equality;
 mod eval;
@@ -51,12 +50,9 @@ mod types;
 mod unknown;
 mod value;
 
-#[doc(hidden)]
 pub use fields::FieldKind;
 pub use gather::Gathering;
-#[doc(hidden)]
 pub use handler::{Case, FieldSet, Handler, SplitRates};
-#[doc(hidden)]
 pub use locks::{LockCases, Locking};
 pub use lower::has_plain_names;
 pub use merge::{Combine, FieldPath, field_access};
@@ -118,12 +114,6 @@ impl Subset {
         Reader { subset: self, element: self.items.inferred(element) }
     }
 
-    /// Returns whether the initial state that `init` creates contains a table.
-    #[deprecated(since = "0.1.3", note = "use `scan_has_table`, which also reads the type that the step states")]
-    pub fn has_table(&self, init: &str) -> bool {
-        self.scan_has_table(init, "|_, _, _| ()")
-    }
-
     /// Returns whether a clone is equal to its original. Symbolic values assume that, but a program can define other methods.
     pub fn clones_exactly(&self) -> bool {
         !["clone", "to_owned"].iter().any(|name| self.items.declares_method(name) || self.items.implements(name))
@@ -135,7 +125,6 @@ impl Subset {
     }
 
     /// Returns whether the initial state of a `scan` has a `UniqueIds` outside its tables.
-    #[doc(hidden)]
     pub fn scan_has_ids(&self, init: &str, step: &str) -> bool {
         self.state(init, step).is_ok_and(|state| state.has_ids())
     }

@@ -13,9 +13,9 @@ pub const CASES_MAX: usize = 4_096;
 /// Items that a total closure may allocate with `repeat`, `with_capacity` or `vec![..; n]`.
 pub const LENGTH_MAX: u64 = 16_777_216;
 /// Tables in a state that is partly shared. Every subset of them is tried.
-pub const SHARING_TABLES_MAX: usize = 8;
+pub(crate) const SHARING_TABLES_MAX: usize = 8;
 /// Enums within one event whose variants are told apart to find its key.
-pub const SHARING_CASES_MAX: usize = 16;
+pub(crate) const SHARING_CASES_MAX: usize = 16;
 /// Cases of one handler. Further enums in its events are not told apart.
 pub(crate) const HANDLER_CASES_MAX: usize = 64;
 /// Forms of the elements of one stream, while the numbers of a counter are followed.

@@ -96,7 +96,6 @@ impl Reader<'_> {
     ///
     /// # Errors
     /// Returns the first access whose key cannot be listed beforehand, or another use of the state.
-    #[doc(hidden)]
     pub fn locking(&self, init: &str, step: &str) -> Result<Locking, Unknown> {
         let (items, mut state) = (&self.subset.items, self.subset.state(init, step)?);
         state.share_constants();

@@ -168,12 +168,12 @@ impl Names {
     }
 
     /// Resolves the name of a type as stream inference reports it: the last segment of its path, with aliases expanded.
-    pub fn resolve_inferred(&self, name: &str) -> Resolved {
+    pub(crate) fn resolve_inferred(&self, name: &str) -> Resolved {
         if self.ambiguous.contains(name) { Resolved::Other } else { self.resolve(&[name.to_string()]) }
     }
 
     /// Returns whether `name!` is the macro of the standard library. Macros have a namespace of their own.
-    pub fn is_standard_macro(&self, name: &str) -> bool {
+    pub(crate) fn is_standard_macro(&self, name: &str) -> bool {
         let is_standard = |path: &Vec<String>| path.len() == 2 && path[0] == "std" && path[1] == name;
         self.imports.get(name).is_none_or(is_standard)
     }
@@ -190,13 +190,13 @@ impl Names {
     }
 
     /// Returns whether `name` is a standard collection that the program has not imported.
-    pub fn needs_path(&self, name: &str) -> bool {
+    pub(crate) fn needs_path(&self, name: &str) -> bool {
         let has_glob = self.globs.iter().any(|glob| glob.last().is_some_and(|module| module == "collections"));
         ["BTreeMap", "BTreeSet", "VecDeque"].contains(&name) && !self.is_taken(name) && !has_glob
     }
 
     /// Returns whether a name in a pattern may be a constant or variant that is declared elsewhere.
-    pub fn may_be_constant(&self, name: &str) -> bool {
+    pub(crate) fn may_be_constant(&self, name: &str) -> bool {
         let from_crate = |path: &Vec<String>| path.first().is_some_and(|root| self.other.contains(root));
         name.starts_with(char::is_uppercase)
             || self.other.contains(name)

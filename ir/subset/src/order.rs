@@ -29,7 +29,6 @@ impl Subset {
     /// Returns whether any two elements of `stream` that an `ordered_by` keeps in order agree on `route`, a function of these elements.
     ///
     /// `is_kept` selects the streams that carry such an order.
-    #[doc(hidden)]
     pub fn is_fixed_by_order_key(
         &self,
         (program, streams): (&Program, &[Stream]),
@@ -57,7 +56,6 @@ impl Subset {
     }
 
     /// Returns the unkeyed `scan` whose results reach the operator `id` through stateless operators only, with these operators.
-    #[doc(hidden)]
     pub fn scan_before(program: &Program, id: OperatorId) -> Option<(OperatorId, Vec<OperatorId>)> {
         let before = |id: &OperatorId| program.operator(*id).inputs.first().copied();
         let mut stages = Vec::new();
@@ -74,7 +72,6 @@ impl Subset {
     /// Returns whether equal values of `key` imply the same partition, if `route` chooses it.
     ///
     /// `key` is a function of the results of `scan` after the stateless `stages`. `route` is a function of the input that caused them.
-    #[doc(hidden)]
     pub fn fixes_route_of_scan(
         &self,
         (program, streams): (&Program, &[Stream]),

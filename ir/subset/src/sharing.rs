@@ -126,13 +126,11 @@ impl Sharing<'_> {
     }
 
     /// Returns whether a step that issues an ID reads a shared table. Steps that read one entry could then get descending IDs.
-    #[doc(hidden)]
     pub fn misorders_ids(&self) -> bool {
         self.misorders_ids
     }
 
     /// Returns whether the shared state has a field of an unknown type. If that hides a source of IDs, its copies would diverge.
-    #[doc(hidden)]
     pub fn may_copy_ids(&self) -> bool {
         self.may_copy_ids
     }
@@ -251,13 +249,9 @@ impl<'a> Reader<'a> {
 
     /// Returns why a `scan` over events has no [`sharing`](Self::sharing): the expression that makes a variant neither keyed nor
     /// global, if all tables are partitioned.
-    pub fn why_not_shared(&self, init: &str, step: &str) -> Option<Unknown> {
-        self.why_not_shared_by(init, step, &[])
-    }
-
-    /// Returns the reason of [`why_not_shared`](Self::why_not_shared), given the forms of some `frequent` elements. Their variants are
-    /// blamed for not being keyed.
-    pub fn why_not_shared_by(&self, init: &str, step: &str, frequent: &[Value]) -> Option<Unknown> {
+    ///
+    /// `frequent` has the forms of some frequent elements. Their variants are blamed for not being keyed.
+    pub fn why_not_shared(&self, init: &str, step: &str, frequent: &[Value]) -> Option<Unknown> {
         let (events, mut state) = (events(&self.subset.items, &self.element)?, self.subset.state(init, step).ok()?);
         let is_certain = |form: &&Value| events.1.iter().filter(|(name, _)| may_be(events.0, form, name)).count() == 1;
         let (frequent, tables) = (Vec::from_iter(frequent.iter().filter(is_certain).cloned()), state.tables());

@@ -109,7 +109,6 @@ impl<'a> Accesses<'a> {
     }
 
     /// Returns whether the state has a source of IDs.
-    #[doc(hidden)]
     pub fn has_ids(&self) -> bool {
         self.has_ids
     }
@@ -133,7 +132,6 @@ impl<'a> Accesses<'a> {
     ///
     /// # Errors
     /// Returns the first access whose entry may be at another partition.
-    #[doc(hidden)]
     pub fn are_partitioned_at(&self, key: &Value, tables: &[PartitionedTable]) -> Result<(), Unknown> {
         let mut common = self.common_positions(key)?;
         for Access { table, text, .. } in &self.accesses {
@@ -148,7 +146,6 @@ impl<'a> Accesses<'a> {
     }
 
     /// Searches for positions that [`Self::are_partitioned_at`] accepts.
-    #[doc(hidden)]
     pub fn partitioning(&self, key: &Value) -> Option<Vec<PartitionedTable>> {
         let mut choices = vec![Vec::new()];
         for (table, positions) in self.common_positions(key).ok()? {

@@ -152,7 +152,7 @@ impl Pattern {
     }
 
     /// Returns whether the pattern has alternatives that may both match and bind a name differently.
-    pub fn has_overlapping_cases(&self) -> bool {
+    pub(crate) fn has_overlapping_cases(&self) -> bool {
         let binds = |pattern: &Pattern| pattern.contains(&|inner| matches!(inner, Pattern::Name { .. }));
         let variant =
             |case: &Pattern| if let Pattern::Fields(path, _) = case { path.as_ref()?.last().cloned() } else { None };
@@ -168,7 +168,7 @@ impl Pattern {
     }
 
     /// Returns whether the pattern binds a name with `mut` or `ref mut`.
-    pub fn binds_mutably(&self) -> bool {
+    pub(crate) fn binds_mutably(&self) -> bool {
         self.contains(&|pattern| matches!(pattern, Pattern::Name { is_mutable: true, .. }))
     }
 }

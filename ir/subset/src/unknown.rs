@@ -22,12 +22,6 @@ impl Unknown {
         self.expression.split(AND)
     }
 
-    /// Returns whether the reason is a condition that only rare events have.
-    pub fn is_about_sweep(&self) -> bool {
-        let causes = [NO_SWEEP, OTHER_ENTRY, HASH_ORDER, OUTPUT_USE];
-        self.is_within_sweep() || self.is_about_partial() || causes.iter().any(|cause| cause.explains(self))
-    }
-
     /// Returns whether the reason concerns a value that a rare event computes from all partitions.
     pub(crate) fn is_about_partial(&self) -> bool {
         [PARTIAL_USE, PARTIAL_BRANCH, PARTIAL_DROP, MIXED_MERGES, MIXED_UPDATES, REPEATED_UPDATE, INEXACT_FOLD]

@@ -243,7 +243,6 @@ impl Value {
     }
 
     /// Returns whether the value is an ID that the step has just issued, which is routed to its own partition.
-    #[doc(hidden)]
     pub fn is_fresh_id(&self) -> bool {
         crate::eval::is_fresh_id(self)
     }

@@ -183,10 +183,7 @@ fn a_partial_value_decides_nothing() {
 fn refusal(rare: &str) -> Unknown {
     assert!(with_sharing(COUNTS, rare, |_| ()).is_none(), "{rare}");
     let subset = subset();
-    subset
-        .over(&Ty::path("Event"))
-        .why_not_shared_by(INIT, &step(COUNTS, rare), &event("Use"))
-        .expect("it has a reason")
+    subset.over(&Ty::path("Event")).why_not_shared(INIT, &step(COUNTS, rare), &event("Use")).expect("it has a reason")
 }
 
 /// In most of these expressions, the value simplifies to `TEST` itself, although `TEST` also decides whether the limit changes.
@@ -268,6 +265,6 @@ fn a_partial_sum_that_has_wrapped_around_may_overflow() {
 #[test]
 fn the_use_of_a_partial_value_is_blamed() {
     let (subset, step) = (subset(), step("s.n += 1", "out.push(one(s.n / 2))"));
-    let why = subset.over(&Ty::path("Event")).why_not_shared(INIT, &step).expect("it has no division");
+    let why = subset.over(&Ty::path("Event")).why_not_shared(INIT, &step, &[]).expect("it has no division");
     assert!(why.expression == "s.n" && why.fix.contains("in a later `map`"), "{why}");
 }

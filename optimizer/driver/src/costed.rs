@@ -7,6 +7,7 @@ use suki_cost_model::{
     Estimate, Flush, Gateway, OutputLatency, RateSource, Rates, Share, kept_bytes, rate_source, rates, role_includes,
     shares,
 };
+use suki_ir::check::Vocabulary;
 use suki_ir::view::Picture;
 use suki_ir::{Program, Stream, infer};
 
@@ -53,7 +54,7 @@ impl<'a> CostedProgram<'a> {
         let Options { profile, target, .. } = options;
         let count_warnings = |(streams, diagnostics): (_, Vec<_>)| (streams, diagnostics.len());
         let (streams, warnings) = inferred.get_or_init(|| count_warnings(infer(program))).clone();
-        let rates = rates(program, &streams, profile);
+        let rates = rates(program, &streams, &Vocabulary::of(program), profile);
         let per_s = estimate.throughput_per_s;
         let shares = shares(program, &streams, &rates, target, flush, per_s);
         let says = program.operator_ids().map(|id| rate_source(program, profile, &rates, id)).collect();

@@ -29,11 +29,14 @@ pub use plan::{CheckedPlan, plan};
 pub use regions::{ChosenRegion, RegionChoice};
 pub use request::{Request, known_price, permissions};
 
-pub use suki_cost_model as cost_model;
-pub use suki_ir as ir;
-pub use suki_optimizer as optimizer;
-pub use suki_rewrites as rewrites;
-pub use suki_verification as verification;
+pub use suki_cost_model::{Estimate, Flush, Profile, RoleEstimate, Target};
+pub use suki_optimizer::{Goal, Objective};
+pub use suki_rewrites::Certificate;
+
+/// Reading, checking and printing programs. A [`Program`](ir::Program) prints as its text.
+pub mod ir {
+    pub use suki_ir::{Diagnostic, LocationId, OperatorId, Program, Severity, Span, check, parse};
+}
 
 /// The stack size for threads that plan. It suffices for the deepest nesting that the language allows.
 pub const STACK_BYTES: usize = 64 << 20;

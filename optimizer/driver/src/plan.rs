@@ -126,7 +126,7 @@ impl CheckedPlan {
     pub(crate) fn other_budgets(&self) -> &[Option<Estimate>; 2] {
         let fewer = u32::try_from(self.after().machines.saturating_sub(1)).unwrap_or(u32::MAX);
         self.other_budgets
-            .get_or_init(|| self.request.estimates_near(self, [fewer, self.outcome.machines_max.saturating_mul(2)]))
+            .get_or_init(|| self.request.estimates_within(self, [fewer, self.outcome.machines_max.saturating_mul(2)]))
     }
 
     /// Returns the goal for which this plan was optimized.

@@ -3,6 +3,7 @@
 use crate::Options;
 use serde::Serialize;
 use suki_cost_model::{Estimate, estimate, rates};
+use suki_ir::check::Vocabulary;
 use suki_ir::{LocationKind, Program, infer};
 use suki_optimizer::{Goal, Objective};
 
@@ -56,14 +57,21 @@ pub fn choose(program: &mut Program, options: &Options) -> Vec<ChosenRegion> {
         return Vec::new();
     }
     let streams = infer(program).0;
-    let (names, rates) = (&regions.names, rates(program, &streams, &options.profile));
+    let (names, rates) = (&regions.names, rates(program, &streams, &Vocabulary::of(program), &options.profile));
     let units_per_hour = options.goal.throughput_per_s_min.unwrap_or(0.0) * 3_600.0;
     // Evaluates the program with each unassigned location in the region whose index `places` gives.
     let mut figures = |places: &[usize]| -> (Score, Figures) {
         for (at, region) in open.iter().zip(places) {
             program.locations[*at].wishes.region = Some(names[*region].clone());
         }
-        let found = estimate(program, &streams, &options.profile, &options.target, options.goal.flush);
+        let found = estimate(
+            program,
+            &streams,
+            &Vocabulary::of(program),
+            &options.profile,
+            &options.target,
+            options.goal.flush,
+        );
         let traffic = regions.traffic_price(program, &streams, &rates) * units_per_hour;
         (score(&found, traffic, &options.goal), (found.latency_ns_p50, found.price_per_hour, traffic))
     };
@@ -190,7 +198,14 @@ mod tests {
         let names = &options.target.regions.as_ref().expect("it has regions").names;
         let score_of = |program: &Program| {
             let streams = infer(program).0;
-            let found = estimate(program, &streams, &options.profile, &options.target, options.goal.flush);
+            let found = estimate(
+                program,
+                &streams,
+                &Vocabulary::of(program),
+                &options.profile,
+                &options.target,
+                options.goal.flush,
+            );
             score(&found, 0.0, &options.goal)
         };
         for (text, clients) in PROGRAMS.iter().flat_map(|text| names.iter().map(move |region| (text, region))) {

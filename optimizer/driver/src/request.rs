@@ -6,10 +6,10 @@ use std::time::Duration;
 use suki_cost_model::{Estimate, Profile, Target, operators_of_lets};
 use suki_ir::check::{keeps_forks, overtaken_requests};
 use suki_ir::{Fact, LocationId, LocationKind, Op, OperatorId, Program};
-use suki_optimizer::alternatives::estimates_near;
+use suki_optimizer::alternatives::estimates_within;
 use suki_optimizer::{Failure, Goal, Interrupt, Objection, Outcome, are_separated, optimize_checked};
 use suki_rewrites::{Distribution, Layouts};
-use suki_verification::{Permissions, Refusal, Side, Site, check_states, slice_with_layouts};
+use suki_verification::{Permissions, Refusal, Side, Site, check_states, slice};
 
 /// The ratio of two latencies below which the first counts as lower.
 const SOONER: f64 = 0.995;
@@ -120,10 +120,10 @@ impl Request {
     }
 
     /// Predicts the performance of the best plans for two other machine budgets, without checking these plans.
-    pub(crate) fn estimates_near(&self, known: &CheckedPlan, budgets: [u32; 2]) -> [Option<Estimate>; 2] {
+    pub(crate) fn estimates_within(&self, known: &CheckedPlan, budgets: [u32; 2]) -> [Option<Estimate>; 2] {
         let Options { profile, target, goal, .. } = self.options();
         let goal = Goal { protects_requests: known.goal().protects_requests, ..self.timed(goal) };
-        estimates_near(Some(known.program()), budgets, (&self.program, profile, target), &goal).unwrap_or_default()
+        estimates_within(Some(known.program()), budgets, (&self.program, profile, target), &goal).unwrap_or_default()
     }
 
     /// Returns `goal` with the time limit of the options, which starts now.
@@ -152,7 +152,7 @@ impl Request {
             }
             layouts = layouts_of(outcome);
             let (certificate, checked) =
-                slice_with_layouts(program, &outcome.plan, outcome.certificate.clone(), Some(&layouts), permissions);
+                slice(program, &outcome.plan, outcome.certificate.clone(), &layouts, permissions);
             outcome.slice_to(certificate);
             verdict = checked;
             if verdict.is_ok()

@@ -27,12 +27,6 @@ impl Resources<'_> {
         low / machines.share
     }
 
-    /// Returns a lower bound on the instances of any plan whose period is at most `period_ns_max`.
-    pub fn instances_in_whole(&self, shares: &IdVec<ConsumerId, f64>, period_ns_max: f64) -> f64 {
-        let domains = Domains::of(self.problem());
-        domains.instances(&self.works_ns(&domains, shares), period_ns_max * self.problem().machines.share)
-    }
-
     /// Returns for each domain a lower bound on the total work of its instances, in nanoseconds per unit of workload.
     fn works_ns(&self, domains: &Domains, shares: &IdVec<ConsumerId, f64>) -> Vec<f64> {
         let mask = Mask::all(self.problem());

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 use suki_cost_model::{Profile, Rate, element_bytes, op_ns, rates};
 use suki_ir::barrier::{Step, has_barrier};
+use suki_ir::check::Vocabulary;
 use suki_ir::{Fact, Kind, Op, OperatorId, Program, Stream, Ty};
 use suki_rewrites::analyses::barrier;
 use suki_rewrites::analyses::space::{Choice, Site, Space};
@@ -104,7 +105,7 @@ pub(crate) fn state_signal_rates(plan: &mut Program, streams: &[Stream], profile
     if !has_barrier(plan) {
         return;
     }
-    let (rates, readers) = (rates(plan, streams, profile), plan.consumers());
+    let (rates, readers) = (rates(plan, streams, &Vocabulary::of(plan), profile), plan.consumers());
     for id in plan.operator_ids() {
         if plan.operator(id).op != Op::Barrier(Step::Begin) {
             continue;

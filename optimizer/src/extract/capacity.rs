@@ -73,7 +73,7 @@ impl<'a> Capacity<'a> {
     }
 
     /// Returns the least work that remains once the nodes up to `decided` have demanded the sites `open`.
-    pub fn remaining_ns(&self, decided: u32, open: &[u32]) -> f64 {
+    pub(crate) fn remaining_ns(&self, decided: u32, open: &[u32]) -> f64 {
         let stream = |site: u32| self.scope.sites[site as usize].stream as usize;
         let mut remaining_ns = self.roots_ns[decided as usize + 1];
         for (position, site) in open.iter().copied().enumerate() {

@@ -81,7 +81,7 @@ impl<'a> Decomposition<'a> {
     }
 
     /// Divides `machines`, each of which has so many `cores`, so that the least `figure` of any domain is highest.
-    pub fn allot(&mut self, machines: usize, cores: usize, figure: impl Fn(&Row) -> f64) -> Allotment {
+    pub(crate) fn allot(&mut self, machines: usize, cores: usize, figure: impl Fn(&Row) -> f64) -> Allotment {
         let figure = |frontier: &mut Frontier, machines: usize| figure(frontier.row_on(machines, cores));
         let mut instances = vec![0; self.frontiers.len()];
         let mut figures: Vec<f64> = self.frontiers.iter_mut().map(|frontier| figure(frontier, 0)).collect();
@@ -111,7 +111,7 @@ impl<'a> Decomposition<'a> {
     /// Returns an upper bound for `machines` that is at least `per_s`, from the placements that may be faster than that.
     ///
     /// Only the domain with the least headroom is solved again. It gets the machines that the others do not need for `per_s`.
-    pub fn bound_above(
+    pub(crate) fn bound_above(
         &mut self,
         per_s: f64,
         machines: usize,

@@ -39,7 +39,7 @@ impl Scope<'_> {
     /// sufficed to visit all.
     ///
     /// `alternatives` lists the alternatives to try for a site, in order.
-    pub fn each_filling(
+    pub(crate) fn each_filling(
         &self,
         (demanded, steps_max): (&[u32], usize),
         alternatives: impl Fn(u32, &Chosen) -> Vec<usize>,
@@ -69,7 +69,7 @@ impl Scope<'_> {
     }
 
     /// Returns the fillings that no other with the same or weaker demands dominates, and whether the search was complete.
-    pub fn best_fillings(&self, demanded: &[u32], steps_max: usize) -> (Vec<Filling>, bool) {
+    pub(crate) fn best_fillings(&self, demanded: &[u32], steps_max: usize) -> (Vec<Filling>, bool) {
         let (mut all, is_complete) = self.all_fillings(demanded, steps_max);
         all.sort_by_key(|filling| (filling.cost.work, filling.cost.tie_break));
         let mut kept: Vec<Filling> = Vec::new();
@@ -83,7 +83,7 @@ impl Scope<'_> {
     }
 
     /// Returns all fillings, and whether the search was complete.
-    pub fn all_fillings(&self, demanded: &[u32], steps_max: usize) -> (Vec<Filling>, bool) {
+    pub(crate) fn all_fillings(&self, demanded: &[u32], steps_max: usize) -> (Vec<Filling>, bool) {
         let mut all = Vec::new();
         let every = |site: u32, _: &Chosen| (0..self.sites[site as usize].alternatives.len()).collect();
         let is_complete = self.each_filling((demanded, steps_max), every, |chosen| {

@@ -177,12 +177,12 @@ impl<'a> Frontier<'a> {
     }
 
     /// Returns whether the domain has processes. A domain of clients has none.
-    pub fn has_hosts(&self) -> bool {
+    pub(crate) fn has_hosts(&self) -> bool {
         !self.scope.metric.hosts.is_empty()
     }
 
     /// Returns a lower bound on the CPU time of all instances together, if they share one machine.
-    pub fn least_total_ns(&self) -> f64 {
+    pub(crate) fn least_total_ns(&self) -> f64 {
         let (problem, axes) = (self.scope.metric.problem, &self.scope.metric.axes);
         let counts = |axis: &Axis| matches!(axis, Axis::Total(slot) if !problem.slots[*slot].is_kept);
         let total_ns = |cost: &Cost| cost.ns.iter().zip(axes).filter(|(_, axis)| counts(axis)).map(|(ns, _)| ns).sum();
@@ -208,7 +208,7 @@ impl<'a> Frontier<'a> {
     }
 
     /// Returns the row for so many `machines`, each of which runs at most `cores` instances of one member, or as many as the domain may use.
-    pub fn row_on(&mut self, machines: usize, cores: usize) -> &Row {
+    pub(crate) fn row_on(&mut self, machines: usize, cores: usize) -> &Row {
         let metric = &self.scope.metric;
         let usable =
             || metric.hosts.iter().map(|host| metric.problem.usable_cores_of(*host) as usize).max().unwrap_or(1);
@@ -217,7 +217,7 @@ impl<'a> Frontier<'a> {
     }
 
     /// Returns the entries for `instances`, and for one step more and fewer.
-    pub fn entries_near(&mut self, instances: usize) -> Vec<Entry> {
+    pub(crate) fn entries_near(&mut self, instances: usize) -> Vec<Entry> {
         let counts = [instances, instances + self.stride, instances.saturating_sub(self.stride)];
         let mut entries: Vec<Entry> = Vec::new();
         for count in counts {
@@ -232,7 +232,7 @@ impl<'a> Frontier<'a> {
     }
 
     /// Returns a few placements that reach `per_s` with `instances` and do less work than `current`, in ascending order of work.
-    pub fn leaner(&self, current: usize, instances: usize, per_s: f64) -> Vec<usize> {
+    pub(crate) fn leaner(&self, current: usize, instances: usize, per_s: f64) -> Vec<usize> {
         let problem = self.scope.metric.problem;
         let work = |position: &usize| self.placements[*position].cost.work;
         let mut leaner: Vec<usize> =

@@ -95,7 +95,7 @@ impl Cost {
     }
 
     /// Overwrites `self` with a sum, and reuses its memory.
-    pub fn set_sum(&mut self, one: &Cost, other: &Cost) {
+    pub(crate) fn set_sum(&mut self, one: &Cost, other: &Cost) {
         self.ns.clear();
         self.ns.extend(one.ns.iter().zip(&other.ns).map(|(one, other)| one + other));
         (self.links, self.hosts) = (one.links | other.links, one.hosts | other.hosts);
@@ -103,7 +103,7 @@ impl Cost {
     }
 
     /// Lowers each coordinate to that of `other`.
-    pub fn lower_to(&mut self, other: &Cost) {
+    pub(crate) fn lower_to(&mut self, other: &Cost) {
         self.ns.iter_mut().zip(&other.ns).for_each(|(own, other)| *own = own.min(*other));
         self.links &= other.links;
     }
@@ -224,7 +224,7 @@ impl<'a> Metric<'a> {
     }
 
     /// Returns the CPU time that an amount in a slot takes with a typical number of partitions.
-    pub fn typical_ns(&self, slot: SlotId, ns: f64) -> f64 {
+    pub(crate) fn typical_ns(&self, slot: SlotId, ns: f64) -> f64 {
         let Slot { each_part_of, every_part, is_kept, shared, .. } = self.problem.slots[slot];
         let ns = if every_part || each_part_of != HostId::NONE { ns * TYPICAL_PARTS } else { ns };
         let Some(calls) = shared else { return if is_kept { -ns / TYPICAL_PARTS } else { ns } };
@@ -242,7 +242,7 @@ impl<'a> Metric<'a> {
     }
 
     /// Returns whether every host has a bit of its own. Otherwise costs are not valid lower bounds.
-    pub fn is_faithful(&self) -> bool {
+    pub(crate) fn is_faithful(&self) -> bool {
         self.hosts.len() <= u64::BITS as usize
     }
 
@@ -262,7 +262,7 @@ impl<'a> Metric<'a> {
     /// Returns the key by which placements are ranked for discarding: their work, in which that of a root process beside the partitions
     /// of a scope counts once for each partition. Such an operator runs in one place only, so local search would seldom move it to
     /// them.
-    pub fn burden(&self, cost: &Cost) -> f64 {
+    pub(crate) fn burden(&self, cost: &Cost) -> f64 {
         let has_scopes = self.problem.scope_helpers.iter().any(|host| self.hosts.contains(host));
         let is_undivided =
             |axis: &Axis| has_scopes && axis.slot().is_some_and(|slot| !self.is_divided(self.problem.slots[slot]));
@@ -303,13 +303,13 @@ impl<'a> Metric<'a> {
     }
 
     /// Returns the links of which each alone takes more than the share `tolerance` of its host's time.
-    pub fn links_above(&self, tolerance: f64) -> u128 {
+    pub(crate) fn links_above(&self, tolerance: f64) -> u128 {
         let lighter = self.links_by_weight.partition_point(|(weight, _)| *weight <= tolerance);
         self.links_by_weight.get(lighter).map_or(0, |(_, links)| *links)
     }
 
     /// Returns whether `links` take at most the share `tolerance` of any host's time.
-    pub fn are_light(&self, links: u128, tolerance: f64) -> bool {
+    pub(crate) fn are_light(&self, links: u128, tolerance: f64) -> bool {
         let host = |link: &Link| self.problem.slots[link.slot].host;
         self.each_link(links).all(|link| {
             let beside = self.each_link(links).filter(|other| host(other) == host(link));
@@ -327,7 +327,7 @@ impl<'a> Metric<'a> {
 
     /// Returns a lower bound on the time of all instances if each is as busy as the hottest member's, and none takes more than
     /// `limit_ns`. It is infinite if no number of partitions achieves that.
-    pub fn least_work_ns(&self, cost: &Cost, limit_ns: f64) -> f64 {
+    pub(crate) fn least_work_ns(&self, cost: &Cost, limit_ns: f64) -> f64 {
         let problem = self.problem;
         let process = |slot: Slot| problem.hosts[slot.host].process;
         let mut work_ns = 0.0;

@@ -311,7 +311,7 @@ impl<'a> Scope<'a> {
     }
 
     /// Computes a completion in which `input` returns the part of an input's cost that a site bears with one alternative.
-    pub fn completion_by(
+    pub(crate) fn completion_by(
         &self,
         price: impl Fn(u32, usize) -> f64,
         input: impl Fn(&Local, &Alternative, Need, &[f64]) -> f64,
@@ -351,7 +351,7 @@ impl<'a> Scope<'a> {
     }
 
     /// Returns whether two of the sites would make one operator run in two places.
-    pub fn has_conflict(&self, sites: &[u32]) -> bool {
+    pub(crate) fn has_conflict(&self, sites: &[u32]) -> bool {
         let rigid = || sites.iter().map(|site| &self.sites[*site as usize]).filter(|site| site.is_rigid);
         rigid().enumerate().any(|(position, site)| rigid().take(position).any(|other| other.stream == site.stream))
     }

@@ -53,7 +53,7 @@ fn needs_more_helpers(problem: &Problem, score: &Score) -> bool {
 
 impl Staircase {
     /// Returns the steps of a problem with a single plan, from `level` on. Each is clearly faster than the steps of this staircase.
-    pub fn faster_steps(&self, relaxation: &Relaxation, task: &Task, level: u64) -> Vec<Step> {
+    pub(crate) fn faster_steps(&self, relaxation: &Relaxation, task: &Task, level: u64) -> Vec<Step> {
         let (problem, plain) = (relaxation.problem, &self.steps[0].found.score);
         let (processes, budget) = (Processes::of(problem), u64::from(problem.machines.instances_max));
         let plan = Plan(problem.sites.ids().map(|site| problem.ways(site).next().unwrap_or(WayId::NONE)).collect());
@@ -79,7 +79,7 @@ impl Staircase {
     /// Replaces the bounds, which assume one unpartitioned helper for each location, by bounds for any number.
     ///
     /// They count only the stateful operators. Each needs its own time, and one that cannot be partitioned needs it in one process.
-    pub fn allow_any_helpers(&mut self, relaxation: &Relaxation, task: &Task) {
+    pub(crate) fn allow_any_helpers(&mut self, relaxation: &Relaxation, task: &Task) {
         let problem = relaxation.problem;
         let (mut longest_ns, mut total_ns) = (0.0f64, 0.0);
         let mut is_stateful = IdVec::<StreamId, bool>::filled(false, problem.is_single.len());

@@ -15,7 +15,7 @@ use crate::score::Score;
 use crate::stop::Stop;
 use egg::Id;
 use std::rc::Rc;
-use suki_cost_model::{Assumption, Estimate, Flush, annotate_by};
+use suki_cost_model::{Assumption, Estimate, Flush, annotate};
 use suki_ir::scope::keeps_ends;
 use suki_ir::{Diagnostic, LocationId, OperatorId, Program, Span, Stream};
 use suki_rewrites::analyses::space::{Selection, Space};
@@ -333,7 +333,7 @@ impl Planner<'_> {
                 let (estimate, errors) = (source.estimate.clone(), self.errors(&plan));
                 return Some(DecodedPlan { plan, streams, certificate, estimate, fused, made_of, errors });
             }
-            annotate_by(&mut plan, &streams, items, profile, &carried);
+            annotate(&mut plan, &streams, items, profile, &carried);
             crate::charge::state_signal_rates(&mut plan, &streams, profile, step.found.score.per_s);
             let estimate = self.assign_machines(&mut plan, (&streams, items), step.machines, budget);
             Some(DecodedPlan { plan, streams, certificate, estimate, fused, made_of, errors: Vec::new() })

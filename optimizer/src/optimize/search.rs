@@ -22,7 +22,7 @@ use crate::score::Score;
 use crate::stop::Stop;
 use egg::Id;
 use std::rc::Rc;
-use suki_cost_model::{Calls, Flush, KeySpread, edge, estimate_by};
+use suki_cost_model::{Calls, Flush, KeySpread, edge, estimate};
 use suki_ir::LocationId;
 use suki_rewrites::analyses::space;
 use suki_rewrites::analyses::space::{Selection, Site, Space};
@@ -223,7 +223,7 @@ impl Planner<'_> {
             self.use_all_cores(&mut plan);
             self.inference.of(&plan, |streams, _, items| {
                 // At low load each message has its own calls.
-                estimate_by(&plan, &streams, items, self.profile, self.target, Flush::Each).latency_ns_p50
+                estimate(&plan, &streams, items, self.profile, self.target, Flush::Each).latency_ns_p50
             })
         };
         let (interrupt, exact_work_max) = (self.goal.interrupt.as_ref(), self.goal.prove.into());

@@ -14,7 +14,7 @@ use super::relays::Relays;
 use crate::saturate::Saturated;
 use crate::volume::{Volume, Volumes};
 use suki_cost_model::limits::{LATENCY_RATE_MIN, RESTATED_MAX, RESTATED_STEPS};
-use suki_cost_model::{Estimate, KeySpread, LogCost, Rate, Rates, Target, ignores_keys, op_ns, rates_by};
+use suki_cost_model::{Estimate, KeySpread, LogCost, Rate, Rates, Target, ignores_keys, op_ns, rates};
 use suki_ir::{Kind, LocationId, OperatorId, Program, Shape, Stream};
 use suki_rewrites::Distribution;
 use suki_rewrites::analyses::combiner::{Combiner, PartialRates};
@@ -165,7 +165,7 @@ impl Planner<'_> {
     }
 
     fn rates_of(&self, (program, streams): (&Program, &[Stream])) -> Rates {
-        self.inference.read(program, |items, _| rates_by(program, streams, items, self.profile))
+        self.inference.read(program, |items, _| rates(program, streams, items, self.profile))
     }
 
     /// Computes the rates of the plans that have `set` of the `global` combiners. `alone` has the rates with each single combiner.

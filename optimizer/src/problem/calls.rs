@@ -87,7 +87,7 @@ impl Problem {
     }
 
     /// Returns whether any messages share calls. If so, the cost per message falls as the load rises.
-    pub fn shares_calls(&self) -> bool {
+    pub(crate) fn shares_calls(&self) -> bool {
         self.slots.iter().any(|slot| slot.shared.is_some())
     }
 

@@ -26,7 +26,7 @@ impl Problem {
     }
 
     /// Returns a lower bound on the number of instances of unpartitioned hosts in any plan.
-    pub fn machines_certain(&self, order: &Order) -> u64 {
+    pub(crate) fn machines_certain(&self, order: &Order) -> u64 {
         // For each location, its least number of members and its root process. Fused locations have the same root process.
         let mut domains: Vec<(u32, u32, HostId)> = Vec::new();
         for host in self.hosts.iter().filter(|host| !host.is_split) {
@@ -54,34 +54,6 @@ impl Problem {
             }
         }
         machines.into_values().map(u64::from).sum()
-    }
-
-    /// Returns a lower bound on the period, from the sites that every plan fills at one unpartitioned process. It considers only the 64
-    /// most expensive sites of such processes.
-    pub fn period_certain_ns(&self, order: &Order) -> f64 {
-        let ones = IdVec::filled(1.0, self.hosts.len());
-        let process = |host: HostId| self.hosts.find(host).filter(|host| !host.is_split).map(|host| host.process);
-        let least_ns = |(site, here): (SiteId, &super::Site)| {
-            let at = process(here.host)?;
-            let of_way = |way: WayId| {
-                let slots = self.amounts(way).iter().map(|amount| (amount.slot, amount.hottest_ns));
-                let here = slots.filter(|(slot, _)| process(self.slots[*slot].host) == Some(at));
-                here.map(|(slot, ns)| self.times(slot, &ones) * ns).sum::<f64>()
-            };
-            let least_ns = self.ways(site).map(of_way).fold(f64::INFINITY, f64::min);
-            (least_ns.is_finite() && least_ns > 0.0).then_some((site, at, least_ns))
-        };
-        let mut sites: Vec<(SiteId, HostId, f64)> = self.sites.entries().filter_map(least_ns).collect();
-        sites.sort_by(|one, other| other.2.total_cmp(&one.2).then(one.0.cmp(&other.0)));
-        sites.truncate(u64::BITS as usize);
-        let mut marks = IdVec::filled(0, self.sites.len());
-        sites.iter().enumerate().for_each(|(position, (site, ..))| marks[*site] = 1 << position);
-        let definitions: Vec<(StreamId, u64)> = self.definitions.iter().map(|stream| (*stream, 0)).collect();
-        let found = self.certain(order, &marks, &definitions);
-        let mut busy_ns = IdVec::filled(0.0f64, self.hosts.len());
-        let certain = sites.iter().enumerate().filter(|(position, _)| found >> position & 1 == 1);
-        certain.for_each(|(_, (_, process, ns))| busy_ns[*process] += ns);
-        busy_ns.iter().copied().fold(0.0, f64::max) / self.machines.share
     }
 
     /// Returns the marks that occur in every plan. A definition whose own mark is among them is in every plan, and so are its inputs.

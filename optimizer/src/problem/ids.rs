@@ -128,7 +128,7 @@ impl<I: Id, T> IdVec<I, T> {
     }
 
     /// Returns the element for `id` mutably, or `None` if it is out of range.
-    pub fn find_mut(&mut self, id: I) -> Option<&mut T> {
+    pub(crate) fn find_mut(&mut self, id: I) -> Option<&mut T> {
         self.all.get_mut(id.index())
     }
 }

@@ -61,7 +61,7 @@ impl Relaxation<'_> {
 
     /// Returns the least work of each domain for filling a site with `way`. `payers` has the consumer of each need, and `shares` the
     /// share that each consumer pays.
-    pub fn works_of(
+    pub(crate) fn works_of(
         &self,
         works: &IdVec<SiteId, Works>,
         own: &OwnWorks,

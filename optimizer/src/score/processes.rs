@@ -3,38 +3,22 @@
 use super::{Load, Tally};
 use crate::problem::{HostId, IdVec, Problem, SlotId};
 
-/// An index of the slots and hosts that the load of each process depends on.
+/// An index of the slots that the load of each process depends on.
 pub struct Processes {
     /// The slots of each process, in ascending order.
     slots: IdVec<HostId, Vec<SlotId>>,
-    /// For each host, the processes whose loads depend on its number of partitions.
-    changed_by_parts: IdVec<HostId, Vec<HostId>>,
 }
 
 impl Processes {
     /// Builds the index for a problem.
     pub fn of(problem: &Problem) -> Self {
         let mut slots = IdVec::filled(Vec::new(), problem.hosts.len());
-        let mut changed_by_parts: IdVec<HostId, Vec<HostId>> = problem.hosts.ids().map(|host| vec![host]).collect();
         for (position, slot) in problem.slots.entries() {
             for process in [problem.hosts[slot.host].process].into_iter().chain(problem.gateway_of(slot)) {
                 slots[process].push(position);
-                let peer = slot.shared.map_or(HostId::NONE, |shared| shared.with());
-                for host in [slot.host, slot.each_part_of, peer] {
-                    if let Some(changed) = changed_by_parts.find_mut(host)
-                        && !changed.contains(&process)
-                    {
-                        changed.push(process);
-                    }
-                }
             }
         }
-        Self { slots, changed_by_parts }
-    }
-
-    /// Returns the processes whose loads depend on the number of partitions of `host`.
-    pub fn changed_by_parts(&self, host: HostId) -> &[HostId] {
-        &self.changed_by_parts[host]
+        Self { slots }
     }
 
     /// Returns the CPU time of the busiest instance of a process, which is its entry in [`Tally::loads_ns`].

@@ -40,7 +40,7 @@ impl Sizing {
     }
 
     /// Returns an upper bound on the machines that sharing saves.
-    pub fn savings_max(problem: &Problem, members: &IdVec<HostId, u32>) -> u64 {
+    pub(crate) fn savings_max(problem: &Problem, members: &IdVec<HostId, u32>) -> u64 {
         candidates(problem, members).map(|(helper, _)| u64::from(members[helper])).sum()
     }
 

@@ -10,6 +10,8 @@ use suki_optimizer::saturate::saturate;
 use suki_rewrites::analyses::Encoded;
 use suki_rewrites::encode;
 use suki_rewrites::language::{Head, Node};
+use suki_rewrites::limits::NODES_MAX;
+use suki_rewrites::rules;
 
 /// By class of `from`, its class in `to`. Panics when `to` does not have it, or keeps apart what `from` makes equal.
 pub fn image(from: &Encoded, to: &mut Encoded, name: &str) -> BTreeMap<Id, Id> {
@@ -43,8 +45,8 @@ pub fn check_all(programs: u64, steps: usize, check: impl Fn(&str, &str)) {
 #[track_caller]
 fn check(name: &str, text: &str) {
     let (program, streams) = read(text);
-    let mut slow = close_algebra(encode(&program, &streams));
-    let mut fast = saturate(encode(&program, &streams)).encoded;
+    let mut slow = close_algebra(encode(&program, &streams, Default::default()));
+    let mut fast = saturate(rules(), encode(&program, &streams, Default::default()), NODES_MAX).encoded;
     image(&slow, &mut fast, name);
     image(&fast, &mut slow, name);
 }
@@ -74,6 +76,6 @@ fn random_programs_are_closed() {
 #[should_panic(expected = "is missing")]
 fn an_open_graph_is_told_from_a_closed_one() {
     let (program, streams) = read(&example("voting"));
-    let slow = close_algebra(encode(&program, &streams));
-    image(&slow, &mut encode(&program, &streams), "voting");
+    let slow = close_algebra(encode(&program, &streams, Default::default()));
+    image(&slow, &mut encode(&program, &streams, Default::default()), "voting");
 }

@@ -3,6 +3,8 @@
 //! `SUKI_PROGRAMS=10000 SUKI_SEED=1000 cargo test --release --test brute_force campaign -- --ignored --nocapture`
 #![allow(missing_docs)]
 
+#[path = "../../../tests/support/checker.rs"]
+mod checker;
 #[path = "../support/mod.rs"]
 mod support;
 
@@ -21,6 +23,8 @@ use suki_optimizer::limits::GAIN_MIN;
 use suki_optimizer::relaxation::Relaxation;
 use suki_optimizer::score::Score;
 use suki_optimizer::{Constraints, Objective, Stop};
+use suki_rewrites::limits::NODES_MAX;
+use suki_rewrites::rules;
 use support::campaign_seeds;
 use support::generate::program;
 use support::random::Random;
@@ -158,9 +162,10 @@ fn scores_of_deployed_programs_are_what_the_cost_model_says() {
         if has_gateway {
             (search.target, search.machines_max) = (search.target.with_gateway(), search.machines_max + 3);
             // As in planning, the space has no partitions by client behind a gateway.
-            let mut encoded = suki_rewrites::encode(&search.program, &suki_ir::infer(&search.program).0);
+            let mut encoded =
+                suki_rewrites::encode(&search.program, &suki_ir::infer(&search.program).0, Default::default());
             encoded.has_gateway = true;
-            search.saturated = suki_optimizer::saturate::saturate(encoded);
+            search.saturated = suki_optimizer::saturate::saturate(rules(), encoded, NODES_MAX);
         }
         search
     };

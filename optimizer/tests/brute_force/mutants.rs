@@ -4,6 +4,7 @@
 mod algebra;
 mod programs;
 
+use crate::checker::check;
 use crate::driver::image;
 use crate::runner::choices;
 use crate::support::read;
@@ -24,7 +25,7 @@ use suki_ir::{LocationId, LocationKind, Op, Program, Span};
 use suki_optimizer::Constraints;
 use suki_optimizer::problem::{IdVec, Plan, SiteId, WayId};
 use suki_optimizer::relaxation::{Mask, NsPrices, Relaxation};
-use suki_optimizer::saturate::{Saturated, saturate_by};
+use suki_optimizer::saturate::{Saturated, saturate};
 use suki_optimizer::score::Tally;
 use suki_rewrites::analyses::Encoded;
 use suki_rewrites::decode::{Layout, certify, decode};
@@ -34,7 +35,6 @@ use suki_rewrites::language::{
 use suki_rewrites::limits::NODES_MAX;
 use suki_rewrites::rules::{Apply, Rule};
 use suki_rewrites::{Distribution, Key, Logical, Role, encode, rules};
-use suki_verification::check;
 
 /// A wrong variant of a rule, and a program that it goes wrong in.
 struct Mutant {
@@ -384,7 +384,8 @@ fn sends_from_parts(plan: &Program) -> bool {
 /// What the checker says of plans with a choice that only the mutant offers: how many were made, and those accepted.
 fn plans(mutant: &Mutant) -> (usize, Vec<String>) {
     let mut search = Search::of(mutant.text, "emulated-cluster", 100, &[]);
-    let mut wrong = saturate_by(&with(mutant), encode(&search.program, &read(mutant.text).1), NODES_MAX);
+    let mut wrong =
+        saturate(&with(mutant), encode(&search.program, &read(mutant.text).1, Default::default()), NODES_MAX);
     let right = &search.saturated;
     let image = image(&right.encoded, &mut wrong.encoded, mutant.rule);
     let known = choices(&right.encoded, &right.space, |class| image[&class]);
@@ -439,7 +440,7 @@ const FORGED_ELSEWHERE: [&str; 7] = [
 
 #[test]
 fn the_checker_refuses_a_wrong_plan_of_every_rule() {
-    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../../verification/semantics/tests/generated/rules");
+    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../../rewrites/cases");
     for Rule { name, .. } in rules() {
         let cases = std::fs::read_to_string(format!("{folder}/{name}.toml")).expect("every rule has a file of cases");
         let has_mutant = MUTANTS.iter().any(|mutant| mutant.rule == *name);

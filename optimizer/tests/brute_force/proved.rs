@@ -1,11 +1,12 @@
 //! Plans of random programs are proved by their certificates.
 
+use crate::checker::check;
 use crate::support::generate::program;
 use crate::support::plan::Ask;
 use crate::support::random::Random;
 use crate::support::read;
 use suki_optimizer::Failure;
-use suki_verification::{Refusal, check};
+use suki_verification::Refusal;
 
 #[test]
 fn every_plan_is_proved() {

@@ -15,6 +15,7 @@ use suki_rewrites::analyses::facts::{Context, Graph};
 use suki_rewrites::analyses::space::{Site, Space};
 use suki_rewrites::analyses::spread::Shared;
 use suki_rewrites::language::{Children, Demand, Head, Implementation, Need, Node, Offer};
+use suki_rewrites::limits::NODES_MAX;
 use suki_rewrites::rules::{Apply, Rule};
 use suki_rewrites::{Distribution, Logical, Role, admissible, encode, rules};
 
@@ -192,8 +193,8 @@ pub fn choices(encoded: &Encoded, space: &Space, class: impl Fn(Id) -> Id) -> BT
 #[track_caller]
 fn check(name: &str, text: &str) {
     let (program, streams) = read(text);
-    let (slow, slow_space) = by_runner(encode(&program, &streams));
-    let mut fast = saturate(encode(&program, &streams));
+    let (slow, slow_space) = by_runner(encode(&program, &streams, Default::default()));
+    let mut fast = saturate(rules(), encode(&program, &streams, Default::default()), NODES_MAX);
     let image = image(&slow, &mut fast.encoded, name);
     let found = choices(&fast.encoded, &fast.space, |class| class);
     let expected = choices(&slow, &slow_space, |class| image[&class]);

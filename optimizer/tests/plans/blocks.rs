@@ -4,6 +4,7 @@ use crate::support::plan::{assert_accepted, helpers, named, runs_at};
 use crate::support::{example, read};
 use suki_cost_model::{Flush, Profile, Target, estimate};
 use suki_ir::blocks::block_field;
+use suki_ir::check::Vocabulary;
 use suki_ir::{Op, Program};
 use suki_optimizer::{Goal, Outcome, optimize};
 
@@ -31,7 +32,7 @@ fn one_helper_of_multipaxos_broadcasts_and_counts_by_blocks() {
     assert!(plan.location(helper).wishes.striped);
 
     let (scattered, streams) = read(&plan.to_string().replace(" / 64_u64", ""));
-    let slower = estimate(&scattered, &streams, &Profile::default(), &target, Flush::Turn);
+    let slower = estimate(&scattered, &streams, &Vocabulary::of(&scattered), &Profile::default(), &target, Flush::Turn);
     assert!(slower.throughput_per_s < 0.9 * after.throughput_per_s);
 }
 

@@ -1,11 +1,10 @@
 //! Partial aggregation: plans with combiners, compared with other plans.
 
+use crate::support::microbenchmark;
 use crate::support::plan::{gain, planned, uses};
-use crate::support::{microbenchmark, read};
 use suki_ir::Op;
 use suki_ir::delivery::Delivery;
 use suki_optimizer::Outcome;
-use suki_rewrites::analyses::combiner::{Scope, find};
 
 const HEAD: &str = r#"
     struct Event { user: u64, value: u64, delta: i64 }
@@ -20,23 +19,6 @@ const HEAD: &str = r#"
 fn reporting(statements: &str, value: &str) -> String {
     let report = format!("beats.cross_singleton({value}).map(|(_, value)| (ClientId::new(0), value.clone()))");
     format!("{HEAD} {statements} clients.output(\"report\", {report}.all_ticks());")
-}
-
-#[test]
-#[allow(deprecated)]
-fn the_deprecated_function_moves_a_combiner_to_its_sender() {
-    let (program, streams) = read(
-        r#"process p; cluster members[3]; external clients; tick t at p;
-        let readings = clients.input::<(MemberId<members>, u64)>("readings").demux(members).map(|(_, value)| value);
-        let highest = readings.send(p).map(|(_, value)| value).batch(t).persist().max();
-        let report = p.interval(1s).batch(t).cross_singleton(highest).map(|(_, value)| (ClientId::new(0), value.clone()));
-        clients.output("report", report.all_ticks());"#,
-    );
-    let scope = Scope { keeps_closures: false, with_keys: true, is_busy: &|_| true };
-    let found = find(&program, &streams, scope);
-    let moved = suki_rewrites::combiner::at_senders(&program, &streams, scope, &found);
-    assert!(!found.is_empty() && moved.len() == found.len() && moved != found, "{moved:?}");
-    assert!(moved.iter().all(|combiner| matches!(program.operator(combiner.root()).op, Op::Send { .. })), "{moved:?}");
 }
 
 #[test]

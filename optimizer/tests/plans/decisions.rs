@@ -4,6 +4,7 @@ use crate::support::plan::{gain, helpers, optimized};
 use crate::support::{cluster, example, read, with_fixed_addresses};
 use suki_cost_model::{Bound, Flush, Profile, Target, estimate};
 use suki_ir::AffinityKind;
+use suki_ir::check::Vocabulary;
 use suki_optimizer::alternatives::{Change, alternative, laws};
 use suki_optimizer::limits::MACHINE_GAIN_MIN;
 use suki_optimizer::{Failure, Goal, Interrupt, Objective, Outcome, optimize};
@@ -225,7 +226,14 @@ fn networks_count_where_messages_are_large() {
         (target.machine.cores, target.machine.network_bytes_per_s) = (cores, None);
         let blind = optimized(&text, &target, &goal);
         target.machine.network_bytes_per_s = Some(network_bytes_per_s);
-        let blind = estimate(&blind.plan, &blind.streams, &Profile::default(), &target, goal.flush);
+        let blind = estimate(
+            &blind.plan,
+            &blind.streams,
+            &Vocabulary::of(&blind.plan),
+            &Profile::default(),
+            &target,
+            goal.flush,
+        );
         let found = optimized(&text, &target, &goal);
         assert_eq!(found.before.bound, Bound::Network);
         let per_s_min = blind.throughput_per_s.max(1.3 * found.before.throughput_per_s);

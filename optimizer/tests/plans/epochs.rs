@@ -1,5 +1,6 @@
 //! Plans of programs with epochs: what they gain, what stays at root processes, and the forged plans that the checker rejects.
 
+use crate::checker::check;
 use crate::support::plan::{assert_refused, checked, gain, named, planned};
 use crate::support::read;
 use suki_ir::check::Vocabulary;
@@ -7,7 +8,6 @@ use suki_ir::{Op, Program};
 use suki_optimizer::certificate_as_written;
 use suki_rewrites::analyses::epochs::Space;
 use suki_rewrites::{Certificate, Distribution, Key};
-use suki_verification::check;
 
 const WORD_COUNT: &str = include_str!("../../../examples/epochs/word_count.ir");
 const NEXMARK: &str = include_str!("../../../examples/epochs/nexmark.ir");
@@ -31,7 +31,9 @@ const GRAPH: &str = include_str!("../../../benches/jobs/graph.ir");
 fn rates_in_a_loop_grow_with_its_rounds() {
     let rate = |text: &str, name: &str| {
         let (program, streams) = read(text);
-        suki_cost_model::rates(&program, &streams, &Default::default()).of(named(&program, name)).total
+        suki_cost_model::rates(&program, &streams, &Vocabulary::of(&program), &Default::default())
+            .of(named(&program, name))
+            .total
     };
     let looped = program("let x: (u64, u64) = rows.batch(level).union(x.next_round()); let out = x.all_ticks();");
     assert_eq!([rate(&looped, "x"), rate(&looped.replace("in pane", "in pane: at_most(5000)"), "x")], [10.0, 5000.0]);

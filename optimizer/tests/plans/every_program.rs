@@ -4,6 +4,7 @@
 //!
 //! `SUKI_PROGRAMS=10000 SUKI_SEED=1000 cargo test --test plans every_program -- --ignored --nocapture`
 
+use crate::checker::check;
 use crate::support::random::Random;
 use crate::support::written::{ROWS, Step, text};
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,7 +12,7 @@ use std::ops::Range;
 use suki_cost_model::{Flush, Profile, Target};
 use suki_ir::Diagnostic;
 use suki_optimizer::{Goal, certificate_as_written, optimize};
-use suki_verification::{Permissions, check, slice};
+use suki_verification::{Permissions, slice};
 
 /// Programs of the short campaign.
 const PROGRAMS: u64 = 200;
@@ -62,7 +63,9 @@ impl Drawn {
             Ok(found) => found,
             Err(failure) => return Some(Err(failure.to_string())),
         };
-        let certificate = slice(&program, &found.plan, found.certificate.clone(), &Permissions::default());
+        let layouts = crate::checker::layouts(&found.plan);
+        let (certificate, _) =
+            slice(&program, &found.plan, found.certificate.clone(), &layouts, &Permissions::default());
         if let Err(refusals) = check(&program, &found.plan, &certificate) {
             let said: Vec<String> = refusals.iter().map(ToString::to_string).collect();
             return Some(Err(format!("refused: {}\n{}", said.join("\n"), found.plan)));

@@ -102,7 +102,7 @@ fn helpers_of_fused_locations_may_share_processes_too() {
     // Without one root process, the helpers would tie two fault domains together.
     let mut apart = plan.clone();
     apart.affinities.retain(|it| it.kind != AffinityKind::Fuse || it.locations == groups[1]);
-    let refused = suki_verification::check(&read(text).0, &apart, &outcome.certificate).unwrap_err();
+    let refused = crate::checker::check(&read(text).0, &apart, &outcome.certificate).unwrap_err();
     assert!(format!("{refused:?}").contains("cannot share processes"), "{refused:?}");
 }
 

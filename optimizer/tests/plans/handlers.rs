@@ -1,4 +1,4 @@
-//! The programs that result from splitting a handler. The conditions of the rules have `[[split]]` cases in `rules/handlers.toml`.
+//! The programs that result from splitting a handler. The conditions of the rules have `[[split]]` cases in `rewrites/cases/handlers.toml`.
 
 use crate::support::plan::{named, planned};
 use crate::support::read;

@@ -6,7 +6,7 @@ use crate::support::{large, read};
 use suki_ir::{Closure, Op, Span};
 use suki_optimizer::Stop;
 use suki_optimizer::limits::ALGEBRA_NODES_MIN;
-use suki_optimizer::saturate::{Saturated, saturate, saturate_by, saturate_within};
+use suki_optimizer::saturate::{Saturated, saturate};
 use suki_rewrites::analyses::Encoded;
 use suki_rewrites::language::{Derived, Node, Side};
 use suki_rewrites::limits::NODES_MAX;
@@ -15,7 +15,7 @@ use suki_rewrites::{Logical, Role, encode, rules};
 
 fn saturated(text: &str) -> Saturated {
     let (program, streams) = read(text);
-    saturate(encode(&program, &streams))
+    saturate(rules(), encode(&program, &streams, Default::default()), NODES_MAX)
 }
 
 fn nodes(text: &str) -> usize {
@@ -57,10 +57,10 @@ fn reaching_a_limit_is_not_reported_as_saturation() {
     let mut random = Random::of(1);
     let seed = random.below(100) as u64;
     let (program, streams) = read(&large::tree(300, 5, seed));
-    let all = saturate(encode(&program, &streams));
+    let all = saturate(rules(), encode(&program, &streams, Default::default()), NODES_MAX);
     assert!(all.coverage.iter().all(|location| location.explored == location.streams), "{:?}", all.coverage);
     for nodes_max in [0, all.nodes / 4, all.nodes / 2] {
-        let some = saturate_within(encode(&program, &streams), nodes_max);
+        let some = saturate(rules(), encode(&program, &streams, Default::default()), nodes_max);
         assert_eq!(some.stop, Stop::Nodes, "{nodes_max}");
         assert!(some.nodes < all.nodes, "{nodes_max}");
         assert!(some.coverage.iter().any(|location| location.explored < location.streams), "{:?}", some.coverage);
@@ -94,7 +94,7 @@ fn rules_without_end_are_stopped() {
         let fuse = rules().iter().find(|rule| rule.name == "fuse-stateless").expect("it is in the table");
         let placement = rules().iter().filter(|rule| matches!(rule.apply, Apply::Placement(_)));
         let rules: Vec<Rule> = placement.copied().chain([Rule { name: "others", apply, ..*fuse }]).collect();
-        let found = saturate_by(&rules, encode(&program, &streams), NODES_MAX);
+        let found = saturate(&rules, encode(&program, &streams, Default::default()), NODES_MAX);
         assert_eq!(found.stop, stop);
         let logical = found.encoded.graph.nodes().iter().filter(|node| found.encoded.logical(node).is_some()).count();
         assert!(logical < ALGEBRA_NODES_MIN + 100, "{logical}");

@@ -6,7 +6,7 @@ use suki_ir::locks::{LockedScan, Wiring, are_used, closure};
 use suki_optimizer::Outcome;
 use suki_rewrites::analyses::lineage::Memo;
 use suki_rewrites::{FieldLayout, Layouts};
-use suki_verification::{Permissions, check_with_layouts};
+use suki_verification::{Permissions, check};
 
 const TOTALS: &str = include_str!("../layouts/locks_then_totals.ir");
 const LEASES: &str = include_str!("../layouts/expiring_leases.ir");
@@ -27,8 +27,7 @@ fn check_layouts(text: &str, expected: &[(&str, FieldLayout)]) {
     let stated = suki_rewrites::layouts(&plan, &suki_ir::infer(&plan).0);
     let fields = stated.values().flat_map(|layout| &layout.fields);
     assert_eq!(Vec::from_iter(fields.map(|(name, layout)| (name.as_str(), layout.clone()))), expected);
-    let verdict =
-        |layouts: &Layouts| check_with_layouts(&source, &plan, &certificate, layouts, &Permissions::default());
+    let verdict = |layouts: &Layouts| check(&source, &plan, &certificate, layouts, &Permissions::default());
     assert_eq!(verdict(&stated).err(), None);
     for (scan, layout) in &stated {
         let mut changed = stated.clone();

@@ -3,11 +3,12 @@
 //! A test that only plans a program and counts rules, operators or gain is a `[[plan]]` case of the target `rules` instead.
 #![allow(missing_docs)]
 
+#[path = "../../../tests/support/checker.rs"]
+mod checker;
 #[path = "../support/mod.rs"]
 mod support;
 
 mod alternatives;
-mod barriers;
 mod blocks;
 mod budgets;
 mod combiners;

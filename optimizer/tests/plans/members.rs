@@ -38,7 +38,7 @@ fn plan(text: &str) -> Outcome {
 
 #[track_caller]
 fn assert_certified(source: &Program, outcome: &Outcome) {
-    let checked = suki_verification::check(source, &outcome.plan, &outcome.certificate);
+    let checked = crate::checker::check(source, &outcome.plan, &outcome.certificate);
     assert!(checked.is_ok(), "{checked:?}\n{}", outcome.plan);
 }
 

@@ -3,6 +3,7 @@
 use crate::support::plan::{gain, named, optimized, predict, within};
 use crate::support::{cluster, example, read};
 use suki_cost_model::{Bound, Estimate, Flush, Profile, Target, estimate, rates};
+use suki_ir::check::Vocabulary;
 use suki_optimizer::Outcome;
 
 const STORE: &str = r#"
@@ -29,7 +30,7 @@ fn assert_near(found: f64, expected: f64, tolerance: f64) {
 /// Returns the rate of each of the named streams.
 fn rates_of<const N: usize>(text: &str, names: [&str; N]) -> [f64; N] {
     let (program, streams) = read(text);
-    let found = rates(&program, &streams, &Profile::default());
+    let found = rates(&program, &streams, &Vocabulary::of(&program), &Profile::default());
     names.map(|name| found.of(named(&program, name)).total)
 }
 
@@ -67,7 +68,7 @@ fn only_durable_locations_pay_for_a_log() {
     let text = example("voting").replacen("\nprocess leader", "\n#[durable] process leader", 1);
     let work_ns = |target: &Target| {
         let (program, streams) = read(&text);
-        let found = estimate(&program, &streams, &Profile::default(), target, Flush::Each);
+        let found = estimate(&program, &streams, &Vocabulary::of(&program), &Profile::default(), target, Flush::Each);
         [0, 1].map(|role| found.roles[role].load_ns)
     };
     let ([leader, participant], [durable_leader, other]) = (work_ns(&cluster()), work_ns(&cluster().durable()));
@@ -192,7 +193,8 @@ fn a_lazy_process_pays_for_messages_to_itself() {
                  clients.output(\"done\", ids.broadcast(node){more}.map(|(_, x)| x));"
             );
             let (program, streams) = read(&text);
-            estimate(&program, &streams, &Profile::default(), target, Flush::Each).roles[0].load_ns
+            estimate(&program, &streams, &Vocabulary::of(&program), &Profile::default(), target, Flush::Each).roles[0]
+                .load_ns
         });
         with - without
     };

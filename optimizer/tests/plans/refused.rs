@@ -1,5 +1,6 @@
 //! Candidates that a check rejects: the optimizer falls back to the next best, and finally to the unchanged program.
 
+use crate::checker::check;
 use crate::support::plan::{Ask, helpers};
 use crate::support::{EXAMPLES, example, read};
 use suki_cost_model::Profile;
@@ -13,7 +14,7 @@ use suki_rewrites::analyses::Encoded;
 use suki_rewrites::language::{Derived, Node, Side};
 use suki_rewrites::rules::{Apply, Rule};
 use suki_rewrites::{Logical, rules, unsupported};
-use suki_verification::{Refusal, check};
+use suki_verification::Refusal;
 
 type Found = Result<(Outcome, Vec<RefusedCandidate>), Failure>;
 
@@ -174,5 +175,5 @@ fn a_program_with_an_unsupported_operator_stays_unchanged() {
     let found =
         optimize(&program, &Profile::default(), &Ask::machines(20).target(), &Ask::machines(20).goal()).unwrap();
     assert_eq!(found.plan, program);
-    suki_verification::check(&program, &found.plan, &found.certificate).unwrap();
+    crate::checker::check(&program, &found.plan, &found.certificate).unwrap();
 }

@@ -3,8 +3,9 @@
 use crate::support::plan::Ask;
 use crate::support::read;
 use suki_optimizer::Stop;
-use suki_optimizer::saturate::saturate_within;
+use suki_optimizer::saturate::saturate;
 use suki_rewrites::encode;
+use suki_rewrites::rules;
 
 /// More than any of them needs, so that what grows without end is told soon.
 const NODES: usize = 10_000;
@@ -33,7 +34,7 @@ fn each_channel_adds_as_many_nodes_as_the_one_before() {
     ] {
         let nodes = |hops| {
             let (program, streams) = read(&relays(hops, ending));
-            let saturated = saturate_within(encode(&program, &streams), NODES);
+            let saturated = saturate(rules(), encode(&program, &streams, Default::default()), NODES);
             assert_eq!(saturated.stop, Stop::Saturated, "{ending}");
             saturated.nodes
         };

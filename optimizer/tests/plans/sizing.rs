@@ -6,6 +6,7 @@
 use crate::support::random::Random;
 use crate::support::{EXAMPLES, example, generate, read};
 use suki_cost_model::{Estimate, Flush, Profile, Target, estimate};
+use suki_ir::check::Vocabulary;
 use suki_ir::{AffinityKind, Fact, LocationId, LocationKind, Op, Program, barrier};
 use suki_optimizer::{Failure, Goal, Outcome, optimize};
 
@@ -37,7 +38,7 @@ fn plan(program: &Program, budget: u32) -> Result<Outcome, Failure> {
 }
 
 fn price(plan: &Program) -> Estimate {
-    estimate(plan, &suki_ir::infer(plan).0, &Profile::default(), &target(plan), Flush::Turn)
+    estimate(plan, &suki_ir::infer(plan).0, &Vocabulary::of(plan), &Profile::default(), &target(plan), Flush::Turn)
 }
 
 /// Restates the rate of the signals at a helper for `count` partitions. Each partition receives those of all.

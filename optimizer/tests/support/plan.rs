@@ -2,6 +2,7 @@
 
 use super::{example, read};
 use suki_cost_model::{Estimate, Flush, Isolation, Profile, Target, estimate};
+use suki_ir::check::Vocabulary;
 use suki_ir::{Kind, LocationId, LocationKind, Op, OperatorId, Program, Stream};
 use suki_optimizer::{Failure, Goal, Outcome, optimize};
 use suki_rewrites::Certificate;
@@ -115,7 +116,7 @@ pub fn optimized(text: &str, target: &Target, goal: &Goal) -> Outcome {
 /// Estimates a program as it is written, with one write for each turn.
 pub fn predict(text: &str, target: &Target) -> Estimate {
     let (program, streams) = read(text);
-    estimate(&program, &streams, &Profile::default(), target, Flush::Turn)
+    estimate(&program, &streams, &Vocabulary::of(&program), &Profile::default(), target, Flush::Turn)
 }
 
 /// Counts the uses of a rule in a plan.
@@ -178,14 +179,13 @@ pub fn assert_gains(text: &str, least: f64) -> Outcome {
 #[track_caller]
 pub fn assert_accepted(text: &str, Outcome { plan, certificate, .. }: &Outcome) {
     let layouts = suki_rewrites::layouts(plan, &suki_ir::infer(plan).0);
-    let verdict =
-        suki_verification::check_with_layouts(&read(text).0, plan, certificate, &layouts, &Default::default());
+    let verdict = suki_verification::check(&read(text).0, plan, certificate, &layouts, &Default::default());
     assert_eq!(verdict.err(), None, "\n{text}\n{plan}");
 }
 
 /// Requires that the checker refuses a plan, and that some refusal contains `reason`.
 #[track_caller]
 pub fn assert_refused(source: &Program, plan: &Program, certificate: &Certificate, reason: &str) {
-    let refusals = suki_verification::check(source, plan, certificate).expect_err(reason);
+    let refusals = crate::checker::check(source, plan, certificate).expect_err(reason);
     assert!(refusals.iter().any(|it| it.to_string().contains(reason)), "{reason}: {refusals:#?}\n{plan}");
 }

@@ -13,6 +13,8 @@ use suki_optimizer::saturate::{Saturated, saturate};
 use suki_optimizer::score::Score;
 use suki_optimizer::volume::Volumes;
 use suki_rewrites::decode::{Decoded, Layout, decode};
+use suki_rewrites::limits::NODES_MAX;
+use suki_rewrites::rules;
 use suki_rewrites::{Role, encode};
 
 /// A saturated program on a target.
@@ -37,8 +39,8 @@ impl Search {
         let located = |name: &&str| program.location_named(name).expect("a location");
         let fused = fused.iter().map(|group| group.iter().map(located).collect()).collect();
         Search {
-            rates: rates(&program, &streams, &Profile::default()),
-            saturated: saturate(encode(&program, &streams)),
+            rates: rates(&program, &streams, &Vocabulary::of(&program), &Profile::default()),
+            saturated: saturate(rules(), encode(&program, &streams, Default::default()), NODES_MAX),
             target: super::target(target),
             machines_max,
             flush: Flush::Each,
@@ -80,13 +82,14 @@ impl Search {
             decode(encoded, space, &plan.selection(problem), &layout);
         suki_optimizer::configure_helpers(&mut plan, problem, score);
         let (streams, diagnostics) = infer(&plan);
-        annotate(&mut plan, &streams, &Profile::default(), &volumes.carried(&carries));
+        let vocabulary = Vocabulary::of(&plan);
+        annotate(&mut plan, &streams, &vocabulary, &Profile::default(), &volumes.carried(&carries));
         let errors: Vec<_> = diagnostics.iter().filter(|diagnostic| diagnostic.is_error()).collect();
         assert!(errors.is_empty(), "{errors:#?}\n{plan}");
         let (items, machines) = (Vocabulary::of(&plan), score.machines as u32);
         // Choices are priced at one rate of turns, so this target undoes the model's scaling by the hops of the plan.
         let mut target = self.prices();
-        let plan_rates = suki_cost_model::rates(&plan, &streams, &Profile::default());
+        let plan_rates = suki_cost_model::rates(&plan, &streams, &Vocabulary::of(&plan), &Profile::default());
         let scaled = target.with_turns_of(&plan, &streams, &plan_rates, self.flush).link.turn.turns_per_s;
         target.link.turn.turns_per_s *= target.link.turn.turns_per_s / scaled;
         let found = estimate_within(&plan, &streams, &items, &Profile::default(), &target, self.flush, machines);

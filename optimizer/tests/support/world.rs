@@ -5,10 +5,12 @@ use egg::Id;
 use std::collections::BTreeSet;
 use suki_ir::{LocationId, Program};
 use suki_optimizer::saturate::{Saturated, saturate};
-use suki_rewrites::analyses::encode::encode_with;
+use suki_rewrites::analyses::encode::{Encoding, encode};
 use suki_rewrites::analyses::space::{Choice, Site, Space};
 use suki_rewrites::language::Implementation;
 use suki_rewrites::language::condition::{Condition, Conditions};
+use suki_rewrites::limits::NODES_MAX;
+use suki_rewrites::rules;
 use suki_rewrites::{Distribution, Key, Logical, Role};
 
 /// Everything that some plan of a program could contain.
@@ -25,7 +27,8 @@ impl World {
     pub fn of(text: &str, dropped: &[Condition]) -> World {
         let (program, streams) = read(text);
         let conditions = dropped.iter().fold(Conditions::all(), |held, condition| held.without(*condition));
-        let saturated = saturate(encode_with(&program, &streams, conditions));
+        let saturated =
+            saturate(rules(), encode(&program, &streams, Encoding { conditions, ..Encoding::default() }), NODES_MAX);
         assert!(!saturated.space.roots.is_empty(), "no sink can be filled");
         let needs = |site: usize| saturated.space.sites[site].choices.iter().flat_map(|choice| &choice.needs).copied();
         let reached = suki_ir::reach::reached(saturated.space.roots.iter().copied(), needs);

@@ -103,7 +103,6 @@ impl Encoded {
     }
 
     /// Unites a located class with a node that `rule` offers. Of two rules that offer the same node, the first counts.
-    #[doc(hidden)]
     pub fn implement(&mut self, class: Id, node: Node, rule: &'static str) {
         let added = self.graph.add(node);
         if self.graph.union(class, added) {
@@ -113,7 +112,6 @@ impl Encoded {
     }
 
     /// Lists the located nodes that implement a class, each with the name of the rule that has added it.
-    #[doc(hidden)]
     pub fn implementations(&self) -> impl Iterator<Item = (&Node, &'static str)> {
         self.graph.nodes().iter().zip(self.progress.offered_by.iter().copied()).filter(|(_, rule)| !rule.is_empty())
     }

@@ -386,15 +386,3 @@ fn stateless_facts(context: &Context, input: &StreamFacts, stages: &[Op]) -> Str
     }
     facts
 }
-
-impl HopKind {
-    /// Returns the kind of a network operator, or `None` for any other operator.
-    pub fn of(op: &Op) -> Option<HopKind> {
-        match op {
-            Op::Send { .. } => Some(HopKind::Send),
-            Op::Broadcast { .. } => Some(HopKind::Broadcast),
-            Op::Demux { .. } => Some(HopKind::Demux),
-            _ => None,
-        }
-    }
-}

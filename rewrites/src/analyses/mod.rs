@@ -29,13 +29,11 @@ pub mod encode;
 pub mod epochs;
 pub mod facts;
 mod gaps;
-#[doc(hidden)]
 pub mod handlers;
 mod hoisting;
 mod key_order;
 mod key_width;
 pub(crate) mod keys;
-#[doc(hidden)]
 pub mod layout;
 mod lazy;
 pub mod lineage;
@@ -71,11 +69,8 @@ use egg::Id;
 pub(crate) use encode::structure::dependences;
 pub use encode::variables;
 use facts::{Facts, StreamFacts};
-#[doc(hidden)]
 pub use hoisting::hoist_stages;
-#[doc(hidden)]
 pub use key_order::{OrderKey, order_key, order_keys};
-#[doc(hidden)]
 pub use motion::private_stages;
 pub(crate) use observed::Observed;
 pub(crate) use reach::reached;
@@ -109,7 +104,6 @@ pub struct Encoded {
     /// The groups of locations whose helpers may be fused, so that a `send` by an unchanged key stays in its process.
     pub fusable: Vec<Vec<LocationId>>,
     /// The groups of locations that may be fused.
-    #[doc(hidden)]
     pub colocated: Vec<Vec<LocationId>>,
     /// The types and other items that the program declares.
     pub vocabulary: Vocabulary,

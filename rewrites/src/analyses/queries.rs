@@ -60,14 +60,12 @@ impl Encoded {
     }
 
     /// Returns whether routing a stream by `key` separates consecutive positions.
-    #[doc(hidden)]
     pub fn scatters(&self, stream: Id, key: &Key) -> bool {
         let facts = self.graph[stream].data.stream();
         position_of(key).is_none() && self.source_facts.positions.occur_in(facts.family, &facts.element)
     }
 
     /// Returns the number of fields of an operator's key that `key` omits, or 0 if no operator has chosen it for `stream`.
-    #[doc(hidden)]
     pub fn omitted_fields(&self, stream: Id, key: &Key) -> u32 {
         self.progress.key_widths.omitted_fields(stream, key)
     }
@@ -85,7 +83,6 @@ impl Encoded {
     /// Lists the inputs of the `scan` that yields `stream`, each with the messages that its locks take for one element.
     ///
     /// The variants of one input are assumed to be equally frequent.
-    #[doc(hidden)]
     pub fn lock_messages(&self, stream: Id) -> impl Iterator<Item = (Id, f64)> {
         let operands = self.settled.locks.get(stream).into_iter().flat_map(|locks| &locks.operands);
         operands.filter_map(|(id, messages)| Some((self.class(*id)?, *messages)))
@@ -190,7 +187,7 @@ impl Encoded {
     }
 
     /// Returns whether the stream defines a feedback variable. It then runs as the network operator that buffers the cycle.
-    pub fn is_definition(&self, stream: Id) -> bool {
+    pub(crate) fn is_definition(&self, stream: Id) -> bool {
         self.settled.definitions.contains(&self.graph.find(stream))
     }
 

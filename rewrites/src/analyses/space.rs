@@ -24,7 +24,6 @@ impl Space {
     /// Reads the located classes of an e-graph.
     ///
     /// Sites and choices are in the order in which they were added, because ties between plans depend on it.
-    #[doc(hidden)]
     pub fn of(encoded: &Encoded, roots: &[Id]) -> Self {
         let graph = &encoded.graph;
         let (mut sites, mut index) = (Vec::new(), FxHashMap::default());
@@ -106,7 +105,6 @@ pub type Needs = SmallVec<[SiteIndex; 2]>;
 impl Choice {
     /// Returns the rule that a certificate names for the choice at `role`. Fusion is a declaration of the plan, so a queue has the rule
     /// of the channel that it replaces.
-    #[doc(hidden)]
     pub fn certified_rule(&self, role: Role) -> &'static str {
         match role {
             _ if self.rule != FUSE => self.rule,

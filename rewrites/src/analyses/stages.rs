@@ -192,7 +192,6 @@ impl Encoded {
     }
 
     /// Plans as if no field were a position, so that nothing is routed by blocks.
-    #[doc(hidden)]
     pub fn ignore_positions(&mut self) {
         self.source_facts.positions = Positions::default();
     }

@@ -45,7 +45,7 @@ impl Types<'_> {
     }
 
     /// Returns whether the key of an element is the same before and after encoding.
-    pub fn is_routable(&self, stream: Id) -> bool {
+    pub(crate) fn is_routable(&self, stream: Id) -> bool {
         self.is_transparent(stream) || self.facts.transparency.check(self.checked_type(stream)).is_ok()
     }
 
@@ -100,7 +100,7 @@ impl Types<'_> {
     }
 
     /// Returns whether a plan may do without the stream, and so without its annotation and its facts.
-    pub fn may_bypass(&self, stream: Id) -> bool {
+    pub(crate) fn may_bypass(&self, stream: Id) -> bool {
         let constraints = self.view.constraints(stream);
         constraints.closedness == Closedness::Closed && !constraints.has_needed_fact
     }

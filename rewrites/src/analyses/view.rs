@@ -85,7 +85,7 @@ impl<'a> View<'a> {
     }
 
     /// Returns whether `hop` is a network operator that may lose elements.
-    pub fn may_be_lost(self, hop: OperatorId) -> bool {
+    pub(crate) fn may_be_lost(self, hop: OperatorId) -> bool {
         self.program().may_lose(self.streams(), hop)
     }
 
@@ -95,17 +95,17 @@ impl<'a> View<'a> {
     }
 
     /// Returns whether `stream` is the result of the source's operator `id`.
-    pub fn is_class_of(self, id: OperatorId, stream: Id) -> bool {
+    pub(crate) fn is_class_of(self, id: OperatorId, stream: Id) -> bool {
         self.classes[id.index()].is_some_and(|class| self.graph.find(class) == self.graph.find(stream))
     }
 
     /// Lists the class of an operator's stream and, for a feedback variable, the class of its definition.
-    pub fn classes_of(self, id: OperatorId) -> impl Iterator<Item = Id> {
+    pub(crate) fn classes_of(self, id: OperatorId) -> impl Iterator<Item = Id> {
         self.classes[id.index()].into_iter().chain(self.definition(id)).map(move |class| self.graph.find(class))
     }
 
     /// Lists the class of the same elements without their order, if there is one, and then `class` itself.
-    pub fn with_forgotten(self, class: Id) -> impl Iterator<Item = Id> {
+    pub(crate) fn with_forgotten(self, class: Id) -> impl Iterator<Item = Id> {
         let forgets = move |reader: &Id| {
             let is_it = |node: &Node| {
                 self.logical(node) == Some(&Logical::Forget) && self.graph.find(node.children[0]) == class
@@ -121,7 +121,7 @@ impl<'a> View<'a> {
     }
 
     /// Lists the classes of `operators`, with and without their order.
-    pub fn bags_of<'b>(self, operators: impl IntoIterator<Item = &'b OperatorId>) -> impl Iterator<Item = Id> {
+    pub(crate) fn bags_of<'b>(self, operators: impl IntoIterator<Item = &'b OperatorId>) -> impl Iterator<Item = Id> {
         operators.into_iter().flat_map(move |id| self.classes_of(*id)).flat_map(move |class| self.with_forgotten(class))
     }
 }

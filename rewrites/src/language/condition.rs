@@ -134,7 +134,6 @@ impl Conditions {
     }
 
     /// Removes the restriction of unordered watermarks, which the checker does not require and earlier releases did not have.
-    #[doc(hidden)]
     #[must_use]
     pub fn for_stored_plans(self) -> Self {
         Self(self.0 & !Self::UNORDERED_WATERMARKS)

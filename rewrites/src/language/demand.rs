@@ -48,7 +48,6 @@ impl Offer {
     }
 
     /// Returns the node that meets `demand` in this way, given the located class of each need.
-    #[doc(hidden)]
     pub fn node(&self, demand: &Demand, needs: impl IntoIterator<Item = Id>) -> Node {
         let (from, to) = (|| self.needs[0].place, demand.place_id);
         let head = match self.means {

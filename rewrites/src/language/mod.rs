@@ -3,25 +3,17 @@
 //! A [`Node`] belongs to a *logical class* of equal streams, or to a *located class*: one stream at one [`Place`]. An algebraic rule
 //! [derives](Derived) equal logical terms. A placement rule answers a [`Demand`] for a located class with [offers](Offer).
 
-mod certificate;
 pub mod condition;
 mod demand;
 mod equality;
-mod key;
-mod layout;
-mod logical;
 mod node;
 mod place;
 mod rule_names;
 
-pub use certificate::{Certificate, FORMAT_VERSION, Instance, Origin, Placement, Term};
 pub use demand::{Demand, Implementation, Need, Offer};
 pub use equality::{Derived, Side};
-pub use key::Key;
-pub use layout::{FieldLayout, Layout, Layouts};
-pub use logical::{HopKind, Logical, Sort, Sorts};
 pub use node::{Children, Head, LogicalId, Node, Payloads, PlaceId};
-pub use place::{Distribution, Place, Role};
+pub use place::{Place, Role};
 pub use rule_names::{
     DECOUPLE, ENTER, FUSE, GATHER, GATHER_TOGETHER, LOCK_KEYS, ORDER_BY_KEY, PARTITION, PARTITION_TOGETHER, SEND_BY_KEY,
 };

@@ -57,11 +57,6 @@ impl Head {
             Head::Enter(_, to, _) | Head::Move(_, to) | Head::Widen(_, to) => Some(to),
         }
     }
-
-    /// Returns whether the node reads a feedback variable, whose definition may depend on the node.
-    pub fn is_reference(self) -> bool {
-        matches!(self, Head::Refer(..))
-    }
 }
 
 /// An e-node.
@@ -115,12 +110,12 @@ pub struct Payloads {
 
 impl Payloads {
     /// Interns `logical`, and returns its ID.
-    pub fn intern_logical(&mut self, logical: Logical) -> LogicalId {
+    pub(crate) fn intern_logical(&mut self, logical: Logical) -> LogicalId {
         LogicalId(intern(&mut self.logicals, logical), 0)
     }
 
     /// Interns `place`, and returns its ID.
-    pub fn intern_place(&self, place: Place) -> PlaceId {
+    pub(crate) fn intern_place(&self, place: Place) -> PlaceId {
         PlaceId(intern(&mut self.places.borrow_mut(), place))
     }
 
@@ -130,7 +125,7 @@ impl Payloads {
     }
 
     /// Returns a shared handle to the logical head, which the caller can hold while it interns others.
-    pub fn shared_logical(&self, id: LogicalId) -> Rc<Logical> {
+    pub(crate) fn shared_logical(&self, id: LogicalId) -> Rc<Logical> {
         self.logicals[id.0 as usize].clone()
     }
 

@@ -1,7 +1,7 @@
 //! The place of a located stream: a role in a fault domain, and the distribution over the role's partitions.
 
-use crate::Key;
 use serde::{Deserialize, Serialize};
+use suki_certificate::Distribution;
 use suki_ir::LocationId;
 
 /// A role in the fault domain of a source location. Interchangeable roles are numbered.
@@ -27,19 +27,6 @@ impl Role {
     pub fn is_split(self) -> bool {
         matches!(self, Role::Split(..))
     }
-}
-
-/// The distribution of a stream over the partitions of a role.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum Distribution {
-    /// One instance has all elements.
-    One,
-    /// Each element is at one arbitrary partition.
-    Any,
-    /// Each element is at the partition that the hash of its key selects.
-    Hash(Key),
-    /// Every partition has all elements.
-    Replicated,
 }
 
 /// A role with a distribution.

@@ -1,7 +1,6 @@
 //! The names of the rules that extraction and decoding treat specially.
 
 /// The name of the rule that replaces a channel between colocated locations by a queue.
-#[doc(hidden)]
 pub const FUSE: &str = "fuse";
 
 /// The name of the rule that sends a sequence between helpers with the same key.
@@ -14,25 +13,19 @@ pub const GATHER_TOGETHER: &str = "gather-together";
 pub const PARTITION_TOGETHER: &str = "partition-together";
 
 /// The name of the rule that implements a channel between two locations.
-#[doc(hidden)]
 pub const ENTER: &str = "enter";
 
 /// The name of the rule that moves a stream to an unpartitioned helper.
-#[doc(hidden)]
 pub const DECOUPLE: &str = "decouple";
 
 /// The name of the rule that divides a stream among the partitions of a helper.
-#[doc(hidden)]
 pub const PARTITION: &str = "partition";
 
 /// The name of the rule that brings a stream from a helper to the root process.
-#[doc(hidden)]
 pub const GATHER: &str = "gather";
 
 /// The name of the rule that keeps the results of a partitioned `scan` at their partitions through an `ordered_by`.
-#[doc(hidden)]
 pub const ORDER_BY_KEY: &str = "order-by-key";
 
 /// The name of the rule that partitions a `scan` whose steps have several keys.
-#[doc(hidden)]
 pub const LOCK_KEYS: &str = "lock-keys";

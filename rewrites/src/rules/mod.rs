@@ -111,7 +111,6 @@ pub fn rules() -> &'static [Rule] {
 
 impl Rule {
     /// Returns `"decoupling"`, `"partitioning"`, `"fusion"` or `"algebra"`, or `None` for a rule that is not in the table.
-    #[doc(hidden)]
     pub fn group(&self) -> Option<&'static str> {
         Some(GROUPS[self.row()?])
     }
@@ -123,13 +122,11 @@ impl Rule {
     }
 
     /// Returns whether a plan for durable processes may use the rule.
-    #[doc(hidden)]
     pub fn suits_durable_plans(&self) -> bool {
         self.keeps_states() && !self.has(&Property::AwaitsConfirmation)
     }
 
     /// Returns whether a plan that uses the rule still stores exactly the states of its source.
-    #[doc(hidden)]
     pub fn keeps_states(&self) -> bool {
         !self.has(&Property::PinsState)
     }

@@ -2,7 +2,8 @@
 
 use crate::analyses::Encoded;
 use crate::language::condition::Condition;
-use crate::language::{Demand, Derived, Node, Offer, Sort, Sorts};
+use crate::language::{Demand, Derived, Node, Offer};
+use crate::{Sort, Sorts};
 use serde::Serialize;
 
 /// The relation between the two sides of a rule, which decides whether they may share a class.
@@ -21,6 +22,10 @@ pub enum Strength {
 pub struct Rule {
     /// The name that appears in plans and certificates.
     pub name: &'static str,
+    /// What uses of the rule do to a program, as summaries show it. It is `None` for a rule that only runs an operator where its
+    /// inputs are.
+    #[serde(skip)]
+    pub effect: Option<&'static str>,
     /// The relation between the two sides.
     pub strength: Strength,
     /// The two sides of the rule, in the notation of the glossary.

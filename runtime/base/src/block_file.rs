@@ -172,9 +172,11 @@ impl BlockFile {
 
 /// A file's id, and where its last whole block ends.
 pub struct Found {
+    /// The ID in the header of the file.
     pub id: u64,
     /// The start of the last whole block; 0 if there is only the header.
     pub last: u64,
+    /// The offset after the last whole block.
     pub end: u64,
 }
 

@@ -89,7 +89,6 @@ pub struct Progress {
 }
 
 /// The label of each entry of [`Refusal::ALL`] in metrics. Dashboards match on these, so they do not follow the log messages.
-#[doc(hidden)]
 pub const REFUSAL_LABELS: [&str; Refusal::ALL.len()] = [
     "it speaks another protocol",
     "it speaks another version of the protocol",

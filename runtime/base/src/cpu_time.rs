@@ -38,7 +38,6 @@ impl CpuAccount {
     }
 
     /// Changes the time at which the debt is paid, and returns it. Returns `None` if no quota is enforced.
-    #[doc(hidden)]
     pub fn update(&self, change: impl FnOnce(u64) -> u64) -> Option<u64> {
         self.locked(|| self.read().map(change).filter(|paid_at_ns| self.write(*paid_at_ns).is_ok())).ok()?
     }
@@ -49,7 +48,7 @@ impl CpuAccount {
         self.0.unlock().map(|()| result)
     }
 
-    #[doc(hidden)]
+    /// Returns the time at which all CPU time used so far is paid for, or `None` if the account has no valid record.
     pub fn read(&self) -> Option<u64> {
         let mut record = [[0; 8]; 2];
         self.0.read_exact_at(record.as_flattened_mut(), 0).ok()?;

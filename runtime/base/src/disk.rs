@@ -236,7 +236,6 @@ pub fn remove_dir_all(dir: &Path) -> io::Result<()> {
 }
 
 /// Starts a thread that uses the same disk as the caller.
-#[doc(hidden)]
 pub fn spawn(name: &str, work: impl FnOnce() + Send + 'static) -> io::Result<JoinHandle<()>> {
     let thread = Builder::new().name(name.into());
     if_simulated!(disk => thread.spawn(move || disk.enter(work)));
@@ -244,7 +243,6 @@ pub fn spawn(name: &str, work: impl FnOnce() + Send + 'static) -> io::Result<Joi
 }
 
 /// Does optional `work` in a thread, if one can be started. A simulated disk does it at once, to keep its operations in one order.
-#[doc(hidden)]
 pub fn in_background(name: &str, work: impl FnOnce() + Send + 'static) -> Option<JoinHandle<()>> {
     if_simulated!(_disk => {
         work();

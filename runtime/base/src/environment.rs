@@ -13,13 +13,12 @@ pub const DRIVERS_VARIABLE: &str = "SUKI_DRIVERS";
 ///
 /// Simulated processes share a thread. For them, the module gets a function `locals`, which creates another set of values and returns
 /// a function that swaps it with the thread's. List that function in `simulation/scope.rs` of `suki-runtime`.
-#[doc(hidden)]
 #[macro_export]
 macro_rules! process_local {
     (@swap $($(#[$_doc:meta])* $_visibility:vis static $name:ident: $type:ty = $initial:expr;)*) => {
+        /// Returns a function that swaps the values of a new process with those of this thread.
         #[cfg(feature = "simulation")]
         #[allow(non_snake_case, reason = "the fields are named after the statics")]
-        #[doc(hidden)]
         pub fn locals() -> Box<dyn Fn()> {
             struct Values { $($name: $type),* }
             let values = Values { $($name: $initial),* };
@@ -33,7 +32,6 @@ macro_rules! process_local {
 }
 
 /// Evaluates `$action` if the code runs on a simulated machine.
-#[doc(hidden)]
 #[macro_export]
 macro_rules! on_simulated_machine {
     ($machine:ident => $action:expr) => {

@@ -64,7 +64,6 @@ pub fn is_locked(path: &Path) -> bool {
 }
 
 /// Probes `file`, on which the caller must hold no lock.
-#[doc(hidden)]
 pub fn has_owner(file: &File) -> bool {
     let probe = file.flock(FlockOperation::NonBlockingLockShared);
     if probe.is_ok() {
@@ -74,7 +73,6 @@ pub fn has_owner(file: &File) -> bool {
 }
 
 /// Locks a file like [`try_lock`], but succeeds if its file system has no locks.
-#[doc(hidden)]
 pub fn try_lock_where_supported(file: &File) -> io::Result<()> {
     let unsupported = [Errno::NOLCK, Errno::NOTSUP, Errno::NOSYS];
     match try_lock(file) {
@@ -84,7 +82,6 @@ pub fn try_lock_where_supported(file: &File) -> io::Result<()> {
 }
 
 /// Locks a file until it is dropped. Fails like [`FileLock::new`].
-#[doc(hidden)]
 pub fn try_lock(file: &File) -> io::Result<()> {
     let began = Instant::now();
     loop {

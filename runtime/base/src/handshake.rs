@@ -16,6 +16,7 @@ pub type Greeted = (Reading, Writing, Result<Welcome, Refusal>);
 /// How the processes of a program are reached.
 pub struct Access {
     program: String,
+    /// The addresses of all processes.
     pub membership: Membership,
     tls: Option<Tls>,
 }

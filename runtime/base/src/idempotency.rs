@@ -52,14 +52,12 @@ pub struct Tag {
 
 impl Tag {
     /// Creates the tag of an encoded `request`, whose numbers are all zero.
-    #[doc(hidden)]
     pub fn new(key: &str, request: &[u8]) -> Self {
         let key = (hash(0, key.as_bytes()), hash(1, key.as_bytes()) as u16);
         Tag { key, fingerprint: hash(2, request) & FINGERPRINT_MASK }
     }
 
     /// Returns the fields `acked` and `attempt` of a call with this tag.
-    #[doc(hidden)]
     pub fn encode(self, attempt: u64) -> (u64, u64) {
         let hashes = (u64::from(self.key.1) << KEY_SHIFT) | (self.fingerprint << FINGERPRINT_SHIFT);
         (self.key.0, MARK | hashes | attempt.min(ATTEMPTS_MASK))
@@ -91,7 +89,6 @@ pub fn reused(seq: u64) -> u64 {
 }
 
 /// Inverts [`reused`]. Returns `None` for the number of a request that has panicked.
-#[doc(hidden)]
 pub fn reusing_request(number: u64) -> Option<u64> {
     (number >= MARK).then_some(number & !MARK)
 }

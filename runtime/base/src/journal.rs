@@ -150,7 +150,6 @@ impl Recovered {
     }
 
     /// Only the first elements of each log.
-    #[doc(hidden)]
     pub fn first(&self, counts: &[u64]) -> Recovered {
         let first = |(elements, count): (&Vec<Vec<u8>>, &u64)| elements.iter().take(*count as usize).cloned().collect();
         Recovered { logs: self.logs.iter().zip(counts).map(first).collect(), paths: self.paths.clone() }

@@ -15,79 +15,52 @@
 //! **Out of scope**: turns, operators and their state (`suki-runtime`); requests and their checks (`suki-runtime-client`).
 
 #[macro_use]
-#[doc(hidden)]
 pub mod environment;
 
-#[doc(hidden)]
 pub mod block_file;
 pub mod congestion;
 pub mod control;
 pub mod counters;
-#[doc(hidden)]
 pub mod cpu_time;
 pub mod data_directory;
 pub mod disk;
-#[doc(hidden)]
 pub mod exit;
-#[doc(hidden)]
 pub mod exposure;
-#[doc(hidden)]
 pub mod faults;
 pub mod file_lock;
 mod file_names;
-#[doc(hidden)]
 pub mod flags;
-#[doc(hidden)]
 pub mod folder;
 pub mod handed;
-#[doc(hidden)]
 pub mod handshake;
 pub mod idempotency;
-#[doc(hidden)]
 pub mod ids;
-#[doc(hidden)]
 pub mod journal;
-#[doc(hidden)]
 pub mod json;
 pub mod limits;
 pub mod load;
 pub mod log;
-#[doc(hidden)]
 pub mod membership;
-#[doc(hidden)]
 pub mod msgpack;
-#[doc(hidden)]
 pub mod new_directory;
-#[doc(hidden)]
 pub mod notice;
-#[doc(hidden)]
 pub mod options;
 pub mod parent_watch;
-#[doc(hidden)]
 pub mod plan;
-#[doc(hidden)]
 pub mod quarantine;
-#[doc(hidden)]
 pub mod read_buffer;
 pub mod rejoin;
 pub mod release;
 pub mod route;
 mod serde_impls;
-#[doc(hidden)]
 pub mod service_id;
-#[doc(hidden)]
 pub mod session;
-#[doc(hidden)]
 pub mod signal;
-#[doc(hidden)]
 pub mod stage;
-#[doc(hidden)]
 pub mod start_record;
 pub mod status;
-#[doc(hidden)]
 pub mod stored;
 pub mod tls;
-#[doc(hidden)]
 pub mod transport;
 pub mod wire;
 

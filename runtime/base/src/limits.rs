@@ -31,13 +31,10 @@ pub const RUN_BYTES: usize = 32 << 10;
 /// Elements of one run, which matters if they are encoded in no bytes.
 pub const RUN_ELEMENTS_MAX: u64 = 1 << 16;
 /// The bytes that the rows of one turn should cause to be sent. More would leave the cache before they are written.
-#[doc(hidden)]
 pub const PIECE_SENT_BYTES: u64 = 256 << 10;
 /// The least size of a block of a split file.
-#[doc(hidden)]
 pub const BLOCK_BYTES: usize = 64 << 10;
 /// The number of blocks for each partition that may be in flight.
-#[doc(hidden)]
 pub const BLOCKS_AHEAD_MAX: usize = 16;
 /// Encoded rows that a `write_to` in an epoch collects before it writes them.
 pub const SINK_BUFFER_BYTES: usize = 256 << 10;
@@ -134,9 +131,6 @@ pub const READY_ROUNDS_MAX: u32 = 20;
 pub const SILENCE_DOUBLINGS_MAX: u32 = 8;
 /// Rounds without a connection to a peer that comes first in the plan, and so connects, before this process does it.
 pub const DIAL_ROUNDS_MAX: u32 = 4;
-/// Rounds without a connection to any other peer before it was declared failed.
-#[deprecated(since = "0.1.1", note = "peers are waited for until their queue is full")]
-pub const AWAY_ROUNDS_MAX: u32 = 40;
 /// Rounds without a connection to a client before a durable process forgets its session: an hour.
 pub const CLIENT_AWAY_ROUNDS_MAX: u32 = 14_400;
 /// Rounds in which a receiver has to reduce its backlog before it counts as stuck.
@@ -189,27 +183,6 @@ pub const TURNS_PER_TIMED: u64 = 64;
 /// Longest time counted for one timed call, in nanoseconds.
 pub const TURN_NS_MAX: u64 = 20_000;
 
-/// The former name of [`MAINTENANCE_MS`].
-#[deprecated(since = "0.1.1", note = "renamed to `MAINTENANCE_MS`")]
-pub const BEAT_MS: u64 = MAINTENANCE_MS;
-/// The former name of [`SILENT_ROUNDS_MAX`].
-#[deprecated(since = "0.1.1", note = "renamed to `SILENT_ROUNDS_MAX`")]
-pub const SILENT_BEATS_MAX: u32 = SILENT_ROUNDS_MAX;
-/// The former name of [`FAMILY_AWAY_ROUNDS_MAX`].
-#[deprecated(since = "0.1.1", note = "renamed to `FAMILY_AWAY_ROUNDS_MAX`")]
-pub const FAMILY_AWAY_BEATS_MAX: u32 = FAMILY_AWAY_ROUNDS_MAX;
-/// The former name of [`AWAY_ROUNDS_MAX`].
-#[deprecated(since = "0.1.1", note = "peers are waited for until their queue is full")]
-pub const AWAY_BEATS_MAX: u32 = 40;
-/// The former name of [`FRAME_ROUNDS_MAX`].
-#[deprecated(since = "0.1.1", note = "renamed to `FRAME_ROUNDS_MAX`")]
-pub const FRAME_BEATS_MAX: u32 = FRAME_ROUNDS_MAX;
-/// The former name of [`STALLED_ROUNDS_MAX`].
-#[deprecated(since = "0.1.1", note = "renamed to `STALLED_ROUNDS_MAX`")]
-pub const STALLED_BEATS_MAX: u32 = STALLED_ROUNDS_MAX;
-/// The former name of [`REFUSAL_LINES_PER_ROUND_MAX`].
-#[deprecated(since = "0.1.1", note = "renamed to `REFUSAL_LINES_PER_ROUND_MAX`")]
-pub const REFUSAL_LINES_PER_BEAT_MAX: u32 = REFUSAL_LINES_PER_ROUND_MAX;
 /// Steps after the start during which the tables of a split `scan` are checked after each step, while they are small.
 pub const GUARD_EAGER_STEPS: u64 = 256;
 /// Entries up to which these tables count as small.

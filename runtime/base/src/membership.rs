@@ -2,7 +2,6 @@
 
 mod directory;
 mod fixed;
-#[doc(hidden)]
 pub mod toml_error;
 
 use crate::{Address, AddressError, Place, Plan};
@@ -67,7 +66,6 @@ impl Membership {
     /// # Errors
     /// As for [`read`](Self::read). Also fails if a list has a name that the plan does not, and lacks a root process. Only root
     /// processes count, because a client may have another plan than the list.
-    #[doc(hidden)]
     pub fn read_for_client(path: &Path, plan: &Plan) -> Result<Membership, MembershipError> {
         let membership = Membership::read(path)?;
         let Membership::Fixed(fixed) = &membership else { return Ok(membership) };
@@ -98,7 +96,6 @@ impl Membership {
     }
 
     /// Returns the names of all processes that have an address, in order.
-    #[doc(hidden)]
     pub fn names(&self) -> Vec<String> {
         match self {
             Membership::Fixed(fixed) => fixed.names().cloned().collect(),
@@ -107,19 +104,16 @@ impl Membership {
     }
 
     /// Whether a process has announced the address of `place` before. False where nobody knows.
-    #[doc(hidden)]
     pub fn is_announced(&self, plan: &Plan, place: Place) -> bool {
         matches!(self, Membership::Directory(_)) && self.address(plan, place).is_ok_and(|address| address.is_some())
     }
 
     /// Returns whether it is certain that no process has run at `place` with this membership.
-    #[doc(hidden)]
     pub fn is_first_start(&self, plan: &Plan, place: Place) -> bool {
         matches!(self, Membership::Directory(_)) && matches!(self.address(plan, place), Ok(None))
     }
 
     /// Whether the process that has announced the address of `place` has not ended. False where nobody knows.
-    #[doc(hidden)]
     pub fn is_held(&self, plan: &Plan, place: Place) -> bool {
         match self {
             Membership::Fixed(_) => false,
@@ -145,7 +139,6 @@ impl Membership {
     }
 
     /// Returns the path of a file that all processes share: in the membership directory, or beside the list.
-    #[doc(hidden)]
     pub fn shared_file(&self, name: &str) -> PathBuf {
         match self {
             Membership::Fixed(fixed) => fixed.path.with_file_name(name),

@@ -78,7 +78,6 @@ impl Options {
     }
 
     /// Returns the size limit of requests and replies.
-    #[doc(hidden)]
     pub fn message_bytes(&self) -> usize {
         self.message_mib.clamp(1, MESSAGE_BYTES_MAX >> 20) << 20
     }
@@ -97,7 +96,6 @@ impl Stop {
     }
 
     /// Waits for the request.
-    #[doc(hidden)]
     pub async fn asked(&self) {
         self.notify.notified().await;
     }

@@ -86,12 +86,12 @@ impl Hop {
         Hop { signature, is_ordered: true }
     }
 
-    #[doc(hidden)]
+    /// Returns the signature that identifies the channel across plans, if it has one.
     pub fn signature(self) -> Option<u64> {
         Some(self.signature).filter(|signature| *signature != 0)
     }
 
-    #[doc(hidden)]
+    /// Returns whether the channel must keep the order of its elements.
     pub fn is_ordered(self) -> bool {
         self.is_ordered
     }
@@ -174,14 +174,12 @@ impl Plan {
     }
 
     /// The process that has the location which `place` runs, or helps.
-    #[doc(hidden)]
     pub fn home(&self, place: Place) -> Place {
         let home = self.roles_at(place).find_map(|(_, role)| self.place(Instance::new(role.family, place.member, 0)));
         home.unwrap_or(place)
     }
 
     /// The role that clients connect as.
-    #[doc(hidden)]
     pub fn clients(&self) -> Option<u16> {
         (0..).zip(self.roles).find(|(_, role)| role.process.is_none()).map(|(index, _)| index)
     }

@@ -37,7 +37,6 @@ pub const SKIPPED: &str = "skipped";
 /// The version of [`Record`].
 pub const FORMAT: u32 = 1;
 /// The end of the name of a channel on which partitions lock keys. Dropping one of its messages would tear a step apart, so none is skipped.
-#[doc(hidden)]
 pub const LOCKS_SUFFIX: &str = "_key_locks";
 
 thread_local! {
@@ -75,7 +74,6 @@ impl Record {
     /// Returns whether partitions lock keys with this message.
     ///
     /// A channel of the program may have the same suffix, but locks pass only between the partitions of one helper.
-    #[doc(hidden)]
     pub fn holds_locks(&self) -> bool {
         let [sender, receiver] =
             [&self.from, &self.process].map(|name| name.rsplit_once('/').map(|(helper, _)| helper));
@@ -109,8 +107,11 @@ pub struct Screen {
 /// The sender of the frame that is arriving, and the position of the frame in its session.
 #[derive(Debug)]
 pub struct Origin {
+    /// The name of the sender.
     pub name: String,
+    /// Whether the sender is a client, and not a peer.
     pub is_client: bool,
+    /// The position of the frame in its session.
     pub position: u64,
 }
 

@@ -28,7 +28,6 @@ use std::io::{self, ErrorKind, Read};
 use std::path::Path;
 
 /// The version of the formats of [`Identity`], [`Wanted`] and [`MembersStatus`].
-#[doc(hidden)]
 pub const FORMAT: u32 = 1;
 
 process_local! {

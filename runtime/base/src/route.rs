@@ -74,7 +74,6 @@ pub struct AnyKey(Vec<u8>);
 
 impl AnyKey {
     /// Creates the key that has this encoding.
-    #[doc(hidden)]
     pub fn from_encoding(bytes: Vec<u8>) -> Self {
         AnyKey(bytes)
     }

@@ -6,7 +6,6 @@
 //! The macros are exported for the other crates of this project, and are not part of the public API.
 
 /// Implements methods of [`serde::Serializer`], as in `self; serialize_none() | serialize_unit() => self.put(NIL);`.
-#[doc(hidden)]
 #[macro_export]
 macro_rules! ser_methods {
     ($this:ident; $($($method:ident $arguments:tt)|+ => $body:expr;)*) => {
@@ -64,7 +63,6 @@ macro_rules! ser_methods {
 ///
 /// The first line names the type and the result of `end`, and the second gives the body of `end`. Each arm then serializes one
 /// part: `SerializeStruct(name, value) => ..;`. The arm of `SerializeMap` applies to both keys and values.
-#[doc(hidden)]
 #[macro_export]
 macro_rules! ser_compounds {
     (
@@ -112,7 +110,6 @@ macro_rules! ser_compounds {
 /// Implements methods of [`serde::Deserializer`], as in `self, visitor; deserialize_tuple(count) => self.list(count, visitor);`.
 ///
 /// The patterns omit the visitor, which every method takes last. The lifetime of the implementation must be named `'de`.
-#[doc(hidden)]
 #[macro_export]
 macro_rules! de_methods {
     ($this:ident, $visitor:ident; $($($method:ident $arguments:tt)|+ => $body:expr;)*) => {

@@ -431,10 +431,12 @@ impl Inbox {
 pub struct Sent(pub u64, pub Vec<u8>);
 
 impl Sent {
+    /// Copies the frames that `outbox` retains.
     pub fn of(outbox: &Outbox) -> Sent {
         Sent(outbox.acknowledged(), outbox.kept())
     }
 
+    /// Restores the outbox.
     pub fn outbox(self) -> Outbox {
         Outbox::with(self.0, self.1)
     }

@@ -14,14 +14,13 @@ const ORDERS_MAX: u64 = 1_024;
 process_local! {
     static LEADS: RefCell<Vec<(TypeId, bool)>> = const { RefCell::new(Vec::new()) };
     static APPLIED: RefCell<Vec<(TypeId, Vec<u64>)>> = const { RefCell::new(Vec::new()) };
-    #[doc(hidden)]
+    /// The number of shards in which this node differs from others, once it has reported one.
     pub static DIVERGED: Cell<Option<u64>> = const { Cell::new(None) };
     /// The slots of the members whose state differs, as bits: the last report, and the one that is stored in the identity.
-    #[doc(hidden)]
     pub static DIFFERS_FROM: Cell<[u32; 2]> = const { Cell::new([0; 2]) };
     /// The suspended shards, as bits.
     static SUSPENDED: Cell<u32> = const { Cell::new(0) };
-    #[doc(hidden)]
+    /// Whether a majority of the nodes has another state than this one.
     pub static IS_OUTVOTED: Cell<bool> = const { Cell::new(false) };
 }
 
@@ -72,7 +71,6 @@ fn entry<T: Default>(all: &mut Vec<(TypeId, T)>, log: TypeId) -> &mut T {
 
 /// The reports of one process.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct Status {
     /// Whether it leads some log; `None` if it cannot lead any.
     pub is_leader: Option<bool>,
@@ -106,6 +104,7 @@ impl Status {
         Status { is_leader: self.is_leader.max(other.is_leader), applied, is_suspended }
     }
 
+    /// Packs the status into the fields of a welcome.
     pub fn encode(self) -> Welcome {
         let leads = self.is_leader.map_or(0, |is_leader| Self::CAN_LEAD | if is_leader { Self::LEADS } else { 0 });
         let replica =
@@ -113,6 +112,7 @@ impl Status {
         Welcome { incarnation: leads | replica, received: self.applied.unwrap_or(0) }
     }
 
+    /// Unpacks the result of [`Status::encode`].
     pub fn decode(Welcome { incarnation: bits, received }: Welcome) -> Status {
         Status {
             is_leader: (bits & Self::CAN_LEAD != 0).then_some(bits & Self::LEADS != 0),

@@ -3,7 +3,6 @@
 //! A process writes them with its program. Tools read them without it, for backups and upgrades.
 
 pub mod closure_text;
-pub mod first_form;
 pub mod head;
 mod header;
 pub mod links;

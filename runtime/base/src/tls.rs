@@ -86,7 +86,6 @@ fn encoded(name: &str) -> String {
 
 /// Who is at the other end of an accepted connection.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub enum Guest {
     /// Nobody has to prove anything: this is a Unix socket, or the process has no certificates.
     Anyone,
@@ -153,7 +152,6 @@ pub(crate) fn introduced(plan: &Plan, from: &From) -> String {
 ///
 /// # Errors
 /// What the system says; [`is_refusal`] where one side does not accept the other.
-#[doc(hidden)]
 pub async fn connect(
     tls: Option<&Tls>,
     plan: &Plan,
@@ -182,14 +180,12 @@ pub(crate) async fn connect_named(
 }
 
 /// Whether one side has refused the other, which trying again does not change.
-#[doc(hidden)]
 pub fn is_refusal(error: &io::Error) -> bool {
     error.kind() == io::ErrorKind::InvalidData
 }
 
 /// Who may connect to a listener.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub enum Door {
     /// Whoever has a certificate.
     Members,
@@ -201,7 +197,6 @@ pub enum Door {
 ///
 /// # Errors
 /// What the system says; [`is_refusal`] where one side does not accept the other.
-#[doc(hidden)]
 pub async fn accept(
     tls: Option<&Tls>,
     door: Door,

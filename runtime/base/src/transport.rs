@@ -81,7 +81,6 @@ pub fn clients_max(peers: usize) -> usize {
 
 impl Address {
     /// Whether other machines reach it.
-    #[doc(hidden)]
     pub fn is_public(&self) -> bool {
         match self {
             Address::Tcp(address) => !address.parse::<SocketAddr>().is_ok_and(|address| is_loopback(address.ip())),
@@ -93,8 +92,11 @@ impl Address {
 /// A listening socket.
 #[derive(Debug)]
 pub enum Listener {
+    /// A TCP socket.
     Tcp(TcpListener),
+    /// A Unix domain socket.
     Unix(UnixListener),
+    /// A socket of a simulated network.
     #[cfg(feature = "simulation")]
     Memory(network::Listener),
 }
@@ -251,7 +253,6 @@ fn split_unix(stream: UnixStream) -> (Reading, Writing) {
 
 impl Reading {
     /// The machine at the other end. One that speaks the older IP to a socket for both has its older address.
-    #[doc(hidden)]
     pub fn peer(&self) -> Option<IpAddr> {
         match self {
             Reading::Tcp(half) => half.peer_addr().ok().map(|address| address.ip().to_canonical()),
@@ -296,7 +297,6 @@ impl Writing {
     ///
     /// # Errors
     /// Fails like `try_write`.
-    #[doc(hidden)]
     pub fn try_write_vectored(&self, slices: &[io::IoSlice<'_>]) -> io::Result<usize> {
         match self {
             Writing::Tcp(half) => half.try_write_vectored(slices),

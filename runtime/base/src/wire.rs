@@ -2,19 +2,14 @@
 
 mod bincode;
 mod codec;
-#[doc(hidden)]
 pub mod envelope;
 mod excerpt;
-#[doc(hidden)]
 pub mod fields;
 pub mod form;
 pub mod frame;
-#[doc(hidden)]
 pub mod greeting;
 pub mod hello;
-#[doc(hidden)]
 pub mod inlined;
-#[doc(hidden)]
 pub mod message;
 pub mod named;
 pub(crate) mod notice;
@@ -29,7 +24,6 @@ pub use bincode::Bincode;
 pub use codec::{Codec, WireError};
 pub use postcard::Postcard;
 pub use round_trip::check_round_trip;
-#[doc(hidden)]
 pub use run::Run;
 
 use std::cell::Cell;
@@ -43,7 +37,6 @@ pub type Wire = Postcard;
 
 /// Passes the encoding of `value` to `take`, in a buffer that the thread reuses for short values.
 #[inline]
-#[doc(hidden)]
 pub fn with_encoded<T: serde::Serialize + ?Sized>(value: &T, take: impl FnOnce(&[u8])) -> Result<(), WireError> {
     const SPARE_BYTES_MAX: usize = 16 << 10;
     thread_local!(static SPARE: Cell<Vec<u8>> = const { Cell::new(Vec::new()) });

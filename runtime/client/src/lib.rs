@@ -17,7 +17,6 @@ pub mod erased;
 pub mod figures;
 pub mod json;
 pub mod limits;
-#[doc(hidden)]
 pub mod link;
 mod logs;
 pub mod program;
@@ -29,7 +28,6 @@ mod routes;
 pub mod script;
 mod session;
 #[cfg(feature = "simulation")]
-#[doc(hidden)]
 pub mod simulated;
 mod team;
 mod think;

@@ -68,7 +68,3 @@ pub const REJOIN_REDIAL_MAX: Duration = Duration::from_millis(200);
 
 /// How long requests wait until all connections are read that have something, in nanoseconds: they are written together then.
 pub const UNWRITTEN_NS_MAX: u64 = 500_000;
-
-/// The former name of [`CONFIGURATIONS_MAX`].
-#[deprecated(since = "0.1.1", note = "renamed to `CONFIGURATIONS_MAX`")]
-pub const WAYS_MAX: usize = CONFIGURATIONS_MAX;

@@ -74,11 +74,13 @@ impl Link {
         }
     }
 
+    /// Returns whether the link has a connection.
     #[inline]
     pub fn is_connected(&self) -> bool {
         self.writing.is_some()
     }
 
+    /// Returns whether the link has a session.
     #[inline]
     pub fn has_session(&self) -> bool {
         self.has_session

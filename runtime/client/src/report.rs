@@ -85,13 +85,6 @@ impl Report {
         let is_atomic = self.atomic.as_ref().is_none_or(|it| it.verdict == "holds");
         lost + duplicated + wrong == 0 && is_linearizable && is_atomic
     }
-
-    /// Returns whether a fault was found. A report with an undecided check may be neither right nor wrong.
-    pub fn is_wrong(&self) -> bool {
-        let Counts { lost, duplicated, wrong, .. } = self.counts;
-        let verdicts = [self.linearizable.as_ref().map(|it| it.verdict), self.atomic.as_ref().map(|it| it.verdict)];
-        lost + duplicated + wrong > 0 || verdicts.contains(&Some("violated"))
-    }
 }
 
 /// The result of the comparison of logs.

@@ -56,7 +56,6 @@ thread_local! {
 }
 
 /// Makes the sources of this thread size their pieces as if no time passed, so that a test gets the same pieces on a busy machine.
-#[doc(hidden)]
 pub fn stop_clock() {
     IS_CLOCK_STOPPED.set(true);
 }

@@ -98,7 +98,7 @@ impl Resting {
         let number = member.snapshot.filter(|_| member.is_settled).ok_or_else(unsettled)?;
         let path = member.folder.state(number);
         let read = || -> Result<Resting, BlockError> {
-            let mut file = snapshot::open_saved(&path)?;
+            let mut file = snapshot::open(&path)?;
             let (head, names, links) = (file.value(HEAD)?, file.value(NAMES)?, file.value(NETWORK)?);
             let detour = file.value(DETOUR).unwrap_or_default();
             Ok(Resting { name: member.name.clone(), head, names, links, detour, file })

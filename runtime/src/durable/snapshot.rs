@@ -11,7 +11,6 @@ use crate::keep::loading::Loading;
 use crate::keep::sections::{Saved, Writer};
 use crate::keep::{CLIENTS_FORM, Parts};
 use crate::net::{Net, Port};
-use crate::stored::head::FirstHead;
 use crate::stored::service_log::ServiceLog;
 pub use crate::stored::snapshot::*;
 use crate::turn_log::Head;
@@ -58,64 +57,50 @@ fn write(path: &Path, head: &Head, node: &mut dyn Node, net: &Net) -> Result<Fil
 /// # Errors
 /// The file is damaged, or belongs to another program.
 pub fn load(path: &Path, node: &mut dyn Node, net: &mut Net) -> Result<(Head, bool), BlockError> {
-    match open(path)? {
-        Form::First(mut first) => {
-            let head = Head::from(first.part::<FirstHead>(HEAD)?);
-            head.fits(net.cx.plan, net.cx.me, false).map_err(BlockError::Refused)?;
-            net.restore(first.part(NETWORK)?).map_err(BlockError::Refused)?;
-            node.keep(&mut Parts::load_first(&mut first))?;
-            if first.is_at_end()? {
-                return Ok((head, false));
-            }
-            Err(BlockError::Refused("it contains state that the program does not have".into()))
-        }
-        Form::Second(mut saved) => {
-            let head: Head = saved.value(HEAD)?;
-            let forms: Vec<u64> = saved.value(FORMS).unwrap_or_default();
-            let has_same_forms = !forms.is_empty() && forms == node.forms();
-            head.fits(net.cx.plan, net.cx.me, has_same_forms).map_err(BlockError::Refused)?;
-            net.cx.message_limit = saved.value(LIMIT).unwrap_or_default();
-            net.clients.restore_generation(saved.value(GENERATION).unwrap_or_default());
-            net.restore(saved.value(NETWORK)?).map_err(BlockError::Refused)?;
-            net.detour
-                .restore(&net.cx, &mut net.peers, saved.value(DETOUR).unwrap_or_default())
-                .map_err(BlockError::Refused)?;
-            net.members.restore(&net.cx, &mut net.peers, saved.value(MEMBERS).ok());
-            net.detour.restore_earlier(saved.value(EARLIER).unwrap_or_default());
-            let (callers, clients_form) = (callers(&mut saved), saved.value(CLIENTS_FORM).ok());
-            // Where messages are the same, states may change. Other code for the same plan may also name or lay them out differently.
-            let may_differ =
-                if head.plan() == net.cx.plan.hash { !head.is_current(net.cx.plan) } else { has_same_forms };
-            let mut old_log = ServiceLog::default();
-            if may_differ && node.is_opaque() {
-                old_log.read(net.cx.me.member, &mut saved)?;
-            }
-            let incomplete = incomplete_states(&mut saved)?;
-            let mut loading = if may_differ {
-                let mut streams = Vec::new();
-                node.keep(&mut Parts::check(&mut streams))?;
-                Loading::earlier(saved, &streams)
-            } else {
-                Loading::own(saved)
-            };
-            loading.is_same_plan = head.plan() == net.cx.plan.hash;
-            let is_partitioned = net.cx.plan.processes[usize::from(net.cx.me.process)].parts > 1;
-            loading.restarted = (is_partitioned && !loading.is_same_plan).then_some(net.cx.me.part);
-            node.keep(&mut Parts::load(&mut loading))?;
-            net.incomplete_states = loading.incomplete.take().unwrap_or(incomplete);
-            if let Some(why) = loading.refused().or_else(|| old_log.has_calls().then(|| OLD_CALLS.into())) {
-                return Err(BlockError::Refused(why));
-            }
-            if clients_form.is_some() && clients_form == loading.clients_form {
-                net.clients.accept_callers(callers);
-                // Clients of another version of the program go on.
-                if head.plan() != net.cx.plan.hash && !net.clients.callers().contains(&head.plan()) {
-                    net.clients.accept_callers([head.plan()]);
-                }
-            }
-            Ok((head, has_same_forms))
+    let mut saved = open(path)?;
+    let head: Head = saved.value(HEAD)?;
+    let forms: Vec<u64> = saved.value(FORMS).unwrap_or_default();
+    let has_same_forms = !forms.is_empty() && forms == node.forms();
+    head.fits(net.cx.plan, net.cx.me, has_same_forms).map_err(BlockError::Refused)?;
+    net.cx.message_limit = saved.value(LIMIT).unwrap_or_default();
+    net.clients.restore_generation(saved.value(GENERATION).unwrap_or_default());
+    net.restore(saved.value(NETWORK)?).map_err(BlockError::Refused)?;
+    net.detour
+        .restore(&net.cx, &mut net.peers, saved.value(DETOUR).unwrap_or_default())
+        .map_err(BlockError::Refused)?;
+    net.members.restore(&net.cx, &mut net.peers, saved.value(MEMBERS).ok());
+    net.detour.restore_earlier(saved.value(EARLIER).unwrap_or_default());
+    let (callers, clients_form) = (callers(&mut saved), saved.value(CLIENTS_FORM).ok());
+    // Where messages are the same, states may change. Other code for the same plan may also name or lay them out differently.
+    let may_differ = if head.plan() == net.cx.plan.hash { !head.is_current(net.cx.plan) } else { has_same_forms };
+    let mut old_log = ServiceLog::default();
+    if may_differ && node.is_opaque() {
+        old_log.read(net.cx.me.member, &mut saved)?;
+    }
+    let incomplete = incomplete_states(&mut saved)?;
+    let mut loading = if may_differ {
+        let mut streams = Vec::new();
+        node.keep(&mut Parts::check(&mut streams))?;
+        Loading::earlier(saved, &streams)
+    } else {
+        Loading::own(saved)
+    };
+    loading.is_same_plan = head.plan() == net.cx.plan.hash;
+    let is_partitioned = net.cx.plan.processes[usize::from(net.cx.me.process)].parts > 1;
+    loading.restarted = (is_partitioned && !loading.is_same_plan).then_some(net.cx.me.part);
+    node.keep(&mut Parts::load(&mut loading))?;
+    net.incomplete_states = loading.incomplete.take().unwrap_or(incomplete);
+    if let Some(why) = loading.refused().or_else(|| old_log.has_calls().then(|| OLD_CALLS.into())) {
+        return Err(BlockError::Refused(why));
+    }
+    if clients_form.is_some() && clients_form == loading.clients_form {
+        net.clients.accept_callers(callers);
+        // Clients of another version of the program go on.
+        if head.plan() != net.cx.plan.hash && !net.clients.callers().contains(&head.plan()) {
+            net.clients.accept_callers([head.plan()]);
         }
     }
+    Ok((head, has_same_forms))
 }
 
 /// Other plans whose clients the process had.

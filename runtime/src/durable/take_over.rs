@@ -84,7 +84,7 @@ pub fn has_other_meanings(stored: &StoredProcess, node: &mut dyn Node) -> bool {
     let mut parts = Parts::check(&mut streams);
     // A process reports whatever keeps it from reading its own state.
     let list = node.keep(&mut parts).ok().and(parts.list.take());
-    let file = stored.snapshot.and_then(|number| snapshot::open_saved(&stored.folder.state(number)).ok());
+    let file = stored.snapshot.and_then(|number| snapshot::open(&stored.folder.state(number)).ok());
     file.zip(list).is_some_and(|(mut file, list)| {
         crate::keep::initial::has_other_values(&mut file, &parts)
             || identity::has_other_meanings(file, &list) == Ok(true)

@@ -11,7 +11,7 @@ use crate::block_file::{BlockFile, FILE_HEADER_BYTES};
 use crate::client::rng::Rng;
 use crate::disk::File;
 use crate::journal::Journal;
-use crate::keep::{KeepError, Parts, first_form};
+use crate::keep::{KeepError, Parts};
 use crate::log::Logger;
 use crate::net::Target;
 use crate::tests::{channel, process, role};
@@ -323,32 +323,6 @@ fn each_file_is_one_programs() {
     assert_eq!((written_by(), folder.file("turns.2").exists()), (6, true));
     assert_eq!(Running::of(later, &folder).expect("all is there").state(), expect);
     assert!(!folder.file("turns.3").exists(), "it is the same program");
-}
-
-#[test]
-fn a_snapshot_in_the_first_form_opens() {
-    let (folder, expect) = two_files("first");
-    folder.settle();
-    let path = folder.file("state.1");
-    let mut saved = snapshot::open_saved(&path).expect("it was made");
-    let mut bytes = first_form::MAGIC.to_vec();
-    let mut put = |part: bincode::Result<Vec<u8>>| bytes.extend(part.expect("it has an encoding"));
-    put(Ok(versions::first_head(&saved.value(snapshot::HEAD).expect("it has one"))));
-    put(bincode::serialize(&saved.value::<crate::net::Links>(snapshot::NETWORK).expect("it has one")));
-    put(bincode::serialize(&(7_u64, &expect.0.sums, &expect.0.stored)));
-    let sum = XxHash3_64::oneshot_with_seed(0, &bytes);
-    bytes.extend(sum.to_le_bytes());
-    std::fs::write(&path, bytes).expect("it can be written");
-    let mut running = Running::start(&folder).expect("all is there");
-    assert_eq!(running.state(), expect);
-    // The next snapshot has the present form.
-    running.add(1, 8);
-    let state = running.state();
-    running.rest();
-    drop(running);
-    assert!(snapshot::open_saved(&path).is_err(), "no other program can read it");
-    folder.settle();
-    assert_eq!(Running::start(&folder).expect("all is there").state(), state);
 }
 
 #[test]

@@ -36,7 +36,7 @@ impl Parts<'_> {
     /// Fails like [`Parts::table`].
     pub fn queue<F: Form<T>, T>(&mut self, name: &str, queue: &mut Vec<T>, share: Share) -> Result<(), KeepError> {
         let mut wrapped = Vec::from_iter(queue.drain(..).map(Read::<F, T>::from));
-        let result = self.table(name, &mut wrapped, |_| share);
+        let result = self.table(name, &mut wrapped, &|_| share);
         queue.extend(wrapped.into_iter().map(|message| message.0));
         result
     }
@@ -60,7 +60,7 @@ impl<T: Serialize + DeserializeOwned> Savable for Part<'_, T> {
 #[cfg(feature = "durable")]
 impl<T: Table + Serialize + DeserializeOwned, F: Fn(&T::Key) -> Share> Savable for Rows<'_, T, F> {
     fn keep(self, name: &str, parts: &mut Parts<'_>) -> Result<(), KeepError> {
-        parts.table(name, self.0, self.1)
+        parts.table(name, self.0, &self.1)
     }
 }
 

@@ -12,7 +12,6 @@ use serde::de::DeserializeOwned;
 use std::collections::BTreeMap;
 
 /// The initial value of a keyed `scan`. It is passed after [`Parts::of`], and before the entries.
-#[doc(hidden)]
 pub struct InitialValue<'a, S> {
     /// The initializer, unless it has side effects.
     pub init: Option<&'a dyn Fn() -> S>,
@@ -80,7 +79,6 @@ impl<S: Serialize + DeserializeOwned> Savable for InitialValue<'_, S> {
                     from.doubt_initial_value(&title);
                 }
             }
-            Mode::LoadFirst(_) => {}
         }
         Ok(())
     }
@@ -94,7 +92,6 @@ impl<S> Unsavable for InitialValue<'_, S> {
 }
 
 /// Passes an [`InitialValue`] to [`Parts`]. It returns from the function after an error.
-#[doc(hidden)]
 #[macro_export]
 macro_rules! keep_initial {
     ($parts:expr, $state:ty, $init:expr, $frees_keys:expr) => {{
@@ -129,7 +126,7 @@ mod tests {
     {
         parts.of(&BALANCES);
         keep_initial!(parts, S, Some(init), frees_keys);
-        parts.rows("", &mut Keyed::<u64, S>::new(), &|_| Share::All)
+        parts.table("", &mut Keyed::<u64, S>::new(), &|_| Share::All)
     }
 
     fn saved<S: Serialize + DeserializeOwned + Copy>(value: S, frees_keys: bool) -> Loading {

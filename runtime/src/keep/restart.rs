@@ -98,7 +98,7 @@ mod tests {
 
     fn rows(share: Share, parts: &mut Parts<'_>) -> Result<(), KeepError> {
         parts.of(&SCAN);
-        parts.table("n", &mut BTreeMap::from([(1_u8, 2_u8)]), |_| share)
+        parts.table("n", &mut BTreeMap::from([(1_u8, 2_u8)]), &|_| share)
     }
 
     #[test]

@@ -56,7 +56,6 @@ pub trait Table {
 
     /// Returns whether `entry` has more elements of a join than this table can hold for one key. Those that have matched count only
     /// if their key may return.
-    #[doc(hidden)]
     fn has_surplus(_entry: &Self::Entry, _may_return: bool) -> bool {
         false
     }

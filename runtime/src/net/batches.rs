@@ -5,7 +5,6 @@ use crate::limits::READ_BYTES_MAX;
 use crate::session::Segment;
 use crate::wire::{Run, WireError, frame};
 use crate::{Flush, Instance};
-use serde::Serialize;
 
 /// The length of all copies of a batch from which its receivers share it instead.
 const SHARED_BYTES_MIN: usize = 3 << 10;
@@ -14,7 +13,6 @@ const SHARED_BYTES_MIN: usize = 3 << 10;
 type Fill<'a> = &'a mut dyn FnMut(&mut Vec<u8>, usize) -> u64;
 
 /// Received elements that a process only passes on. They are never decoded, and are copied only out of the read buffer.
-#[doc(hidden)]
 #[derive(Debug, Default)]
 pub struct Relay {
     frames: Vec<u8>,
@@ -41,13 +39,8 @@ fn verbatim(payload: &[u8]) -> impl Fn(&mut Vec<u8>) -> Result<(), WireError> {
 }
 
 impl Net {
-    /// Sends each of `values` to all of `to`, with the same effect as [`send_all`](Self::send_all) for one after the other.
-    pub fn send_each_to_all<T: Serialize>(&mut self, channel: u16, to: &[Instance], values: impl Iterator<Item = T>) {
-        values.for_each(|value| self.send_all(channel, to, &value));
-    }
-
-    /// Sends `values` like [`send_each_to_all`](Self::send_each_to_all), in the encoding that `encode` appends.
-    #[doc(hidden)]
+    /// Sends each of `values` to all of `to`, in the encoding that `encode` appends. The effect is that of
+    /// [`send_all`](Self::send_all) for one value after the other.
     #[inline]
     pub fn send_each<T>(
         &mut self,
@@ -81,7 +74,6 @@ impl Net {
     }
 
     /// Sends the elements of `relay` to all of `to`, and empties it.
-    #[doc(hidden)]
     pub fn send_relayed(&mut self, channel: u16, to: &[Instance], relay: &mut Relay) {
         let count = std::mem::take(&mut relay.count);
         if self.has_batches() {

@@ -21,7 +21,7 @@ impl Net {
     pub(crate) fn hosted(plan: &'static Plan, me: Place, incarnation: u64) -> Net {
         let mut net = Net::new(plan, me, incarnation, Flush::Turn, Journal::hosted(plan, me));
         net.cx.log = Logger::silent();
-        net.cx.storage = Storage::Hosted(None);
+        net.cx.storage = Storage::Hosted;
         // Its host delivers whole elements, as between processes.
         net.cx.message_limit = Some(ELEMENT_BYTES_MAX);
         net.peers.meet_all();

@@ -15,7 +15,6 @@ impl Net {
     }
 
     /// Sends a reply like [`Net::reply`], in the encoding that `encode` appends.
-    #[doc(hidden)]
     #[inline]
     pub fn reply_with<T: Serialize>(
         &mut self,

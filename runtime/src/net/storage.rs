@@ -8,8 +8,8 @@ use crate::turn_log::{Entry, Tail, TurnLog};
 pub(crate) enum Storage {
     /// No turn is logged, and output leaves at once.
     None,
-    /// A host takes the output. If it keeps a log, this is its position.
-    Hosted(Option<Blocks>),
+    /// A host takes the output.
+    Hosted,
     /// Every input is logged, and output leaves when its turn is on disk.
     Durable(Box<Durable>),
     /// Some channels are logged, and only the output of synced channels waits for the disk.
@@ -87,7 +87,7 @@ impl Storage {
     }
 
     pub fn is_hosted(&self) -> bool {
-        matches!(self, Storage::Hosted(_))
+        matches!(self, Storage::Hosted)
     }
 
     /// Returns the log of a durable process.
@@ -118,7 +118,7 @@ impl Storage {
 
     pub fn log_mut(&mut self) -> Option<&mut TurnLog> {
         match self {
-            Storage::None | Storage::Hosted(_) => None,
+            Storage::None | Storage::Hosted => None,
             Storage::Durable(durable) => Some(&mut durable.log),
             Storage::Lazy(lazy) => Some(&mut lazy.log),
         }
@@ -127,8 +127,7 @@ impl Storage {
     /// Returns the position of the log of a durable process, except during replay.
     pub fn blocks(&self) -> Option<Blocks> {
         match self {
-            Storage::None | Storage::Lazy(_) => None,
-            Storage::Hosted(blocks) => *blocks,
+            Storage::None | Storage::Hosted | Storage::Lazy(_) => None,
             Storage::Durable(durable) => durable.blocks,
         }
     }
@@ -155,7 +154,7 @@ impl Storage {
     #[inline]
     pub fn is_behind(&self) -> bool {
         match self {
-            Storage::None | Storage::Hosted(_) => false,
+            Storage::None | Storage::Hosted => false,
             Storage::Durable(durable) => durable.log.is_behind(),
             Storage::Lazy(lazy) => lazy.is_behind(),
         }
@@ -164,7 +163,7 @@ impl Storage {
     /// Returns whether no output waits for the disk.
     pub fn is_idle(&self) -> bool {
         match self {
-            Storage::None | Storage::Hosted(_) => true,
+            Storage::None | Storage::Hosted => true,
             Storage::Durable(durable) => durable.log.is_idle(),
             Storage::Lazy(lazy) => lazy.is_idle(),
         }
@@ -173,7 +172,7 @@ impl Storage {
     /// Frees the memory that long messages have left in the buffers.
     pub fn trim(&mut self) {
         match self {
-            Storage::None | Storage::Hosted(_) => {}
+            Storage::None | Storage::Hosted => {}
             Storage::Durable(durable) => durable.log.trim(),
             Storage::Lazy(lazy) => lazy.trim(),
         }

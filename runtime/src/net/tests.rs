@@ -81,7 +81,6 @@ fn a_batched_broadcast_equals_single_messages() {
         (counts, net.peers[1].queue.outbox.kept(), net.take_own())
     };
     for is_durable in [false, true] {
-        let batched = effect(is_durable, &|net| net.send_each_to_all(ACCEPT, &to, values.iter()));
         let single = effect(is_durable, &|net| values.iter().for_each(|value| net.send_all(ACCEPT, &to, value)));
         let encoded = effect(is_durable, &|net| net.send_each(ACCEPT, &to, &values, Wire::encode));
         let relayed = effect(is_durable, &|net| {
@@ -94,7 +93,7 @@ fn a_batched_broadcast_equals_single_messages() {
             (0..2).for_each(|_| net.send_relayed(ACCEPT, &to, &mut relay));
         });
         assert_eq!(single.0.0, 302);
-        assert!([batched, encoded, relayed].iter().all(|other| *other == single));
+        assert!([encoded, relayed].iter().all(|other| *other == single));
     }
 }
 

@@ -20,7 +20,6 @@ impl Image {
     ///
     /// # Errors
     /// Fails like [`Image::of`].
-    #[doc(hidden)]
     pub fn with_record(node: &mut dyn Node, record: &[String]) -> Result<Image, KeepError> {
         let mut writer = Writer::in_memory();
         if !record.is_empty() {
@@ -51,7 +50,6 @@ impl Image {
     ///
     /// # Errors
     /// Fails if a state does not fit.
-    #[doc(hidden)]
     pub fn load(
         all: &[Image],
         part: Option<u32>,

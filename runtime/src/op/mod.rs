@@ -26,7 +26,6 @@ pub(crate) mod violation;
 pub use dealer::Dealer;
 pub use delta::Delta;
 pub use groups::Groups;
-#[doc(hidden)]
 pub use in_order::InOrder;
 pub use join::Join;
 pub use keyed::Keyed;

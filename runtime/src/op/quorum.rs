@@ -152,20 +152,13 @@ impl<K: Hash + Eq + Clone, V: Voters> Quorum<K, V> {
         self.vote_at(&(), key, member, None, |_| {})
     }
 
-    /// Counts a vote like [`Quorum::vote`], but frees the key once all members have voted for it.
+    /// Counts a vote for a key at `position`, and calls `check` if the key is new.
     ///
+    /// With `frees`, the key is freed once all members have voted for it, and its value states what a second vote of one member means.
     /// Another full round of votes returns the key again. The caller must know that none follows, or that it has no effect.
-    #[inline]
-    pub fn vote_and_free(&mut self, key: K, member: u32) -> Option<K> {
-        self.vote_at(&(), key, member, Some(Repeat::Allowed), |_| {})
-    }
-
-    /// Counts a vote for a key at `position`, and calls `check` if the key is new. `frees` selects [`Quorum::vote_and_free`], and
-    /// states what a second vote of one member means.
     ///
     /// Equal keys must have equal positions, so pass `&()` unless their equality is derived. The methods without a position do not find
     /// the keys that this one has added.
-    #[doc(hidden)]
     #[inline(always)]
     pub fn vote_at<P: Any>(
         &mut self,
@@ -247,7 +240,14 @@ mod tests {
                 let mut is_new = false;
                 let found = windowed.vote_at(&key.0, key, member, frees.then_some(Repeat::Allowed), |_| is_new = true);
                 assert_eq!(is_new, !hashed.contains(&key));
-                assert_eq!(found, if frees { hashed.vote_and_free(key, member) } else { hashed.vote(key, member) });
+                assert_eq!(
+                    found,
+                    if frees {
+                        hashed.vote_at(&(), key, member, Some(Repeat::Allowed), |_| {})
+                    } else {
+                        hashed.vote(key, member)
+                    }
+                );
                 if step % 300 == 0 {
                     [&mut windowed, &mut hashed].into_iter().for_each(|it| it.retain(|old| old.0 >= key.0));
                 }
@@ -262,7 +262,10 @@ mod tests {
     #[test]
     fn a_quorum_of_all_is_freed() {
         let mut quorum = Quorum::<u64>::new(3, 3);
-        assert_eq!([0, 1, 2].map(|member| quorum.vote_and_free(7, member)), [None, None, Some(7)]);
+        assert_eq!(
+            [0, 1, 2].map(|member| quorum.vote_at(&(), 7, member, Some(Repeat::Allowed), |_| {})),
+            [None, None, Some(7)]
+        );
         assert_eq!(quorum.keys(), 0);
     }
 
@@ -288,7 +291,10 @@ mod tests {
     #[test]
     fn late_votes_do_not_count_anew() {
         let mut quorum = Quorum::<u64>::new(2, 4);
-        assert_eq!([0, 1, 2, 3].map(|member| quorum.vote_and_free(7, member)), [None, Some(7), None, None]);
+        assert_eq!(
+            [0, 1, 2, 3].map(|member| quorum.vote_at(&(), 7, member, Some(Repeat::Allowed), |_| {})),
+            [None, Some(7), None, None]
+        );
     }
 
     #[test]

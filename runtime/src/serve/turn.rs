@@ -90,7 +90,7 @@ fn turn(core: &Core) -> bool {
             net.cx.take_again();
             timed(core, TURN_BYTES_MAX, || durable::lazy::turn(node, net));
         }
-        Storage::None | Storage::Hosted(_) => {
+        Storage::None | Storage::Hosted => {
             if net.members.exist() {
                 net.cx.take_again();
             }

@@ -5,7 +5,7 @@
 mod simulated;
 
 use super::SPARE_BYTES_MAX;
-use crate::answers::Unsynced;
+use crate::answers::OutputFile;
 use crate::block_file::BlockFile;
 use crate::disk::{self, File};
 use crate::file_lock;
@@ -30,7 +30,7 @@ pub struct Tail {
     /// An empty buffer, which becomes `block` when the thread takes that.
     spare: Vec<u8>,
     /// The files that the turns in `block` have written to.
-    pub sinks: Vec<Arc<dyn Unsynced>>,
+    pub sinks: Vec<Arc<OutputFile>>,
     /// Blocks whose writing has begun.
     pub begun: u64,
     /// Blocks that are on disk.
@@ -107,7 +107,7 @@ impl Tail {
 #[derive(Debug)]
 enum Job {
     Rotate { path: PathBuf, magic: [u8; 8], first: Vec<u8> },
-    Append { block: Vec<u8>, sinks: Vec<Arc<dyn Unsynced>> },
+    Append { block: Vec<u8>, sinks: Vec<Arc<OutputFile>> },
 }
 
 /// What the process and the thread share.
@@ -219,7 +219,7 @@ impl Shared {
     }
 
     /// Syncs the sinks, and only then logs their turns: replay does not write the elements of a logged turn again.
-    fn append(&self, file: &mut BlockFile, block: &mut [u8], sinks: Vec<Arc<dyn Unsynced>>) -> io::Result<()> {
+    fn append(&self, file: &mut BlockFile, block: &mut [u8], sinks: Vec<Arc<OutputFile>>) -> io::Result<()> {
         sinks.iter().try_for_each(|sink| sink.sync())?;
         self.folder.iter().for_each(yield_to_backup);
         file.append(block)
@@ -295,7 +295,7 @@ mod tests {
         let (length, writer) = (file.length(), LogWriter::new(file, None).expect("there is a thread"));
         let pipe = std::os::fd::OwnedFd::from(io::pipe().expect("there is a pipe").1);
         answers::log();
-        answers::sync_with_turn(&Arc::new(answers::SinkFile { file: pipe.into(), path: "out.csv".into() }));
+        Arc::new(OutputFile { file: std::fs::File::from(pipe).into(), path: "out.csv".into() }).sync_with_turn();
         let mut tail = writer.shared.lock();
         answers::take_unsynced(&mut tail.sinks);
         tail.block = vec![0; 2 * BLOCK_HEADER_BYTES];

@@ -75,13 +75,12 @@ impl RunDirectory {
     }
 
     /// Returns the directory in which runs create theirs: `TMPDIR`, or `/tmp` if that is too long for sockets.
-    #[doc(hidden)]
     pub fn parent() -> PathBuf {
         socket_directory(std::env::temp_dir(), &format!("{PREFIX}{}-00000000", std::process::id()))
     }
 
     /// Creates the data directory, and reserves it for this run. Fails if another run has done so.
-    pub fn lock_data(&self) -> Result<()> {
+    pub(crate) fn lock_data(&self) -> Result<()> {
         if let Some(data) = self.data.as_ref().filter(|_| self.data_lock.get().is_none()) {
             data_directory::create(data).context("create", data)?;
             let lock = lock_directory(data)?;
@@ -152,7 +151,6 @@ impl RunDirectory {
     }
 
     /// Makes the migrations to the current executables drop these `names`, even if their processes see no reason for that.
-    #[doc(hidden)]
     pub fn force_drops(&self, names: &[String]) -> Result<()> {
         let path = self.bin().join(DROPS);
         std::fs::write(&path, names.join("\n")).context("write", &path)
@@ -216,7 +214,6 @@ impl Drop for RunDirectory {
 }
 
 /// Returns `preferred` if the sockets of processes fit into its subdirectory `name`, and otherwise `/tmp`.
-#[doc(hidden)]
 pub fn socket_directory(preferred: PathBuf, name: &str) -> PathBuf {
     let longest = preferred.join(name).join("ao9999");
     if SocketAddr::from_pathname(longest).is_ok() { preferred } else { "/tmp".into() }

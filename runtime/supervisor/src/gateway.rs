@@ -71,7 +71,7 @@ impl Gateway {
     }
 
     /// Restarts the gateway if it has exited, as it does when the processes are unreachable for long.
-    pub fn restart_if_crashed(&mut self, context: &Context) -> Result<()> {
+    pub(crate) fn restart_if_crashed(&mut self, context: &Context) -> Result<()> {
         match self.restarts.next(&mut self.process.child, &*context.on_progress) {
             Next::Wait => {}
             Next::GiveUp => self.process.child.check_running()?,

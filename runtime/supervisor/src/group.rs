@@ -360,7 +360,7 @@ impl<'a> ProcessGroup<'a> {
     }
 
     /// Sums the differences between two results of [`ProcessGroup::usage`] for each kind of process.
-    pub fn usage_by_kind(&self, before: &[Usage], after: &[Usage]) -> Vec<KindUsage> {
+    pub(crate) fn usage_by_kind(&self, before: &[Usage], after: &[Usage]) -> Vec<KindUsage> {
         let sum = |ProcessEntry { name, .. }: &ProcessEntry| {
             let mut sum = KindUsage { name: name.clone(), instances: 0, usage: Usage::default() };
             let all = self.processes.iter().zip(before.iter().zip(after));
@@ -400,7 +400,7 @@ impl<'a> ProcessGroup<'a> {
     }
 
     /// Returns the number of its processes.
-    pub fn process_count(&self) -> usize {
+    pub(crate) fn process_count(&self) -> usize {
         self.processes.len()
     }
 

@@ -51,7 +51,6 @@ pub use warnings::Warning;
 /// The environment variable with which a Rust program tells `suki-opt` that the user has called the program, not `suki-opt`.
 pub const DELEGATED_VARIABLE: &str = "SUKI_DELEGATED";
 /// The environment variable with the data directory on which `suki-opt` will run the Rust program that describes itself.
-#[doc(hidden)]
 pub const RESUMED_VARIABLE: &str = "SUKI_RESUMED";
 
 /// The interval at which a supervisor should check its processes.

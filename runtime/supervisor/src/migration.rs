@@ -118,7 +118,7 @@ impl Migration<'_> {
     /// Migrates and commits the state in `data` before processes start on it, if another program has written it.
     ///
     /// Nothing changes if a stream is incompatible. Unreadable state is left alone: its process reports the cause when it starts.
-    pub fn migrate_in_place(&self, data: &Path, changes: &StreamChanges) -> Result<MigrationReport> {
+    pub(crate) fn migrate_in_place(&self, data: &Path, changes: &StreamChanges) -> Result<MigrationReport> {
         commit::recover(data)?;
         let is_needed = |found: Inspection| {
             !found.processes.is_empty() && self.must_migrate(data, &found, changes).unwrap_or(false)

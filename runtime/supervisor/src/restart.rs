@@ -58,19 +58,19 @@ pub struct Restarts {
 }
 
 /// Returns whether a process has exited through a panic or another fault of its own code.
-pub fn has_crashed(status: ExitStatus) -> bool {
+pub(crate) fn has_crashed(status: ExitStatus) -> bool {
     let faults = [Signal::ABORT, Signal::SEGV, Signal::BUS, Signal::ILL].map(Signal::as_raw);
     status.signal().is_some_and(|signal| faults.contains(&signal)) || status.code() == Some(quarantine::EXIT_CODE)
 }
 
 /// Returns whether a signal from outside has ended a process.
-pub fn was_killed(status: ExitStatus) -> bool {
+pub(crate) fn was_killed(status: ExitStatus) -> bool {
     status.signal().is_some() && !has_crashed(status)
 }
 
 impl Restarts {
     /// Returns the history of a process that has already been ready.
-    pub fn after_serving() -> Self {
+    pub(crate) fn after_serving() -> Self {
         Restarts { has_served: true, ..Restarts::default() }
     }
 
@@ -105,7 +105,7 @@ impl Restarts {
     }
 
     /// Returns the cause with which `process` has failed at its last few starts, unless it has been running for long since.
-    pub fn lasting_cause(&self, process: &ChildProcess) -> Option<&str> {
+    pub(crate) fn lasting_cause(&self, process: &ChildProcess) -> Option<&str> {
         (self.repeats >= REPEATS_MAX && process.started_at.elapsed() < HEALTHY).then_some(&self.cause)
     }
 
@@ -116,7 +116,7 @@ impl Restarts {
     }
 
     /// Reports that the process could not be started, once for each cause. [`Restarts::next`] schedules another attempt.
-    pub fn failed_to_start(&mut self, error: &Error, report: &dyn Fn(Progress<'_>)) {
+    pub(crate) fn failed_to_start(&mut self, error: &Error, report: &dyn Fn(Progress<'_>)) {
         let failure = error.to_string();
         if failure != self.start_error {
             report(Progress::Restarting { failure: &failure, outlook: Outlook::Indefinite });

@@ -8,7 +8,7 @@ mod drive;
 mod findings;
 
 pub use args::{LoadArgs, RunArgs, Which};
-pub use drive::{Driven, LOAD_DRIVER, drive, drive_observed, fixed_identity, skipped};
+pub use drive::{Driven, LOAD_DRIVER, drive, fixed_identity, skipped};
 pub use findings::Findings;
 
 use crate::request::{Inbox, RemoteFailure, Response};
@@ -88,7 +88,10 @@ impl Run<'_> {
             Some(script) => drive::play(&mut group, script)?,
             None => {
                 let (start_time, flags) = (began.elapsed(), [args.load.flags(), self.driver_flags.clone()].concat());
-                Outcome::Driven { driven: drive(&mut group, &flags, args.fault(), self.shows_progress)?, start_time }
+                Outcome::Driven {
+                    driven: drive(&mut group, &flags, args.fault(), self.shows_progress, &mut |_| {})?,
+                    start_time,
+                }
             }
         };
         let stopped = group.stop();

@@ -12,7 +12,7 @@ use crate::problem::Problem;
 use crate::text::counted;
 use crate::ui::Ui;
 use std::cell::RefCell;
-use suki_benches::cluster::{RunOptions, measure_with_memory};
+use suki_benches::cluster::{self, RunOptions};
 use suki_benches::generated::Generated;
 use suki_benches::load::{Load, Outcome};
 use suki_benches::pairs::{Pair, Spread, compare};
@@ -161,8 +161,8 @@ impl<'a> One<'a, '_> {
             let total = pairs.max(done / 2 + 1);
             let what = format!("{}: {}, {}", self.name, page::pair(done / 2 + 1, pairs), self.args.sides()[side]);
             self.progress.start_run(&what, run_s, with_latencies(later).and(2 * total - done - 1, run_s));
-            let (run, bytes) = self.run(side, quota, &self.load(clients[side].get(), args.seconds()))?;
-            memory.borrow_mut().extend(bytes.map(|bytes| (run.outcome.clone(), bytes as f64)));
+            let run = self.run(side, quota, &self.load(clients[side].get(), args.seconds()))?;
+            memory.borrow_mut().extend(run.memory_bytes.map(|bytes| (run.outcome.clone(), bytes as f64)));
             // On hosts, the network may be the bottleneck, so an idle process is no reason for a higher load.
             if chooses_load && !args.keep_unsound && (remote.is_none() || validity::is_overloaded(&run)) {
                 clients[side].set(saturation::corrected(clients[side].get(), &run, args.is_deployed()));
@@ -251,7 +251,7 @@ impl<'a> One<'a, '_> {
         let run = |what: &str, side: usize, quota, load: Load, left: usize| {
             let run_s = load.warm_up_s + load.seconds;
             self.progress.start_run(&format!("{}: {what}", self.name), run_s, later.and(left, run_s));
-            let outcome = self.run(side, quota, &load)?.0.outcome;
+            let outcome = self.run(side, quota, &load)?.outcome;
             // A program that waits for full batches leaves a light load unanswered.
             check(side, &Outcome { lost: 0, ..outcome.clone() })?;
             if outcome.lost > 0 {
@@ -325,7 +325,7 @@ impl<'a> One<'a, '_> {
         let trial = |clients| {
             trials_left = trials_left.saturating_sub(1);
             self.progress.start_run(&what, run_s, later.and(trials_left, run_s));
-            let (run, _) = self.run(side, quota, &self.load(clients, seconds))?;
+            let run = self.run(side, quota, &self.load(clients, seconds))?;
             let trial = Trial {
                 per_s: run.outcome.throughput_per_s,
                 core_speed: run.core_speed.unwrap_or(1.0),
@@ -344,18 +344,18 @@ impl<'a> One<'a, '_> {
         Ok((clients, busiest))
     }
 
-    /// Runs one side, and also returns its peak memory.
-    fn run(&self, side: usize, quota: Option<Quota>, load: &Load) -> Result<(Run, Option<u64>), Error> {
+    /// Runs one side.
+    fn run(&self, side: usize, quota: Option<Quota>, load: &Load) -> Result<Run, Error> {
         if let Some(Remote { session, sides, drivers }) = self.remote {
             let measured = session.hosts.measure(sides[side], load, drivers);
             self.failed_logs.retain(side, measured.as_ref().map(|it| &it.run), || session.hosts.read_logs());
-            return measured.map(|it| (it.run, it.memory_bytes));
+            return measured.map(|it| it.run);
         }
         let mut generated = self.sides[side].clone();
         let slow_cpu = self.args.slow_cpu || generated.mode_mut().slow_cores;
         let (cluster, _scratch) = generated.cluster(quota, load)?;
-        let measured = measure_with_memory(&cluster, &RunOptions { slow_cpu, stop: &|| self.asked.received() });
-        self.failed_logs.retain(side, measured.as_ref().map(|(run, _)| run), || cluster.read_logs());
+        let measured = cluster::measure(&cluster, &RunOptions { slow_cpu, stop: &|| self.asked.received() });
+        self.failed_logs.retain(side, measured.as_ref(), || cluster.read_logs());
         measured
     }
 

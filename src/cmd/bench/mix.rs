@@ -1,6 +1,7 @@
 //! Compares the mix of requests that a workload drives with the rates for which its program is planned.
 
 use suki_cost_model::{Profile, rates};
+use suki_ir::check::Vocabulary;
 use suki_ir::{Clause, Op, Program};
 
 /// The factor by which the two shares of an input may differ.
@@ -8,7 +9,7 @@ const RATIO_MAX: f64 = 2.0;
 
 /// Describes the input whose share of the driven requests differs most from its share of the rates, if that is too much.
 pub fn contradiction(program: &Program, profile: &Profile) -> Option<String> {
-    let rates = rates(program, &suki_ir::infer(program).0, profile);
+    let rates = rates(program, &suki_ir::infer(program).0, &Vocabulary::of(program), profile);
     let driven = program.operator_ids().filter_map(|id| {
         let Op::Input { port, .. } = &program.operator(id).op else { return None };
         let weight = |clause: &Clause| match clause {

@@ -5,6 +5,7 @@ use super::names::Declared;
 use crate::report::words;
 use suki_cost_model::{Profile, Rates, rate_source, rates};
 use suki_driver::CheckedPlan;
+use suki_ir::check::Vocabulary;
 use suki_ir::compare::twins;
 use suki_ir::view::in_short;
 use suki_ir::{LocationId, LocationKind, OperatorId, Program, Retries};
@@ -51,7 +52,7 @@ pub fn words(found: &Found, plan: Option<&CheckedPlan>) -> Option<String> {
 fn operator(found: &Found, id: OperatorId, plan: Option<&CheckedPlan>) -> String {
     let (program, streams) = (&found.reading.program, &found.reading.streams);
     let (operator, stream) = (program.operator(id), &streams[id.index()]);
-    let rates = rates(program, streams, &Profile::default());
+    let rates = rates(program, streams, &Vocabulary::of(program), &Profile::default());
     let title = operator.name.as_ref().map_or(String::new(), |name| format!("**{name}** = .. "));
     let mut order = words::order(stream).to_owned();
     if stream.retries != Retries::ExactlyOnce {

@@ -12,7 +12,7 @@ use std::path::Path;
 use suki_driver::{Options, permissions};
 use suki_ir::Program;
 use suki_rewrites::{Certificate, Layouts};
-use suki_verification::{Refusal, check_with_layouts};
+use suki_verification::{Refusal, check};
 
 /// Puts what was checked on standard output, or says why it is no proof.
 pub fn run(file: &Path, source: &Path, plan: &Path, colocate: &[Group], ui: &Ui) -> Result<(), Problem> {
@@ -24,8 +24,7 @@ pub fn run(file: &Path, source: &Path, plan: &Path, colocate: &[Group], ui: &Ui)
     let colocate: Vec<Vec<String>> = colocate.iter().map(|group| group.0.clone()).collect();
     let permissions = permissions(&source, &colocate).map_err(|error| problem(error, &file, &Options::default()))?;
     let check = |layouts: &Layouts| {
-        check_with_layouts(&source, &plan, &certificate, layouts, &permissions)
-            .map_err(|refusals| refused(&file, &refusals))
+        check(&source, &plan, &certificate, layouts, &permissions).map_err(|refusals| refused(&file, &refusals))
     };
     // A certificate of another release may state no layouts, or other ones than this release uses.
     let used = recheck::layouts(&plan);

@@ -41,7 +41,7 @@ pub fn steps(planned: &CheckedPlan, twins: &Twins) -> Vec<Step> {
         let plan = source.iter().filter_map(|id| twins.forth[id.index()]).map(|id| id.0).collect();
         Step {
             rule: instance.rule.clone(),
-            words: in_words(&instance.rule),
+            words: words::effect(&instance.rule),
             title: format!("{}  =  {}", side(instance.left), side(instance.right)),
             source: source.into_iter().map(|id| id.0).collect(),
             plan,
@@ -50,18 +50,13 @@ pub fn steps(planned: &CheckedPlan, twins: &Twins) -> Vec<Step> {
     });
     let placements = plan.operator_ids().zip(&certificate.placements).map(|(id, placement)| Step {
         rule: placement.rule.clone(),
-        words: in_words(&placement.rule),
+        words: words::effect(&placement.rule),
         title: in_short(&call(plan, id), CALL_CHARACTERS_MAX),
         source: twins.back[id.index()].map(|id| id.0).into_iter().collect(),
         plan: vec![id.0],
         places: true,
     });
     equalities.chain(placements).collect()
-}
-
-fn in_words(rule: &str) -> &'static str {
-    let rule = if rule.starts_with("implement-") { "implement" } else { rule };
-    words::of(rule).unwrap_or("")
 }
 
 /// The operators of the program that stand in a term and in its first child.

@@ -57,7 +57,8 @@ pub(super) fn bench(flow: &Flow, flags: &[String]) -> Result<(), Failure> {
     for (one, is_planned) in [(as_written(flow)?, false), (kept.executable(flow)?, true)] {
         let (manifest, context) = processes::install(flow, &one, RunDirectory::new()?, StopSignal::default())?;
         let options = GroupOptions { cpu_share: Some(CPU), ..GroupOptions::default() };
-        let driven = run::drive(&mut ProcessGroup::start(&manifest, options, &context)?, &flags, None, false)?;
+        let driven =
+            run::drive(&mut ProcessGroup::start(&manifest, options, &context)?, &flags, None, false, &mut |_| {})?;
         conclude(flow, is_planned, &driven)?;
         rates.push(driven.client["throughput_per_s"].as_f64().unwrap_or(0.0));
     }

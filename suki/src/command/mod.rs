@@ -236,7 +236,7 @@ fn as_written(flow: &Flow) -> Result<Executable, Failure> {
 }
 
 fn simulate(flow: &Flow, one: &Executable, is_planned: bool, arguments: Vec<String>) -> Result<(), Failure> {
-    let report = simulation::campaign(flow, one, Default::default(), arguments.into_iter())
+    let (report, _) = simulation::campaign(flow, one, Default::default(), arguments.into_iter())
         .map_err(|error| Failure::new(error, ""))?;
     match simulation::violation(flow, &report) {
         Some(violation) => Err(Failure::check(violation)),

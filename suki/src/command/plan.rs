@@ -44,7 +44,7 @@ pub(super) fn count(flow: &Flow) -> Result<ExitCode, Failure> {
     let executable = as_written(flow)?;
     let clients = Clients::new(flow, &executable);
     let specification = clients.specification();
-    Ok(suki_simulator::main(&executable.simulated(), clients, || specification.clone()))
+    Ok(suki_simulator::main(&executable.simulated(), &[], clients, || specification.clone()))
 }
 
 /// Has `suki-opt` find and check a plan, and returns its text. `emit` is the value of `--emit`, up to the path of that text.

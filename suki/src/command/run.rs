@@ -18,17 +18,12 @@ const PLAN: &str = "`source` ignores the stored plan; `optimised` ignores only t
 /// The defaults that differ from those of `suki-opt run`.
 const DEFAULTS: [(&str, &str); 3] = [("seconds", "3"), ("connections", "1"), ("outstanding", "32")];
 
-/// Further flags of the load driver, with the names of their values and their help. Those without help are hidden.
-const DRIVER_FLAGS: [(&str, &str, &str); 9] = [
+/// Further flags of the load driver, with the names of their values and their help.
+const DRIVER_FLAGS: [(&str, &str, &str); 4] = [
     ("warm-up", "S", "Seconds of warm-up before the measurement [default: 1]"),
     ("think", "S", "Maximum random delay between a reply and the client's next request [default: 0]"),
     ("flush", "turn|each", "Clients write once per peer and turn, or once per message [default: turn]"),
     ("identity", "N", "Base of client and request IDs; 0 numbers them from zero [default: random]"),
-    ("membership", "PATH", ""),
-    ("durable", "yes|no", ""),
-    ("tls", "DIR", ""),
-    ("scratch", "DIR", ""),
-    ("json", "yes|no", ""),
 ];
 
 /// Returns the IDs of the flags that apply only to a workload.
@@ -42,8 +37,7 @@ fn workload_ids() -> Vec<String> {
 }
 
 fn command() -> Command {
-    let own = DRIVER_FLAGS
-        .map(|(name, value, help)| Arg::new(name).long(name).value_name(value).help(help).hide(help.is_empty()));
+    let own = DRIVER_FLAGS.map(|(name, value, help)| Arg::new(name).long(name).value_name(value).help(help));
     let mut command = RunArgs::augment_args(Command::new("cargo run -- run")).args(own);
     command = command.mut_arg("plan", |arg| arg.help(PLAN).hide_possible_values(true));
     for (id, value) in DEFAULTS {

@@ -47,9 +47,8 @@ fn certified(flow: &Flow) -> Result<(Executable, String), Failure> {
 /// Simulates one form of the program, and describes what was checked.
 fn simulate(flow: &Flow, executable: &Executable, is_planned: bool, flags: &[String]) -> Result<String, Failure> {
     let (name, which) = (&flow.name, form(is_planned));
-    let (report, evidence) =
-        simulation::campaign_with_evidence(flow, executable, Default::default(), flags.iter().cloned())
-            .map_err(|error| Failure::new(error, ""))?;
+    let (report, evidence) = simulation::campaign(flow, executable, Default::default(), flags.iter().cloned())
+        .map_err(|error| Failure::new(error, ""))?;
     if let Some(violation) = simulation::violation(flow, &report) {
         return Err(Failure::check(format!("{name} failed the simulation {which}\n{violation}")));
     }

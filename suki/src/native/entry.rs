@@ -129,7 +129,7 @@ fn keep_encoded(
     partitioner: &Partitioner,
 ) -> Result<Vec<Vec<u8>>, KeepError> {
     let waiting = encoded.len();
-    parts.rows("", &mut encoded, &|_| partitioner.of(&()))?;
+    parts.table("", &mut encoded, &|_| partitioner.of(&()))?;
     Ok(encoded.split_off(waiting))
 }
 

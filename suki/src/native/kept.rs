@@ -72,7 +72,7 @@ pub(super) fn rows<T: Table<Key: Element>>(
     partitioner: &Partitioner,
 ) -> Result<(), KeepError> {
     let partitioner = partitioner.resolved(type_name::<T::Key>(), &[]);
-    parts.rows("", table, &|key| partitioner.of(key))
+    parts.table("", table, &|key| partitioner.of(key))
 }
 
 macro_rules! tables {
@@ -117,6 +117,6 @@ impl<W: Element + Ord> Saved for Until<W> {
     const PART: &'static str = suki_physical::WATERMARK;
 
     fn keep(&mut self, parts: &mut Parts<'_>, partitioner: &Partitioner) -> Result<(), KeepError> {
-        parts.rows("", self, &|_| partitioner.of(&()))
+        parts.table("", self, &|_| partitioner.of(&()))
     }
 }

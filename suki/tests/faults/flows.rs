@@ -46,7 +46,8 @@ fn a_missing_callee_is_named() {
 #[test]
 fn a_program_that_is_declared_durable_loses_power_by_default() {
     let crate::Subject { flow, executable, .. } = crate::Subject::new(inventory, None);
-    let report = suki::campaign(&flow, &executable, Default::default(), ["--seeds=50".into()].into_iter());
+    let report = suki::campaign(&flow, &executable, Default::default(), ["--seeds=50".into()].into_iter())
+        .map(|(report, _)| report);
     assert!(report.as_ref().is_ok_and(|it| it.violations.is_empty() && it.faults["power"] > 0), "{report:?}");
 }
 

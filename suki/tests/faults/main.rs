@@ -56,7 +56,7 @@ impl Subject {
     fn run(&self, flags: &str) -> Report {
         let companions = Companions { callees: &self.callees, successor: self.successor.as_ref() };
         let flags = ["--level", "processes"].into_iter().chain(flags.split_whitespace()).map(String::from);
-        suki::campaign(&self.flow, &self.executable, companions, flags).expect("the flags are valid")
+        suki::campaign(&self.flow, &self.executable, companions, flags).expect("the flags are valid").0
     }
 
     fn check(&self, seeds: u64) {

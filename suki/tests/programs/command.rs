@@ -107,7 +107,7 @@ fn commands_print_their_own_help() {
 
 #[test]
 fn run_accepts_repeated_flags_and_those_of_the_load_driver() {
-    let flags = "run --requests 9 --requests 5 --warm-up 0 --think 0.01 --flush each --identity 3 --membership at --durable no --json no";
+    let flags = "run --requests 9 --requests 5 --warm-up 0 --think 0.01 --flush each --identity 3";
     check(&flags.split(' ').collect::<Vec<_>>(), &[], 0, &["begin, as written, 3 processes", "0 lost"]);
 }
 

@@ -142,7 +142,8 @@ fn run_with_crash(
         let log = Arc::<Mutex<Log>>::default();
         let clients = Clients { subject, properties, seed, crash, log: log.clone() };
         let flags = flags.split(' ').chain(["--level", level]).map(String::from);
-        expect_no_violation(name, suki_simulator::simulate_program(&subject.program, clients, NoSpec::new, flags));
+        let found = suki_simulator::simulate_program(&subject.program, Default::default(), clients, NoSpec::new, flags);
+        expect_no_violation(name, found.map(|(report, _)| report));
         std::mem::take(&mut *log.lock().unwrap())
     };
     // Whole processes check that a replay reproduces the output. They take much longer, and do not run until the program is quiescent.

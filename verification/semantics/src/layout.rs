@@ -426,7 +426,7 @@ impl<'p> Layout<'p> {
     }
 
     /// The instances of a location for one member and part; none means all.
-    pub fn instances_of(&self, at: LocationId, member: Option<u32>, part: Option<u32>) -> Vec<InstanceIx> {
+    pub(crate) fn instances_of(&self, at: LocationId, member: Option<u32>, part: Option<u32>) -> Vec<InstanceIx> {
         let fits = |ix: &&InstanceIx| {
             let instance = &self.instances[**ix];
             member.is_none_or(|member| member == instance.member) && part.is_none_or(|part| part == instance.part)

@@ -48,43 +48,9 @@ pub use refine::{Budget, Verdict, refines};
 pub use run::{Run, run};
 pub use scopes::{Epoch, Epochs, Evaluation, evaluate};
 pub use store::{Store, ValueId};
-pub use trace::{Event, format_trace};
+pub use trace::Event;
 pub use value::Value;
 
 // The runtime shares the source of `bytes`, which imports these names.
 use bytes::get_text as get_name;
 use error::InterpretError as ValueError;
-
-/// The former name of [`CallResult`].
-#[deprecated(since = "0.1.1", note = "renamed to `CallResult`")]
-pub type Called = CallResult;
-
-/// The former name of [`Comparison`].
-#[deprecated(since = "0.1.1", note = "renamed to `Comparison`")]
-pub type Compared = Comparison;
-
-/// The former name of [`Message`].
-#[deprecated(since = "0.1.1", note = "renamed to `Message`")]
-pub type Letter = Message;
-
-/// The former name of [`ProcessId`].
-#[deprecated(since = "0.1.1", note = "renamed to `ProcessId`")]
-pub type Place = ProcessId;
-
-/// The former name of [`NativeClosures`].
-#[deprecated(since = "0.1.1", note = "renamed to `NativeClosures`")]
-pub type Registry = NativeClosures;
-
-/// The former name of [`InterpretError`].
-#[deprecated(since = "0.1.1", note = "renamed to `InterpretError`")]
-pub type Trouble = InterpretError;
-
-/// The former name of [`EvalContext`].
-#[deprecated(since = "0.1.1", note = "renamed to `EvalContext`")]
-pub type World<'c> = EvalContext<'c>;
-
-/// The former name of [`format_trace`].
-#[deprecated(since = "0.1.1", note = "renamed to `format_trace`")]
-pub fn written(trace: &[Event], store: &Store) -> String {
-    format_trace(trace, store)
-}

@@ -23,17 +23,17 @@ pub(crate) struct Origin {
 
 impl Origin {
     /// Returns whether both elements are results of one element.
-    pub fn is_sibling_of(self, other: Self) -> bool {
+    pub(crate) fn is_sibling_of(self, other: Self) -> bool {
         self.is_adjacent_to(other) || self.run == other.run && self.causes & other.causes != 0
     }
 
     /// Returns whether both are siblings between which no result of another element may come.
-    pub fn is_adjacent_to(self, other: Self) -> bool {
+    pub(crate) fn is_adjacent_to(self, other: Self) -> bool {
         self.shares_element(other) && self.branch == other.branch
     }
 
     /// Returns whether an element of origin `between` must not come between two siblings.
-    pub fn is_separated(self, sibling: Self, between: Option<Self>) -> bool {
+    pub(crate) fn is_separated(self, sibling: Self, between: Option<Self>) -> bool {
         if self.is_adjacent_to(sibling) {
             !between.is_some_and(|between| self.shares_element(between))
         } else {

@@ -112,7 +112,7 @@ impl Store {
     }
 
     /// The value in an option.
-    pub fn as_option(&self, id: ValueId) -> Option<ValueId> {
+    pub(crate) fn as_option(&self, id: ValueId) -> Option<ValueId> {
         match self.nodes[id.0 as usize] {
             Node::Some(held) => Some(held),
             _ => None,

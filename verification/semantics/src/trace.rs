@@ -44,7 +44,7 @@ impl Event {
     }
 
     /// The same, with long lists abbreviated.
-    pub fn short_line(&self, store: &Store) -> String {
+    pub(crate) fn short_line(&self, store: &Store) -> String {
         self.format(store, |value| format!("{value:#}"))
     }
 
@@ -59,9 +59,4 @@ impl Event {
             Event::Restart { location, member } => format!("restart {location}[{member}]"),
         }
     }
-}
-
-/// A trace as text, one line for each event.
-pub fn format_trace(trace: &[Event], store: &Store) -> String {
-    trace.iter().map(|event| event.line(store) + "\n").collect()
 }

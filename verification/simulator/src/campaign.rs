@@ -32,18 +32,9 @@ thread_local! {
 
 /// The `main` of a simulation: reads the flags, simulates, and prints the report. Exit codes: 0 no violation, 1 a
 /// violation, 2 wrong flags. With the single flag `--count`, it prints the totals of the streams in one run instead.
-pub fn main<P, S>(simulated: &SimulatedProgram, program: P, spec: impl Fn() -> S + Sync) -> ExitCode
-where
-    P: Program + Sync,
-    S: Spec<Request = P::Request, Reply = P::Reply>,
-    P::Request: 'static,
-    P::Reply: 'static,
-{
-    main_with(simulated, &[], program, spec)
-}
-
-/// Implements a [`main`] whose program may ask any of the `callees`.
-pub fn main_with<P, S>(
+///
+/// The program may ask any of the `callees`.
+pub fn main<P, S>(
     simulated: &SimulatedProgram,
     callees: &[SimulatedProgram],
     program: P,
@@ -113,48 +104,11 @@ pub(crate) fn finish(findings: Result<Findings, String>) -> ExitCode {
 
 /// Simulates a program within another program, such as a test. `arguments` are the flags of [`main`].
 ///
+/// Returns the report, and the elements that its checks have seen.
+///
 /// # Errors
-/// A flag is wrong.
+/// Fails if a flag is wrong, or if a program that is asked is missing.
 pub fn simulate_program<P, S>(
-    simulated: &SimulatedProgram,
-    program: P,
-    spec: impl Fn() -> S + Sync,
-    arguments: impl Iterator<Item = String>,
-) -> Result<Report, String>
-where
-    P: Program + Sync,
-    S: Spec<Request = P::Request, Reply = P::Reply>,
-    P::Request: 'static,
-    P::Reply: 'static,
-{
-    simulate_with(simulated, Companions::default(), program, spec, arguments)
-}
-
-/// Simulates a program like [`simulate_program`], together with other programs.
-///
-/// # Errors
-/// Fails if a flag is wrong, or if a program that is asked is missing.
-pub fn simulate_with<P, S>(
-    simulated: &SimulatedProgram,
-    companions: Companions<'_>,
-    program: P,
-    spec: impl Fn() -> S + Sync,
-    arguments: impl Iterator<Item = String>,
-) -> Result<Report, String>
-where
-    P: Program + Sync,
-    S: Spec<Request = P::Request, Reply = P::Reply>,
-    P::Request: 'static,
-    P::Reply: 'static,
-{
-    simulate_with_evidence(simulated, companions, program, spec, arguments).map(|(report, _)| report)
-}
-
-/// Simulates a program like [`simulate_with`], and also returns the elements that its checks have seen.
-///
-/// # Errors
-/// Fails if a flag is wrong, or if a program that is asked is missing.
-pub fn simulate_with_evidence<P, S>(
     simulated: &SimulatedProgram,
     companions: Companions<'_>,
     program: P,

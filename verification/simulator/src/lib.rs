@@ -17,7 +17,6 @@ mod campaign;
 mod choices;
 mod clients;
 mod convergence;
-#[doc(hidden)]
 pub mod count;
 pub mod epochs;
 mod event_queue;
@@ -29,7 +28,6 @@ mod history;
 mod limits;
 mod links;
 mod network;
-#[doc(hidden)]
 pub mod open_order;
 mod oracle;
 pub mod probe;
@@ -47,17 +45,11 @@ mod tests;
 mod topology;
 mod trace;
 
-pub use campaign::{main, main_with, simulate_program, simulate_with, simulate_with_evidence};
+pub use campaign::{main, simulate_program};
 pub use evidence::Evidence;
 pub use flags::USAGE;
 pub use processes::Companions;
 pub use random::random;
 pub use report::{FailedSeed, Report};
-/// The former name of [`FailedSeed`].
-#[deprecated(since = "0.1.1", note = "renamed to `FailedSeed`")]
-pub type Violated = FailedSeed;
-/// The former name of [`SimulatedProgram`].
-#[deprecated(since = "0.1.1", note = "renamed to `SimulatedProgram`")]
-pub type Subject = SimulatedProgram;
 
 pub use program::{Claim, SimulatedProgram, encoded, hexadecimal, text};

@@ -2,8 +2,8 @@
 
 use super::{Function, Made, Sides, Verdict};
 use crate::kernel::terms::TermId;
+use suki_certificate::Logical;
 use suki_ir::{LocationKind, Op};
-use suki_rewrites::Logical;
 
 impl Sides<'_> {
     /// `Combine(p(Hop(x))) = Combine(p(Hop(Combine(x))))`, for what keeps each element once, and for the join of all, when p

@@ -4,9 +4,9 @@
 
 use super::{COMPUTE_OTHERWISE, Function, Made, Verdict};
 use crate::kernel::terms::{TermId, Terms};
+use suki_certificate::Logical;
 use suki_ir::check::{Vocabulary, is_determined, stage_type};
 use suki_ir::{Closure, Op, Ty};
-use suki_rewrites::Logical;
 use suki_subset::{Passed, Subset, Value};
 
 /// The nesting depth to which copied fields are found.
@@ -41,7 +41,7 @@ impl<'a> FilteredMap<'a> {
     }
 
     /// Checks that both filters compute the same condition of an input of type `element`.
-    pub fn filters_agree(&self, subset: &Subset, vocabulary: &Vocabulary, element: &Ty) -> Verdict {
+    pub(crate) fn filters_agree(&self, subset: &Subset, vocabulary: &Vocabulary, element: &Ty) -> Verdict {
         let result = subset.over(element).result(self.map.text(), Passed::ByValue, &Value::Element);
         let ty = stage_type(vocabulary, &Op::Map(self.map.clone()), element);
         let late = Function::of(copies(vocabulary, element, (&result, &ty), DEPTH_MAX), self.late)?;

@@ -2,8 +2,8 @@
 
 use super::{COMPUTE_OTHERWISE, Function, Made, Sides, Verdict};
 use crate::kernel::terms::TermId;
+use suki_certificate::{HopKind, Logical};
 use suki_ir::{LocationKind, Op};
-use suki_rewrites::{HopKind, Logical};
 
 impl Sides<'_> {
     /// Whether stages may be executed at either end of a hop: each element yields at most one and does not see who

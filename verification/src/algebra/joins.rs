@@ -2,8 +2,8 @@
 
 use super::{COMPUTE_OTHERWISE, Function, Made, Sides, Verdict};
 use crate::kernel::terms::TermId;
+use suki_certificate::Logical;
 use suki_ir::Op;
-use suki_rewrites::Logical;
 
 /// What a pair `(K, (A, B))` has of the element of one side.
 fn element(side: usize) -> Made {

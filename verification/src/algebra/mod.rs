@@ -16,8 +16,8 @@ use crate::kernel::terms::{TermId, Terms};
 use crate::ticks::Boundary;
 use function::{Function, Made};
 use std::collections::{BTreeMap, BTreeSet};
+use suki_certificate::Logical;
 use suki_ir::{LocationId, Op, Operator, Program};
-use suki_rewrites::Logical;
 use unique::Key;
 
 /// Both sides of an instance, and whose it is.

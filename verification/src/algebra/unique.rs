@@ -5,8 +5,8 @@ use crate::encode::{Encoding, View};
 use crate::kernel::terms::TermId;
 use crate::limits::KEYED_DEPTH_MAX;
 use std::collections::{BTreeMap, BTreeSet};
+use suki_certificate::{HopKind, Logical};
 use suki_ir::{AffinityKind, Fact, LocationId, LocationKind, Op, Retries};
-use suki_rewrites::{HopKind, Logical};
 
 const ONE_END_IS_DURABLE: &str = "only one end is durable, so the other loses its record of duplicates in a migration";
 

@@ -8,8 +8,8 @@ use crate::barrier::{Barrier, Emitters, RULE};
 use crate::encode::View;
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
+use suki_certificate::Distribution;
 use suki_ir::{Closure, Kind, LocationKind, Op, Operator, OperatorId, Shape};
-use suki_rewrites::Distribution;
 use suki_subset::{Passed, Sharing, Value};
 
 fn require(holds: bool, otherwise: &str) -> Result<(), String> {

@@ -10,9 +10,9 @@ use crate::asserted_facts::Same;
 use crate::encode::View;
 use crate::limits;
 use std::collections::BTreeMap;
+use suki_certificate::Key;
 use suki_ir::check::Vocabulary;
 use suki_ir::{Fact, LocationKind, Op, OperatorId};
-use suki_rewrites::Key;
 use suki_subset::Value;
 
 /// By quorum of the plan: streams of the source that are its votes, apart from their order.

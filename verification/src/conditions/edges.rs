@@ -2,8 +2,8 @@
 
 use super::Placing;
 use crate::encode::{is_lossy, may_lose};
+use suki_certificate::Distribution;
 use suki_ir::{Closure, Fact, Kind, LocationKind, Op, OperatorId, Order, Shape};
-use suki_rewrites::Distribution;
 
 impl Placing<'_> {
     /// The row of a hop or move.

@@ -10,8 +10,8 @@ use crate::encode::may_lose;
 use crate::operators::{TermKind, properties};
 use crate::refusal::Refusal;
 use std::collections::BTreeSet;
+use suki_certificate::{Certificate, Instance, Logical, Term};
 use suki_ir::{LocationKind, Op, OperatorId, Order};
-use suki_rewrites::{Certificate, Instance, Logical, Term};
 
 /// Each `arrival_order` whose order is discarded before a hop, with the number of hops that it passes until then.
 type Discarded = BTreeSet<(OperatorId, usize)>;

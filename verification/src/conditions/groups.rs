@@ -4,8 +4,8 @@ use super::Placing;
 use crate::encode::View;
 use crate::operators::any_aggregate;
 use std::collections::BTreeSet;
+use suki_certificate::Distribution;
 use suki_ir::{Kind, Op, OperatorId, Order, Shape, TickId};
-use suki_rewrites::Distribution;
 use suki_subset::Value;
 
 impl Placing<'_> {

@@ -2,8 +2,8 @@
 
 use crate::limits;
 use std::cell::RefCell;
+use suki_certificate::{Distribution, Key};
 use suki_ir::{Closure, Ty};
-use suki_rewrites::{Distribution, Key};
 use suki_subset::{Passed, Reader, Subset, Value};
 
 /// The keys and closures of one plan.
@@ -30,7 +30,7 @@ impl<'a> Keys<'a> {
     }
 
     /// Checks that a claimed key is small. Its closures are never run, only read within the limits of the subset.
-    pub fn is_admissible(&self, distribution: &Distribution) -> Result<(), String> {
+    pub(crate) fn is_admissible(&self, distribution: &Distribution) -> Result<(), String> {
         let Distribution::Hash(key) = distribution else { return Ok(()) };
         let (mut open, mut parts) = (vec![key], 0);
         while let Some(key) = open.pop() {
@@ -69,7 +69,7 @@ impl<'a> Keys<'a> {
     }
 
     /// Checks that `key` is the function `expected`, which is `other` of elements that may have another type.
-    pub fn same_over(&self, key: &Key, expected: &Value, other: &Key) -> Result<(), String> {
+    pub(crate) fn same_over(&self, key: &Key, expected: &Value, other: &Key) -> Result<(), String> {
         if self.of(key, &Value::Element)? == *expected {
             return Ok(());
         }
@@ -115,7 +115,7 @@ impl<'a> Keys<'a> {
     }
 
     /// Checks that elements for which a scan accesses the same entry of its state have the same `key`.
-    pub fn determined_by_entry(&self, key: &Key, init: &str, step: &str) -> Result<(), String> {
+    pub(crate) fn determined_by_entry(&self, key: &Key, init: &str, step: &str) -> Result<(), String> {
         let accesses = self.reader.borrow().accesses(init, step);
         let accesses = accesses.map_err(|unknown| format!("global state is partitioned: {unknown}"))?;
         let separated = accesses.are_separated_by(&self.of(key, &Value::Element)?);
@@ -124,7 +124,7 @@ impl<'a> Keys<'a> {
     }
 
     /// Checks that `key` of each result of a scan over tables is `before` of the element that causes it.
-    pub fn copied_by_scan(&self, key: &Key, before: &Key, init: &str, step: &str) -> Result<(), String> {
+    pub(crate) fn copied_by_scan(&self, key: &Key, before: &Key, init: &str, step: &str) -> Result<(), String> {
         let (reader, expected) = (self.reader(), self.of(before, &Value::Element)?);
         let results = reader.pushed(init, step).map_err(|unknown| format!("its results are unknown: {unknown}"))?;
         if results.iter().all(|result| reader.is_copy(&self.apply(key, result), &expected)) {
@@ -139,7 +139,7 @@ impl<'a> Keys<'a> {
     }
 
     /// Checks that `key` depends on nothing but the first component: the key of a keyed stream or of a join.
-    pub fn determined_by_first(&self, key: &Key) -> Result<(), String> {
+    pub(crate) fn determined_by_first(&self, key: &Key) -> Result<(), String> {
         if self.of(key, &Value::Element)?.is_determined_by_first() {
             return Ok(());
         }
@@ -163,7 +163,7 @@ impl<'a> Keys<'a> {
     }
 
     /// Checks that equality of a type is equality of its encoding.
-    pub fn canonical_type(&self, ty: &Ty) -> Result<(), String> {
+    pub(crate) fn canonical_type(&self, ty: &Ty) -> Result<(), String> {
         self.subset
             .over(ty)
             .hashable(&Value::Element)

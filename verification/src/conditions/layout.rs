@@ -2,8 +2,8 @@
 
 use super::Placing;
 use std::collections::BTreeMap;
+use suki_certificate::{Distribution, FieldLayout, Key, Layout};
 use suki_ir::{Closure, Op, OperatorId, Shape};
-use suki_rewrites::{Distribution, FieldLayout, Key, Layout};
 use suki_subset::{Accesses, FieldKind, Sharing, Value};
 
 impl Placing<'_> {
@@ -66,7 +66,6 @@ impl Placing<'_> {
                     accumulator.is_some_and(|it| it.merge() == merge && it.ty.to_string() == *ty)
                 }
                 FieldLayout::Ids => *kind == FieldKind::Ids,
-                _ => false,
             };
             if !fits {
                 return Err(format!("its partitions do not hold `{name}` as its layout states"));

@@ -1,9 +1,9 @@
 //! A `merge` at several partitions: each joins its share, and only an observer of a lattice sees the results.
 
 use super::Placing;
+use suki_certificate::Distribution;
 use suki_ir::check::Transparency;
 use suki_ir::{Clause, LocationKind, Op, OperatorId, View};
-use suki_rewrites::Distribution;
 use suki_subset::Value;
 
 impl Placing<'_> {

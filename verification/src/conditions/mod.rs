@@ -30,9 +30,9 @@ pub use keys::Keys;
 use membership::MembershipEvents;
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
+use suki_certificate::{Certificate, Distribution, Key, Layouts};
 use suki_ir::guarantees::Guarantee;
 use suki_ir::{Kind, LocationId, LocationKind, Op, OperatorId, Order, Program, Stream, Ty};
-use suki_rewrites::{Certificate, Distribution, Key, Layouts};
 use suki_subset::Subset;
 pub use volatility::changed_volatility;
 

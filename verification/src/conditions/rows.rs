@@ -2,8 +2,8 @@
 
 use super::Placing;
 use crate::operators::any_aggregate;
+use suki_certificate::Distribution;
 use suki_ir::{Op, OperatorId, Order, Shape};
-use suki_rewrites::Distribution;
 use suki_subset::Value;
 
 const WHOLE: &str = "it is indivisible, but would be partitioned";

@@ -13,8 +13,8 @@ use crate::operators::{TermKind, decides_type, properties};
 use crate::refusal::{Refusal, Side, Site};
 pub use feedback::{is_lossy, may_lose, variables};
 pub use order::children_first;
+use suki_certificate::{HopKind, Logical};
 use suki_ir::{Op, OperatorId, Order, Shape, TickId};
-use suki_rewrites::{HopKind, Logical};
 pub use view::View;
 use view::{Boundary, boundaries};
 

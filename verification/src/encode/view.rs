@@ -60,7 +60,7 @@ impl<'a> View<'a> {
     }
 
     /// Whether it is a snapshot of a value of its own tick's atomic region: it reads what earlier ticks made.
-    pub fn is_own_snapshot(&self, id: OperatorId) -> bool {
+    pub(crate) fn is_own_snapshot(&self, id: OperatorId) -> bool {
         let operator = self.program.operator(id);
         let reads = |value: &OperatorId| {
             self.streams[value.index()].atomic.is_some_and(|tick| operator.op.tick() == Some(tick))

@@ -4,7 +4,7 @@ use super::terms::{TermId, Terms};
 use crate::limits;
 use crate::refusal::Refusal;
 use rustc_hash::FxHashMap;
-use suki_rewrites::Logical;
+use suki_certificate::Logical;
 
 /// Classes of equal terms.
 pub struct Congruence<'a> {

@@ -4,8 +4,8 @@ use super::terms::{TermId, Terms};
 use crate::algebra::{Equality, Sides};
 use crate::limits;
 use crate::refusal::Refusal;
+use suki_certificate::{Certificate, HopKind, Logical};
 use suki_ir::{LocationKind, Op};
-use suki_rewrites::{Certificate, HopKind, Logical};
 
 /// The equalities that the instances of a certificate claim, each checked against its rule. Refusals go to `refusals`.
 pub fn equalities(

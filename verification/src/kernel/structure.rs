@@ -6,11 +6,11 @@ use crate::conditions::SEND_BY_KEY;
 use crate::encode;
 use crate::operators::{TermKind, any_aggregate, decides_type, properties};
 use crate::refusal::{Refusal, Side, Site};
+use suki_certificate::Certificate;
 use suki_ir::scope::is_pinned;
 use suki_ir::{
     AffinityKind, Kind, Location, LocationId, LocationKind, Op, OperatorId, Program, Stream, TickId, Wishes,
 };
-use suki_rewrites::Certificate;
 
 /// How ids of the plan translate to ids of the source.
 pub struct Correspondence {
@@ -102,7 +102,7 @@ pub fn correspond(
 }
 
 /// Refuses a source that has helpers, moves, fused locations or barriers.
-pub fn source_is_no_plan(source: &Program, refusals: &mut Vec<Refusal>) {
+pub(crate) fn source_is_no_plan(source: &Program, refusals: &mut Vec<Refusal>) {
     let helper = source.locations.iter().any(|location| matches!(location.kind, LocationKind::Helper { .. }));
     let moves = source.operators.iter().any(|operator| operator.op.kind() == Kind::Move);
     let fused = source.affinities.iter().any(|affinity| affinity.kind == AffinityKind::Fuse);

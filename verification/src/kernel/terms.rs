@@ -3,7 +3,7 @@
 use crate::limits;
 use crate::refusal::Refusal;
 use rustc_hash::FxHashMap;
-use suki_rewrites::Logical;
+use suki_certificate::Logical;
 
 /// A term: a position in a [`Terms`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -86,7 +86,7 @@ impl Terms {
     }
 
     /// The head of `term` as a number.
-    pub fn head_id(&self, term: TermId) -> u32 {
+    pub(crate) fn head_id(&self, term: TermId) -> u32 {
         self.nodes[term.index()].head
     }
 

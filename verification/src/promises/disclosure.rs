@@ -9,9 +9,9 @@ use crate::kernel::terms::TermId;
 use crate::refusal::Refusal;
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::cell::LazyCell;
+use suki_certificate::Logical;
 use suki_ir::check::may_disclose_input;
 use suki_ir::{Kind, LocationId, OperatorId, Ty};
-use suki_rewrites::Logical;
 
 /// Lists the network operators of a program, each with its input and its receiver in the source.
 fn hops<'a>(view: &'a View<'_>) -> impl Iterator<Item = (OperatorId, OperatorId, LocationId)> + 'a {
@@ -21,7 +21,7 @@ fn hops<'a>(view: &'a View<'_>) -> impl Iterator<Item = (OperatorId, OperatorId,
 
 impl Compared<'_> {
     /// Returns the network operators of the plan that disclose more than the source does.
-    pub fn check_disclosure(&self) -> Vec<Refusal> {
+    pub(crate) fn check_disclosure(&self) -> Vec<Refusal> {
         let mut sent: FxHashMap<LocationId, FxHashSet<TermId>> = FxHashMap::default();
         for (_, input, to) in hops(self.source.view) {
             sent.entry(to).or_default().insert(self.source.classes[input.index()]);

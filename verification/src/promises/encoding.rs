@@ -4,10 +4,10 @@ use super::{Classified, Compared, Instance};
 use crate::kernel::terms::TermId;
 use crate::refusal::Refusal;
 use std::cell::LazyCell;
+use suki_certificate::Logical;
 use suki_ir::check::Transparency;
 use suki_ir::check::transparency::Opaque;
 use suki_ir::{AffinityKind, Kind, LocationKind, Op, OperatorId};
-use suki_rewrites::Logical;
 
 impl Compared<'_> {
     pub(super) fn check_encoding(&self) -> Vec<Refusal> {

@@ -8,10 +8,10 @@ use crate::kernel::terms::TermId;
 use crate::refusal::Refusal;
 use rustc_hash::FxHashMap;
 use std::collections::BTreeSet;
+use suki_certificate::{Distribution, Logical};
 use suki_ir::Op;
 use suki_ir::check::operators_that_free;
 use suki_ir::reach::reached;
-use suki_rewrites::{Distribution, Logical};
 
 /// Returns the number of inputs whose elements an operator retains and may free. A further input is a watermark.
 fn freed_inputs(op: &Op) -> usize {

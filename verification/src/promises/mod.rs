@@ -15,8 +15,8 @@ use crate::kernel::congruence::Congruence;
 use crate::kernel::terms::{TermId, Terms};
 use crate::refusal::{Refusal, Side, Site};
 use rustc_hash::FxHashMap;
+use suki_certificate::{Certificate, Logical};
 use suki_ir::OperatorId;
-use suki_rewrites::{Certificate, Logical};
 
 /// One program, with the class of each of its streams.
 struct Classified<'a> {

@@ -9,10 +9,10 @@ use crate::kernel::terms::TermId;
 use crate::refusal::Refusal;
 use rustc_hash::FxHashMap;
 use std::cell::LazyCell;
+use suki_certificate::{HopKind, Logical};
 use suki_ir::check::{is_determined, stage_type};
 use suki_ir::dataflow::Dataflow;
 use suki_ir::{LocationKind, Op, Ty};
-use suki_rewrites::{HopKind, Logical};
 use suki_subset::{Passed, Subset, Value};
 
 /// The largest number of passes that carry types from one term of a class to the readers of another.

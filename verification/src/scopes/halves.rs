@@ -9,9 +9,9 @@ use crate::operators::decides_type;
 use crate::refusal::{Refusal, Side};
 use crate::well_formed;
 use std::collections::BTreeSet;
+use suki_certificate::{Certificate, Distribution, Origin, Placement};
 use suki_ir::scope::{interior, is_pinned, keeps_ends};
 use suki_ir::{Kind, LocationId, Operator, OperatorId, Program, Stream, Wishes};
-use suki_rewrites::{Certificate, Distribution, Origin, Placement};
 
 /// The rule that claims that an operator of a scope is unchanged.
 const OPAQUE: &str = "implement-source";

@@ -2,9 +2,9 @@
 
 use super::{Checked, Claims, require};
 use crate::operators::any_aggregate;
+use suki_certificate::{Distribution, Key};
 use suki_ir::scope::split;
 use suki_ir::{Closure, Op, OperatorId, Shape, connectors};
-use suki_rewrites::{Distribution, Key};
 use suki_subset::Value;
 
 impl Claims<'_> {

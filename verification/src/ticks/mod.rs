@@ -6,8 +6,8 @@ mod remainder;
 use crate::algebra::Equality;
 use crate::kernel::terms::{TermId, Terms};
 pub use idle::idle_ticks;
+use suki_certificate::Logical;
 use suki_ir::{Op, OperatorId, Program};
-use suki_rewrites::Logical;
 
 /// What instances about ticks are checked with.
 #[derive(Clone, Copy)]

@@ -13,7 +13,9 @@ use suki_verification::slice;
 /// Returns the optimizer's plan for an example, with a certificate that has only the instances that its proof needs.
 pub fn proof_of(name: &str) -> Case {
     let case = Case::optimized(&example(name), &Goal::default());
-    Case { certificate: slice(&case.source, &case.plan, case.certificate, &case.permissions), ..case }
+    let layouts = crate::checker::layouts(&case.plan);
+    let (certificate, _) = slice(&case.source, &case.plan, case.certificate, &layouts, &case.permissions);
+    Case { certificate, ..case }
 }
 
 /// A corrupted proof with what has been done to it; none when it came out as it was.

@@ -17,7 +17,7 @@ struct File {
 fn load(file: &str, name: &str) -> Case {
     let File { text, forged } = expand::load(file);
     let case = forged.iter().find(|case| case["name"].as_str() == Some(name));
-    let case = case.unwrap_or_else(|| panic!("rules/{file}.toml has no case `{name}`"));
+    let case = case.unwrap_or_else(|| panic!("rewrites/cases/{file}.toml has no case `{name}`"));
     let case = expand::variants::<forged::Forged>(case, &text)[0].1.case();
     case.accepted();
     case

@@ -1,11 +1,11 @@
 //! Plans with a barrier: the optimizer's plan is accepted, and refused after one change.
 
+use crate::checker::check;
 use crate::support::program;
 use crate::{assert_refused, planned};
 use suki_ir::barrier::{Step, remove};
 use suki_ir::{Op, OperatorId, Program};
 use suki_rewrites::Origin;
-use suki_verification::check;
 
 const QUOTA: &str = include_str!("../../../optimizer/tests/programs/quota.ir");
 const FLAGS: &str = include_str!("../../../optimizer/tests/programs/flags.ir");

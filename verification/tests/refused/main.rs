@@ -3,6 +3,8 @@
 //! These tests edit programs and certificates in ways that the `[[forged]]` cases of the target `rules` cannot express.
 #![allow(missing_docs)]
 
+#[path = "../../../tests/support/checker.rs"]
+mod checker;
 #[path = "../plans/mod.rs"]
 mod plans;
 #[path = "../support/mod.rs"]
@@ -29,6 +31,6 @@ fn planned(text: &str) -> (Program, Certificate) {
 
 #[track_caller]
 fn assert_refused(source: &Program, plan: &Program, certificate: &Certificate, reason: &str) {
-    let refusals = said(&suki_verification::check(source, plan, certificate).expect_err(reason));
+    let refusals = said(&crate::checker::check(source, plan, certificate).expect_err(reason));
     assert!(refusals.contains(reason), "{reason}: {refusals}");
 }

@@ -6,7 +6,7 @@ use suki_cost_model::{Profile, Target};
 use suki_ir::{Kind, LocationKind, Op, OperatorId, Program, infer, parse};
 use suki_optimizer::{Goal, Outcome, optimize};
 use suki_rewrites::{Certificate, Distribution, FORMAT_VERSION, Instance, Key, Logical, Origin, Placement, Term};
-use suki_verification::{Checked, Permissions, Refusal, check_with};
+use suki_verification::{Checked, Permissions, Refusal, check};
 
 /// The program of a text without errors.
 pub fn program(text: &str) -> Program {
@@ -57,7 +57,7 @@ impl Case {
     }
 
     pub fn check(&self) -> Result<Checked, Vec<Refusal>> {
-        check_with(&self.source, &self.plan, &self.certificate, &self.permissions)
+        check(&self.source, &self.plan, &self.certificate, &crate::checker::layouts(&self.plan), &self.permissions)
     }
 
     pub fn accepted(&self) {

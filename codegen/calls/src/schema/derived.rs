@@ -179,7 +179,7 @@ pub fn object<const N: usize>(properties: [(&str, Value); N]) -> Value {
 }
 
 /// Adds a property to the result of [`object`].
-pub fn add_property(object: &mut Value, name: &str, schema: Value, is_required: bool) {
+pub(crate) fn add_property(object: &mut Value, name: &str, schema: Value, is_required: bool) {
     object["properties"][name] = schema;
     if let Some(required) = object["required"].as_array_mut().filter(|_| is_required) {
         required.push(name.into());

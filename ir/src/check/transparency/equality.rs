@@ -20,7 +20,6 @@ const IDS: &str = "ClientId MemberId";
 impl Transparency {
     /// Returns whether the equality of `ty` and of all its parts is known to be derived. A pure function then gives equal results for
     /// equal values.
-    #[doc(hidden)]
     pub fn has_derived_equality(&self, vocabulary: &Vocabulary, ty: &Ty) -> bool {
         let (mut seen, mut open) = (BTreeSet::new(), vec![ty]);
         while let Some(ty) = open.pop() {

@@ -14,7 +14,6 @@ const GROUP_CHARS_MIN: usize = 24;
 /// Formats the canonical text of a program for reading: long closures get a line for each statement or match arm.
 ///
 /// Only white space changes. Hashes and stored plans use the canonical text, in which each closure takes one line.
-#[doc(hidden)]
 pub fn wrap_long_lines(canonical: &str) -> String {
     let mut text = canonical.to_string();
     if text.lines().all(|line| line.chars().count() <= WIDTH_CHARS) {

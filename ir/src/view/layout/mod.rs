@@ -15,13 +15,13 @@ use super::label::in_short;
 use super::picture::{Edge, Picture};
 
 /// Height of one operator's line.
-pub const ROW_PX: f64 = 16.0;
+pub(crate) const ROW_PX: f64 = 16.0;
 /// Height of a card's title.
 pub const TITLE_PX: f64 = 18.0;
 /// Height of a lane's heading.
-pub const HEADING_PX: f64 = 44.0;
+pub(crate) const HEADING_PX: f64 = 44.0;
 /// Characters of a line.
-pub const ROW_CHARACTERS_MAX: usize = 36;
+pub(crate) const ROW_CHARACTERS_MAX: usize = 36;
 /// Width of a character in the font that pictures use.
 const CHARACTER_PX: f64 = 6.65;
 const CARD_WIDTH_PX_MIN: f64 = 84.0;

@@ -32,7 +32,7 @@ impl Part {
     }
 
     /// Returns whether it has a part that partitions can divide: a table, or a source of IDs.
-    pub fn has_table(&self) -> bool {
+    pub(crate) fn has_table(&self) -> bool {
         self.leaves().iter().any(|part| matches!(part.kind, Kind::Table | Kind::Ids))
     }
 
@@ -49,7 +49,7 @@ impl Part {
     /// Returns whether a shared field has an unknown type, and so may hide a source of IDs.
     ///
     /// Collections and boxes do not count, because a source within them issues the same IDs at all partitions.
-    pub fn may_share_ids(&self, items: &Items) -> bool {
+    pub(crate) fn may_share_ids(&self, items: &Items) -> bool {
         let is_inline = |ty: &Type| match ty {
             Type::Std(container, _) => matches!(container, Container::Option | Container::Result | Container::Array),
             other => !matches!(other, Type::Ref(_)),

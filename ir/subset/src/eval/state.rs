@@ -126,7 +126,7 @@ impl Part {
     }
 
     /// Marks everything as shared that neither is nor contains one of the `partitioned` tables.
-    pub fn share_all_but(&mut self, partitioned: &[&str]) {
+    pub(crate) fn share_all_but(&mut self, partitioned: &[&str]) {
         self.is_shared = match &mut self.kind {
             Kind::Group(fields) => {
                 fields.iter_mut().for_each(|(_, part)| part.share_all_but(partitioned));
@@ -138,7 +138,7 @@ impl Part {
     }
 
     /// Marks everything as shared that is neither a table nor a number. Without global events, it keeps its initial value.
-    pub fn share_constants(&mut self) {
+    pub(crate) fn share_constants(&mut self) {
         self.is_shared = match &mut self.kind {
             Kind::Group(fields) => {
                 fields.iter_mut().for_each(|(_, part)| part.share_constants());
@@ -184,7 +184,7 @@ impl<'a> Place<'a> {
         self.part
     }
 
-    pub fn behind_reference(part: &'a Part) -> Self {
+    pub(crate) fn behind_reference(part: &'a Part) -> Self {
         Place { part, references: 1 }
     }
 
@@ -193,7 +193,7 @@ impl<'a> Place<'a> {
         matches!(self.part.kind, Kind::Table) && !self.part.is_shared
     }
 
-    pub fn is_ids(&self) -> bool {
+    pub(crate) fn is_ids(&self) -> bool {
         matches!(self.part.kind, Kind::Ids)
     }
 
@@ -205,7 +205,7 @@ impl<'a> Place<'a> {
         matches!(self.part.kind, Kind::Output)
     }
 
-    pub fn is_selection(&self) -> bool {
+    pub(crate) fn is_selection(&self) -> bool {
         matches!(self.part.kind, Kind::Selection)
     }
 
@@ -226,7 +226,7 @@ impl<'a> Place<'a> {
     }
 
     /// Returns whether a sweep visits the entries of each partitioning key in the same order, whichever others the table has.
-    pub fn has_stable_order(&self, items: &Items) -> bool {
+    pub(crate) fn has_stable_order(&self, items: &Items) -> bool {
         items.is_atomic_key(&self.ty().argument(0))
             || matches!(self.ty().container(), Some(Container::BTreeMap | Container::BTreeSet))
     }
@@ -237,7 +237,7 @@ impl<'a> Place<'a> {
 
     /// Returns whether assigning `value` at every partition leaves all partitioned tables within this place empty, and resets its
     /// accumulators.
-    pub fn is_emptied_by(&self, value: &Value) -> bool {
+    pub(crate) fn is_emptied_by(&self, value: &Value) -> bool {
         match &self.part.kind {
             _ if self.is_shared() => true,
             Kind::Group(fields) => {
@@ -249,11 +249,11 @@ impl<'a> Place<'a> {
         }
     }
 
-    pub fn is_borrowed(&self) -> bool {
+    pub(crate) fn is_borrowed(&self) -> bool {
         self.references > 0
     }
 
-    pub fn is_borrowed_once(&self) -> bool {
+    pub(crate) fn is_borrowed_once(&self) -> bool {
         self.references == 1
     }
 

@@ -80,7 +80,6 @@ pub struct Handler<'a> {
 
 impl Subset {
     /// Summarizes a `scan` that reads an `arrival_order`. Returns `None` if it is no handler, or if the analysis fails.
-    #[doc(hidden)]
     pub fn handler<'a>(&'a self, program: &'a Program, streams: &'a [Stream], scan: OperatorId) -> Option<Handler<'a>> {
         let operator = program.operators.get(scan.index())?;
         let Op::Scan { init, step } = &operator.op else { return None };

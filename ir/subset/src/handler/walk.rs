@@ -159,7 +159,7 @@ impl<'a> Walk<'a> {
     }
 
     /// Returns the position of the field that `place` is, unless it is opaque.
-    pub fn plain_field(&self, place: &Place) -> Option<usize> {
+    pub(crate) fn plain_field(&self, place: &Place) -> Option<usize> {
         self.state.field(&place.path).filter(|at| place.is_exact && !self.state.fields[*at].is_opaque)
     }
 
@@ -245,7 +245,7 @@ impl<'a> Walk<'a> {
         matches!(self.reader.type_of(value).peeled(), Type::Own(name) if self.items.constructor(name).is_some())
     }
 
-    pub fn field_of(&self, place: &Place, name: &str) -> Place {
+    pub(crate) fn field_of(&self, place: &Place, name: &str) -> Place {
         let path = Some(joined(&place.path, name)).filter(|path| place.is_exact && self.state.ty(path).is_some());
         let is_exact = path.is_some();
         Place { path: path.unwrap_or_else(|| place.path.clone()), is_exact, references: 0, is_shared: place.is_shared }

@@ -125,7 +125,6 @@ impl Reader<'_> {
     ///
     /// # Errors
     /// Returns the first access that is not listed.
-    #[doc(hidden)]
     pub fn check_listed_keys(
         &self,
         [init, step, keys]: [&Closure; 3],

@@ -22,7 +22,7 @@ pub(super) struct Locals {
 
 impl Lowering<'_> {
     /// Lowers the type parameters of `generics` to `ty` from now on.
-    pub fn declare_parameters(&self, generics: &syn::Generics, ty: &Type) {
+    pub(crate) fn declare_parameters(&self, generics: &syn::Generics, ty: &Type) {
         self.locals.borrow_mut().parameters.extend(generics.type_params().map(|it| (name(&it.ident), ty.clone())));
     }
 

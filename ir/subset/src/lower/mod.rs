@@ -95,7 +95,7 @@ impl<'a> Lowering<'a> {
     }
 
     /// Lowers a function. `outer` are the generics of its `impl`.
-    pub fn of_function(self, outer: &syn::Generics, signature: &syn::Signature, body: &syn::Block) -> Lowered {
+    pub(crate) fn of_function(self, outer: &syn::Generics, signature: &syn::Signature, body: &syn::Block) -> Lowered {
         Lowered(self.function(outer, signature, body), self.refusal.into_inner())
     }
 

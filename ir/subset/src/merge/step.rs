@@ -304,7 +304,7 @@ impl<'a> Step<'a> {
     }
 
     /// Returns whether `name` is a struct whose fields no destructor can observe.
-    pub fn is_plain_struct(&self, name: &str) -> bool {
+    pub(crate) fn is_plain_struct(&self, name: &str) -> bool {
         self.items.constructor(name).is_some_and(|(ty, _)| !name.contains("::") && !self.items.has_drop(&ty))
     }
 

@@ -155,7 +155,7 @@ pub(super) struct Store {
 
 impl Store {
     /// Makes all values that have been read out of date, as an earlier round of a loop may do.
-    pub fn forget_reads(&mut self) {
+    pub(crate) fn forget_reads(&mut self) {
         self.writes.push(Write { path: Vec::new(), operand: None });
     }
 

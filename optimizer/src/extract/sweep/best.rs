@@ -69,7 +69,7 @@ impl<'a> Best<'a> {
     }
 
     /// Returns the throughput that another plan must reach to compete.
-    pub fn per_s_to_beat(&self) -> f64 {
+    pub(crate) fn per_s_to_beat(&self) -> f64 {
         match self.found.as_ref().filter(|found| found.score.keeps(&self.constraints)) {
             Some(_) if self.constraints.objective == Objective::Latency => 1e9 / self.constraints.period_ns_max,
             Some(found) => found.score.per_s,

@@ -16,8 +16,6 @@ mod tick;
 pub use scan::may_copy_tables;
 pub(crate) use scan::planned_division;
 pub(crate) use scan::{Results, SharedScan};
-#[allow(deprecated)]
-pub use scan::{planned_accumulators, planned_keys};
 pub(crate) use sequencer::SEQUENCER_PREFIX;
 pub use sequencer::is_sequencer;
 pub(crate) use tick::{Flow, SharedTick};

@@ -140,7 +140,7 @@ impl Finder<'_> {
         let input = Some(&self.streams[self.inputs(id)[0].index()]).filter(|input| input.shape == Shape::Collection)?;
         let in_step = || {
             let reader = self.lineage.subset().over(&input.element);
-            reader.why_not_shared_by(init.text(), step.text(), &self.frequent_forms(id))
+            reader.why_not_shared(init.text(), step.text(), &self.frequent_forms(id))
         };
         match self.lineage.shared_keys(init, step, &input.element) {
             Some(_) if matches!(obstacle, Obstacle::Reversed | Obstacle::MixedOperand) => in_step().or(plain),

@@ -11,7 +11,7 @@ use egg::Id;
 use std::ops::Deref;
 use std::rc::Rc;
 use suki_ir::{Closure, Fact, Kind, Op, OperatorId, Order, Program, Shape, Span, Stream};
-use suki_subset::{Accumulator, Gathering, Passed, Sharing, Value};
+use suki_subset::{Gathering, Passed, Sharing, Value};
 
 /// A `scan` whose partitions can share a part of its state.
 #[derive(Clone, Debug)]
@@ -63,19 +63,6 @@ pub(crate) fn planned_division<'a>(
     lineage: &'a Memo,
 ) -> Option<(Sharing<'a>, Rc<Entries>)> {
     division((plan, streams, lineage), scan, &lineage.subset().planned_events(plan, streams, scan))
-}
-
-/// Returns the keys and the partitioned tables of a `scan` that `plan` runs behind a barrier.
-#[deprecated(since = "0.1.6", note = "use `suki_rewrites::layouts`, which also reads plans with locks")]
-pub fn planned_keys(plan: &Program, streams: &[Stream], scan: OperatorId, lineage: &Memo) -> Option<Rc<Entries>> {
-    Some(planned_division(plan, streams, scan, lineage)?.1)
-}
-
-/// Lists the accumulators of a `scan` that `plan` runs behind a barrier.
-#[deprecated(since = "0.1.6", note = "use `suki_rewrites::layouts`, which also reads plans with locks")]
-pub fn planned_accumulators(plan: &Program, streams: &[Stream], scan: OperatorId, lineage: &Memo) -> Vec<Accumulator> {
-    let found = planned_division(plan, streams, scan, lineage);
-    found.map_or(Vec::new(), |(sharing, _)| sharing.accumulators().to_vec())
 }
 
 /// Returns whether the fault domain of a `scan` declares keys that spread unevenly, and a plan may avoid them by copying all tables.
@@ -234,7 +221,7 @@ impl SharedScan {
     }
 
     /// Returns whether its plans need code beyond the program's closures, to filter events or to merge partial values.
-    pub fn needs_new_code(&self) -> bool {
+    pub(crate) fn needs_new_code(&self) -> bool {
         self.accumulates || !matches!(self.results, Results::Own | Results::Muted(None))
     }
 }

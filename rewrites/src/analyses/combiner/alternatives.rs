@@ -6,7 +6,7 @@
 
 use super::{Combiner, Finder, PartialRates, Rewritten, Scope, insert};
 use crate::analyses::delivery::Restricted;
-use crate::analyses::encode::encode_with;
+use crate::analyses::encode::{Encoding, encode};
 use crate::analyses::senders::{has_sender_order, sender_keys};
 use crate::analyses::siblings::has_merged_siblings;
 use crate::analyses::space::{Choice, Selection, Site, Space};
@@ -81,7 +81,7 @@ impl Combiners {
         let distinct = found.iter().enumerate().filter(|(position, it)| !found[..*position].contains(it));
         let all = distinct.filter_map(|(_, combiner)| {
             let Rewritten { program, exits, .. } = insert(source, streams, std::slice::from_ref(combiner), rates)?;
-            let written = encode_with(&program, &suki_ir::infer(&program).0, conditions);
+            let written = encode(&program, &suki_ir::infer(&program).0, Encoding { conditions, ..Encoding::default() });
             let (partials, consumers, ordered) = Default::default();
             let (combiner, rates, is_needed) = (combiner.clone(), rates(combiner), written.is_needed(exits[0]));
             is_needed.then_some(Alternative { combiner, rates, written, exits, partials, consumers, ordered })
@@ -117,7 +117,6 @@ impl Alternative {
     }
 
     /// Lists the class of the results of each tick, with the operators of [`Self::program`] that compute them.
-    #[doc(hidden)]
     pub fn ticks(&self, source: &Program) -> Vec<(Id, Vec<OperatorId>)> {
         let tick = |(exit, inputs): (&OperatorId, Vec<OperatorId>)| {
             let before = |id| {
@@ -137,7 +136,7 @@ impl Alternative {
     }
 
     /// Returns the operator of [`Self::program`] that a consumer reads in place of the source's `stream`.
-    pub fn in_place_of(&self, source: &Program, stream: OperatorId) -> Option<OperatorId> {
+    pub(crate) fn in_place_of(&self, source: &Program, stream: OperatorId) -> Option<OperatorId> {
         let is_consumer = |id: &&OperatorId| {
             matches!(source.operator(**id).op, Op::Batch(_)) || self.combiner.aggregates.contains_key(id)
         };
@@ -338,7 +337,8 @@ impl Encoded {
             let all = it.partials().map(|(id, class)| (class, id)).chain(it.consumers.iter().copied()).chain(merging);
             operators.extend(all.map(|(class, id)| (class, shifted(id))));
         }
-        let encoded = encode_with(&rewritten.program, &suki_ir::infer(&rewritten.program).0, self.conditions);
+        let encoding = Encoding { conditions: self.conditions, ..Encoding::default() };
+        let encoded = encode(&rewritten.program, &suki_ir::infer(&rewritten.program).0, encoding);
         Rewriting { rewritten, numbers: numbers.to_vec(), combiners, inputs, encoded, operators }
     }
 

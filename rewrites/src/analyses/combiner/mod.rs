@@ -108,15 +108,13 @@ pub fn find(program: &Program, streams: &[Stream], scope: Scope<'_>) -> Vec<Comb
 }
 
 /// Returns the places that [`find`] would if only `conditions` were in force.
-pub fn find_with(program: &Program, streams: &[Stream], scope: Scope<'_>, conditions: Conditions) -> Vec<Combiner> {
+pub(crate) fn find_with(
+    program: &Program,
+    streams: &[Stream],
+    scope: Scope<'_>,
+    conditions: Conditions,
+) -> Vec<Combiner> {
     Finder::new(program, streams, scope).find(conditions)
-}
-
-/// Returns `combiners`, with each moved before the `send` that it follows if that is allowed.
-#[deprecated(since = "0.1.5", note = "`Combiners` offers each combiner both at its receiver and at its sender")]
-pub fn at_senders(program: &Program, streams: &[Stream], scope: Scope<'_>, combiners: &[Combiner]) -> Vec<Combiner> {
-    let finder = Finder::new(program, streams, scope);
-    combiners.iter().map(|combiner| finder.at_sender(combiner.clone()).unwrap_or_else(|| combiner.clone())).collect()
 }
 
 /// Turns a certificate for the result of [`insert`] into one for `source`.

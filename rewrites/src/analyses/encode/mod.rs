@@ -31,6 +31,29 @@ use suki_ir::delivery::Delivery;
 use suki_ir::state::named_states;
 use suki_ir::{Kind, OperatorId, Program, Stream};
 
+/// The options of [`encode`].
+pub struct Encoding {
+    /// The conditions that are in force. Advice lifts one to predict its cost, and tests do so to show why it is needed.
+    pub conditions: Conditions,
+    /// The combiners that plans may use, which were found in the program.
+    pub combiners: Combiners,
+    /// The names that the source gives to the states, if the program was derived from another.
+    pub state_names: Option<BTreeMap<OperatorId, String>>,
+    /// Whether plans must not merge two states.
+    pub separates_states: bool,
+}
+
+impl Default for Encoding {
+    fn default() -> Self {
+        Encoding {
+            conditions: Conditions::all(),
+            combiners: Combiners::default(),
+            state_names: None,
+            separates_states: false,
+        }
+    }
+}
+
 /// Encodes `program`, whose `streams` are those that [`suki_ir::infer`] found without errors.
 ///
 /// ```
@@ -43,41 +66,16 @@ use suki_ir::{Kind, OperatorId, Program, Stream};
 ///     "#,
 /// );
 /// let (streams, _) = suki_ir::infer(&program);
-/// let encoded = suki_rewrites::encode(&program, &streams);
+/// let encoded = suki_rewrites::encode(&program, &streams, Default::default());
 /// assert_eq!(encoded.sinks.len(), 1);
 /// // input, hop, sink
 /// assert_eq!(encoded.graph.number_of_classes(), 3);
 /// ```
-pub fn encode(program: &Program, streams: &[Stream]) -> Encoded {
-    encode_with(program, streams, Conditions::all())
-}
-
-/// Encodes a program with only `conditions` in force. Tests use this to show why each condition is needed.
-pub fn encode_with(program: &Program, streams: &[Stream], conditions: Conditions) -> Encoded {
-    encode_with_combiners(program, streams, conditions, Combiners::default())
-}
-
-/// Encodes a program whose plans may use `combiners`, which were found in it.
-pub fn encode_with_combiners(
-    program: &Program,
-    streams: &[Stream],
-    conditions: Conditions,
-    combiners: Combiners,
-) -> Encoded {
-    encode_with_states(program, streams, conditions, combiners, (named_states(program, streams), false))
-}
-
-/// Encodes a program whose states have the `names` that its source gives them. If it `separates` them, no plan merges two states.
-#[doc(hidden)]
-pub fn encode_with_states(
-    program: &Program,
-    streams: &[Stream],
-    conditions: Conditions,
-    combiners: Combiners,
-    (names, separates): (BTreeMap<OperatorId, String>, bool),
-) -> Encoded {
+pub fn encode(program: &Program, streams: &[Stream], encoding: Encoding) -> Encoded {
+    let Encoding { conditions, combiners, state_names, separates_states } = encoding;
+    let names = state_names.unwrap_or_else(|| named_states(program, streams));
     let mut distinct = combiners.merging();
-    distinct.extend(names.keys().filter(|_| separates));
+    distinct.extend(names.keys().filter(|_| separates_states));
     let vocabulary = Vocabulary::of(program);
     let constraints = constraints::constraints(program, &vocabulary, conditions);
     let is_inside = suki_ir::scope::interior(program, streams);

@@ -88,12 +88,6 @@ impl Space<'_> {
         })
     }
 
-    /// Returns the locations at which some choice has a helper.
-    pub fn candidates_for_helpers(&self) -> BTreeSet<LocationId> {
-        let all: BTreeSet<LocationId> = self.source.location_ids().collect();
-        [false, true].into_iter().flat_map(|sends_late| self.helpers(&self.widest(all.clone(), sends_late))).collect()
-    }
-
     /// Returns the locations that have a helper under `choice`.
     pub fn helpers(&self, choice: &Choice) -> BTreeSet<LocationId> {
         Graph::of(self, choice).helpers()

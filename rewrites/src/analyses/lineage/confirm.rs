@@ -187,7 +187,7 @@ impl Memo {
     }
 
     /// Lists the fields of a scan's results that always copy a key by which it can be partitioned, each with that key.
-    pub fn copied_keys(&self, init: &Closure, step: &Closure, element: &Ty) -> Rc<[(Key, Key)]> {
+    pub(crate) fn copied_keys(&self, init: &Closure, step: &Closure, element: &Ty) -> Rc<[(Key, Key)]> {
         self.confirmed.copies.get(&(init.clone(), step.clone(), element.clone()), || {
             let (reader, entries) = (self.subset().over(element), self.table_keys(init, step, element));
             let results = reader.pushed(init.text(), step.text()).unwrap_or_default();

@@ -53,7 +53,6 @@ pub fn fields(key: &Key) -> Option<Vec<&[String]>> {
 }
 
 /// Returns the field that holds the position, if `key` routes by blocks of positions.
-#[doc(hidden)]
 pub fn position_of(key: &Key) -> Option<Key> {
     if let Key::Closure(key) = key { block_field(key).map(Key::Path) } else { None }
 }

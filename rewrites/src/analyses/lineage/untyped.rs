@@ -69,7 +69,7 @@ pub fn pull_back(key: &Key, stage: &Op) -> Option<Key> {
 
 impl Memo {
     /// Creates a memo that knows only the types that `closures` construct or take apart.
-    pub fn without_items<'a>(closures: impl IntoIterator<Item = &'a Closure>) -> Self {
+    pub(crate) fn without_items<'a>(closures: impl IntoIterator<Item = &'a Closure>) -> Self {
         let mut found = Constructors::default();
         closures.into_iter().filter_map(Closure::parsed).for_each(|closure| found.visit_expr_closure(&closure));
         Self::read(&Program {

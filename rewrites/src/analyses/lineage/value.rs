@@ -106,7 +106,7 @@ impl Value {
     }
 
     /// Returns the key that computes this value, or `None` unless it consists only of fields and tuples.
-    pub fn to_key(&self) -> Option<Key> {
+    pub(crate) fn to_key(&self) -> Option<Key> {
         match self {
             Value::Field(path) => Some(Key::Path(path.clone())),
             Value::Tuple(items) => items.iter().map(Value::to_key).collect::<Option<Vec<_>>>().map(Key::Tuple),

@@ -24,6 +24,7 @@ use suki_ir::{Closure, LocationId, LocationKind, Op, Order, Span, Ty};
 
 pub(crate) const RULE: Rule = Rule {
     name: "combine-early",
+    effect: Some("streams also combined at the sender"),
     strength: Strength::Equal,
     statement: "combine(p(hop(x))) => combine(p(hop(combine(x))))",
     condition: "combine is unique or merge; p only drops the sender's ID, or does nothing (the theorem needs this only \

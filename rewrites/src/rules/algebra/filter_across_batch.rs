@@ -19,6 +19,7 @@ use suki_ir::Op;
 
 pub(crate) const RULE: Rule = Rule {
     name: "filter-across-batch",
+    effect: Some("filters moved before a tick"),
     strength: Strength::Equal,
     statement: "filter_map(f, batch(x)) => batch(filter_map(f, x))",
     condition: "the stream is a sequence or a bag; in a tick without input, the group emits nothing and its state is unchanged",

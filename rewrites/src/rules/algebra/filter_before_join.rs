@@ -15,12 +15,14 @@ use crate::analyses::Encoded;
 use crate::analyses::lineage::Value;
 use crate::analyses::lineage::remaining::look;
 use crate::language::condition::Condition;
-use crate::rules::algebra::{Match, equalities};
+use crate::rules::algebra::Match;
+use crate::rules::algebra::equalities::{self, Patterns, is_closed, is_total, may_bypass, patterns};
 use crate::rules::{Apply, Rule, Strength, algebra};
 use suki_ir::Op;
 
 pub(crate) const RULE: Rule = Rule {
     name: "filter-before-join",
+    effect: Some("filters moved before a join"),
     strength: Strength::Equal,
     statement: "filter(p, join(x, y)) => join(filter(q, x), y), and the same for y",
     condition: "p reads only the key and one side's value, as q does; outside the theorem: p cannot panic, and the join \
@@ -30,7 +32,14 @@ pub(crate) const RULE: Rule = Rule {
     theorem: "filter_before_join",
     conditions: &[Condition::ClosedTypes, Condition::StateIsFreed, Condition::TotalClosures],
     armed_by: &[Sort::Stateless],
-    apply: Apply::Algebra(|encoded, node| equalities::apply("filter-before-join", encoded, node)),
+    apply: Apply::Algebra(|encoded, node| equalities::apply(&PATTERNS, encoded, node)),
+};
+
+static PATTERNS: Patterns = patterns! {
+    "(filter (join ?x ?y))" => "(join (early ?x) ?y)"
+        if is_closed, may_bypass, retains_pairs, is_total, defines_early::<0>;
+    "(filter (join ?x ?y))" => "(join ?x (early ?y))"
+        if is_closed, may_bypass, retains_pairs, is_total, defines_early::<1>;
 };
 
 /// Returns whether the join retains its pairs. If it freed them, the partners of dropped elements would stay forever.

@@ -15,7 +15,8 @@ use crate::analyses::lineage::Value;
 use crate::analyses::lineage::remaining::look_before;
 use crate::analyses::live_fields::{fields, parts_type};
 use crate::limits::{COPIED_DEPTH_MAX, MAPS_PASSED_MAX};
-use crate::rules::algebra::{Match, equalities};
+use crate::rules::algebra::Match;
+use crate::rules::algebra::equalities::{self, Patterns, is_closed, may_bypass, patterns};
 use crate::rules::{Apply, Rule, Strength, algebra};
 use egg::Id;
 use suki_ir::check::{is_determined, stage_type};
@@ -23,6 +24,7 @@ use suki_ir::{Op, Ty};
 
 pub(crate) const RULE: Rule = Rule {
     name: "filter-before-map",
+    effect: Some("filters moved before a map"),
     strength: Strength::Equal,
     statement: "filter(p, map(f, x)) => map(f, filter(p . f, x))",
     condition: "none; outside the theorem: p reads only fields that f copies, and f cannot panic unless the source applies it \
@@ -32,7 +34,12 @@ pub(crate) const RULE: Rule = Rule {
     theorem: "filter_before_map",
     conditions: &[],
     armed_by: &[Sort::Stateless],
-    apply: Apply::Algebra(|encoded, node| equalities::apply("filter-before-map", encoded, node)),
+    apply: Apply::Algebra(|encoded, node| equalities::apply(&PATTERNS, encoded, node)),
+};
+
+static PATTERNS: Patterns = patterns! {
+    "(filter (map ?x))" => "(map (early ?x))"
+        if is_closed, may_bypass, saves_work, defines_early, adds_no_panic;
 };
 
 pub(crate) fn saves_work(encoded: &Encoded, found: &mut Match) -> bool {

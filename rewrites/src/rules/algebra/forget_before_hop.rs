@@ -12,11 +12,13 @@
 use crate::Sort;
 use crate::analyses::Encoded;
 use crate::language::condition::Condition;
-use crate::rules::algebra::{Match, equalities};
+use crate::rules::algebra::Match;
+use crate::rules::algebra::equalities::{self, Patterns, patterns};
 use crate::rules::{Apply, Rule, Strength};
 
 pub(crate) const RULE: Rule = Rule {
     name: "forget-before-hop",
+    effect: Some("order discarded at the sender, since the receiver does not read it"),
     strength: Strength::Equal,
     statement: "forget(hop(x)) => hop(forget(x))",
     condition: "the network operator is a send from a process; x has its order from an arrival_order that nothing else reads, \
@@ -28,7 +30,12 @@ pub(crate) const RULE: Rule = Rule {
     theorem: "forget_before_hop",
     conditions: &[Condition::GapsUnobservable],
     armed_by: &[Sort::Forget],
-    apply: Apply::Algebra(|encoded, node| equalities::apply("forget-before-hop", encoded, node)),
+    apply: Apply::Algebra(|encoded, node| equalities::apply(&PATTERNS, encoded, node)),
+};
+
+static PATTERNS: Patterns = patterns! {
+    "(forget (hop ?x))" => "(hop (forget ?x))"
+        if is_order_unread;
 };
 
 pub(crate) fn is_order_unread(encoded: &Encoded, found: &mut Match) -> bool {

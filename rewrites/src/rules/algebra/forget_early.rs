@@ -12,11 +12,13 @@
 
 use crate::Sort;
 use crate::analyses::Encoded;
-use crate::rules::algebra::{Match, equalities};
+use crate::rules::algebra::Match;
+use crate::rules::algebra::equalities::{self, Patterns, patterns};
 use crate::rules::{Apply, Rule, Strength};
 
 pub(crate) const RULE: Rule = Rule {
     name: "forget-early",
+    effect: Some("order discarded before work that does not need it"),
     strength: Strength::Equal,
     statement: "forget(stateless(p, x)) => stateless(p, forget(x))",
     condition: "none",
@@ -25,7 +27,12 @@ pub(crate) const RULE: Rule = Rule {
     theorem: "forget_early",
     conditions: &[],
     armed_by: &[Sort::Forget],
-    apply: Apply::Algebra(|encoded, node| equalities::apply("forget-early", encoded, node)),
+    apply: Apply::Algebra(|encoded, node| equalities::apply(&PATTERNS, encoded, node)),
+};
+
+static PATTERNS: Patterns = patterns! {
+    "(forget (stage ?x))" => "(stage (forget ?x))"
+        if may_be_computed_twice;
 };
 
 /// Returns whether the stream may be duplicated. No operator changes, but a plan could compute it both with and without its order.

@@ -12,11 +12,13 @@
 
 use crate::Sort;
 use crate::analyses::Encoded;
-use crate::rules::algebra::{Match, equalities};
+use crate::rules::algebra::Match;
+use crate::rules::algebra::equalities::{self, Patterns, is_closed, may_bypass, patterns};
 use crate::rules::{Apply, Rule, Strength, algebra};
 
 pub(crate) const RULE: Rule = Rule {
     name: "fuse-stateless",
+    effect: Some("consecutive stateless operators fused"),
     strength: Strength::Equal,
     statement: "stateless(b, stateless(a, x)) => stateless(a ++ b, x)",
     condition: "none",
@@ -25,7 +27,12 @@ pub(crate) const RULE: Rule = Rule {
     theorem: "fuse_stateless",
     conditions: &[],
     armed_by: &[Sort::Stateless],
-    apply: Apply::Algebra(|encoded, node| equalities::apply("fuse-stateless", encoded, node)),
+    apply: Apply::Algebra(|encoded, node| equalities::apply(&PATTERNS, encoded, node)),
+};
+
+static PATTERNS: Patterns = patterns! {
+    "(stage (earlier ?x))" => "(both ?x)"
+        if is_closed, may_bypass, defines_both;
 };
 
 /// Defines the chain of both stages. Only pairs are fused: longer chains follow from them, and the number of nodes stays linear.

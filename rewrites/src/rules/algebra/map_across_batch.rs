@@ -17,6 +17,7 @@ use suki_ir::Op;
 
 pub(crate) const RULE: Rule = Rule {
     name: "map-across-batch",
+    effect: Some("maps moved before a tick"),
     strength: Strength::Equal,
     statement: "map(f, batch(x)) => batch(map(f, x))",
     condition: "the stream is a sequence or a bag",

@@ -1,7 +1,7 @@
 //! The algebraic rules: equalities between logical terms, which hold wherever the operators run.
 
 pub mod combine_early;
-pub(crate) mod equalities;
+mod equalities;
 pub mod filter_across_batch;
 pub mod filter_before_join;
 pub mod filter_before_map;

@@ -21,6 +21,7 @@ use suki_ir::Op;
 
 pub(crate) const RULE: Rule = Rule {
     name: "project-before-join",
+    effect: Some("unused fields dropped before a join"),
     strength: Strength::Equal,
     statement: "map(f, join(x, y)) => join(map(g, x), map(h, y))",
     condition: "f preserves the key, and keeps the same fields of each side's value as g and h",

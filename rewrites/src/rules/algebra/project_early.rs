@@ -15,7 +15,8 @@ use crate::analyses::facts::Facts;
 use crate::analyses::lineage::Value;
 use crate::analyses::live_fields::parts_type;
 use crate::language::Node;
-use crate::rules::algebra::{Match, equalities};
+use crate::rules::algebra::Match;
+use crate::rules::algebra::equalities::{self, Patterns, is_closed, patterns};
 use crate::rules::{Apply, Rule, Strength, algebra};
 use crate::{Logical, Sort};
 use egg::Id;
@@ -25,6 +26,7 @@ use suki_ir::Op;
 
 pub(crate) const RULE: Rule = Rule {
     name: "project-early",
+    effect: Some("unused fields dropped early"),
     strength: Strength::Equal,
     statement: "stateless(p, x) => stateless(q, map(f, x))",
     condition: "p is f followed by q",
@@ -33,7 +35,12 @@ pub(crate) const RULE: Rule = Rule {
     theorem: "project_early",
     conditions: &[],
     armed_by: &[Sort::Stateless],
-    apply: Apply::Algebra(|encoded, node| equalities::apply("project-early", encoded, node)),
+    apply: Apply::Algebra(|encoded, node| equalities::apply(&PATTERNS, encoded, node)),
+};
+
+static PATTERNS: Patterns = patterns! {
+    "(stages ?x)" => "(rest (keep ?x))"
+        if is_closed, defines_keep_and_rest => annotate("keep");
 };
 
 /// Defines the projection and the remaining stages. It keeps the fields that any reader needs, so that the stream is sent only once.

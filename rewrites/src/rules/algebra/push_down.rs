@@ -14,7 +14,8 @@ use crate::analyses::{Constraints, Encoded};
 use crate::language::condition::Condition;
 use crate::language::{Derived, Node};
 use crate::limits::HOPS_PER_STREAM_MAX;
-use crate::rules::algebra::{Match, equalities};
+use crate::rules::algebra::Match;
+use crate::rules::algebra::equalities::{self, Patterns, is_from_process, is_total, may_bypass, patterns};
 use crate::rules::{Apply, Rule, Strength, algebra};
 use crate::{HopKind, Logical, Sort};
 use egg::Id;
@@ -25,6 +26,7 @@ use suki_ir::{LocationKind, Op, Order};
 
 pub(crate) const RULE: Rule = Rule {
     name: "push-down",
+    effect: Some("stateless work moved to the sender"),
     strength: Strength::Equal,
     statement: "stateless(p, hop(x)) = hop(stateless(p, x))",
     condition: "the sender is a process, the network operator is send or broadcast, every stage emits at most one element \
@@ -46,10 +48,15 @@ pub(crate) const RULE: Rule = Rule {
     apply: Apply::Algebra(apply),
 };
 
+static PATTERNS: Patterns = patterns! {
+    "(stage (hop ?x))" => "(hop (stage ?x))"
+        if is_from_process, may_bypass, may_cross, is_new, keeps_types, is_total, leaves_no_gaps => annotate("stage");
+};
+
 /// Derives the equality from either side. From the right, it adds the left side, and checks the conditions there.
 fn apply(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
     let Some(Logical::Hop { kind, from, .. }) = encoded.logical(node) else {
-        return equalities::apply(RULE.name, encoded, node);
+        return equalities::apply(&PATTERNS, encoded, node);
     };
     if *kind == HopKind::Demux || encoded.program().location(*from).kind != LocationKind::Process {
         return Vec::new();
@@ -58,7 +65,7 @@ fn apply(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
     for stage in algebra::delayable_across(encoded, node) {
         if let Some((_, arrived)) = algebra::send_instead(encoded, node, stage.children[0]) {
             let left = Node { head: stage.head, children: [arrived].into_iter().collect() };
-            derived.extend(equalities::apply(RULE.name, encoded, &left));
+            derived.extend(equalities::apply(&PATTERNS, encoded, &left));
         }
     }
     derived

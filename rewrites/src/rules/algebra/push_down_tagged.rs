@@ -16,7 +16,10 @@ use crate::analyses::lineage::Value;
 use crate::analyses::lineage::remaining::{look, remaining, tagged, unused_name};
 use crate::language::condition::Condition;
 use crate::language::{Derived, Node, Side};
-use crate::rules::algebra::{Match, equalities};
+use crate::rules::algebra::equalities::{
+    self, Patterns, is_closed, is_from_cluster, is_total, is_transparent, may_bypass, patterns,
+};
+use crate::rules::algebra::{Match, inherit_projected};
 use crate::rules::{Apply, Rule, Strength, algebra};
 use crate::{HopKind, Logical, Sort};
 use suki_ir::check::PUBLIC_INPUT;
@@ -24,6 +27,7 @@ use suki_ir::{Closure, LocationKind, Op, Span};
 
 pub(crate) const RULE: Rule = Rule {
     name: "push-down-tagged",
+    effect: Some("stateless work moved to the sending cluster members"),
     strength: Strength::Equal,
     statement: "stateless(p, hop(x)) = hop(stateless(q, x)), optionally without the sender's ID",
     condition: "the sender is a cluster; p applies q to the payload, and keeps or drops the sender's ID; otherwise as for \
@@ -41,9 +45,17 @@ pub(crate) const RULE: Rule = Rule {
     apply: Apply::Algebra(apply),
 };
 
+static PATTERNS: Patterns = patterns! {
+    "(stages (hop ?x))" => "(hop (sent ?x))"
+        if is_from_cluster, is_closed, may_bypass, is_transparent, is_total, defines_sent::<true> => inherit_projected("sent");
+    "(stages (hop ?x))" => "(payload (hop (sent ?x)))"
+        if is_from_cluster, is_closed, may_bypass, is_transparent, is_total, defines_sent::<false>, defines_payload
+        => inherit_projected("sent");
+};
+
 fn apply(encoded: &mut Encoded, node: &Node) -> Vec<Derived> {
     let Some(Logical::Hop { kind, from, .. }) = encoded.logical(node) else {
-        return equalities::apply(RULE.name, encoded, node);
+        return equalities::apply(&PATTERNS, encoded, node);
     };
     if *kind == HopKind::Demux || !matches!(encoded.program().location(*from).kind, LocationKind::Cluster { .. }) {
         return Vec::new();

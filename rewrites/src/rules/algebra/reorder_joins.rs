@@ -23,6 +23,7 @@ use suki_ir::{Op, Ty};
 
 pub(crate) const RULE: Rule = Rule {
     name: "reorder-joins",
+    effect: Some("joins on one key reordered"),
     strength: Strength::Equal,
     statement: "join(join(x, y), z) => map(regroup, join(join(x, z), y)), and the same with the sides of a join swapped",
     condition: "none; outside the theorem: the key is canonical, and no join has a watermark or frees its pairs",

@@ -10,12 +10,14 @@
 //! ```
 
 use crate::analyses::{Encoded, ticks};
-use crate::rules::algebra::{Match, equalities};
+use crate::rules::algebra::Match;
+use crate::rules::algebra::equalities::{self, Patterns, may_bypass, patterns};
 use crate::rules::{Apply, Rule, Strength};
 use crate::{Logical, Sort};
 
 pub(crate) const RULE: Rule = Rule {
     name: "stateless-across-all-ticks",
+    effect: Some("stateless work moved after a tick"),
     strength: Strength::Equal,
     statement: "all_ticks(stateless(p, x)) => stateless(p, all_ticks(x))",
     condition: "none",
@@ -24,7 +26,12 @@ pub(crate) const RULE: Rule = Rule {
     theorem: "stateless_across_all_ticks",
     conditions: &[],
     armed_by: &[Sort::Project],
-    apply: Apply::Algebra(|encoded, node| equalities::apply("stateless-across-all-ticks", encoded, node)),
+    apply: Apply::Algebra(|encoded, node| equalities::apply(&PATTERNS, encoded, node)),
+};
+
+static PATTERNS: Patterns = patterns! {
+    "(all_ticks (in_tick ?x))" => "(outside (all_ticks ?x))"
+        if may_bypass, defines_outside;
 };
 
 /// Defines the operator outside the tick, if it is the next one that may leave.

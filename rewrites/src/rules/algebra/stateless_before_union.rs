@@ -22,6 +22,7 @@ use suki_ir::Order;
 
 pub(crate) const RULE: Rule = Rule {
     name: "stateless-before-union",
+    effect: Some("stateless work moved before a union"),
     strength: Strength::Equal,
     statement: "stateless(p, union(x, y)) = union(stateless(p, x), stateless(p, y))",
     condition: "none; outside the theorem: p, x and y are closed",

@@ -1,7 +1,8 @@
 //! The search that `map-across-batch` and `filter-across-batch` share.
 
+use crate::Logical;
 use crate::analyses::Encoded;
-use crate::language::{Derived, Head, Logical, Node, Side};
+use crate::language::{Derived, Head, Node, Side};
 use crate::rules::algebra;
 use egg::Id;
 use smallvec::smallvec;

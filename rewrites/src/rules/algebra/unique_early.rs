@@ -11,13 +11,15 @@
 
 use crate::analyses::Encoded;
 use crate::language::condition::Condition;
-use crate::rules::algebra::{Match, equalities};
+use crate::rules::algebra::Match;
+use crate::rules::algebra::equalities::{self, Patterns, may_bypass, patterns};
 use crate::rules::{Apply, Rule, Strength};
 use crate::{HopKind, Logical, Sort};
 use suki_ir::{LocationKind, Order};
 
 pub(crate) const RULE: Rule = Rule {
     name: "unique-early",
+    effect: Some("deduplication moved to the sender"),
     strength: Strength::Equal,
     statement: "unique(hop(x)) => hop(unique(x))",
     condition: "the network operator is send or broadcast, not from clients, and neither end recovers; outside the \
@@ -27,7 +29,12 @@ pub(crate) const RULE: Rule = Rule {
     theorem: "unique_early",
     conditions: &[Condition::TransparentTypes],
     armed_by: &[Sort::Keyed],
-    apply: Apply::Algebra(|encoded, node| equalities::apply("unique-early", encoded, node)),
+    apply: Apply::Algebra(|encoded, node| equalities::apply(&PATTERNS, encoded, node)),
+};
+
+static PATTERNS: Patterns = patterns! {
+    "(unique (hop ?x))" => "(hop (unique ?x))"
+        if may_bypass, may_have_duplicates, has_same_duplicates_at_sender;
 };
 
 pub(crate) fn may_have_duplicates(encoded: &Encoded, found: &mut Match) -> bool {

@@ -24,6 +24,7 @@ use suki_ir::Op;
 
 pub(crate) const RULE: Rule = Rule {
     name: "unique-elimination",
+    effect: Some("redundant deduplication removed"),
     strength: Strength::Equal,
     statement: "unique(x) => x",
     condition: "a key of the elements has no duplicates; outside the theorem: a key ends at a channel from a location that recovers, \

@@ -21,6 +21,7 @@ use crate::rules::{Apply, Rule, Strength};
 
 pub(crate) const RULE: Rule = Rule {
     name: crate::language::DECOUPLE,
+    effect: Some("streams moved to a helper"),
     strength: Strength::Equal,
     statement: "at(helper of A, one, x) => the channel from at(L, d, x), L in A's fault domain; or the network operator, \
          redirected there",

@@ -23,6 +23,7 @@ use suki_ir::{LocationId, LocationKind, Order};
 
 pub(crate) const RULE: Rule = Rule {
     name: crate::language::ENTER,
+    effect: Some("messages between locations, unchanged"),
     strength: Strength::Equal,
     statement: "at(root of B, one, hop(x)) => the channel from at(L, d, x), L in the sender's fault domain",
     condition: "an ordered stream, or each of its keys, is sent by one instance",

@@ -20,6 +20,7 @@ use suki_ir::connectors::writes_to_program;
 
 pub(crate) const RULE: Rule = Rule {
     name: "implement-inspect",
+    effect: None,
     strength: Strength::Equal,
     statement: "at(L, d, inspect(x)) => inspect at L of at(L, d, x)",
     condition: "d is not replicated; ready runs at the root process; outside the theorem: a sink that is a program is not \

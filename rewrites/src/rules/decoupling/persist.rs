@@ -20,6 +20,7 @@ use suki_ir::Op;
 
 pub(crate) const RULE: Rule = Rule {
     name: "implement-persist",
+    effect: None,
     strength: Strength::Equal,
     statement: "at(L, d, persist_to(x)) => persist_to at L of at(L, d, x)",
     condition: "d is not replicated; a location that recovers writes at its root process, or according to split-log",

@@ -21,6 +21,7 @@ use suki_ir::Kind;
 
 pub(crate) const RULE: Rule = Rule {
     name: "implement-region",
+    effect: None,
     strength: Strength::Equal,
     statement: "at(L, one, region(body, x, ..)) => region(body) at L of at(L, one, x), ..",
     condition: "the whole tick group and its oracles are in one instance",

@@ -21,6 +21,7 @@ use suki_ir::LocationKind;
 
 pub(crate) const RULE: Rule = Rule {
     name: "implement-sink",
+    effect: None,
     strength: Strength::Equal,
     statement: "output(x) => output at L of at(L, d, x)",
     condition: "L is in the fault domain of x; an ordered output is sent by one instance, or by one per key or client",

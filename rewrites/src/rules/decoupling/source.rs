@@ -20,6 +20,7 @@ use crate::{Logical, Role, Sort};
 
 pub(crate) const RULE: Rule = Rule {
     name: "implement-source",
+    effect: None,
     strength: Strength::Equal,
     statement: "at(root, source) => source at root",
     condition: "the source runs at its root process",

@@ -15,6 +15,7 @@ use suki_ir::handler_part::SplitRule;
 
 pub(crate) const RULE: Rule = Rule {
     name: SplitRule::Counter.name(),
+    effect: Some("handlers whose counter runs in front of its tables"),
     strength: Strength::Refines,
     statement: "scan(arrival_order(union(x, y))) => scan(arrival_order(union(entries of scan(arrival_order(x)), y)))",
     condition: "steps for x use the tables only to insert at a new number, and no step for y accesses a number whose entry is in \

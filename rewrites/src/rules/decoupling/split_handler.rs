@@ -14,6 +14,7 @@ use suki_ir::handler_part::SplitRule;
 
 pub(crate) const RULE: Rule = Rule {
     name: SplitRule::Independent.name(),
+    effect: Some("handlers divided into two scans that share no changed field"),
     strength: Strength::Refines,
     statement: "scan(arrival_order(union(x, y))) => union(scan(arrival_order(x)), scan(arrival_order(y)))",
     condition: "no step for x uses a field that a step for y changes, or the reverse; outside the theorem: the events have no \

@@ -17,6 +17,7 @@ use suki_ir::handler_part::SplitRule;
 
 pub(crate) const RULE: Rule = Rule {
     name: SplitRule::Copies.name(),
+    effect: Some("handlers divided into two scans, one with a copy of some fields"),
     strength: Strength::Refines,
     statement: "scan(arrival_order(union(x, y))) => union(hold(f), scan(arrival_order(union(copies of f, y)))) for f = scan(arrival_order(x))",
     condition: "no step for x uses a field that a step for y changes; outside the theorem: otherwise as for split-handler",

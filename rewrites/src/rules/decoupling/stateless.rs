@@ -20,6 +20,7 @@ use suki_ir::Order;
 
 pub(crate) const RULE: Rule = Rule {
     name: "implement-stateless",
+    effect: None,
     strength: Strength::Equal,
     statement: "at(L, d, stateless(p, x)) => stateless(p) at L of at(L, d', x)",
     condition: "d' is d; if d hashes the key k, d' hashes k pulled back through the closures; a feedback variable is \

@@ -18,6 +18,7 @@ use crate::{Logical, Sort};
 
 pub(crate) const RULE: Rule = Rule {
     name: "implement-union",
+    effect: None,
     strength: Strength::Equal,
     statement: "at(L, d, union(x, ..)) => union at L of at(L, d, x), ..",
     condition: "all inputs have the same distribution; replicated inputs are never mixed with others",

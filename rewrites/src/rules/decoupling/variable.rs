@@ -20,6 +20,7 @@ use crate::{Distribution, Logical, Sort};
 
 pub(crate) const RULE: Rule = Rule {
     name: "refer",
+    effect: Some("feedback read where it is defined"),
     strength: Strength::Equal,
     statement: "at(L, d, variable c) => the stream that the definition of c yields at (L, d)",
     condition: "the definition is required at the same place; it is a network operator, which buffers; a lossy one \

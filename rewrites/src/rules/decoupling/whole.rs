@@ -20,6 +20,7 @@ use crate::{Distribution, Logical, Role, Sort};
 
 pub(crate) const RULE: Rule = Rule {
     name: "implement-whole",
+    effect: None,
     strength: Strength::Equal,
     statement: "at(L, one, whole(x, ..)) => whole at L of at(L, one, x), ..",
     condition: "one instance",

@@ -23,6 +23,7 @@ use suki_ir::{LocationId, LocationKind};
 
 pub(crate) const RULE: Rule = Rule {
     name: FUSE,
+    effect: Some("groups of locations fused into one process each"),
     strength: Strength::Equal,
     statement: "hop from A to B => a queue in the process that A and B share",
     condition: "the author allows it with `colocate` or `--colocate`, and no `separate` forbids it; A and B crash \

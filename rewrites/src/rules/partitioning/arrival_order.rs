@@ -21,6 +21,7 @@ use crate::{Distribution, Logical, Sort};
 
 pub(crate) const RULE: Rule = Rule {
     name: "implement-arrival-order",
+    effect: None,
     strength: Strength::Equal,
     statement: "at(L, d, arrival_order(w, x)) => arrival_order(w) at L of at(L, d, x)",
     condition: "d is one instance; or d hashes a canonical key, which is a function of the stream's own key if it has one",

@@ -26,6 +26,7 @@ use egg::Id;
 
 pub(crate) const RULE: Rule = Rule {
     name: NAME,
+    effect: Some("aggregates that merge partial results instead of elements"),
     strength: Strength::Refines,
     statement: "aggregate(x) => merge(all_ticks(aggregate(batch(x))))",
     condition: "x is unordered or a watermark; the aggregate is count, max, min, an associative reduce, or a fold whose results \

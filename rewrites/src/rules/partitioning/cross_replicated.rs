@@ -19,6 +19,7 @@ use suki_ir::Op;
 
 pub(crate) const RULE: Rule = Rule {
     name: "implement-cross-replicated",
+    effect: None,
     strength: Strength::Equal,
     statement: "at(L, any, cross_product(x, y)) => cross_product at L of at(L, any, x), at(L, replicated, y)",
     condition: "one side is partitioned",

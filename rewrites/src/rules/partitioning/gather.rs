@@ -20,6 +20,7 @@ use suki_ir::LocationKind;
 
 pub(crate) const RULE: Rule = Rule {
     name: crate::language::GATHER,
+    effect: Some("streams gathered from partitions"),
     strength: Strength::Equal,
     statement: "at(root, one, x) => the channels from at(helper, d, x)",
     condition: "the stream is unordered or comes from one instance; it is not replicated",

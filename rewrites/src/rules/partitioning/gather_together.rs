@@ -22,6 +22,7 @@ use suki_ir::Order;
 
 pub(crate) const RULE: Rule = Rule {
     name: GATHER_TOGETHER,
+    effect: Some("operators that gather the results of one element in one message"),
     strength: Strength::Refines,
     statement: "at(L, one, x) => flatten of the channels from a list of each batch of at(helpers, d, x)",
     condition: "as for gather; outside the theorem: all results of one element arise at one partition, and reach their reader only \

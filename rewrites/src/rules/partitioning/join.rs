@@ -23,6 +23,7 @@ use suki_ir::Op;
 
 pub(crate) const RULE: Rule = Rule {
     name: "implement-join",
+    effect: None,
     strength: Strength::Equal,
     statement: "at(L, hash k, join(x, y)) => join at L of at(L, hash k, x), at(L, hash k, y)",
     condition: "k is a function of the join key, the same on both sides; equal join keys agree on it; a \

@@ -21,6 +21,7 @@ use suki_ir::Op;
 
 pub(crate) const RULE: Rule = Rule {
     name: "implement-join-replicated",
+    effect: None,
     strength: Strength::Equal,
     statement: "at(L, any, join(x, y)) => join at L of at(L, any, x), at(L, replicated, y)",
     condition: "one side is partitioned; outside the theorem: the join does not free its pairs",

@@ -21,6 +21,7 @@ use crate::{Distribution, Logical, Sort};
 
 pub(crate) const RULE: Rule = Rule {
     name: LOCK_KEYS,
+    effect: Some("locks for steps with several keys"),
     strength: Strength::Refines,
     statement: "at(helpers, any, scan(arrival_order(x))) => scan with locks at the helpers of at(helpers, hash k, x)",
     condition: "the state consists of tables, and the element lists the keys of all entries that its step may access; x has no \

@@ -23,6 +23,7 @@ use suki_ir::Op;
 
 pub(crate) const RULE: Rule = Rule {
     name: "split-merge",
+    effect: Some("lattice merges partitioned: each instance merges its share"),
     strength: Strength::Refines,
     statement: "at(helpers, any, merge(x)) => merge at each partition of at(helpers, any, x)",
     condition: "the result takes a single path without a cycle to an output that is observed as a lattice, through reliable \

@@ -20,6 +20,7 @@ use crate::{Distribution, Logical, Sort};
 
 pub(crate) const RULE: Rule = Rule {
     name: ORDER_BY_KEY,
+    effect: Some("results that partitions send in the order of each key"),
     strength: Strength::Refines,
     statement: "at(helpers, any, ordered_by(k, scan(x))) => ordered_by(k) at the helpers of at(helpers, any, scan(x))",
     condition: "k of a result determines the key by which the scan is partitioned; the results stay at their partition",

@@ -22,6 +22,7 @@ use suki_ir::Order;
 
 pub(crate) const RULE: Rule = Rule {
     name: crate::language::PARTITION,
+    effect: Some("streams partitioned by a key"),
     strength: Strength::Equal,
     statement: "at(helpers of A, hash k, x) => the channels from at(L, d, x), each element to the partition of its k",
     condition: "as for decouple; k is readable and canonical; a sequence comes from one instance; a per-key order is \

@@ -24,6 +24,7 @@ use suki_ir::projection::ANY_KEY;
 
 pub(crate) const RULE: Rule = Rule {
     name: PARTITION_TOGETHER,
+    effect: Some("operators that send the results of one element in one message for each key"),
     strength: Strength::Refines,
     statement: "at(helpers, hash k, x) => flatten of the channels from a list for each k of each batch of at(L, d, x)",
     condition: "as for partition; outside the theorem: all results of one element arise at one instance, and reach their readers \

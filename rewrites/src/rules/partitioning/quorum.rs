@@ -26,6 +26,7 @@ use suki_ir::{Closure, Op};
 
 pub(crate) const RULE: Rule = Rule {
     name: "implement-quorum",
+    effect: None,
     strength: Strength::Equal,
     statement: "at(L, hash k, quorum(g, n, x)) => quorum(g, n) at L of at(L, hash (k . g), x)",
     condition: "the distribution is a function of the quorum key, by its fields or by a functional dependency; the \

@@ -18,6 +18,7 @@ use crate::{Distribution, Logical, Sort};
 
 pub(crate) const RULE: Rule = Rule {
     name: "split-log",
+    effect: Some("logs partitioned by key: each instance writes and recovers its own"),
     strength: Strength::Refines,
     statement: "at(helpers, hash k, recover(l)) => each partition recovers its own log l",
     condition: "the same helpers write l, partitioned by the same k; no other location observes its order; recovered \

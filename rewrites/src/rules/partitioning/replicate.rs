@@ -19,6 +19,7 @@ use crate::rules::{Apply, Rule, Strength};
 
 pub(crate) const RULE: Rule = Rule {
     name: "replicate",
+    effect: Some("streams replicated to every partition"),
     strength: Strength::Equal,
     statement: "at(helpers, replicated, x) => a channel to each partition from at(L, one, x)",
     condition: "x is deterministic given its oracles, which do not move",

@@ -20,6 +20,7 @@ use suki_ir::Shape;
 
 pub(crate) const RULE: Rule = Rule {
     name: "implement-running",
+    effect: None,
     strength: Strength::Equal,
     statement: "at(L, hash k, fold(x)) => fold at L of at(L, hash k, x)",
     condition: "there is one value per key; k is a function of that key, on which equal keys agree",

@@ -26,6 +26,7 @@ use suki_ir::Op;
 
 pub(crate) const RULE: Rule = Rule {
     name: "implement-scan",
+    effect: None,
     strength: Strength::Equal,
     statement: "at(L, d, scan(x)) => scan at L of at(L, d, x)",
     condition: "d is one instance; or the stream is keyed and d hashes a function of its key on which equal keys agree; or the \

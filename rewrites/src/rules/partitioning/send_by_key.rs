@@ -27,6 +27,7 @@ use suki_ir::{LocationKind, Order};
 
 pub(crate) const RULE: Rule = Rule {
     name: SEND_BY_KEY,
+    effect: Some("sequences sent between partitions with the same key"),
     strength: Strength::Refines,
     statement: "at(helpers of B, hash k, hop(x)) => the channels from at(helpers of A, hash k, x), interleaved",
     condition: "x is a sequence, and both helpers have several partitions; if A is a process, x is sent as forget-before-hop requires",

@@ -26,6 +26,7 @@ use suki_ir::OperatorId;
 
 pub(crate) const RULE: Rule = Rule {
     name: NAME,
+    effect: Some("operators partitioned behind a barrier, with a copy of the shared state"),
     strength: Strength::Refines,
     statement: "step(frequent, rare) => hold(step at each partition of (at(L, d, frequent), at(L, replicated, rare)))",
     condition: "frequent events only read the shared state, access the entries of one key, and add to accumulators; rare events have \

@@ -21,6 +21,7 @@ use egg::Id;
 
 pub(crate) const RULE: Rule = Rule {
     name: "split-by-key",
+    effect: Some("ticks partitioned by the key of their state"),
     strength: Strength::Refines,
     statement: "tick t => tick t[k]",
     condition: "the group is stutter invariant for each key; each of its folds is per key; no other location observes the \

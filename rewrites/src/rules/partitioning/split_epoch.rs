@@ -24,6 +24,7 @@ use suki_ir::{Op, OperatorId, Shape};
 
 pub(crate) const RULE: Rule = Rule {
     name: NAME,
+    effect: Some("operators of an epoch that run at every partition"),
     strength: Strength::Equal,
     statement: "op(x, ..) in an epoch => the union of op over the partitions of x, ..",
     condition: "op is stateless, union, sort or cross_singleton with number(), carries elements to later times, or enters or \
@@ -103,7 +104,7 @@ impl<'a> Request<'a> {
     }
 
     /// Offers to write the rows that the partitions format.
-    pub fn formatted_rows(self) -> Vec<Offer> {
+    pub(crate) fn formatted_rows(self) -> Vec<Offer> {
         Vec::from_iter(self.space.allowed[self.id.index()].can_format.then(|| self.on_partitioned_input()))
     }
 

@@ -18,6 +18,7 @@ use crate::rules::{Apply, Rule};
 
 pub(crate) const RULE: Rule = Rule {
     name: FILE_NAME,
+    effect: Some("files whose rows the partitions parse or format"),
     statement: "a file => the concatenation of its blocks, whichever partitions parse or format them",
     condition: "a block ends with a row; one watermark gets the times of all blocks in order; ordered rows are collected \
                 in the order in which they were dealt; outside the theorem: an input only feeds the epochs of a finite program",

@@ -20,6 +20,7 @@ use crate::{Distribution, Logical, Sort};
 
 pub(crate) const RULE: Rule = Rule {
     name: "split-stateless-tick",
+    effect: Some("ticks that aggregate a batch run at every partition"),
     strength: Strength::Refines,
     statement: "one tick of x => a tick at each partition of at(L, any, x)",
     condition: "the group has one batch or is a combiner, keeps nothing from tick to tick, and its input and outputs are unordered",

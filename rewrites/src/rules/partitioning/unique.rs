@@ -22,6 +22,7 @@ use suki_ir::Op;
 
 pub(crate) const RULE: Rule = Rule {
     name: "implement-unique",
+    effect: None,
     strength: Strength::Equal,
     statement: "at(L, hash k, unique(x)) => unique at L of at(L, hash k, x)",
     condition: "k is a canonical key of the element",

@@ -22,6 +22,7 @@ use suki_ir::Order;
 
 pub(crate) const RULE: Rule = Rule {
     name: "widen",
+    effect: Some("existing partitioning reused"),
     strength: Strength::Equal,
     statement: "at(helpers, any, x) => at(helpers, hash k, x)",
     condition: "none",

@@ -12,7 +12,6 @@ fn path(data: &Path, process: &str) -> PathBuf {
 }
 
 /// Writes the file. It is not synced, because each start writes it again.
-#[doc(hidden)]
 pub fn publish(data: &Path, process: &str, address: &Address) -> io::Result<()> {
     let address = match address {
         Address::Unix(socket) => Address::Unix(std::path::absolute(socket)?),

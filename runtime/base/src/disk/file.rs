@@ -124,7 +124,6 @@ impl File {
     }
 
     /// Returns the system's file, unless this one is simulated.
-    #[doc(hidden)]
     pub fn real(&self) -> Option<&fs::File> {
         dispatch!(self, _file => Some(_file), None)
     }

@@ -168,7 +168,7 @@ impl SimulatedDisk {
         self.state().stalled_syncs
     }
 
-    #[doc(hidden)]
+    /// Returns the simulated disk that this thread uses, if it has one.
     pub fn current() -> Option<SimulatedDisk> {
         // Sinks finish their files in the destructors of other thread-local values.
         CURRENT.try_with(|current| current.borrow().clone()).ok().flatten()

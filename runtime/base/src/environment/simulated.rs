@@ -10,6 +10,7 @@ use tokio::task::{JoinHandle, LocalSet};
 use tokio::time::{Instant, Sleep, sleep_until};
 
 thread_local! {
+    /// The machine whose process is running on this thread.
     pub static CURRENT: RefCell<Option<Rc<Machine>>> = const { RefCell::new(None) };
 }
 
@@ -69,6 +70,7 @@ pub struct World {
 }
 
 impl World {
+    /// Creates a world whose wall clock begins at `start_ms`. `below` draws its random numbers.
     pub fn new(start_ms: u64, below: Box<dyn FnMut(u64) -> u64>, tracing: Tracing, tasks: Weak<LocalSet>) -> World {
         let (conditions, steps, lines, fired, panic, attention, machines) = Default::default();
         let (origin, below) = (Instant::now(), RefCell::new(below));
@@ -90,10 +92,12 @@ impl World {
         self.below.borrow_mut()(bound)
     }
 
+    /// Converts a time of the simulation to an instant of its runtime.
     pub fn instant(&self, at_ms: u64) -> Instant {
         self.origin + Duration::from_millis(at_ms)
     }
 
+    /// Waits until a time of the simulation.
     pub fn sleep_until(&self, at_ms: u64) -> Sleep {
         sleep_until(self.instant(at_ms))
     }
@@ -196,6 +200,7 @@ impl Machine {
         });
     }
 
+    /// Records that a timer has fired.
     pub fn fire(&self, timer: &'static str) {
         self.world.fired.borrow_mut().insert(timer);
         self.trace_detail("fires", || timer.into());

@@ -32,6 +32,7 @@ impl Segment {
         Segment(Arc::new(frames.drain(..).as_slice().to_vec()))
     }
 
+    /// Returns the contents of the segment.
     pub fn bytes(&self) -> &[u8] {
         &self.0
     }

@@ -78,18 +78,15 @@ impl SectionHeader {
 
     /// The mark of data whose plan may have changed states without listing them, as in 0.1.5 and earlier. The command line drops it like
     /// a stream if the old program has run as written.
-    #[doc(hidden)]
     pub const UNLISTED: &str = "(unlisted)";
 
     /// The mark that the command line passes like [`Self::UNLISTED`] if the stored plan shows that the program has been edited.
-    #[doc(hidden)]
     pub const EDITED: &str = "(edited)";
 
     /// The `op` of a discarded field in the report of a migration.
     pub const FIELD: &str = "field";
 
     /// That of something that is no stream.
-    #[doc(hidden)]
     pub fn plain(name: &str) -> Self {
         SectionHeader { name: name.into(), ..SectionHeader::default() }
     }
@@ -107,7 +104,6 @@ impl SectionHeader {
     }
 
     /// Whether it belongs to an operator.
-    #[doc(hidden)]
     pub fn is_stream(&self) -> bool {
         !self.op.is_empty()
     }

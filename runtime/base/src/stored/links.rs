@@ -10,9 +10,11 @@ use serde::{Deserialize, Serialize};
 pub struct Links {
     /// By their position in the plan.
     pub peers: Vec<PeerLink>,
+    /// The sessions with clients.
     pub clients: Vec<ClientLink>,
     /// Frames from this process to itself.
     pub own: Vec<u8>,
+    /// Whether the last turn has asked for another.
     pub again: bool,
     /// The identity of the first client, and whether there were others.
     pub identities: (Option<u64>, bool),
@@ -50,11 +52,17 @@ impl Links {
 /// The session with a peer.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct PeerLink {
+    /// The incarnation of the peer, once it has connected.
     pub met: Option<u64>,
+    /// The position up to which frames have arrived.
     pub received: u64,
+    /// The pieces of a message that has not arrived in full.
     pub pieces: Pieces,
+    /// The frames that the peer has not acknowledged.
     pub sent: Sent,
+    /// Whether lossy messages to the peer are dropped in the current turn.
     pub drops_lossy: Option<bool>,
+    /// Whether the peer has been declared failed.
     pub is_failed: bool,
 }
 
@@ -88,9 +96,14 @@ impl PeerLink {
 /// The session of one client.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ClientLink {
+    /// The external location of the client.
     pub role: u16,
+    /// The ID of the client.
     pub client: ClientId,
+    /// The incarnation of the client that owns the session.
     pub incarnation: u64,
+    /// The position up to which frames have arrived.
     pub received: u64,
+    /// The frames that the client has not acknowledged.
     pub sent: Sent,
 }

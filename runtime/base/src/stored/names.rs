@@ -10,15 +10,18 @@ pub struct Names {
     pub places: Vec<String>,
     /// All locations but those of clients.
     pub roles: Vec<Role>,
+    /// The names of the logs.
     pub logs: Vec<String>,
 }
 
 /// A location.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Role {
+    /// The name of the location in the plan.
     pub name: String,
     /// The location that it helps; itself if it is no helper.
     pub home: String,
+    /// The number of its members.
     pub members: u32,
     /// The kind of process that it is in.
     pub process: String,
@@ -27,12 +30,16 @@ pub struct Role {
 /// A process of an earlier plan.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct EarlierPlace {
+    /// The name of its kind of process.
     pub name: String,
+    /// The index of that kind in the earlier plan.
     pub process: u16,
+    /// The number of its partition.
     pub part: u32,
 }
 
 impl Names {
+    /// Collects the names in `plan`.
     pub fn of(plan: &Plan) -> Names {
         let home = |index: u16| plan.roles.get(index as usize).map_or("?", |role| role.name).to_string();
         let roles = plan.roles.iter().filter_map(|role| {

@@ -46,7 +46,6 @@ impl Inspection {
     }
 
     /// Compares the snapshots with the `forms` of the program's channels.
-    #[doc(hidden)]
     pub fn compared_with(self, forms: &[u64]) -> Self {
         let differs = |one: &StoredProcess| one.forms().is_some_and(|old| old.is_empty() || old != forms);
         // Processes with epochs state no forms, because they never run beside other code.
@@ -70,20 +69,19 @@ pub struct StoredProcess {
     pub is_settled: bool,
     /// The head of its last log file.
     #[serde(skip)]
-    #[doc(hidden)]
     pub head: Head,
+    /// The folder with its snapshots and logs.
     #[serde(skip)]
-    #[doc(hidden)]
     pub folder: Folder,
+    /// The number of its latest snapshot, if it has one.
     #[serde(skip)]
-    #[doc(hidden)]
     pub snapshot: Option<u64>,
 }
 
 impl StoredProcess {
     /// Reads the forms of the channels from its last snapshot, if it has one. They are empty if it does not state them.
     fn forms(&self) -> Option<Vec<u64>> {
-        let saved = snapshot::open_saved(&self.folder.state(self.snapshot?));
+        let saved = snapshot::open(&self.folder.state(self.snapshot?));
         Some(saved.ok().and_then(|mut saved| saved.value(FORMS).ok()).unwrap_or_default())
     }
 }

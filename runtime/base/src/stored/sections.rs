@@ -35,6 +35,7 @@ pub struct Writer {
 }
 
 impl Writer {
+    /// Creates the file at `path`, or truncates it.
     pub fn new(path: &Path) -> io::Result<Writer> {
         Ok(Writer::to(Some(File::create(path)?)))
     }
@@ -173,14 +174,17 @@ impl<T: Read + Seek + std::fmt::Debug> Source for T {}
 #[derive(Debug)]
 pub struct Saved {
     file: BufReader<Box<dyn Source>>,
+    /// The sections, in the order of the file.
     pub sections: Vec<Section>,
 }
 
 /// A section, and where its first block is.
 #[derive(Debug)]
 pub struct Section {
+    /// The header that identifies the section.
     pub title: SectionHeader,
     at: u64,
+    /// The number of its entries.
     pub entries: u64,
 }
 

@@ -13,6 +13,7 @@ use std::collections::BTreeMap;
 
 /// The names of the streams with the states of acceptors and replicas.
 const ACCEPTORS: &str = "answers_scan";
+/// The name of the state of the replicas.
 pub const REPLICAS: &str = "effects_scan";
 
 #[derive(Deserialize)]

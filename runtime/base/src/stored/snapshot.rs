@@ -1,55 +1,45 @@
-//! The file of a snapshot: its fixed sections, and its two formats.
+//! The file of a snapshot: its fixed sections, and how it is opened.
 
-use super::first_form::{self, FirstReader};
 use super::sections::{self, Saved};
 use crate::block_file::BlockError;
 use crate::disk::File;
 use std::io::{Read, Seek};
 use std::path::Path;
 
-/// The names of the sections that all snapshots have. No operator can be called so.
+// No operator can have the name of one of these sections.
+
+/// The section with the head.
 pub const HEAD: &str = "the head";
+/// The section with the names of the plan.
 pub const NAMES: &str = "the plan";
+/// The section with the sessions.
 pub const NETWORK: &str = "the network";
+/// The section with the other plans whose clients are accepted.
 pub const CALLERS: &str = "plans of clients";
+/// The section with the schema fingerprints of the channels.
 pub const FORMS: &str = "forms of channels";
+/// The section with the ports of clients.
 pub const PORTS: &str = "ports of clients";
+/// The section with the earlier plans of the service.
 pub const EARLIER: &str = "earlier plans";
+/// The section with the state of rerouting.
 pub const DETOUR: &str = "the detour";
+/// The section with the known members.
 pub const MEMBERS: &str = "members";
+/// The section with the size limit of messages.
 pub const LIMIT: &str = "limit of messages";
+/// The section with the generation of client sessions.
 pub const GENERATION: &str = "generation of sessions";
 
-/// A snapshot in either form.
-pub enum Form {
-    First(FirstReader),
-    Second(Saved),
-}
-
-/// Opens a snapshot whose checksum is right.
-pub fn open(path: &Path) -> Result<Form, BlockError> {
+/// Opens a snapshot.
+///
+/// # Errors
+/// Fails if its checksum is wrong, or if the file is no snapshot.
+pub fn open(path: &Path) -> Result<Saved, BlockError> {
     let mut file = File::open(path)?;
     sections::check(&mut file)?;
     let mut magic = [0; sections::MAGIC.len()];
     file.read_exact(&mut magic)?;
     file.rewind()?;
-    match magic {
-        sections::MAGIC => Saved::of(file).map(Form::Second),
-        first_form::MAGIC => FirstReader::of(file).map(Form::First),
-        _ => Err(BlockError::Magic),
-    }
-}
-
-/// Opens a snapshot that another program can read, too.
-///
-/// # Errors
-/// It is damaged, or in the first form.
-pub fn open_saved(path: &Path) -> Result<Saved, BlockError> {
-    match open(path)? {
-        Form::Second(saved) => Ok(saved),
-        Form::First(_) => Err(BlockError::Refused(
-            "only the program that wrote it can read it. Rebuild that program with this version of suki-opt, then start \
-             and stop it to write a new snapshot".into(),
-        )),
-    }
+    if magic == sections::MAGIC { Saved::of(file) } else { Err(BlockError::Magic) }
 }

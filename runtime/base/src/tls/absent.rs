@@ -9,7 +9,6 @@ use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 #[derive(Debug)]
 pub enum Tls {}
 
-#[doc(hidden)]
 impl Tls {
     pub fn open(_: &Path, _: String) -> Result<Tls, TlsError> {
         Err(TlsError::Absent)

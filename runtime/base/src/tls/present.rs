@@ -36,7 +36,6 @@ impl std::fmt::Debug for Tls {
     }
 }
 
-#[doc(hidden)]
 impl Tls {
     /// Reads the certificates in `folder`, of which the own one is called `name`.
     ///

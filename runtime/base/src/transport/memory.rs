@@ -103,6 +103,7 @@ impl Pipe {
         Poll::Ready(Ok(()))
     }
 
+    /// Writes as many bytes as fit without waiting, and returns their number.
     pub fn try_write(&self, bytes: &[u8]) -> io::Result<usize> {
         let mut state = self.state();
         let count = bytes.len().min(state.capacity - state.bytes.len());

@@ -29,6 +29,7 @@ struct Port {
 pub struct Listener(String);
 
 impl Listener {
+    /// Listens at `address`, unless it is in use.
     pub fn bind(machine: Rc<Machine>, address: &Address) -> io::Result<Listener> {
         let address = address.to_string();
         if port(&address).is_ok() {
@@ -39,6 +40,7 @@ impl Listener {
         Ok(Listener(address))
     }
 
+    /// Waits for the next connection.
     pub async fn accept(&self) -> (Reading, Writing) {
         let port = port(&self.0).expect("it is bound");
         loop {

@@ -93,7 +93,6 @@ impl Writing {
     ///
     /// # Errors
     /// Fails if the kernel does not report the state of the connection, as in some sandboxes.
-    #[doc(hidden)]
     pub fn abandon_if_silent(&self) -> io::Result<bool> {
         match self {
             Writing::Tcp(half) => abandon_if_silent(half.as_ref()),
@@ -127,6 +126,7 @@ pub struct Watched<'a> {
 }
 
 impl<'a> Watched<'a> {
+    /// Starts to watch the connection of `reading`.
     pub fn new(reading: &'a mut Reading) -> Self {
         let checks = reading.socket().map(|_| {
             let mut checks = interval_at(Instant::now() + PROBE_INTERVAL, PROBE_INTERVAL);

@@ -14,6 +14,7 @@ pub const CHANNEL: u16 = CONTROL - 1;
 
 /// What an envelope says.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[allow(missing_docs, reason = "each variant describes its fields")]
 pub enum Envelope<'a> {
     /// An element from a member of one location for a member of another.
     Element { hop: u64, from: u32, to: u32, payload: &'a [u8] },

@@ -6,6 +6,7 @@ use crate::ClientId;
 pub struct Fields<'a>(pub &'a [u8]);
 
 impl<'a> Fields<'a> {
+    /// Takes the next `N` bytes, if that many remain.
     #[inline]
     pub fn take<const N: usize>(&mut self) -> Option<[u8; N]> {
         let (field, rest) = self.0.split_first_chunk()?;
@@ -13,21 +14,25 @@ impl<'a> Fields<'a> {
         Some(*field)
     }
 
+    /// Takes a little-endian `u16`.
     #[inline]
     pub fn u16(&mut self) -> Option<u16> {
         self.take().map(u16::from_le_bytes)
     }
 
+    /// Takes a little-endian `u32`.
     #[inline]
     pub fn u32(&mut self) -> Option<u32> {
         self.take().map(u32::from_le_bytes)
     }
 
+    /// Takes a little-endian `u64`.
     #[inline]
     pub fn u64(&mut self) -> Option<u64> {
         self.take().map(u64::from_le_bytes)
     }
 
+    /// Takes the ID of a client.
     #[inline]
     pub fn client(&mut self) -> Option<ClientId> {
         self.u64().map(ClientId::new)

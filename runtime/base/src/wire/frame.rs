@@ -91,15 +91,6 @@ pub fn append<T: Serialize + ?Sized>(out: &mut Vec<u8>, channel: u16, value: &T)
     Ok(finish(out, start, channel, length))
 }
 
-/// The same for a process of the program, which puts elements together again that are longer than a frame.
-///
-/// # Errors
-/// [`WireError::TooLong`], or the codec's error.
-#[inline]
-pub fn append_element<T: Serialize + ?Sized>(out: &mut Vec<u8>, channel: u16, value: &T) -> Result<usize, WireError> {
-    append_encoded(out, channel, |out| Wire::encode(value, out))
-}
-
 /// The same for an element that `write` encodes.
 ///
 /// # Errors

@@ -19,6 +19,7 @@ pub struct Greeting {
 }
 
 impl Greeting {
+    /// Returns the bytes that follow the hello.
     pub fn encode(&self) -> [u8; GREETING_BYTES] {
         let Incarnation { generation, id } = self.incarnation.unwrap_or_default();
         let mut bytes = [u8::from(self.incarnation.is_some()); GREETING_BYTES];
@@ -26,6 +27,7 @@ impl Greeting {
         bytes
     }
 
+    /// Reads a greeting, or returns `None` if too few bytes remain.
     pub fn decode(fields: &mut Fields<'_>) -> Option<Greeting> {
         let [has_incarnation] = fields.take()?;
         let incarnation = Incarnation { generation: fields.u64()?, id: fields.u64()? };

@@ -71,13 +71,10 @@ pub enum From {
 
 impl From {
     /// A check for a duplicate process. The process refuses it as a stranger if plan and place are its own.
-    #[doc(hidden)]
     pub const PROBE: From = From::reserved(0);
     /// A request for the status of the process.
-    #[doc(hidden)]
     pub const STATUS: From = From::reserved(1);
     /// Another program's lookup of ports.
-    #[doc(hidden)]
     pub const LOOKUP: From = From::reserved(2);
 
     /// Returns a client of a role that no plan has.
@@ -107,7 +104,6 @@ pub struct Welcome {
 
 /// The terms that a process announces to a client, in the place of its incarnation. Clients of earlier releases ignore that field.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct Terms {
     /// The size limit of requests and replies: a whole number of MiB.
     pub message_bytes: usize,
@@ -123,6 +119,7 @@ impl Terms {
     /// The bit above the generation.
     const CONFIRMS: u32 = 1 << 31;
 
+    /// Packs the terms into one word.
     pub fn encode(self) -> u64 {
         let low = self.generation & !Self::CONFIRMS | if self.confirms { Self::CONFIRMS } else { 0 };
         Self::MARKER << 40 | u64::from((self.message_bytes >> 20) as u8) << 32 | u64::from(low)
@@ -209,13 +206,11 @@ impl Refusal {
     ];
 
     /// Whether somebody has to be given a certificate, or another one, before the answer is another.
-    #[doc(hidden)]
     pub fn is_about_certificates(self) -> bool {
         matches!(self, Refusal::Plain | Refusal::Certificate | Refusal::Tls | Refusal::Handshake)
     }
 
     /// Whether the answer stays the same until somebody changes one of the two.
-    #[doc(hidden)]
     pub fn lasts(self) -> bool {
         self.is_about_certificates() || matches!(self, Refusal::Magic | Refusal::Version | Refusal::Plan)
     }
@@ -248,7 +243,6 @@ impl Hello {
     }
 
     /// Encodes the hello of a peer, and the greeting that follows it if one of the two belongs to a `#[rejoin]` member.
-    #[doc(hidden)]
     pub fn encode_with(&self, greeting: Option<Greeting>) -> Vec<u8> {
         let mut bytes = self.encode().to_vec();
         if let Some(greeting) = greeting {
@@ -259,7 +253,6 @@ impl Hello {
     }
 
     /// Decodes a hello of any kind, and returns whether a greeting follows it.
-    #[doc(hidden)]
     pub fn decode_any(mut bytes: [u8; HELLO_BYTES]) -> Result<(Hello, bool), Refusal> {
         let is_greeted = bytes[KIND_AT] == GREETED;
         if is_greeted {

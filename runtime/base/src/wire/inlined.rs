@@ -32,10 +32,13 @@ pub trait Inlined: Serialize + DeserializeOwned {
 
 /// The destination of an encoding: a vector, or reserved space that the value is known to fit.
 pub trait Sink: Sized {
+    /// Appends raw bytes.
     fn put_bytes(&mut self, bytes: &[u8]);
 
+    /// Appends a value with its inlined codec.
     fn put_value<T: Inlined>(&mut self, value: &T) -> Result<(), WireError>;
 
+    /// Appends a value through serde.
     fn put_with_serde<T: Serialize>(&mut self, value: &T) -> Result<(), WireError>;
 }
 
@@ -87,13 +90,16 @@ impl Sink for &mut [u8] {
 pub struct CodecOf<T>(PhantomData<T>);
 
 impl<T: Inlined> CodecOf<T> {
+    /// The greatest length of an encoding.
     pub const BYTES_MAX: usize = T::BYTES_MAX;
 
+    /// Appends the encoding of `value`.
     #[cfg_attr(not(debug_assertions), inline(always))]
     pub fn put(value: &T, out: &mut impl Sink) -> Result<(), WireError> {
         out.put_value(value)
     }
 
+    /// Decodes a value from the front of `bytes`.
     #[cfg_attr(not(debug_assertions), inline(always))]
     pub fn take(bytes: &mut &[u8]) -> Option<T> {
         T::take(bytes)
@@ -126,13 +132,16 @@ fn mismatch(bytes: usize, name: &str) -> String {
 
 /// The items of [`CodecOf`] for all other types.
 pub trait WithSerde<T: Serialize + DeserializeOwned> {
+    /// The greatest length of an encoding, which serde does not know.
     const BYTES_MAX: usize = UNBOUNDED;
 
+    /// Appends the encoding of `value`.
     #[inline]
     fn put(value: &T, out: &mut impl Sink) -> Result<(), WireError> {
         out.put_with_serde(value)
     }
 
+    /// Decodes a value from the front of `bytes`.
     #[inline]
     fn take(bytes: &mut &[u8]) -> Option<T> {
         let (value, rest) = Bincode::decode_front(bytes)?;
@@ -140,11 +149,13 @@ pub trait WithSerde<T: Serialize + DeserializeOwned> {
         Some(value)
     }
 
+    /// Encodes a whole message.
     #[inline]
     fn encode(value: &T, out: &mut Vec<u8>) -> Result<(), WireError> {
         Wire::encode(value, out)
     }
 
+    /// Decodes a whole message.
     #[inline]
     fn decode(payload: &[u8]) -> Result<T, WireError> {
         Wire::decode(payload)
@@ -165,7 +176,6 @@ pub const fn largest(mut bounds: &[usize]) -> usize {
 /// Implements [`Inlined`](crate::wire::inlined::Inlined) for a type, given the type of its tag, and the tag and fields of each variant.
 ///
 /// A struct has one variant with the tag `()`. Each field has the form `member variable: type`.
-#[doc(hidden)]
 #[macro_export]
 macro_rules! inlined_codec {
     ($name:ident [$($parameter:ident)*] $tag_type:ty; $($tag:tt $($variant:ident)? { $($member:tt $variable:ident: $ty:ty),* })+) => {

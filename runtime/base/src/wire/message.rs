@@ -15,7 +15,9 @@ use std::borrow::Cow;
 /// A whole message, or a control frame.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Message<'a> {
+    /// The number of its channel.
     pub channel: u16,
+    /// Its bytes, without the headers of its frames.
     pub payload: Cow<'a, [u8]>,
     /// The length of all its frames.
     pub bytes: usize,
@@ -122,6 +124,7 @@ pub struct TooLong<'a> {
     pub channel: u16,
     /// The length of its encoding.
     pub bytes: usize,
+    /// The size limit, in bytes.
     pub limit: usize,
     /// The reply without its long strings and collections. The client finds the request by it.
     pub excerpt: &'a [u8],

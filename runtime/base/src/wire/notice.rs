@@ -34,9 +34,11 @@ impl Kind {
 
 /// A notice about request number `seq` of `client`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct Notice {
+    /// The event that the notice reports.
     pub kind: Kind,
+    /// The client that has sent the request.
     pub client: ClientId,
+    /// The number of the request.
     pub seq: u64,
 }

@@ -132,7 +132,7 @@ fn maps_are_divided_by_their_keys() {
     static PRICES: Stream = described("prices", "scan", "", "u64: (u64)");
     let keep = |prices: &mut BTreeMap<u64, u64>, parts: &mut Parts<'_>, of: u32| {
         parts.of(&PRICES);
-        parts.table("prices", prices, |key| Share::of(key, of))
+        parts.table("prices", prices, &|key| Share::of(key, of))
     };
     let folder = stored(|parts| keep(&mut (0..100).map(|key| (key, key * 2)).collect(), parts, 1));
     let mut count = 0;
@@ -159,7 +159,7 @@ fn a_stream_that_is_renamed_and_changed_goes_on() {
         let parts = &mut Parts::load(&mut loading);
         parts.states("[]").expect("it is a list");
         parts.of(&AMOUNTS);
-        parts.table("amounts", &mut values, |_| Share::All).expect("it fits");
+        parts.table("amounts", &mut values, &|_| Share::All).expect("it fits");
         (loading.into_taken()[0].outcome, values.state(&3, String::new).clone())
     };
     assert_eq!(renamed(&[]), (Outcome::New, String::new()));
@@ -180,12 +180,12 @@ fn what_does_not_fit_is_refused_with_its_reason() {
     static NUMBERS: Stream = described("values", "scan", "|x| x.key", "u64: u64");
     let (outcome, why) = load(&NUMBERS, &|parts| {
         parts.of(&NUMBERS);
-        parts.table("values", &mut Keyed::<u64, u64>::new(), |_| Share::All)
+        parts.table("values", &mut Keyed::<u64, u64>::new(), &|_| Share::All)
     });
     assert_eq!(outcome, Outcome::Refused);
     assert!(why.starts_with("`u64: String` is now `u64: u64`: invalid type: string \"x\""), "{why}");
     static KEYED: Stream = described("values", "scan", "|x| x.shop", "u64: String");
-    let texts = |parts: &mut Parts<'_>, share| parts.table("values", &mut Keyed::<u64, String>::new(), |_| share);
+    let texts = |parts: &mut Parts<'_>, share| parts.table("values", &mut Keyed::<u64, String>::new(), &|_| share);
     let (_, why) = load(&KEYED, &|parts| {
         parts.of(&KEYED);
         texts(parts, Share::All)
@@ -209,7 +209,7 @@ fn both_joins_have_one_form() {
     let mut unique = UniqueJoin::<u64, u8, ()>::new();
     let parts = &mut Parts::load(&mut loading);
     parts.of(&OPEN);
-    parts.table("open", &mut unique, |_| Share::All).expect("it fits");
+    parts.table("open", &mut unique, &|_| Share::All).expect("it fits");
     assert_eq!(
         [1, 2, 3].map(|key| unique.right(key, (), Repeat::Allowed)),
         [Some((1, (7, ()))), None, Some((3, (7, ())))]
@@ -221,7 +221,7 @@ fn a_snapshot_retains_the_conflict_of_a_repeated_key() {
     static PAIRS: Stream = described("pairs", "join", "", "");
     let keep = |parts: &mut Parts<'_>, join: &mut UniqueJoin<u64, u8, u8>| {
         parts.of(&PAIRS);
-        parts.rows("", join, &|_| Share::All)
+        parts.table("", join, &|_| Share::All)
     };
     let repeat = Repeat::Violation("pairs");
     let mut old = UniqueJoin::new();
@@ -287,7 +287,7 @@ fn an_unnamed_list_replaces_the_initial_one_once() {
 fn merged_counts(old: &'static Stream, new: &'static Stream) -> Result<Vec<(u64, u64)>, String> {
     let keep = |parts: &mut Parts<'_>, stream: &'static Stream, counts: &mut Vec<(u64, u64)>| {
         parts.of(stream);
-        parts.table("counts", counts, |_| Share::All)
+        parts.table("counts", counts, &|_| Share::All)
     };
     let files = (0..2).map(|_| written(|parts| keep(parts, old, &mut vec![(7, 3)]))).collect();
     let (mut loading, mut counts) = (Loading::take_over(files, 0, &[new]), Vec::new());
@@ -337,13 +337,13 @@ fn a_join_that_begins_to_free_its_pairs_loses_no_element_that_may_match() {
         (0..rights).for_each(|right| old.right(1, right));
         let saved = written(|parts| {
             parts.of(&PAIRS);
-            parts.rows("", &mut old, &|_| Share::All)
+            parts.table("", &mut old, &|_| Share::All)
         });
         let mut loading = Loading::take_over(vec![saved], 0, &[&PAIRS]);
         loading.is_same_plan = is_same_plan;
         let mut parts = Parts::load(&mut loading);
         parts.of(&PAIRS);
-        parts.rows("", &mut UniqueJoin::<u64, u8, u8>::new(), &|_| Share::All).expect("the types fit");
+        parts.table("", &mut UniqueJoin::<u64, u8, u8>::new(), &|_| Share::All).expect("the types fit");
         loading.misfit()
     };
     assert_eq!([refusal(1, 0, false), refusal(1, 1, true)], [None, None]);

@@ -102,8 +102,9 @@ fn a_key_of_a_keyed_scan_at_two_parts_is_refused() {
         keys.iter().for_each(|key| *states.state(key, || 0) += 1);
         states
     };
-    let refused =
-        |old| migrate(old, true, &SAME, &mut Keyed::new(), |states, parts| parts.table("sold", states, |_| Share::All));
+    let refused = |old| {
+        migrate(old, true, &SAME, &mut Keyed::new(), |states, parts| parts.table("sold", states, &|_| Share::All))
+    };
     assert_eq!(refused(vec![part([1, 2]), part([3, 4])]), None);
     assert!(refused(vec![part([1, 2]), part([2, 4])]).is_some_and(|why| why.contains("an entry for the keys 2.")));
 }

@@ -41,7 +41,7 @@ impl Clients {
             match &mut cx.storage {
                 Storage::Durable(_) => client.queue.outbox.hold(CONFIRMATION_BYTES),
                 Storage::Lazy(lazy) => lazy.hold_acknowledgement(at, &mut client.queue),
-                Storage::None | Storage::Hosted(_) => {}
+                Storage::None | Storage::Hosted => {}
             }
             self.mark(cx, at);
             has_queued = true;

@@ -15,7 +15,7 @@ const ERRORS: &str = "replay.stderr";
 /// Writes a snapshot for each process in `copy`, with the executables of its `source`. Returns them sorted by process.
 ///
 /// The processes replay one after the other, because each needs as much memory as its original.
-pub fn replay_all(copy: &Path, source: &dyn Source, stop: &StopSignal) -> Result<Vec<ClosedLog>> {
+pub(crate) fn replay_all(copy: &Path, source: &dyn Source, stop: &StopSignal) -> Result<Vec<ClosedLog>> {
     // The copy is gone by the time that an error is read.
     let original = |text: &str| text.replace(&copy.display().to_string(), source.origin().trim_end_matches('/'));
     replay_each(copy, source.executables(), stop).map_err(|error| match error {

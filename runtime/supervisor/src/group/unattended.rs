@@ -60,7 +60,7 @@ impl<'a> ProcessGroup<'a> {
     /// # Errors
     /// Fails if a process does, unless it is durable and was killed from outside. Also fails if a stop signal arrives before all epochs
     /// have ended, or if the results are incomplete or wrong.
-    pub fn run_unattended(
+    pub(crate) fn run_unattended(
         manifest: &Manifest,
         options: GroupOptions,
         context: &'a Context,

@@ -117,7 +117,7 @@ impl MemberRecord {
     }
 
     /// Returns whether a member [is down](Slot::is_down).
-    pub fn has_failures(&self) -> bool {
+    pub(crate) fn has_failures(&self) -> bool {
         self.clusters.values().flat_map(|entry| entry.slots.values()).any(|slot| slot.is_down)
     }
 

@@ -58,7 +58,7 @@ impl Results {
     /// Applies `--drop` to the states that have conflicts, and returns whether that drops another one.
     ///
     /// A state without a conflict is never dropped, so a flag that remains in a script cannot erase it at the next start.
-    pub fn drop_conflicts(&mut self, changes: &StreamChanges) -> bool {
+    pub(crate) fn drop_conflicts(&mut self, changes: &StreamChanges) -> bool {
         let known = self.dropped.len();
         for state in self.processes.iter().flat_map(|it| &it.taken).filter(|state| state.has_conflicts) {
             for flag in changes.drop.iter().filter(|flag| is_named(state, flag)) {

@@ -30,18 +30,8 @@ pub struct Driven {
 /// Runs the load driver with its `flags` to completion. A `fault` hits the named process at that time of the measurement.
 ///
 /// With `shows_progress`, the processes are also polled for their queues.
+/// `observe` is called when the measurement begins and when it ends.
 pub fn drive(
-    group: &mut ProcessGroup<'_>,
-    flags: &[String],
-    fault: Option<(&str, Fault, Duration)>,
-    shows_progress: bool,
-) -> Result<Driven> {
-    drive_observed(group, flags, fault, shows_progress, &mut |_| {})
-}
-
-/// Runs the load driver like [`drive`], and calls `observe` when the measurement begins and when it ends.
-#[doc(hidden)]
-pub fn drive_observed(
     group: &mut ProcessGroup<'_>,
     flags: &[String],
     mut fault: Option<(&str, Fault, Duration)>,
@@ -91,7 +81,6 @@ pub fn drive_observed(
 }
 
 /// Returns a warning if the `report` of a load driver shows that it has not kept its rate.
-#[doc(hidden)]
 pub fn skipped(report: &Value) -> Option<Warning> {
     let count = report["skipped"].as_u64().filter(|count| *count > 0)?;
     let why = format!("{count} were not sent because too many were outstanding, so the load was below --rate");

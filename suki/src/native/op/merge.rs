@@ -35,7 +35,7 @@ impl<T: Element + Lattice> Kept for Merged<T> {
 
     fn keep(&self, parts: &mut Parts<'_>, partitioner: &Partitioner) -> Result<(), KeepError> {
         let mut join = self.0.get().map(|join| T::clone(&join));
-        parts.rows("", &mut join, &|_| partitioner.of(&()))?;
+        parts.table("", &mut join, &|_| partitioner.of(&()))?;
         if let Some(join) = join {
             self.0.set(join);
         }

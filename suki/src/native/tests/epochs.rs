@@ -96,10 +96,15 @@ fn flow() -> crate::Flow {
 /// Returns the certified plan that moves the most operators to helpers, and with `sends_late` also to senders.
 pub fn widest_plan(source: &suki_ir::Program, sends_late: bool) -> suki_ir::Program {
     let (streams, vocabulary) = (suki_ir::infer(source).0, suki_ir::check::Vocabulary::of(source).open());
-    let space = suki_driver::rewrites::analyses::epochs::Space::of(source, &streams, &vocabulary, true);
+    let space = suki_rewrites::analyses::epochs::Space::of(source, &streams, &vocabulary, true);
     let draft = space.draft(&space.widest(source.location_ids().collect(), sends_late), &|_| 2);
-    let (plan, certificate) = draft.finish(&suki_driver::optimizer::certificate_as_written(source, &streams));
-    assert_eq!(suki_driver::verification::check(source, &plan, &certificate).err(), None, "{plan}");
+    let (plan, certificate) = draft.finish(&suki_optimizer::certificate_as_written(source, &streams));
+    let layouts = suki_rewrites::layouts(&plan, &suki_ir::infer(&plan).0);
+    assert_eq!(
+        suki_verification::check(source, &plan, &certificate, &layouts, &Default::default()).err(),
+        None,
+        "{plan}"
+    );
     assert!(plan.is_placed(), "{plan}");
     plan
 }

@@ -93,7 +93,7 @@ impl Layout<'_> {
     }
 
     /// Returns whether the code of the program mentions a hash table.
-    pub fn may_have_hash_table(&self) -> bool {
+    pub(crate) fn may_have_hash_table(&self) -> bool {
         let closures = self.program.operators.iter().flat_map(|operator| operator.op.closures());
         let mut texts = closures.map(|it| it.text()).chain(self.program.items.iter().map(|item| item.text.as_str()));
         texts.any(|text| text.contains("Hash"))

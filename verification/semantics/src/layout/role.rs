@@ -45,7 +45,7 @@ impl<'a> Partitioned<'a> {
     }
 
     /// Returns whether an operator of the source may ignore the order of each sender, because it orders elements of unknown keys.
-    pub fn waives_sender_order(&self, source: &Program, streams: &[Stream], id: OperatorId) -> bool {
+    pub(crate) fn waives_sender_order(&self, source: &Program, streams: &[Stream], id: OperatorId) -> bool {
         self.locations.contains(&family(source, streams[id.index()].at)) && is_unkeyed_choice(source, streams, id)
     }
 
@@ -56,7 +56,7 @@ impl<'a> Partitioned<'a> {
     }
 
     /// Returns whether the plan partitions a tick of the source, and all state of that tick has a key.
-    pub fn has_keyed_tick(&self, source: &Program, streams: &[Stream], tick: TickId) -> bool {
+    pub(crate) fn has_keyed_tick(&self, source: &Program, streams: &[Stream], tick: TickId) -> bool {
         let is_value = |it: &Stream| it.clock == Some(tick) && matches!(it.shape, Shape::Singleton | Shape::Optional);
         self.has(family(source, source.tick(tick).at), &source.tick(tick).name) && !streams.iter().any(is_value)
     }

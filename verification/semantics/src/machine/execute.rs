@@ -131,7 +131,7 @@ impl<'m, 'w, 'c> StepExecutor<'m, 'w, 'c> {
         channels.filter(waits).find(|ix| self.machine.is_eager(&self.state, *ix, self.context))
     }
 
-    pub fn log_event(&mut self, event: StepEvent) {
+    pub(crate) fn log_event(&mut self, event: StepEvent) {
         if let Some(step_events) = &mut self.step_events {
             step_events.push(event);
         }
@@ -159,7 +159,7 @@ impl<'m, 'w, 'c> StepExecutor<'m, 'w, 'c> {
         self.run()
     }
 
-    pub fn fire_timer(&mut self, timer: usize, choice: usize) -> Result<(), InterpretError> {
+    pub(crate) fn fire_timer(&mut self, timer: usize, choice: usize) -> Result<(), InterpretError> {
         let machine = self.machine;
         let (id, instance, slot) = machine.layout.timers[timer];
         let left = self.context.store.as_number(self.state.0[slot]);
@@ -223,7 +223,7 @@ impl<'m, 'w, 'c> StepExecutor<'m, 'w, 'c> {
     }
 
     /// Takes an element from a queue. It changes nothing if the element conflicts with siblings at a partitioned `scan`.
-    pub fn take_from(&mut self, channel: ChannelIx, position: usize) -> Result<(), InterpretError> {
+    pub(crate) fn take_from(&mut self, channel: ChannelIx, position: usize) -> Result<(), InterpretError> {
         let layout = &self.machine.layout;
         let Channel { id, position: argument, to, .. } = layout.channels[channel];
         if self.conflicts_with_siblings(channel, position) {
@@ -268,7 +268,7 @@ impl<'m, 'w, 'c> StepExecutor<'m, 'w, 'c> {
     }
 
     /// Calls `work` with the state of an operator.
-    pub fn with_slot<T>(
+    pub(crate) fn with_slot<T>(
         &mut self,
         id: OperatorId,
         instance: InstanceIx,
@@ -284,7 +284,7 @@ impl<'m, 'w, 'c> StepExecutor<'m, 'w, 'c> {
     }
 
     /// Passes an element without siblings to all readers of a stream.
-    pub fn emit_new(&mut self, id: OperatorId, instance: InstanceIx, x: ValueId) {
+    pub(crate) fn emit_new(&mut self, id: OperatorId, instance: InstanceIx, x: ValueId) {
         self.origin = self.new_origin();
         self.emit(id, instance, x);
     }

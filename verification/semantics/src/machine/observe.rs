@@ -132,7 +132,7 @@ impl Machine<'_> {
     }
 
     /// Whether all outputs were observed, except those of crashed senders.
-    pub fn has_shown_all(&self, state: &State, context: &EvalContext) -> bool {
+    pub(crate) fn has_shown_all(&self, state: &State, context: &EvalContext) -> bool {
         let shown = |port: &Port| {
             let (seen, due) = (context.store.part(state.0[port.slot], 0), context.store.part(state.0[port.slot], 1));
             match port.view {

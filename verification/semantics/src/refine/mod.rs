@@ -23,16 +23,6 @@ pub use trace_recorder::{Line, Segment};
 pub use violation::{Violation, ViolationKind};
 pub use witness::RunStep;
 
-/// The former name of [`RunStep`].
-#[deprecated(since = "0.1.1", note = "renamed to `RunStep`")]
-pub type Act = RunStep;
-/// The former name of [`ViolationKind`].
-#[deprecated(since = "0.1.1", note = "renamed to `ViolationKind`")]
-pub type Flaw = ViolationKind;
-/// The former name of [`Segment`].
-#[deprecated(since = "0.1.1", note = "renamed to `Segment`")]
-pub type Moment = Segment;
-
 use crate::layout::Role;
 use crate::{Bounds, EvalContext, InterpretError, Machine};
 use guided_search::{GuidedResult, GuidedSearch};

@@ -54,7 +54,7 @@ impl<'m, 'p> SourceStates<'m, 'p> {
         self.machine
     }
 
-    pub fn states_of(&self, set: SetId) -> impl Iterator<Item = &State> {
+    pub(crate) fn states_of(&self, set: SetId) -> impl Iterator<Item = &State> {
         self.sets[set.0 as usize].iter().map(|state| &self.states[*state as usize])
     }
 
@@ -129,7 +129,7 @@ impl<'m, 'p> SourceStates<'m, 'p> {
     }
 
     /// The external step that an observer sees as this event.
-    pub fn external_step(&self, event: &Event) -> Option<Step> {
+    pub(crate) fn external_step(&self, event: &Event) -> Option<Step> {
         match event {
             Event::Out { .. } => None,
             Event::In { client, .. } => Some(Step::Send { client: *client }),
@@ -186,13 +186,13 @@ impl<'m, 'p> SourceStates<'m, 'p> {
     }
 
     /// The steps that an observer does not see.
-    pub fn own_steps(&self, state: &State, context: &EvalContext) -> impl Iterator<Item = Step> + use<> {
+    pub(crate) fn own_steps(&self, state: &State, context: &EvalContext) -> impl Iterator<Item = Step> + use<> {
         let is_own = |step: &Step| step.is_internal() || matches!(step, Step::Beat { .. });
         self.machine.steps(state, context).into_iter().filter(is_own)
     }
 
     /// Returns the set after the source has been quiet in one of the states of `set`.
-    pub fn after_quiet(&mut self, set: SetId, context: &mut EvalContext) -> Result<NextStates, InterpretError> {
+    pub(crate) fn after_quiet(&mut self, set: SetId, context: &mut EvalContext) -> Result<NextStates, InterpretError> {
         let quiet: Vec<u32> =
             self.sets[set.0 as usize].iter().copied().filter(|id| self.is_quiet(*id, context)).collect();
         if quiet.is_empty() { Ok(NextStates::None) } else { self.closure(quiet, context) }

@@ -64,7 +64,7 @@ impl<'m, 'p> TraceRecorder<'m, 'p> {
     }
 
     /// Records a run that has ended. It has no state from which to take further steps.
-    pub fn of_events(machine: &'m Machine<'p>, events: Vec<StepEvent>, context: &EvalContext) -> Self {
+    pub(crate) fn of_events(machine: &'m Machine<'p>, events: Vec<StepEvent>, context: &EvalContext) -> Self {
         let (state, (segments, before, pending, trace)) = (State(Box::default()), Default::default());
         let mut recorder = TraceRecorder { machine, state, segments, before, lines_taken: 0, pending, trace };
         recorder.record(events, context);
@@ -119,7 +119,7 @@ impl<'m, 'p> TraceRecorder<'m, 'p> {
     }
 
     /// Ends the run at its last event, which is shown in full.
-    pub fn finish_at_violation(mut self, last: Option<&Event>, context: &EvalContext) -> Vec<Segment> {
+    pub(crate) fn finish_at_violation(mut self, last: Option<&Event>, context: &EvalContext) -> Vec<Segment> {
         let seen = self.segments.last_mut().and_then(|segment| segment.seen.as_mut());
         seen.zip(last).into_iter().for_each(|(line, event)| line.what = event.line(&context.store));
         self.segments

@@ -1,4 +1,4 @@
-//! The format of the files in `rules/`, each of which has the test cases of one rule or mechanism. `README.md` explains it.
+//! The format of the files in `rewrites/cases/`, each of which has the test cases of one rule or mechanism. `README.md` explains it.
 
 pub mod expand;
 pub mod forged;

@@ -120,7 +120,7 @@ fn divided(source: &Program, rule: SplitRule, moved: &[&str]) -> Option<(Program
         .iter_mut()
         .for_each(|it| it.facts = Vec::from_iter((it.op == Op::Values).then_some(Fact::Rate(0.001))));
     let parts = suki_ir::infer(&program).0;
-    let verdict = suki_verification::check(source, &program, &certificate_as_written(&program, &parts));
+    let verdict = crate::checker::check(source, &program, &certificate_as_written(&program, &parts));
     let is_offered = check_streams(source, &streams, scan).is_ok()
         && keeps_watermarks((source, &streams), (&program, &parts), &replaced)
         && splits((source, &streams), (scan, &handler), &Vec::from_iter(handler.possible_cases()))
@@ -213,7 +213,7 @@ pub fn results_must_wait_for_the_copies_before_them() {
     *step = suki_ir::locks::closure(&step.text().replace("push_back((1,", "push_back((0,"));
     assert!(is_refuted(&source, &split));
     assert!(
-        suki_verification::check(&source, &split, &certificate_as_written(&split, &suki_ir::infer(&split).0)).is_err()
+        crate::checker::check(&source, &split, &certificate_as_written(&split, &suki_ir::infer(&split).0)).is_err()
     );
 }
 

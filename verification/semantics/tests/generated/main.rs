@@ -4,6 +4,8 @@
 //! each rule by itself.
 #![allow(dead_code, reason = "`rules.rs` uses other parts of these modules")]
 
+#[path = "../../../../tests/support/checker.rs"]
+mod checker;
 mod closures;
 mod expression;
 mod locks;

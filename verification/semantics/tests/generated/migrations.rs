@@ -82,7 +82,7 @@ impl Node for Process {
         self.list.iter().try_for_each(|list| parts.states(list))?;
         self.states.iter_mut().try_for_each(|(stream, labels)| {
             parts.of(stream);
-            parts.rows("", labels, &|label| {
+            parts.table("", labels, &|label| {
                 self.shares.get(&(stream.name, label.clone())).copied().unwrap_or(Share::All)
             })
         })

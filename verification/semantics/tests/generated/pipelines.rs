@@ -11,6 +11,8 @@ use suki_meaning::{
     Bounds, Budget, Choices, EvalContext, Event, Machine, NativeClosures, Outputs, Seeded, Value, Verdict, known,
     refines, run,
 };
+use suki_rewrites::limits::NODES_MAX;
+use suki_rewrites::rules;
 
 /// Stages from pairs to pairs. `X` is the input, `L` its location, `T` a new tick there, and `#` the number of the stage.
 const KEY_STAGES: [&str; 12] = [
@@ -246,8 +248,12 @@ fn locks_are_offered_only_if_events_may_overtake_each_other() {
         let scanned =
             |input: &str, scan: &str| events.clone().then(&format!("{input}.arrival_order().{scan}")).program();
         let locked = scanned("X", TRANSFERS)?;
-        let space =
-            suki_optimizer::saturate::saturate(suki_rewrites::encode(&locked, &suki_ir::infer(&locked).0)).space;
+        let space = suki_optimizer::saturate::saturate(
+            rules(),
+            suki_rewrites::encode(&locked, &suki_ir::infer(&locked).0, Default::default()),
+            NODES_MAX,
+        )
+        .space;
         space.sites.iter().flat_map(|site| &site.choices).find(|choice| choice.rule == "lock-keys")?;
         refinement(
             [&scanned("X", DIGITS)?, &scanned("X.unordered().send(L)", DIGITS)?],

@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
 use suki_ir::{Affinity, AffinityKind, Fact, Kind, LocationId, Program, Span};
 use suki_meaning::Choices;
-use suki_optimizer::saturate::{Saturated, ground, saturate_by};
+use suki_optimizer::saturate::{Saturated, ground, saturate};
 use suki_optimizer::{Goal, fusions};
 use suki_rewrites::analyses::combiner::{Combiner, Combiners, PartialRates, Scope};
-use suki_rewrites::analyses::encode::encode_with_states;
+use suki_rewrites::analyses::encode::{Encoding, encode};
 use suki_rewrites::analyses::space::{Choice, Selection, Site, Space};
 use suki_rewrites::decode::{Layout, certify, decode};
 use suki_rewrites::language::condition::{Condition, Conditions};
@@ -59,8 +59,9 @@ impl<'p> Plans<'p> {
         let scope = Scope { keeps_closures: false, with_keys: true, is_busy: &|_| true };
         let rates = |_: &Combiner| PartialRates { elements: 1.0, ticks: 1.0, entries: 1.0 };
         let combiners = combines.then(|| Combiners::of((source, &streams), (scope, conditions), &rates));
-        let states = (suki_ir::state::named_states(source, &streams), is_exact);
-        let mut encoded = encode_with_states(source, &streams, conditions, combiners.unwrap_or_default(), states);
+        let combiners = combiners.unwrap_or_default();
+        let mut encoded =
+            encode(source, &streams, Encoding { conditions, combiners, state_names: None, separates_states: is_exact });
         // Only a stream with a stated rate counts as rare, and may be put behind a barrier.
         let is_rare = |id| source.operator(id).facts.iter().any(|fact| matches!(fact, Fact::Rate(_)));
         let rate =
@@ -73,7 +74,7 @@ impl<'p> Plans<'p> {
         (encoded.colocated, encoded.fusable) = (fusable.clone(), fusable.clone());
         let rules =
             Vec::from_iter(suki_rewrites::rules::rules().iter().copied().filter(|it| !is_exact || it.keeps_states()));
-        let saturated = saturate_by(&rules, encoded, suki_rewrites::limits::NODES_MAX);
+        let saturated = saturate(&rules, encoded, suki_rewrites::limits::NODES_MAX);
         let mut plans = Plans { source, saturated, fusable, is_exact };
         let mut space = plans.space().clone();
         for (site, kept) in plans.space().sites.iter().zip(&mut space.sites) {
@@ -205,7 +206,7 @@ impl<'p> Plans<'p> {
         let is_accepted = match self.is_exact {
             true => suki_verification::check_states(self.source, &decoded.program, &certificate, &Default::default())
                 .is_ok(),
-            false => suki_verification::check(self.source, &decoded.program, &certificate).is_ok(),
+            false => crate::checker::check(self.source, &decoded.program, &certificate).is_ok(),
         };
         rules.extend(certificate.instances.iter().map(|instance| instance.rule.clone()));
         Plan { program: decoded.program, rules, is_accepted, certificate, classes: decoded.streams }

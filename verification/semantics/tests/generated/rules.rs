@@ -1,9 +1,11 @@
-//! Runs the cases in `rules/`, each as a test of its own. `README.md` describes them.
+//! Runs the cases in `rewrites/cases/`, each as a test of its own. `README.md` describes them.
 //!
 //! The tests are found at run time, so `#[test]` has no effect in this target. `main.rs` runs those of the shared modules.
 #![allow(dead_code, reason = "`main.rs` and other targets use other parts of these modules")]
 
 mod cases;
+#[path = "../../../../tests/support/checker.rs"]
+mod checker;
 mod closures;
 mod conditions;
 mod expression;
@@ -126,7 +128,7 @@ fn tests_of(file: &str) -> Vec<Trial> {
     for (kind, all, check) in kinds {
         for case in all {
             let title = case.get("name").and_then(toml::Value::as_str);
-            let title = title.unwrap_or_else(|| panic!("rules/{file}.toml: a [[{kind}]] has no name"));
+            let title = title.unwrap_or_else(|| panic!("rewrites/cases/{file}.toml: a [[{kind}]] has no name"));
             let (case, texts) = (case.clone(), cases.text.clone());
             tests.push(test(&name(kind, title), move || check(&case, &texts)));
         }
@@ -135,7 +137,9 @@ fn tests_of(file: &str) -> Vec<Trial> {
     if has_programs || !cases.conditions.is_empty() {
         let rule = rules().iter().find(|rule| rule.name == file);
         let rule = rule
-            .unwrap_or_else(|| panic!("rules/{file}.toml has fragments or conditions, but is named for no rule"))
+            .unwrap_or_else(|| {
+                panic!("rewrites/cases/{file}.toml has fragments or conditions, but is named for no rule")
+            })
             .name;
         for case in std::mem::take(&mut cases.conditions) {
             tests.push(test(&name("condition", &case.name), move || check_counterexample(rule, &case)));

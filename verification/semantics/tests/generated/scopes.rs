@@ -82,7 +82,7 @@ pub fn check_plans_with(rule: &str) -> usize {
         let (mut choice, retreats) = (space.widest(spread.location_ids().collect(), number % 2 == 0), space.retreats());
         for parts in 2..5 {
             let (plan, certificate) = space.draft(&choice, &|_| parts).finish(&written);
-            assert_eq!(suki_verification::check(&spread, &plan, &certificate).err(), None, "{plan}");
+            assert_eq!(crate::checker::check(&spread, &plan, &certificate).err(), None, "{plan}");
             assert_eq!(results(&plan, &rows), expected, "{plan}");
             uses += usize::from(certificate.placements.iter().any(|placement| placement.rule == rule));
             rules.extend(certificate.placements.into_iter().map(|placement| placement.rule));
@@ -107,11 +107,11 @@ fn plans_with_epochs_have_the_results_of_their_programs() {
         with_rows += usize::from(!expected.concat().is_empty());
 
         let outcome = optimize(&spread, &Profile::default(), &target, &Goal::default()).expect("it has a plan");
-        assert_eq!(suki_verification::check(&spread, &outcome.plan, &outcome.certificate).err(), None);
+        assert_eq!(crate::checker::check(&spread, &outcome.plan, &outcome.certificate).err(), None);
         assert_eq!(results(&outcome.plan, &rows), expected, "{}", outcome.plan);
         let streams = suki_ir::infer(&spread).0;
         let written = certificate_as_written(&spread, &streams);
-        let check = |plan: &Program| suki_verification::check(&spread, plan, &written);
+        let check = |plan: &Program| crate::checker::check(&spread, plan, &written);
         assert!(check(&spread).is_ok(), "{:?}", check(&spread));
         for (old, new) in [
             ("windows(2ms)", "windows(3ms)"),

@@ -10,8 +10,8 @@ use crate::conditions::{Placing, synchronized_paths};
 use crate::encode::{View, children_first};
 use crate::operators::{TermKind, properties};
 use std::collections::{BTreeMap, BTreeSet};
+use suki_certificate::Distribution;
 use suki_ir::{Kind, Op, OperatorId, Order, Shape, TickId};
-use suki_rewrites::Distribution;
 use suki_subset::Value;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -178,7 +178,7 @@ impl Placing<'_> {
                 // The key must not read the shared value, for which `()` stands.
                 let pair = Value::tuple(vec![Value::Element, Value::tuple(Vec::new())]);
                 require(
-                    !matches!(self.hash(id)?, suki_rewrites::Key::Closure(_)),
+                    !matches!(self.hash(id)?, suki_certificate::Key::Closure(_)),
                     "the key may read the shared value",
                 )?;
                 self.keys.pulled_back(self.hash(id)?, &pair, &before)?;

@@ -5,8 +5,8 @@
 use super::{Broken, Classes, Flow, Graph, reached};
 use crate::conditions::Placing;
 use std::collections::BTreeSet;
+use suki_certificate::{Distribution, Key};
 use suki_ir::{OperatorId, Order, key_order};
-use suki_rewrites::{Distribution, Key};
 use suki_subset::{Subset, Value};
 
 impl Graph<'_> {

@@ -5,8 +5,8 @@ use crate::conditions::Placing;
 use crate::encode::View;
 use crate::limits::KEY_PARTS_MAX;
 use std::collections::BTreeSet;
+use suki_certificate::{Distribution, Key};
 use suki_ir::{LocationKind, OperatorId, Order};
-use suki_rewrites::{Distribution, Key};
 use suki_subset::Value;
 
 /// The streams that have no order as a whole, but one for each sender.

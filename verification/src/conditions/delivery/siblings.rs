@@ -12,9 +12,9 @@ use crate::conditions::{Keys, Placing};
 use crate::packing::{KEYED_RULE, RULE};
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
+use suki_certificate::Distribution;
 use suki_ir::combiner::is_exit;
 use suki_ir::{Kind, OperatorId, Order, Shape};
-use suki_rewrites::Distribution;
 
 type Operators = BTreeSet<OperatorId>;
 

@@ -28,7 +28,7 @@ pub fn check_events(
 }
 
 /// Returns whether a state, a tick or a watermark depends on the order of `results`, the streams that have it from the handler `scan`.
-pub fn is_order_read(source: &View<'_>, scan: OperatorId, results: &BTreeSet<OperatorId>) -> bool {
+pub(crate) fn is_order_read(source: &View<'_>, scan: OperatorId, results: &BTreeSet<OperatorId>) -> bool {
     let source = Graph::of(source);
     let in_order = senders::in_order(&source);
     let bundles = bundles::of(&source, &in_order);

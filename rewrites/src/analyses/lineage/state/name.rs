@@ -42,7 +42,7 @@ impl Name {
     }
 
     /// Returns the name of the field, if this is a field access.
-    pub fn last_field(&self) -> Option<&str> {
+    pub(crate) fn last_field(&self) -> Option<&str> {
         match self {
             Name::Field(_, field) | Name::Payload { field, .. } => Some(field),
             _ => None,
@@ -78,7 +78,7 @@ impl Name {
     }
 
     /// Returns whether the name depends on the element.
-    pub fn is_of_element(&self) -> bool {
+    pub(crate) fn is_of_element(&self) -> bool {
         *self == Name::Element || self.parts().iter().any(|part| part.is_of_element())
     }
 
@@ -96,7 +96,7 @@ impl Name {
     }
 
     /// Converts a field, or a tuple of fields, to a key.
-    pub fn to_key(&self) -> Option<Key> {
+    pub(crate) fn to_key(&self) -> Option<Key> {
         match self {
             Name::Element => Some(Key::whole()),
             Name::Field(of, field) => match of.to_key()? {

@@ -10,7 +10,7 @@ use crate::stored::links::Links;
 use crate::stored::log_file::refused;
 use crate::stored::names::Names;
 use crate::stored::sections::{Saved, Writer};
-use crate::stored::snapshot::{GENERATION, HEAD, NAMES, NETWORK, open_saved};
+use crate::stored::snapshot::{GENERATION, HEAD, NAMES, NETWORK, open};
 use std::path::{Path, PathBuf};
 
 /// A snapshot whose checksum is correct.
@@ -30,7 +30,7 @@ impl Snapshot {
     /// Fails if it is damaged, or in the first format, which has no names.
     pub fn open(path: &Path) -> Result<Snapshot, ServeError> {
         let open = || -> Result<Snapshot, BlockError> {
-            let mut file = open_saved(path)?;
+            let mut file = open(path)?;
             let (head, names, links) = (file.value(HEAD)?, file.value(NAMES)?, file.value(NETWORK)?);
             Ok(Snapshot { path: path.into(), file, head, names, links })
         };

@@ -7,7 +7,7 @@ fn edited([old, new]: [(&'static Stream, &str); 2], is_confirmed: bool) -> (Outc
     let keep = |parts: &mut Parts<'_>, (stream, list), entries: &mut Vec<(u64, u64)>| {
         parts.states(list)?;
         parts.of(stream);
-        parts.table("", entries, |_| Share::All)
+        parts.table("", entries, &|_| Share::All)
     };
     let mut loading = Loading::take_over(vec![written(|parts| keep(parts, old, &mut vec![(7, 3)]))], 0, &[new.0]);
     loading.renamed.extend(is_confirmed.then(|| (old.0.name.into(), new.0.name.into())));
@@ -82,7 +82,7 @@ fn only_a_confirmation_that_is_needed_counts_as_applied() {
     let keep = |parts: &mut Parts<'_>, key: u64, entries: &mut Vec<u8>| {
         parts.states(&with_identity(serde_json::json!({ "meanings": { "its key": [key] } })))?;
         parts.of(&SUMS);
-        parts.table("", entries, |_| Share::All)
+        parts.table("", entries, &|_| Share::All)
     };
     for (key, applied) in [(1, 0), (2, 1)] {
         let mut loading = Loading::take_over(vec![written(|parts| keep(parts, 1, &mut vec![7]))], 0, &[&SUMS]);
@@ -113,7 +113,7 @@ fn a_table_whose_keys_become_equal_is_refused() {
     ) -> Result<(), KeepError> {
         parts.states(&with_identity(serde_json::json!({ "types": types })))?;
         parts.of(&SUMS);
-        if is_whole { parts.part("", &mut (0, table)) } else { parts.table("", &mut table, |_| Share::All) }
+        if is_whole { parts.part("", &mut (0, table)) } else { parts.table("", &mut table, &|_| Share::All) }
     }
     for is_whole in [false, true] {
         let misfit = |customers: [u8; 2]| {

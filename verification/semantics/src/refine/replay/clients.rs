@@ -107,15 +107,15 @@ impl<'a> Clients<'a> {
     }
 
     /// Draws the round of one of the requests.
-    pub fn busy_round(&self, random: &mut Seeded) -> usize {
+    pub(crate) fn busy_round(&self, random: &mut Seeded) -> usize {
         self.unsent.get(random.choose(self.unsent.len())).map_or(0, |(round, _)| *round)
     }
 
-    pub fn has_unsent(&self) -> bool {
+    pub(crate) fn has_unsent(&self) -> bool {
         !self.unsent.is_empty()
     }
 
-    pub fn is_waiting(&self) -> bool {
+    pub(crate) fn is_waiting(&self) -> bool {
         !self.waiting.is_empty()
     }
 

@@ -92,7 +92,7 @@ impl<'r> Guide<'r> {
     }
 
     /// Marks the hints that the parts of a step have followed.
-    pub fn use_hints(&mut self, events: &[StepEvent], used: &mut UsedHints, pair: &Pair, store: &mut Store) {
+    pub(crate) fn use_hints(&mut self, events: &[StepEvent], used: &mut UsedHints, pair: &Pair, store: &mut Store) {
         for event in events.iter().filter(|event| !matches!(event, StepEvent::Lose { .. })) {
             if let Some(hint) = pair.source.choice(event, store).and_then(|it| self.hint(it, used, pair, store)) {
                 used.insert(hint);

@@ -122,7 +122,7 @@ impl<'p> Pair<'p> {
     }
 
     /// Lists the queues of the source on these `links` that are lossy, and that the plan has too.
-    pub fn cut_channels(&self, links: &[(MemberIx, MemberIx)]) -> Vec<ChannelIx> {
+    pub(crate) fn cut_channels(&self, links: &[(MemberIx, MemberIx)]) -> Vec<ChannelIx> {
         let cut = |side: &Side| -> Vec<_> {
             let all = side.machine.layout.channels.iter().enumerate();
             let cut = all.filter(|(ix, _)| links.contains(&side.link(*ix)) && side.is_lossy(*ix));
@@ -135,7 +135,7 @@ impl<'p> Pair<'p> {
     }
 
     /// Returns whether the decisions of the plan determine all those of the source.
-    pub fn decide_alike(&self) -> bool {
+    pub(crate) fn decide_alike(&self) -> bool {
         let [source, plan] = [&self.source, &self.plan].map(|side| -> BTreeSet<_> {
             let layout = &side.machine.layout;
             let deciders = layout.program.operator_ids().filter(|id| layout.decides(*id));
@@ -240,7 +240,7 @@ impl Side<'_> {
     }
 
     /// Returns whether a label is that of the snapshot of a `max` or `min`. The inputs that a combiner has removed may enter it last.
-    pub fn keeps_extremum(&self, label: usize) -> bool {
+    pub(crate) fn keeps_extremum(&self, label: usize) -> bool {
         let own = self.labels.iter().zip(&self.machine.layout.operators).filter(|(other, _)| **other == Some(label));
         own.filter_map(|(_, operator)| operator.running.as_ref()).any(|running| matches!(running.op, Op::Max | Op::Min))
     }

@@ -46,7 +46,7 @@ impl PlanRun {
     }
 
     /// Returns the number of steps at which a round that begins now ends, even if the plan is not quiescent.
-    pub fn end_of_round(&self, pair: &Pair) -> usize {
+    pub(crate) fn end_of_round(&self, pair: &Pair) -> usize {
         if pair.is_endless { self.steps + ENDLESS_STEPS } else { usize::MAX }
     }
 
@@ -86,7 +86,7 @@ impl PlanRun {
     }
 
     /// Returns whether a step loses a message without an outage or a crash.
-    pub fn is_stray_loss(&self, pair: &Pair, step: &Step, context: &EvalContext) -> bool {
+    pub(crate) fn is_stray_loss(&self, pair: &Pair, step: &Step, context: &EvalContext) -> bool {
         let (machine, Step::Lose { channel, .. }) = (&pair.plan.machine, step) else { return false };
         !self.is_cut(pair, *channel) && !machine.is_down(&self.state, machine.layout.channels[*channel].from, context)
     }

@@ -1,4 +1,4 @@
-//! Reads the files in `rules/`, and expands the variants and the placeholders of their cases.
+//! Reads the files in `rewrites/cases/`, and expands the variants and the placeholders of their cases.
 
 use serde::de::DeserializeOwned;
 use std::collections::{BTreeMap, BTreeSet};
@@ -16,14 +16,14 @@ fn repository() -> PathBuf {
 }
 
 pub fn folder() -> PathBuf {
-    repository().join("verification/semantics/tests/generated/rules")
+    repository().join("rewrites/cases")
 }
 
-/// Parses the file `rules/{name}.toml`.
+/// Parses the file `rewrites/cases/{name}.toml`.
 pub fn load<T: DeserializeOwned>(name: &str) -> T {
     let text = std::fs::read_to_string(folder().join(format!("{name}.toml")));
-    let text = text.unwrap_or_else(|error| panic!("rules/{name}.toml: {error}"));
-    toml::from_str(&text).unwrap_or_else(|error| panic!("rules/{name}.toml: {error}"))
+    let text = text.unwrap_or_else(|error| panic!("rewrites/cases/{name}.toml: {error}"));
+    toml::from_str(&text).unwrap_or_else(|error| panic!("rewrites/cases/{name}.toml: {error}"))
 }
 
 /// Applies the edits in order. Panics if one of them finds nothing to replace.

@@ -172,7 +172,9 @@ impl Run<'_> {
                 let (program, streams) = read(self.text);
                 let rare = named(&program, rare);
                 let rate = |id| if id == rare { 0.0 } else { 1.0 };
-                f64::from(!suki_rewrites::encode(&program, &streams).find_barriers(&rate).is_empty())
+                f64::from(
+                    !suki_rewrites::encode(&program, &streams, Default::default()).find_barriers(&rate).is_empty(),
+                )
             }
             ("possible_combiner", "") => {
                 let (program, streams) = read(self.text);
@@ -205,7 +207,7 @@ impl Run<'_> {
         }
         let [source, plan, certificate] = &texts;
         let certificate = serde_json::from_str(certificate).expect("the edit leaves a certificate");
-        let refusals = suki_verification::check(&read(source).0, &read(plan).0, &certificate).err();
+        let refusals = crate::checker::check(&read(source).0, &read(plan).0, &certificate).err();
         let all = said(&refusals.unwrap_or_else(|| panic!("the checker accepts the tampered plan:\n{plan}")));
         let part = self.case.refusal.as_ref().expect("`tamper` needs a `refusal`");
         assert!(all.contains(part), "no refusal has `{part}`:\n{all}\n{plan}");

@@ -34,7 +34,7 @@ impl Split {
         let split = HandlerSplit { rule, scan, moved: vec!["Event::Vote".into()], name: "effects".into(), meaning: 0 };
         let parts = handler.split(&split, &SplitRates { stream: &|_| 1.0, case: &|_, _| 1.0 });
         let is_accepted = parts.is_some_and(|(plan, _)| {
-            suki_verification::check(&source, &plan, &certificate_as_written(&plan, &suki_ir::infer(&plan).0)).is_ok()
+            crate::checker::check(&source, &plan, &certificate_as_written(&plan, &suki_ir::infer(&plan).0)).is_ok()
         });
         assert_eq!([is_offered, is_accepted], [self.allowed; 2], "whether the split is offered, and accepted:\n{text}");
     }

@@ -1,10 +1,11 @@
 //! Plans that behave like their source, but that the checker must refuse for durable processes.
 
 use super::program;
+use crate::checker::check;
 use crate::place::Plans;
 use suki_ir::Program;
 use suki_meaning::Seeded;
-use suki_verification::{Permissions, check, check_states};
+use suki_verification::{Permissions, check_states};
 
 /// Returns the objections to a valid `plan` that has the certificate of itself as written, except for its names.
 fn objections(source: &Program, plan: &Program) -> String {
