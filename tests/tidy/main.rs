@@ -200,7 +200,7 @@ fn only_the_binary_the_runtime_and_the_benches_do_io() {
         "runtime/gateway/src",
         "runtime/connectors/src",
         "runtime/supervisor/src",
-        "deploy/src",
+        "runtime/deploy/src",
         "benches/src",
         "benches/baselines/src",
         "suki/src/command",

@@ -5,12 +5,13 @@ use super::{forbid, root, sources, sources_of};
 use std::collections::BTreeSet;
 
 /// Where no default may decide by the operator.
-const ASKED: [&str; 11] = [
+const ASKED: [&str; 12] = [
     "ir/src/op.rs",
     "ir/src/guarantees",
     "ir/src/check",
     "verification/src",
     "rewrites/src/analyses/dependency.rs",
+    "ir/certificate/src/logical.rs",
     "rewrites/src/analyses/mod.rs",
     "rewrites/src/analyses/encode/encoder.rs",
     "rewrites/src/analyses/encode/structure.rs",
@@ -191,7 +192,7 @@ const SOUND_DEFAULTS: [(&str, &[&str]); 3] = [
             "rewrites/src/analyses/facts.rs::is_projected",
             "rewrites/src/analyses/facts.rs::kept_keys",
             "rewrites/src/analyses/facts.rs::keys",
-            "rewrites/src/analyses/facts.rs::of",
+            "ir/certificate/src/logical.rs::of",
             "rewrites/src/analyses/facts.rs::stateless_facts",
             "rewrites/src/analyses/ticks/idle.rs::idle",
             "rewrites/src/analyses/ticks/split.rs::before",

@@ -32,6 +32,7 @@ use suki_ir::state::named_states;
 use suki_ir::{Kind, OperatorId, Program, Stream};
 
 /// The options of [`encode`].
+#[derive(Default)]
 pub struct Encoding {
     /// The conditions that are in force. Advice lifts one to predict its cost, and tests do so to show why it is needed.
     pub conditions: Conditions,
@@ -41,17 +42,6 @@ pub struct Encoding {
     pub state_names: Option<BTreeMap<OperatorId, String>>,
     /// Whether plans must not merge two states.
     pub separates_states: bool,
-}
-
-impl Default for Encoding {
-    fn default() -> Self {
-        Encoding {
-            conditions: Conditions::all(),
-            combiners: Combiners::default(),
-            state_names: None,
-            separates_states: false,
-        }
-    }
 }
 
 /// Encodes `program`, whose `streams` are those that [`suki_ir::infer`] found without errors.

@@ -230,7 +230,7 @@ fn the_readme_lists_the_conditions_that_no_trace_refutes() {
             load::<Cases>(rule.name).conditions.into_iter().filter(|case| case.observable != Observable::Traces);
         expected.extend(cases.map(|case| [format!("{:?}", case.observable), case.name, rule.name.into()]));
     }
-    let readme = std::fs::read_to_string(folder().with_file_name("README.md")).expect("it exists");
+    let readme = include_str!("README.md");
     let table = readme.lines().skip_while(|line| !line.starts_with("| observable |")).skip(2);
     let mut listed = BTreeSet::new();
     for row in table.take_while(|line| line.starts_with('|')) {
