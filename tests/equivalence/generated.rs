@@ -139,6 +139,6 @@ fn share_types(text: &str, shared: &mut BTreeSet<String>) -> String {
 
 /// Makes the `main` of a simulation return its program instead of running it.
 fn return_program(text: &str) -> String {
-    let (head, _) = text.rsplit_once("fn main()").expect("only the calls of the simulator follow");
+    let (head, _) = text.rsplit_once("fn main(").expect("only the calls of the simulator follow");
     format!("{head}fn main() -> SimulatedProgram {{ program() }}")
 }
