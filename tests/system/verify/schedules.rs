@@ -132,11 +132,10 @@ fn a_supplied_plan_runs_its_own_items_on_real_values() {
         "{first}"
     );
 
-    assert_eq!(
-        with(["amount.min(CAP)", "amount.min(CAP) - 1 + 1"], "1")["verdict"],
-        "passed",
-        "a plan's arithmetic wraps"
-    );
+    let overflowed = with(["amount.min(CAP)", "amount.min(CAP) - 100 + 100"], "1");
+    let text = overflowed["refinement"]["violation"].as_str().unwrap_or_default();
+    assert!(text.starts_with("the plan panicked at ") && text.contains("subtract with overflow"), "{overflowed}");
+    assert_eq!(with(["amount.min(CAP)", "amount.min(CAP) + 100 - 100"], "1")["verdict"], "passed");
     let panicked = with(["amount.min(CAP)", "assert!(amount < 900, \"too much\"); amount.min(CAP)"], "1");
     let text = panicked["refinement"]["violation"].as_str().unwrap_or_default();
     assert!(

@@ -153,7 +153,6 @@ impl Scenario {
         let (places, clients) = (topology.places.len(), 10);
         Scenario {
             jitter_us: BASE_JITTER_US,
-            keeps_order: true,
             sync_us: 100,
             clock_permille: vec![1_000; places],
             clients,

@@ -22,7 +22,8 @@ where
     S: Spec<Request = P::Request, Reply = P::Reply>,
 {
     count::begin();
-    let mut simulation = Simulation::new(setting, spec, record, &|_| Scenario::steady(setting.topology));
+    let scenario = |_: &mut _| Scenario { keeps_order: true, ..Scenario::steady(setting.topology) };
+    let mut simulation = Simulation::new(setting, spec, record, &scenario);
     // Real processes reorder nothing. A protocol would repair each gap with more and larger messages.
     crate::open_order::end_simulation();
     simulation.begin()?;
