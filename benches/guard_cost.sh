@@ -14,7 +14,7 @@ trap 'kill $parts 2>/dev/null || true; rm -rf "$folder"' EXIT
 export CARGO_TARGET_DIR="${CARGO_TARGET_DIR:-$folder/target}"
 programs=$CARGO_TARGET_DIR/release
 
-"$suki_opt" "$(dirname "$0")/../examples/kvs.ir" --max-machines 2 --routed --flush turn --emit rust --out "$folder/kvs"
+"$suki_opt" "$(dirname "$0")/../examples/kvs.ir" --max-machines 2 --emit rust --out "$folder/kvs"
 
 # Sets `count` to the instructions of both parts, and `turns` to those within their turns.
 measure() {

@@ -58,10 +58,10 @@ def list_rows(suki_opt: str, work: Path) -> list[Row]:
     rows = [Row(file.stem, file, []) for file in files if is_predicted_to_gain(suki_opt, file)]
     return rows + [
         Row("multipaxos, 600 clients", ROOT / "examples/multipaxos.ir", ["--clients", "600", "--warm-up", "2"]),
-        Row("multipaxos, 4 cores", ROOT / "examples/multipaxos.ir", ["--target", "gcp-n2-standard-4", "--budget", "8"]),
+        Row("multipaxos, 4 cores", ROOT / "examples/multipaxos.ir", ["--target", "gcp-n2-standard-4", "--max-machines", "8"]),
         Row("multipaxos, unbatched", ROOT / "examples/multipaxos.ir", ["--flush", "each"]),
         Row("paxos, without root", ROOT / "examples/paxos.ir", ["--slow-cpu"]),
-        Row("primary_backup, 4 machines", ROOT / "examples/primary_backup.ir", ["--budget", "4"]),
+        Row("primary_backup, 4 machines", ROOT / "examples/primary_backup.ir", ["--max-machines", "4"]),
         Row("store, deployed", ROOT / "examples/store.ir", ["--data", str(work / "data"), "--tls", "--http"]),
     ]
 

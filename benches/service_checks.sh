@@ -28,7 +28,7 @@ drive() {
 measure() {
     rm -rf "${work:?}"/*
     mkfifo "$work/output"
-    SUKI_OPT=/nowhere "$BIN/suki-strings" run --as-written --serve "$work/at" --data "$work/data" >"$work/output" 2>"$work/log" &
+    SUKI_OPT=/nowhere "$BIN/suki-strings" run --plan source --serve "$work/at" --data "$work/data" >"$work/output" 2>"$work/log" &
     local service=$! member status=0
     exec 3<"$work/output"
     (read -r _ <&3 && drive --requests 40000) || status=$?

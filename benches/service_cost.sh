@@ -31,7 +31,7 @@ busiest() {
 measure() {
     rm -rf "${work:?}"/*
     mkfifo "$work/output"
-    SUKI_OPT=/nowhere "$BIN/$1" run --as-written --serve "$work/at" --data "$work/data" >"$work/output" 2>"$work/log" &
+    SUKI_OPT=/nowhere "$BIN/$1" run --plan source --serve "$work/at" --data "$work/data" >"$work/output" 2>"$work/log" &
     local service=$! status=0 before after
     exec 3<"$work/output"
     read -r _ <&3 && "$BIN/$1" drive --membership "$work/at" --requests 20000 --outstanding 256 >"$work/report" &&

@@ -18,7 +18,7 @@ gains() {
     local least=0
     if [[ $1 -ef $store ]]; then least=2.5; fi
     # The line is "NAME: 20 machines, flush turn: RATIO [MIN..MAX], predicted RATIO (ERROR %)".
-    "$suki_opt" bench "$1" --data "$work" --tls --http --budget 20 --flush turn --pairs "$pairs" --seconds "$duration" \
+    "$suki_opt" bench "$1" --data "$work" --tls --http --max-machines 20 --flush turn --pairs "$pairs" --seconds "$duration" \
         --build "$build" --message-format short |
         awk -v least="$least" '{ print; error = substr($10, 2) + 0; exit $6 < least || error > 25 || error < -25 }'
 }

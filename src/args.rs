@@ -77,7 +77,7 @@ pub struct Search {
     pub counter: Option<PathBuf>,
 
     /// When processes write to the network: once per `turn` of the event loop, which is the default of generated processes,
-    /// or for `each` message [default: turn; with --emit rust, upgrade and migrate --out: each]
+    /// or for `each` message [default: turn]
     #[arg(long, value_name = "WHEN")]
     pub flush: Option<When>,
 
@@ -100,15 +100,6 @@ pub struct Search {
     /// Assume that clients use one address per input: treat every input without `#[routed]` as `#[fixed_address]`
     #[arg(long)]
     pub fixed_addresses: bool,
-
-    /// Let clients route every input to a partition by key [default, except with --emit rust, upgrade and migrate --out]
-    #[arg(long, conflicts_with = "fixed_addresses")]
-    pub routed: bool,
-
-    /// Set by [`Self::for_emitted_code`].
-    #[arg(skip)]
-    #[serde(skip)]
-    pub emit_defaults: EmitDefaults,
 }
 
 /// The source of the rates and sizes that nothing states.
@@ -126,15 +117,6 @@ impl Rates {
     pub fn are_counted(rates: Option<Rates>, profile: Option<&PathBuf>) -> bool {
         rates.map_or(profile.is_none(), |rates| rates == Rates::Counted)
     }
-}
-
-/// The flags that are set only because they are defaults of `--emit rust`.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct EmitDefaults {
-    /// `--flush each`.
-    pub flush_each: bool,
-    /// `--fixed-addresses`.
-    pub fixed_addresses: bool,
 }
 
 impl Search {
@@ -157,14 +139,6 @@ impl Search {
     /// When processes write: as generated ones do, unless told otherwise.
     pub fn flush(&self) -> When {
         self.flush.unwrap_or(When::Turn)
-    }
-
-    /// Returns these flags with the defaults of `--emit rust`. Memberships, volumes and hand-written event loops name the processes
-    /// of generated code, so the same command must keep producing the same ones.
-    pub fn for_emitted_code(&self) -> Self {
-        let emit_defaults =
-            EmitDefaults { flush_each: self.flush.is_none(), fixed_addresses: !self.routed && !self.fixed_addresses };
-        Search { flush: self.flush.or(Some(When::Each)), fixed_addresses: !self.routed, emit_defaults, ..self.clone() }
     }
 
     /// What is looked for without any flag, but for these.

@@ -63,7 +63,7 @@ run_main_jobs() {
     "$suki_opt" verify voting.ir --build dev --max-machines 6 --compare 1 --seeds 5 --message-format short |
         grep 'certificate accepted.*simulated with 10 seeds, 0 failed'
     # Only the replies are checked, not the speed, so the machine may be busy.
-    "$suki_opt" bench voting.ir --build dev --target emulated-cluster --budget 6 --share 0 --keep-unsound \
+    "$suki_opt" bench voting.ir --build dev --target emulated-cluster --max-machines 6 --share 0 --keep-unsound \
         --clients 2x2 --pairs 1 --seconds 1 --warm-up 0.2 --message-format short | grep -E '6 machines, flush turn: [0-9]+\.[0-9]+ \['
 }
 

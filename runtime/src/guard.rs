@@ -127,7 +127,7 @@ impl Guard {
         HAS_FIRED.set(true);
         panic!(
             "wrong plan: {} must not be split like this: {cause}. Running the original program with `--plan source` is safe \
-             (`--as-written` for a program in Rust). If suki-opt made this plan, please report it",
+             (`--plan source` for a program in Rust). If suki-opt made this plan, please report it",
             self.stream
         );
     }

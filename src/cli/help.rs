@@ -98,8 +98,8 @@ const HEADINGS: &[Heading] = &[
         "seconds", "requests", "connections", "outstanding", "rate", "settle", "seed", "check-share",
     ]),
     ("Scripts and faults", &["run"], &["script", "kill", "freeze"]),
-    ("Processes", &["run"], &["plan", "as-written", "build", "out", "tcp"]),
-    ("Plans", &["bench", "tune"], &["plan", "baseline", "budget", "flush", "target", "profile", "rates", "colocate", "data", "tls", "without-tls", "http"]),
+    ("Processes", &["run"], &["plan", "build", "out", "tcp"]),
+    ("Plans", &["bench", "tune"], &["plan", "baseline", "max-machines", "flush", "target", "profile", "rates", "colocate", "data", "tls", "without-tls", "http"]),
     ("Workload", &["bench", "tune"], &["clients", "rate", "seconds", "warm-up", "check-share"]),
     ("Model checking", &["verify"], &["requests", "beats", "crash", "states", "schedules", "diagram"]),
     ("Serving", &["deploy"], &["http", "autoscale", "cpu-percent", "cooldown", "cert-manager", "without-tls"]),
@@ -111,7 +111,7 @@ const HEADINGS: &[Heading] = &[
         "max-machines", "objective", "max-latency", "min-throughput", "max-price", "time-limit", "prove",
     ]),
     ("Planning assumptions", PLANNERS, &[
-        "target", "profile", "rates", "flush", "routed", "fixed-addresses", "durable", "tls", "gateway", "colocate",
+        "target", "profile", "rates", "flush", "fixed-addresses", "durable", "tls", "gateway", "colocate",
         "for-rust",
     ]),
 ];

@@ -199,7 +199,7 @@ impl<'a> Bench<'a> {
     /// Runs the source with counters, and adds the results to the profile.
     fn measure_costs(&mut self, takes_rates: bool) -> Result<(), Problem> {
         // Limits that no plan meets are refused before the build.
-        if self.args.share.is_some() || !self.args.budget.is_empty() {
+        if self.args.share.is_some() || !self.args.max_machines.is_empty() {
             let cells = self.plan()?;
             setup::check_share(&self.args, &cells)?;
         }
@@ -267,10 +267,10 @@ fn supplied(args: &Args, purpose: Purpose, file: &FileRequest, ui: &Ui) -> Resul
         return Ok(Some(supplied_plan(read::source(path)?, file.request.program(), "measure", ui)?.0));
     }
     let placed = file.placed();
-    if placed.is_some() && (purpose == Purpose::Tuning || !args.budget.is_empty()) {
+    if placed.is_some() && (purpose == Purpose::Tuning || !args.max_machines.is_empty()) {
         ui.warning(
             &format!("the placement in {} is discarded, and the program is planned again", file.name()),
-            "`bench` without --budget measures it as it is placed",
+            "`bench` without --max-machines measures it as it is placed",
         );
         return Ok(None);
     }

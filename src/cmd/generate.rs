@@ -9,8 +9,7 @@ use suki_supervisor::run::Which;
 
 /// Generate the Rust workspace of the plan that `suki-opt plan` shows, and print its summary
 ///
-/// The README.md of the workspace explains how to build it and start each process. `plan --emit rust` writes such a workspace too,
-/// but by default for a plan with `--flush each --fixed-addresses`.
+/// The README.md of the workspace explains how to build it and start each process.
 #[derive(Debug, clap::Args)]
 #[group(id = "generate")]
 pub struct Args {
@@ -37,10 +36,7 @@ pub struct Args {
 
 /// Plans the program, writes the workspace, and prints the summary.
 pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
-    // Explicit flags take precedence over the defaults of `--emit rust`.
-    let search =
-        Search { flush: Some(args.search.flush()), routed: !args.search.fixed_addresses, ..args.search.clone() };
-    let planning = plan::Args::for_workspace(&args.file, &args.directory, args.form, search);
+    let planning = plan::Args::for_workspace(&args.file, &args.directory, args.form, args.search.clone());
     match args.plan {
         Which::Optimised => plan::run(&planning, ui)?,
         Which::Source => plan::generate_as_written(&planning, ui)?,

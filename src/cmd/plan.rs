@@ -113,7 +113,7 @@ fn once(args: &Args, emits: &[Emit], ui: &Ui) -> Result<(), Problem> {
         return as_placed::run(args, emits, ui);
     }
     let has = |kind: Product| emits.iter().any(|emit| emit.kind == kind);
-    let mut search = if has(Product::Rust) { args.search.for_emitted_code() } else { args.search.clone() };
+    let mut search = args.search.clone();
     if has(Product::Terraform) {
         if !(search.durable && search.tls) {
             ui.say(

@@ -14,7 +14,7 @@ use suki_supervisor::migration::{commit, upgrade};
 /// state is saved in DIR/before, from which --back restores it.
 ///
 /// If `run` has used DIR, the plan is chosen as `run` would, and DIR keeps it. For other directories, or with --plan or a planning
-/// flag, it plans with the defaults of `--emit rust`, for processes that you start yourself.
+/// flag, it finds the plan of `generate`, for processes that you start yourself.
 #[derive(Debug, clap::Args)]
 pub struct Args {
     /// The data directory, as passed to `run --data`

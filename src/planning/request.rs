@@ -32,8 +32,6 @@ pub struct FileRequest {
     pub is_counted: bool,
     /// See [`Search::counter`].
     counter: Option<PathBuf>,
-    /// The comparison with the plan summary, if this command has other defaults.
-    comparison: Option<caveats::Comparison>,
     ui: Ui,
 }
 
@@ -67,12 +65,11 @@ impl FileRequest {
         let counter = search.counter.clone().or(passed.map(PathBuf::from));
         // A Rust program counts by default, because it needs no build for that.
         let by_default = counter.is_some() && why_uncountable(program, false).is_none();
-        let mut file = Self { source, request, warnings: 0, is_counted: false, counter, comparison: None, ui: *ui };
+        let mut file = Self { source, request, warnings: 0, is_counted: false, counter, ui: *ui };
         if Rates::are_counted(search.rates, search.profile.as_ref()) && (by_default || search.rates.is_some()) {
             file.count_rates(Profile::Dev, &StopSignal::default())?;
         }
-        let options = Options { profile: file.request.options().profile.clone(), ..options };
-        Ok(Self { comparison: caveats::Comparison::new(program, options, search.emit_defaults), ..file })
+        Ok(file)
     }
 
     /// Returns whether the cost model makes an assumption of the given `kind` about the program.
@@ -177,9 +174,6 @@ impl FileRequest {
     fn reported(&self, plan: Result<CheckedPlan, PlanError>) -> Result<CheckedPlan, Problem> {
         let plan = plan.map_err(|error| self.problem(error))?;
         refused::warn(plan.refused(), &self.source(), &self.ui);
-        if let Some(comparison) = &self.comparison {
-            comparison.warn_if_worse(&plan, &self.ui);
-        }
         Ok(plan)
     }
 

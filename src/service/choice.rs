@@ -221,7 +221,7 @@ impl Choice<'_> {
         Ok((file, plan, stored))
     }
 
-    /// Plans for the mode. Processes that the user starts must get the plan of `--emit rust`, even if it changes their states.
+    /// Plans for the mode. Processes that the user starts must get the plan of `generate`, even if it changes their states.
     fn plan_for_mode(
         &self,
         source: Text,

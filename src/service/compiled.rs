@@ -99,7 +99,10 @@ impl Compiled {
             return Ok(None);
         }
         let path = std::path::absolute(path).unwrap_or_else(|_| path.into());
-        let described = describe(Command::new(&path).arg("describe").args(as_written.then_some("--as-written")), data)?;
+        let described = describe(
+            Command::new(&path).arg("describe").args(as_written.then_some(suki_supervisor::DESCRIBE_SOURCE)),
+            data,
+        )?;
         described.warnings.lines().for_each(|line| ui.say(line));
         Self::of(path, described, data).map(Some)
     }
@@ -112,7 +115,7 @@ impl Compiled {
         std::fs::write(&file, text).map_err(|error| Problem::cannot_write(&file, &error))?;
         let mut command = Command::new(&self.path);
         let is_as_written = plan.without_inert_facts() == written.without_inert_facts();
-        command.arg("describe").args(is_as_written.then_some("--as-written")).env("SUKI_PLAN", file);
+        command.arg("describe").args(is_as_written.then_some(suki_supervisor::DESCRIBE_SOURCE)).env("SUKI_PLAN", file);
         Self::of(self.path.clone(), describe(&mut command, self.data.as_deref())?, self.data.as_deref())
     }
 

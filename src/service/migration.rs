@@ -90,14 +90,14 @@ impl NewProgram {
         let asked = StopSignal::listen()?;
         commit::recover(data)?;
         check_has_state(data)?;
-        let (service, emitted) = (request::had_gateway(data), self.search.for_emitted_code());
+        let service = request::had_gateway(data);
         let is_supervised = service.is_some() || stored_plan(data)?.is_some();
         let continued = Some((data, self.missing.changes()));
         let choice = if is_supervised && self.plan.is_none() && self.search == Search::with(&[]) {
             let mode = Mode { is_service: service.is_some(), is_durable: true, has_gateway: service == Some(true) };
             Choice { which: None, search: &self.search, mode, data: Some(data), continued }
         } else {
-            Choice { which: self.plan, search: &emitted, mode: Mode::default(), data: None, continued }
+            Choice { which: self.plan, search: &self.search, mode: Mode::default(), data: None, continued }
         };
         // With the gateway, this is the same build as that of `run`.
         let Built { manifest, stored, folder, .. } = self.built(file, &choice, service == Some(true), &asked, ui)?;

@@ -33,7 +33,10 @@ pub struct Origin {
 impl Origin {
     /// Reads the origin of the stored plan `text`.
     pub fn of(text: &str) -> Option<Self> {
-        serde_json::from_str(text.rsplit_once(BETWEEN)?.1).ok()
+        let mut origin: Self = serde_json::from_str(text.rsplit_once(BETWEEN)?.1).ok()?;
+        // This flag no longer exists, because it has become the default.
+        origin.flags.remove("routed");
+        Some(origin)
     }
 }
 

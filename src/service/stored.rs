@@ -201,6 +201,13 @@ mod tests {
     }
 
     #[test]
+    fn a_stored_flag_that_has_become_the_default_is_ignored() {
+        let mut stored = stored();
+        stored.flags.insert("routed".into(), true.into());
+        assert_eq!(is_kept(&stored.text(&program(KVS), &[]), KVS, &["--max-machines", "3"]), Some(true));
+    }
+
+    #[test]
     fn a_plan_of_a_release_is_kept_only_with_a_proof() {
         let text = stored().plan.to_string();
         assert_eq!(is_kept(&text, KVS, &[]), Some(true));

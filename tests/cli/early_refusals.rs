@@ -21,7 +21,7 @@ fn flags_and_paths_are_checked_first() {
         ("bench examples/voting.ir --plot examples/echo.ir", "--plot: examples/echo.ir is not an SVG file"),
         ("bench examples/voting.ir --baseline examples", "--baseline: examples has no file `manifest.json`"),
         ("bench examples/voting.ir --plan examples/echo.ir", "it has no input"),
-        ("bench examples/voting.ir --plan examples/voting.ir --budget 2", "--plan needs 4 machines"),
+        ("bench examples/voting.ir --plan examples/voting.ir --max-machines 2", "--plan needs 4 machines"),
         ("simulate examples/voting.ir --diagram examples", "--diagram: examples is a directory"),
     ] {
         check(&Vec::from_iter(line.split(' ')), message);
@@ -43,7 +43,7 @@ fn too_few_hosts_and_other_systems_are_refused() {
     for (args, message) in [
         ("examples/voting.ir", "examples/voting.ir needs 4 machines, but "),
         (idle.as_str(), "needs 3 machines"),
-        ("examples/echo.ir --budget 3", "--budget 3 needs 3 machines"),
+        ("examples/echo.ir --max-machines 3", "--max-machines 3 needs 3 machines"),
         ("examples/echo.ir", "a runs Linux s390x, but the executables are built for Linux "),
     ] {
         let mut bench = without_compiler("early-refusals", &["bench", "--hosts", &hosts]);
@@ -86,7 +86,7 @@ fn bench_keeps_the_placement_of_a_supplied_plan() {
     check(&["bench", &plan, "--share", "0.5"], ": 3 machines would need");
     check(&["bench", "examples/echo.ir", "--plan", &plan, "--share", "0.5"], ": 3 machines would need");
     for message in [": 5 machines would need", "the program is planned again"] {
-        check(&["bench", &plan, "--budget", "5", "--share", "0.5"], message);
+        check(&["bench", &plan, "--max-machines", "5", "--share", "0.5"], message);
     }
 }
 
@@ -95,7 +95,7 @@ fn bench_warns_of_a_plan_without_gain_before_it_builds() {
     let warning = "at most 1 machine, flush turn: the plan is predicted to be no faster";
     for (budget, warns) in [("1", true), ("4", false)] {
         let profile = scratch("no_gain.profile.toml", "").display().to_string();
-        let args = ["bench", "examples/echo.ir", "--flush", "turn", "--budget", budget, "--profile", &profile];
+        let args = ["bench", "examples/echo.ir", "--flush", "turn", "--max-machines", budget, "--profile", &profile];
         let errors = run(&mut without_compiler("early-refusals", &args)).stderr;
         assert_eq!([errors.contains(warning), errors.contains("no faster")], [warns; 2], "{errors}");
     }

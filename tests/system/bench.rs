@@ -23,7 +23,7 @@ fn is_about(found: &Value, expect: f64) {
 #[ignore = "slow: builds its own programs"]
 fn voting_is_measured_beside_its_plan() {
     let out = fresh("bench-out.d");
-    let args = ["examples/voting.ir", "--budget", "6", "--flush", "turn", "--slow-cpu"];
+    let args = ["examples/voting.ir", "--max-machines", "6", "--flush", "turn", "--slow-cpu"];
     let more = ["--seconds", "1", "--share", "0.1", "--keep-unsound", "--out", utf8(&out), "--message-format", "json"];
     let report = run_cleanly(&mut bench(&[&args[..], &more].concat())).succeeds().json();
     assert_eq!((&report["program"], &report["target"]), (&"voting".into(), &"emulated-cluster".into()));
@@ -71,7 +71,8 @@ fn voting_is_measured_beside_its_plan() {
 fn a_program_that_is_wrong_is_not_measured() {
     let edit = ("map(|(id, (client, ()))| (client, id))", "map(|(id, (client, ()))| (client, id + 1))");
     let file = scratch("off_by_one.ir", changed(&read("examples/voting.ir"), &[edit]));
-    let args = [utf8(&file), "--budget", "4", "--flush", "turn", "--clients", "2x2", "--slow-cpu", "--share", "0.1"];
+    let args =
+        [utf8(&file), "--max-machines", "4", "--flush", "turn", "--clients", "2x2", "--slow-cpu", "--share", "0.1"];
     let out = harness::Folder::new();
     let phrases = ["gave incorrect results, so it was not measured", "the logs of the source are in"];
     run_cleanly(bench(&args).args(["--seconds", "1", "--out", &out.at("results")])).refuses(1, &phrases);
@@ -87,7 +88,7 @@ fn kept_executables_are_measured_again() {
     let (plan, plot) = (format!("{kept}/plan-2-turn"), format!("{kept}/latency.svg"));
     let common = ["examples/echo.ir", "--seconds", "0.3", "--slow-cpu", "--keep-unsound", "--out", &kept];
     let cell = || read_json(format!("{kept}/echo.bench.json"))["cells"][0].take();
-    let flags = ["--budget", "2", "--clients", "30", "--keep", &kept, "--plot", &plot];
+    let flags = ["--max-machines", "2", "--clients", "30", "--keep", &kept, "--plot", &plot];
     let first = run(bench(&common).args(flags)).succeeds();
     assert_eq!(first.stderr.matches("saturates the plan").count(), 1, "{first:?}");
     let found = cell();
@@ -132,7 +133,7 @@ fn a_slow_closure_is_planned_with_its_measured_cost() {
         clients.output("out", replies);
         workload { drive("in", |i, _| i); answer("in", "out", |n, reply| *n == reply.1); }"#;
     let file = scratch("slow_closure.ir", text);
-    let flags = "--budget 1 --build dev --pairs 1 --seconds 0.5 --clients 4x10 --slow-cpu --keep-unsound";
+    let flags = "--max-machines 1 --build dev --pairs 1 --seconds 0.5 --clients 4x10 --slow-cpu --keep-unsound";
     let mut tune = command(&["tune", file.to_str().expect("it is UTF-8")]);
     run(tune.args(flags.split(' ')).env("SUKI_CACHE", cache())).succeeds();
     let plan = std::fs::read_to_string(file.with_extension("tuned.ir")).expect("it was written");
@@ -193,7 +194,7 @@ fn check_gateways(run: &crate::support::Run) -> Value {
 #[ignore = "slow: builds its own programs"]
 fn a_replicated_store_is_measured_durable_with_tls_through_gateways() {
     let data = Folder::new();
-    let args = ["examples/paxos.ir", "--budget", "10", "--tls", "--data", data.to_str().expect("it is UTF-8")];
+    let args = ["examples/paxos.ir", "--max-machines", "10", "--tls", "--data", data.to_str().expect("it is UTF-8")];
     let report = check_gateways(&run_cleanly(&mut bench(&[&args[..], &BRIEFLY].concat())));
     assert!(["durable", "tls", "http"].iter().all(|mode| report[mode] == true), "{report}");
     data.assert_unused();
@@ -203,7 +204,7 @@ fn a_replicated_store_is_measured_durable_with_tls_through_gateways() {
 #[ignore = "slow: builds its own programs"]
 fn a_program_that_declares_durability_is_measured_with_its_log() {
     let file = scratch("declared.ir", read("examples/kvs.ir").replace("\nprocess ", "\n#[durable] process "));
-    let args = [file.to_str().expect("it is UTF-8"), "--budget", "1"];
+    let args = [file.to_str().expect("it is UTF-8"), "--max-machines", "1"];
     run(&mut bench(&[&args[..], &BRIEFLY[..10]].concat())).prints(0, &[", durable: one pair"]);
 }
 
@@ -215,7 +216,8 @@ fn a_wrong_value_is_detected_through_the_gateway() {
     let stale =
         format!("{program}workload {{{}", workload.replace("register.replace(new)", "register.replace(new + 1)"));
     let (data, file) = (Folder::new(), scratch("stale.ir", stale.replace("10_000", "3")));
-    let args = [file.to_str().expect("it is UTF-8"), "--budget", "2", "--check-share", "1", "--data", &data.at("")];
+    let args =
+        [file.to_str().expect("it is UTF-8"), "--max-machines", "2", "--check-share", "1", "--data", &data.at("")];
     run_cleanly(&mut bench(&[&args[..], &BRIEFLY].concat())).exits(1, "linearizable: violated");
     data.assert_unused();
 }
@@ -225,7 +227,7 @@ fn a_wrong_value_is_detected_through_the_gateway() {
 fn a_rust_program_is_measured_as_a_service() {
     let (data, program) = (Folder::new(), Compiled::shop("bench", 1));
     let bench = |flags: &[&str]| {
-        run_cleanly(program.command(&["bench", "--pairs", "1", "--warm-up", "0.2", "--budget", "5"]).args(flags))
+        run_cleanly(program.command(&["bench", "--pairs", "1", "--warm-up", "0.2", "--max-machines", "5"]).args(flags))
     };
     let durable = ["--data", data.to_str().expect("it is UTF-8")];
     assert_eq!(check_gateways(&bench(&[&durable[..], &BRIEFLY].concat()))["program"], "shop");
@@ -242,7 +244,7 @@ fn a_rust_program_is_measured_as_a_service() {
 #[ignore = "slow: builds its own programs"]
 fn an_interrupted_measurement_leaves_nothing() {
     let folder = Folder::new();
-    let args = ["examples/voting.ir", "--budget", "6", "--flush", "turn", "--clients", "4x5", "--seconds", "500"];
+    let args = ["examples/voting.ir", "--max-machines", "6", "--flush", "turn", "--clients", "4x5", "--seconds", "500"];
     let mut child = Child::start(bench(&args).env("TMPDIR", &*folder).stdout(Stdio::null()).stderr(Stdio::piped()));
     // The leader, three participants, the client.
     wait_until("start", || Process::mentioning(&folder).len() == 5);
@@ -266,7 +268,7 @@ fn wrong_arguments_are_said() {
         (["--warm-up", "1e30"], "at most 86400 seconds"),
         (["--keep", "examples/voting.ir/kept"], "--keep: examples/voting.ir is not a directory"),
         (["--check-share", "1.5"], "a fraction between 0 and 1"),
-        (["--budget", "0"], "budget"),
+        (["--max-machines", "0"], "max-machines"),
         (["--target", "nowhere"], "unknown target `nowhere`"),
     ] {
         suki_opt(&["bench", "examples/voting.ir", args[0], args[1]]).exits(2, words);
@@ -278,8 +280,7 @@ fn wrong_arguments_are_said() {
 #[ignore = "slow: builds its own programs"]
 fn a_tuned_profile_predicts_what_tune_has_fitted() {
     let out = fresh("tune");
-    let flags =
-        "--budget 1 --build dev --pairs 1 --seconds 1 --clients 4x50 --slow-cpu --keep-unsound --message-format json";
+    let flags = "--max-machines 1 --build dev --pairs 1 --seconds 1 --clients 4x50 --slow-cpu --keep-unsound --message-format json";
     let mut tune = command(&["tune", "examples/echo.ir", "--out", out.to_str().expect("it is UTF-8")]);
     let report = run_cleanly(tune.args(flags.split(' ')).env("SUKI_CACHE", cache())).succeeds().json();
     let [plan, profile] = ["plan", "profile"].map(|name| report[name].as_str().expect("it is a path"));

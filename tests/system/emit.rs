@@ -18,7 +18,7 @@ fn a_printed_plan_with_keys_of_several_types_generates_code() {
     let plan = run(&mut command(&["benches/mechanisms/two_tables.ir", "--emit", "ir"])).prints(0, &["any_key"]).stdout;
     let file = scratch("two_tables.ir", plan);
     let output = format!("rust={}", fresh("two-tables").display());
-    run(cached(&["--flush", "turn", "--routed", "--emit", &output]).arg(file)).succeeds();
+    run(cached(&["--emit", &output]).arg(file)).succeeds();
 }
 
 /// What only rustc can see is shown where the author has written it, not in the plan.

@@ -123,7 +123,7 @@ fn built(name: &str, text: &str) -> (PathBuf, PathBuf) {
     write(&file, text);
     let emit = format!("rust={}", folder.display());
     let file = utf8(&file);
-    suki_opt(&[file, "--max-machines", "3", "--flush", "turn", "--durable", "--tls", "--emit", &emit]).succeeds();
+    suki_opt(&[file, "--max-machines", "3", "--fixed-addresses", "--durable", "--tls", "--emit", &emit]).succeeds();
     let programs = build_with(&folder, &["--features", "durable,tls"]);
     (folder, programs)
 }

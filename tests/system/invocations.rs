@@ -12,14 +12,14 @@ const CORRECT: &str = "0 lost, 0 duplicated, 0 wrong";
 /// The flags, the exit code, a part of the output, and a file that exists afterwards. Later rows use the state of earlier ones.
 const TABLE: &[(&str, i32, &str, &str)] = &[
     ("--plan source --requests 50 --connections 2 --outstanding 3 --seed 7 --check-share 0.5", 0, CORRECT, ""),
-    ("--as-written --requests 20 --rate 200 --tcp", 0, CORRECT, ""),
+    ("--plan source --requests 20 --rate 200 --tcp", 0, CORRECT, ""),
     ("--plan source --requests 50 --data one --log-bytes 200000", 0, CORRECT, "one/leader-0-0/state.1"),
     ("--plan source --seconds 1 --rate 100 --data one --kill all", 0, CORRECT, ""),
     ("--plan source --seconds 3 --settle 0.2 --rate 100 --kill leader/0/0", 1, " lost", ""),
     ("--plan source --script script.jsonl", 0, r#"{"port":"replies","client":0,"value":7}"#, ""),
     ("--plan source --script missing.jsonl", 2, "missing.jsonl", ""),
     ("--plan source --serve at", 0, "serving; press Ctrl-C to stop", "at"),
-    ("--as-written --serve at --data two --log-bytes 200000 --tcp", 0, "serving", "two/plan.manifest"),
+    ("--plan source --serve at --data two --log-bytes 200000 --tcp", 0, "serving", "two/plan.manifest"),
     ("--plan source --serve same --data same", 2, "for both the addresses and the state", ""),
     ("--plan source --freeze leader/0/1", 2, "no process is called `leader/0/1`", ""),
     ("--plan source --kill all", 2, "no process is called `all`", ""),

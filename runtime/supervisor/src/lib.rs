@@ -48,6 +48,11 @@ pub use suki_runtime_base::{Flush, disk, file_lock};
 pub use tie::{Tie, TiedChild};
 pub use warnings::Warning;
 
+/// The argument with which `suki-opt` asks a Rust program to `describe` itself without its plan.
+///
+/// A program ignores an argument that it does not know, so this spelling must not change.
+pub const DESCRIBE_SOURCE: &str = "--as-written";
+
 /// The environment variable with which a Rust program tells `suki-opt` that the user has called the program, not `suki-opt`.
 pub const DELEGATED_VARIABLE: &str = "SUKI_DELEGATED";
 /// The environment variable with the data directory on which `suki-opt` will run the Rust program that describes itself.

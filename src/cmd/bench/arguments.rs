@@ -29,8 +29,7 @@ pub struct Args {
 
     /// Machine budgets; one plan is measured for each [default: the target's limit or 20, if the load driver can saturate that]
     #[arg(long, value_name = "N,..", value_delimiter = ',', value_parser = clap::value_parser!(u32).range(1..))]
-    #[arg(visible_alias = "max-machines")]
-    pub budget: Vec<u32>,
+    pub max_machines: Vec<u32>,
 
     /// Flush policies to measure, for both the program and its plans: `each`, `turn` or both
     #[arg(long, value_name = "WHEN,..", value_delimiter = ',', default_value = "turn")]

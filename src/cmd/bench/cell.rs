@@ -90,8 +90,9 @@ impl Cell {
         let sides = sides.map(|(side, options)| (side.program, side.estimate, &options.profile));
         let machines = sides[1].1.machines as u32;
         if let Some(budget) = budget.filter(|budget| *budget < machines) {
-            let problem = Problem::could_not_run(format!("--plan needs {machines} machines, but --budget is {budget}"));
-            return Err(problem.help("remove --budget"));
+            let problem =
+                Problem::could_not_run(format!("--plan needs {machines} machines, but --max-machines is {budget}"));
+            return Err(problem.help("remove --max-machines"));
         }
         Ok(Self::new(file, budget.unwrap_or(machines), flush, sides))
     }
@@ -142,7 +143,7 @@ fn drivable_plan(file: &mut FileRequest, flush: When, ui: &Ui) -> Result<Checked
     if budget < wanted {
         ui.warning(
             &format!("measuring the plan for {budget} machines, because the load driver cannot saturate {wanted}"),
-            "choose the budget with --budget",
+            "choose the budget with --max-machines",
         );
     }
     Ok(plan)
@@ -157,7 +158,7 @@ pub fn cells(
     ui: &Ui,
 ) -> Result<Vec<Cell>, Problem> {
     let budgets: Vec<Option<u32>> =
-        if args.budget.is_empty() { vec![None] } else { args.budget.iter().copied().map(Some).collect() };
+        if args.max_machines.is_empty() { vec![None] } else { args.max_machines.iter().copied().map(Some).collect() };
     // A smaller share only lengthens the period of the quota, which slows down turns and everything else alike.
     let share = args.share.filter(|share| *share > 0.0).map(|share| share.max(Quota::for_locations(1).share()));
     let saturates = args.share.is_none() && args.clients.iter().all(|it| it.fixed().is_none()) && args.rate.is_empty();

@@ -197,7 +197,7 @@ impl Report {
         } else if has_fault(validity::REPLIES_DO_NOT_WAIT) {
             "the replies outrun the rest of the work; derive them from the results of the slow process, or set a load with --rate"
         } else if has_fault(validity::CLIENT_IS_BUSY) {
-            "the load driver cannot keep up with this plan; lower --budget or --share"
+            "the load driver cannot keep up with this plan; lower --max-machines or --share"
         } else {
             "measure on an idle machine, or pass --keep-unsound to include such runs"
         };

@@ -72,8 +72,8 @@ pub fn probe(
     hosts.check_count(file.name(), machines, "; two fault domains never share one")?;
     // A location without operators counts for no budget, but its process needs a server too.
     let idle = u64::saturating_sub(machines, source.estimate.machines);
-    args.budget.iter().try_for_each(|budget| {
-        hosts.check_count(&format!("--budget {budget}"), u64::from(*budget) + idle, ", or lower --budget")
+    args.max_machines.iter().try_for_each(|budget| {
+        hosts.check_count(&format!("--max-machines {budget}"), u64::from(*budget) + idle, ", or lower --max-machines")
     })?;
     let hosts = Probed::new(hosts, asked, ui)?;
     file.request.change(|options| hosts.adapt(&mut options.target, idle as u32, args.target.is_some()));
@@ -101,7 +101,7 @@ pub fn check_share(args: &Args, cells: &[Cell]) -> Result<(), Problem> {
             if cells.iter().any(Cell::shares_machines) { "emulated cores" } else { "machines" },
             percent(QUOTAS_CORES_MAX)
         ))
-        .help(format!("lower --share to {} or less, or lower --budget", (share_max * 1e3).floor() / 1e3))),
+        .help(format!("lower --share to {} or less, or lower --max-machines", (share_max * 1e3).floor() / 1e3))),
         _ => Ok(()),
     }
 }

@@ -17,11 +17,13 @@ use suki_deploy::{Deployed, Error, Kubectl, stored_flags};
 ///
 /// `--load` must never be among them, because a user who can edit the ConfigMap could then run a command on the deploying host.
 #[rustfmt::skip]
-const REMEMBERED: [&str; 30] = [
+const REMEMBERED: [&str; 29] = [
     "plan", "image", "image-pull-secret", "http", "cert-manager", "without-tls", "env", "env-from-secret", "memory", "volume",
     "callee", "disk", "storage-class", "fault-domain", "apart", "target", "profile", "objective", "max-machines", "max-latency",
-    "min-throughput", "max-price", "time-limit", "prove", "flush", "colocate", "fixed-addresses", "routed", "patches", "rates",
+    "min-throughput", "max-price", "time-limit", "prove", "flush", "colocate", "fixed-addresses", "patches", "rates",
 ];
+/// A stored flag that no longer exists, because it has become the default.
+const ROUTED: &str = "--routed";
 /// The value of `--unset` that stands for every flag.
 const ALL: &str = "all";
 
@@ -85,8 +87,9 @@ fn retained(stored: &[String], given: &[String], unset: &[String]) -> Vec<String
         (Some(new), Some(old)) => excludes(new, old) || excludes(old, new),
         _ => false,
     };
-    let is_removed =
-        |word: &str| given.iter().any(|new| overrides(new, word)) || unset.iter().any(|it| selects(it, word));
+    let is_removed = |word: &str| {
+        word == ROUTED || given.iter().any(|new| overrides(new, word)) || unset.iter().any(|it| selects(it, word))
+    };
     stored.iter().filter(|word| !is_removed(word)).cloned().collect()
 }
 
@@ -212,6 +215,11 @@ mod tests {
         check(stored, "--unset env --env C=3", "--env=C=3 --http");
         check(stored, "--unset all --apart", "--apart");
         assert!(unset("htp").is_err_and(|error| error.contains("http")) && unset("load").is_err());
+    }
+
+    #[test]
+    fn a_stored_flag_that_has_become_the_default_is_dropped() {
+        check("--http --routed", "", "--http");
     }
 
     #[test]

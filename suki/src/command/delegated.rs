@@ -56,19 +56,17 @@ pub(super) fn call(flow: &Flow, verb: &str, flags: &[String]) -> Failure {
 }
 
 /// Tells `suki-opt` which program this is. A job that `suki-opt` resumes has the form in which it has begun.
-pub(super) fn describe(flow: &Flow, build: Build<'_>, mut arguments: Vec<String>) -> Result<(), Failure> {
-    let resume =
-        |data: OsString| begun::resume(flow, build, data.as_ref(), arguments.iter().any(|it| it == "--as-written"));
+pub(super) fn describe(flow: &Flow, build: Build<'_>, arguments: &[String]) -> Result<(), Failure> {
+    let ignores_plan = arguments.iter().any(|it| it == suki_supervisor::DESCRIBE_SOURCE);
+    let resume = |data: OsString| begun::resume(flow, build, data.as_ref(), ignores_plan);
     let data = std::env::var_os(suki_supervisor::RESUMED_VARIABLE);
     let has_other_executable = data.as_ref().is_some_and(|data| begun::has_other_executable(data.as_ref()));
     let resumed = data.map_or(Ok(None), resume)?;
     let flow = resumed.as_ref().map_or(flow, |(begun, _)| begun);
-    if matches!(resumed, Some((_, true))) {
-        arguments.push("--as-written".into());
-    }
+    let which = (ignores_plan || matches!(resumed, Some((_, true)))).then_some(suki_supervisor::run::Which::Source);
     // `suki-opt` checks a stale stamp itself, but a plan whose text a release has changed cannot even be described.
     let read = |flow: &Flow| Kept::read(flow).or_else(|_| Kept::read_checked(flow));
-    let (one, is_planned) = chosen_by(read, flow, &mut arguments)?;
+    let (one, is_planned) = chosen_by(read, flow, which)?;
     let (program, default_plan) = (one.program().to_string(), is_planned && Kept::is_default(flow)?);
     let forms = one.forms().iter().fold(HASH_START, |hash, form| hash_text(hash, &form.to_string()));
     // The replicas of a service must run one executable, so another one counts as another runtime.

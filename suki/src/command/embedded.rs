@@ -69,7 +69,7 @@ impl Embedded {
         Self::open(crate::build(program), None)
     }
 
-    /// Starts `program` with its state in the directory `data`, as `run --as-written --data` does. Blocks until all nodes have
+    /// Starts `program` with its state in the directory `data`, as `run --plan source --data` does. Blocks until all nodes have
     /// recovered their state and listen.
     ///
     /// # Errors

@@ -26,11 +26,11 @@ cargo run -- quarantine list DIR   list messages that crash durable processes; `
 cargo run -- certificates [FLAGS]  create or renew the TLS certificates of processes that you start yourself
 cargo run -- deploy [FLAGS]        deploy to Kubernetes; `status` shows the deployment, and `undeploy` removes it
 
-`run` and `simulate` use the stored plan, if there is one, unless `--as-written` is given.
+`run` and `simulate` use the stored plan, if there is one, unless `--plan source` is given.
 If it was made without flags, a service is planned for this machine instead, and `--data DIR` keeps that plan.
 `cargo run -- COMMAND --help` lists the flags of a command.";
 
-const AS_WRITTEN: &str = "--as-written        ignore the stored plan";
+const WHICH_PLAN: &str = "--plan WHICH        `source` ignores the stored plan; `optimised` requires it";
 
 const PLAN: &str = "\
 Usage: cargo run -- plan [FLAGS]
@@ -112,7 +112,7 @@ fn simulate() -> String {
     format!(
         "Usage: cargo run -- simulate [FLAGS]\n\n\
          Runs the workload with virtual time and injected faults, once for each seed, and checks the replies.\n\n\
-         {AS_WRITTEN}\n{}",
+         {WHICH_PLAN}\n{}",
         simulation_flags()
     )
 }

@@ -26,7 +26,7 @@ pub(super) const DEFAULT: &str =
     "// Planned without flags: `run --http` and `run --serve` plan for their own machine instead.\n";
 
 /// Plan again, since that is what helps.
-pub(super) const AGAIN: &str = "create a new plan with `cargo run -- plan`, or run without one with `--as-written`";
+pub(super) const AGAIN: &str = "create a new plan with `cargo run -- plan`, or run without one with `--plan source`";
 
 impl Kept {
     /// The text of the file.

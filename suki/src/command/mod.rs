@@ -27,6 +27,7 @@ use kept::Kept;
 use std::process::ExitCode;
 use suki_ir::check::declared_constraints;
 use suki_runtime::log;
+use suki_supervisor::run::Which;
 
 /// Ends with this code when the program is wrong, or a check has failed.
 const FAILED: u8 = 1;
@@ -120,9 +121,7 @@ fn start(build: begun::Build<'_>) -> ExitCode {
         "admin" if measure::has_flag(&arguments, &["--deployed"]) => Err(delegated::call(&flow, &verb, &arguments)),
         "admin" => admin::run(&flow, &arguments),
         "drive" => measure::drive_running(&flow, arguments),
-        "simulate" => {
-            chosen(&flow, &mut arguments).and_then(|(one, is_planned)| simulate(&flow, &one, is_planned, arguments))
-        }
+        "simulate" => simulate(&flow, arguments),
         "verify" => verify::verify(&flow, &arguments),
         "bench" if measure::has_flag(&arguments, &["--http"]) => {
             gateway::check_drivable(&flow).and_then(|()| Err(delegated::call(&flow, &verb, &arguments)))
@@ -137,7 +136,7 @@ fn start(build: begun::Build<'_>) -> ExitCode {
         }
         "backup" | "restore" | "state" | "certificates" => Err(delegated::call(&flow, &verb, &arguments)),
         "--count" => return plan::count(&flow).unwrap_or_else(failed),
-        "describe" => delegated::describe(&flow, build, arguments),
+        "describe" => delegated::describe(&flow, build, &arguments),
         "" | "help" | "--help" | "-h" => {
             log::product(help::COMMANDS);
             Ok(())
@@ -194,25 +193,37 @@ fn form(is_planned: bool) -> &'static str {
     if is_planned { "as planned" } else { "as written" }
 }
 
-/// The program as its plan says, if one is kept; else as it is written. Also whether it is planned.
-fn chosen(flow: &Flow, arguments: &mut Vec<String>) -> Result<(Executable, bool), Failure> {
-    chosen_by(Kept::read_checked, flow, arguments)
+/// Returns the program with the plan that `which` selects, and whether it has one. The default is the stored plan, if there is one.
+fn chosen(flow: &Flow, which: Option<Which>) -> Result<(Executable, bool), Failure> {
+    chosen_by(Kept::read_checked, flow, which)
 }
 
 /// Chooses like [`chosen`], with a function that reads the plan.
 fn chosen_by(
     read: fn(&Flow) -> Result<Option<Kept>, Failure>,
     flow: &Flow,
-    arguments: &mut Vec<String>,
+    which: Option<Which>,
 ) -> Result<(Executable, bool), Failure> {
-    if let Some(at) = arguments.iter().position(|argument| argument == "--as-written") {
-        arguments.remove(at);
-        return Ok((as_written(flow)?, false));
-    }
-    match read(flow)? {
+    let kept = if which == Some(Which::Source) { None } else { read(flow)? };
+    match kept {
         Some(kept) => Ok((kept.executable(flow)?, true)),
+        None if which == Some(Which::Optimised) => {
+            Err(Failure::new(format!("{} has no plan", flow.name), "create one with `cargo run -- plan`"))
+        }
         None => Ok((as_written(flow)?, false)),
     }
+}
+
+/// Removes `--plan` from `arguments`, and returns its value.
+fn take_plan(arguments: &mut Vec<String>) -> Result<Option<Which>, Failure> {
+    let Some(at) = arguments.iter().position(|it| it == "--plan" || it.starts_with("--plan=")) else { return Ok(None) };
+    let value = match arguments.remove(at).split_once('=') {
+        Some((_, value)) => value.to_string(),
+        None if at < arguments.len() => arguments.remove(at),
+        None => String::new(),
+    };
+    let invalid = |_| Failure::new(format!("invalid value `{value}` for --plan"), "use `source` or `optimised`");
+    <Which as clap::ValueEnum>::from_str(&value, false).map(Some).map_err(invalid)
 }
 
 /// The program as it is written or as it is planned, for a test.
@@ -235,8 +246,9 @@ fn as_written(flow: &Flow) -> Result<Executable, Failure> {
     Executable::new(&flow.name, &flow.program, &flow.makes).map_err(|unbound| kept::refused(&unbound))
 }
 
-fn simulate(flow: &Flow, one: &Executable, is_planned: bool, arguments: Vec<String>) -> Result<(), Failure> {
-    let (report, _) = simulation::campaign(flow, one, Default::default(), arguments.into_iter())
+fn simulate(flow: &Flow, mut arguments: Vec<String>) -> Result<(), Failure> {
+    let (executable, is_planned) = chosen(flow, take_plan(&mut arguments)?)?;
+    let (report, _) = simulation::campaign(flow, &executable, Default::default(), arguments.into_iter())
         .map_err(|error| Failure::new(error, ""))?;
     match simulation::violation(flow, &report) {
         Some(violation) => Err(Failure::check(violation)),
@@ -248,7 +260,7 @@ fn simulate(flow: &Flow, one: &Executable, is_planned: bool, arguments: Vec<Stri
             log::product(&format!("  faults: {}", if faults.is_empty() { "none" } else { &faults }));
             let agreements = declared_constraints(&flow.program).filter(|(_, fact, _)| fact.is_agreement());
             for (_, _, fact) in agreements.filter(|_| is_planned) {
-                log::product(&format!("  not checked: {fact}, because a plan does not contain it: add --as-written"));
+                log::product(&format!("  not checked: {fact}, because a plan does not contain it: add --plan source"));
             }
             report.trace.iter().for_each(|line| log::product(line));
             Ok(())

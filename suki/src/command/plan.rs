@@ -115,6 +115,6 @@ pub(super) fn recheck(path: &Path, text: &str) -> Result<String, Failure> {
     };
     Err(Failure::new(
         format!("cannot use {name} until the current checker has validated it: {message}"),
-        format!("{help}; or run without the plan with `--as-written`"),
+        format!("{help}; or run without the plan with `--plan source`"),
     ))
 }

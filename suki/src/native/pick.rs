@@ -177,7 +177,7 @@ impl Picks {
 
 #[cold]
 fn missing_key(ty: &str) -> ! {
-    panic!("cannot partition a `{ty}`: serde does not write the field of its key. Run the program with `--as-written`")
+    panic!("cannot partition a `{ty}`: serde does not write the field of its key. Run the program with `--plan source`")
 }
 
 /// Returns the partition that handles a key with this encoding.

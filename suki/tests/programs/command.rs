@@ -40,7 +40,10 @@ fn a_program_runs_as_written_and_as_planned() {
     let planned = [("SUKI_PLAN", path.to_str().expect("it is UTF-8"))];
     check(&flags, &planned, 0, &["begin, as planned, 7 processes", "0 lost, 0 duplicated"]);
     check(&["simulate", "--seeds", "5"], &planned, 0, &["begin, as planned: 5 seeds, no violations"]);
-    check(&["simulate", "--seeds", "5", "--as-written"], &planned, 0, &["begin, as written: 5 seeds"]);
+    check(&["simulate", "--seeds", "5", "--plan", "source"], &planned, 0, &["begin, as written: 5 seeds"]);
+    check(&["simulate", "--plan=optimised", "--seeds", "5"], &planned, 0, &["begin, as planned: 5 seeds"]);
+    check(&["simulate", "--plan", "optimised"], &[], 2, &["begin has no plan"]);
+    check(&["simulate", "--plan"], &planned, 2, &["use `source` or `optimised`"]);
 }
 
 #[test]
@@ -49,8 +52,8 @@ fn a_plan_of_an_older_checker_does_not_run_unchecked() {
     let stamp = format!("\"checker\":{}", suki_ir::state::CHECKER_VERSION);
     harness::write(&path, std::fs::read_to_string(&path).expect("it exists").replace(&stamp, "\"checker\":1"));
     let variables = [("SUKI_PLAN", path.to_str().expect("it is UTF-8")), ("SUKI_OPT", "/nowhere/suki-opt")];
-    check(&["run"], &variables, 2, &["until the current checker has validated it", "`SUKI_OPT`", "`--as-written`"]);
-    check(&["run", "--as-written", "--requests", "5"], &variables, 0, &["0 lost"]);
+    check(&["run"], &variables, 2, &["until the current checker has validated it", "`SUKI_OPT`", "`--plan source`"]);
+    check(&["run", "--plan", "source", "--requests", "5"], &variables, 0, &["0 lost"]);
 }
 
 #[test]
@@ -85,11 +88,11 @@ fn commands_print_their_own_help() {
     let commands: [(&str, &[&str]); 8] = [
         (
             "run",
-            &["--as-written", "--serve <DIR>", "--http", "--data <DIR>", "--seconds <S>", "per client [default: 32]"],
+            &["--plan <WHICH>", "--serve <DIR>", "--http", "--data <DIR>", "--seconds <S>", "per client [default: 32]"],
         ),
         ("bench", &["--seconds S", "per client (500)"]),
         ("drive", &["--membership PATH", "--seconds S"]),
-        ("simulate", &["--as-written", "--seeds N", "--faults KINDS"]),
+        ("simulate", &["--plan WHICH", "--seeds N", "--faults KINDS"]),
         ("gateway", &["--listen HOST:PORT"]),
         ("plan", &["--max-machines N"]),
         ("check", &[]),

@@ -42,7 +42,7 @@ fn compile(folder: &Path, main: &str, rules: &str) {
 #[track_caller]
 fn check(folder: &Path, flags: &[&str], expected: Result<u64, &str>) {
     let mut program = Command::new(folder.join("ledger"));
-    program.args(["run", "--as-written", "--data", "data", "--script", "script.jsonl"]).args(flags);
+    program.args(["run", "--plan", "source", "--data", "data", "--script", "script.jsonl"]).args(flags);
     let Output { status, stdout, stderr } = program.current_dir(folder).output().expect("it starts");
     let printed = String::from_utf8_lossy(&[stdout, stderr].concat()).into_owned();
     let wanted = expected.map_or_else(String::from, |total| format!("\"value\":{total}"));

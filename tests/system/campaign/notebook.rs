@@ -33,7 +33,7 @@ impl Notebook {
         let name = if is_replicated { "replicated_notebook" } else { "notebook" };
         let mut command = match back_end {
             BackEnd::Generated => runner(&[&format!("tests/system/campaign/{name}.ir"), "--plan", "source"]),
-            BackEnd::Rust => rust_program(is_replicated, &["run", "--as-written"]),
+            BackEnd::Rust => rust_program(is_replicated, &["run", "--plan", "source"]),
         };
         let mut service = Service::stopped();
         command.args(["--http", "0", "--serve", &service.folder.at("at"), "--data", &service.folder.at("state")]);

@@ -49,7 +49,7 @@ static DATA: LazyLock<PathBuf> = LazyLock::new(|| {
         let _ = std::fs::remove_dir_all(data);
         let mut service = harness::Service::stopped();
         let at = service.folder.at("at");
-        service.start(&mut FIRST.command(&["run", "--as-written", "--serve", &at, "--data", utf8(data)]));
+        service.start(&mut FIRST.command(&["run", "--plan", "source", "--serve", &at, "--data", utf8(data)]));
         assert!(service.stop(Signal::TERM).success());
     })
 });

@@ -124,6 +124,6 @@ fn a_directory_keeps_its_plan_until_another_is_requested() {
     assert!(processes(&[], 4) < partitioned);
     assert_eq!(asked(&shop, &["upgrade", utf8(&data), "--back"]).code, 0);
     assert_eq!(processes(&[], 3), partitioned);
-    assert_eq!(processes(&["--as-written"], 4), 2);
+    assert_eq!(processes(&["--plan", "source"], 4), 2);
     assert_eq!(processes(&[], 5), 2);
 }

@@ -136,7 +136,7 @@ fn upgrade_plans_like_emit_rust() {
         std::fs::read_dir(own_cache).expect("it was made").flatten().map(|it| it.path().join("manifest.json"));
     let upgraded: Vec<_> = manifests.filter(|manifest| manifest.exists()).map(hash).collect();
     assert_eq!(upgraded, [emitted(&[])]);
-    assert_ne!(upgraded, [emitted(&["--routed", "--flush", "turn"])], "the defaults of `run` give another plan");
+    assert_ne!(upgraded, [emitted(&["--fixed-addresses"])], "the hash tells plans apart");
 }
 
 #[test]

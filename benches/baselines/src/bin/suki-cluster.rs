@@ -21,7 +21,7 @@
 //!
 //! OmniPaxos batches its decisions in either flush mode, and each of its three processes has all roles. With batches,
 //! compare `fused:batch=100` with `paxos_batched.ir` at `--outstanding 200`. The plan of `paxos_steady.ir` for
-//! `--colocate leader,acceptors,replicas --budget 3` is also comparable with `fused`.
+//! `--colocate leader,acceptors,replicas --max-machines 3` is also comparable with `fused`.
 
 use clap::{Parser, ValueEnum};
 use std::path::PathBuf;

@@ -56,10 +56,6 @@ pub struct RunArgs {
     #[arg(long, value_name = "WHICH")]
     plan: Option<Which>,
 
-    /// Short for `--plan source`
-    #[arg(long)]
-    as_written: bool,
-
     /// Connect processes over TCP instead of Unix sockets
     #[arg(long)]
     pub(super) tcp: bool,
@@ -84,7 +80,7 @@ fn address(text: &str) -> Result<String, &'static str> {
 impl RunArgs {
     /// Returns the plan that the flags ask for, if any.
     pub fn which(&self) -> Option<Which> {
-        if self.as_written { Some(Which::Source) } else { self.plan }
+        self.plan
     }
 
     /// Returns whether the program runs as a service.
