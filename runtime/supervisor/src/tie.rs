@@ -3,15 +3,24 @@
 //! While there are such children, a *watchdog* shell reads their IDs from a pipe. The kernel closes that pipe when this process ends,
 //! and the watchdog then ends the children. Unlike `PR_SET_PDEATHSIG`, this needs no unsafe code, does not depend on the thread that
 //! has started a child, reaches a child's whole process group, and works on macOS.
+//!
+//! A child runs before its ID is known. If this process is killed in that moment, the watchdog finds the child by a mark in its
+//! environment. That needs `/proc`, so such a child survives on macOS.
 
 use std::io::{self, Write};
 use std::os::unix::process::CommandExt;
 use std::process::{Child, ChildStderr, ChildStdin, ChildStdout, Command, ExitStatus, Output, Stdio};
 use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::{SystemTime, UNIX_EPOCH};
 
-/// The script of the watchdog. Each line of its input lists all children. They get one second to clean up.
-const SCRIPT: &str = r#"while read -r line; do children=$line; done
-send() { for child in $children; do kill -s "$1" -- "-$child" || kill -s "$1" "$child"; done; }
+/// The variable that holds the mark of a child.
+const MARK_VARIABLE: &str = "SUKI_TIE";
+
+/// The script of the watchdog. Each line of its input has the mark of the child that is being started, or `-`, and then the IDs of all
+/// other children. They get one second to clean up.
+const SCRIPT: &str = r#"while read -r first rest; do mark=$first children=$rest; done
+marked() { [ "${mark:--}" = - ] || grep -lszxF "$mark" /proc/[0-9]*/environ | cut -d/ -f3; }
+send() { for child in $children $(marked); do kill -s "$1" -- "-$child" || kill -s "$1" "$child"; done; }
 send TERM; sleep 1; send KILL"#;
 
 static WATCHDOG: Mutex<Watchdog> = Mutex::new(Watchdog { shell: None, children: Vec::new() });
@@ -50,8 +59,21 @@ impl Watchdog {
         if let Some(mut shell) = self.shell.take_if(|_| self.children.is_empty()) {
             let _ = shell.kill().and_then(|()| shell.wait());
         }
+        self.send("-");
+    }
+
+    /// Marks the child that `command` is about to start, and sends that mark to the shell.
+    fn announce(&mut self, command: &mut Command) {
+        let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+        let mark = format!("{}.{}", std::process::id(), now.as_nanos());
+        command.env(MARK_VARIABLE, &mark);
+        self.send(&format!("{MARK_VARIABLE}={mark}"));
+    }
+
+    fn send(&mut self, mark: &str) {
         if let Some(input) = self.shell.as_mut().and_then(|shell| shell.stdin.as_mut()) {
-            let line = String::from_iter(self.children.iter().map(|id| format!("{id} "))) + "\n";
+            let children = String::from_iter(self.children.iter().map(|id| format!(" {id}")));
+            let line = format!("{mark}{children}\n");
             // If the shell has been killed, the next child starts another one.
             let _ = input.write_all(line.as_bytes());
         }
@@ -71,6 +93,7 @@ impl Tie for Command {
     fn spawn_tied(&mut self) -> io::Result<TiedChild> {
         let mut watchdog = Watchdog::lock();
         watchdog.start()?;
+        watchdog.announce(self);
         let child = self.spawn();
         watchdog.children.extend(child.as_ref().ok().map(Child::id));
         watchdog.update();
@@ -162,6 +185,22 @@ mod tests {
     use std::io::{BufRead, BufReader};
     use std::sync::mpsc::channel;
     use std::time::Duration;
+
+    /// Closing the input of the shell has the effect of killing this process before it has sent the ID.
+    #[test]
+    #[cfg(target_os = "linux")]
+    fn a_child_ends_although_its_id_was_never_sent() {
+        let mut watchdog = Watchdog { shell: None, children: Vec::new() };
+        watchdog.start().expect("there is a shell");
+        let mut other = Command::new("sleep").arg("20").spawn().expect("it starts");
+        let mut command = Command::new("sleep");
+        watchdog.announce(command.arg("20"));
+        let mut child = command.spawn().expect("it starts");
+        watchdog.shell.take().expect("it has started").wait().expect("it is a child");
+        assert_eq!(other.try_wait().expect("it is a child"), None, "a process without the mark has ended");
+        other.kill().and_then(|()| other.wait()).expect("it is a child");
+        assert!(!child.wait().expect("it is a child").success(), "the child has run to its end");
+    }
 
     /// The test runs itself again as the parent. The children share its output, which therefore closes only when all have ended.
     #[test]
