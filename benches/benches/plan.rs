@@ -9,7 +9,7 @@ use std::hint::black_box;
 use suki_cost_model::{Flush, Profile, Target};
 use suki_ir::{Program, infer, parse};
 use suki_optimizer::saturate::saturate;
-use suki_optimizer::{Goal, optimize};
+use suki_optimizer::{Goal, Inputs, optimize};
 use suki_rewrites::encode;
 use suki_rewrites::limits::NODES_MAX;
 use suki_rewrites::rules;
@@ -37,12 +37,12 @@ fn plan(criterion: &mut Criterion) {
             bencher
                 .iter(|| saturate(rules(), encode(black_box(&program), &streams, Default::default()), NODES_MAX).nodes)
         });
+        let inputs = Inputs::new(&program, &profile, &target, &goal);
         group.bench_function("optimize", |bencher| {
-            bencher.iter(|| {
-                optimize(black_box(&program), &profile, &target, &goal).map(|outcome| outcome.after.machines).ok()
-            })
+            bencher
+                .iter(|| optimize(black_box(inputs), &mut |_| Ok(())).map(|(outcome, _)| outcome.after.machines).ok())
         });
-        if let Ok(outcome) = optimize(&program, &profile, &target, &goal) {
+        if let Ok((outcome, _)) = optimize(inputs, &mut |_| Ok(())) {
             group.bench_function("check", |bencher| {
                 let layouts = suki_rewrites::layouts(&outcome.plan, &outcome.streams);
                 bencher.iter(|| {

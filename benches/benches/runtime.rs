@@ -15,8 +15,7 @@ use suki_runtime::wire::frame::{self, HEADER_BYTES};
 use suki_runtime::wire::hello::{From, Hello, WELCOME_BYTES, decode_answer};
 use suki_runtime::wire::{WireError, decode};
 use suki_runtime::{
-    Address, Channel, ClientId, Flush, Membership, Net, Node, Options, Place, Plan, Process, Reach, Role, Sender, Stop,
-    run,
+    Address, Channel, ClientId, Flush, Membership, Net, Node, Options, Place, Plan, Process, Role, Sender, Stop, run,
 };
 
 const PLACE: Place = Place { process: 0, member: 0, part: 0 };
@@ -29,7 +28,7 @@ const fn role(name: &'static str, process: Option<u16>, family: u16) -> Role {
 }
 
 const fn channel(name: &'static str, from: u16, to: u16) -> Channel {
-    Channel { name, from, to, reach: Reach::Everyone, lossy: false, piggyback: false }
+    Channel::new(name, from, to)
 }
 
 static PLAN: Plan = Plan {
@@ -97,7 +96,7 @@ fn start(flush: Flush) -> (TcpStream, Stop) {
     stream.write_all(&Hello { plan: PLAN.hash, to: PLACE, from }.encode()).expect("it is connected");
     let mut answer = [0; WELCOME_BYTES];
     stream.read_exact(&mut answer).expect("it answers");
-    decode_answer(&answer).expect("we are welcome");
+    decode_answer::<()>(&answer).expect("we are welcome");
     (stream, stop)
 }
 

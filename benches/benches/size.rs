@@ -22,7 +22,7 @@ use suki_benches::calibrate::{cpu_ns, process_cpu_ns};
 use suki_cost_model::{Flush, Profile, Target};
 use suki_ir::{Program, Stream, infer, parse};
 use suki_optimizer::saturate::saturate;
-use suki_optimizer::{Goal, optimize};
+use suki_optimizer::{Goal, Inputs, optimize};
 use suki_rewrites::encode;
 use suki_rewrites::limits::NODES_MAX;
 use suki_rewrites::rules;
@@ -78,8 +78,10 @@ fn planning(name: &str, text: &str) {
     let target = Target::shipped("emulated-cluster").expect("it is built in");
     let goal = Goal { machines_max: Some(100), ..Goal::default() };
     let mut found = None;
-    let s = median_ns(|| found = optimize(&program, &Profile::default(), &target, &goal).ok()) / 1e9;
-    let found = found.expect("there are enough machines");
+    let profile = Profile::default();
+    let inputs = Inputs::new(&program, &profile, &target, &goal);
+    let s = median_ns(|| found = optimize(inputs, &mut |_| Ok(())).ok()) / 1e9;
+    let (found, _) = found.expect("there are enough machines");
     let (gain, gap) = (found.after.throughput_per_s / found.before.throughput_per_s, found.extraction.gap);
     println!("| {name} on 50 locations | {s:.2} s | {gain:.2}x | {:.1} % |", gap * 100.0);
 }
@@ -88,12 +90,13 @@ fn certificate(name: &str, machines: u32, text: &str) {
     let (program, _) = read(text);
     let target = Target::shipped("emulated-cluster").expect("it is built in");
     let goal = Goal { machines_max: Some(machines), flush: Flush::Each, ..Goal::default() };
-    let outcome = optimize(&program, &Profile::default(), &target, &goal).expect("the examples have plans");
+    let (outcome, _) = optimize(Inputs::new(&program, &Profile::default(), &target, &goal), &mut |_| Ok(()))
+        .expect("the examples have plans");
+    let layouts = suki_rewrites::layouts(&outcome.plan, &outcome.streams);
     let bytes = serde_json::to_string(&outcome.certificate).expect("certificates are data").len();
     // The checker runs on its own thread, which has its own CPU clock.
     let ns = median_of(|| {
         let before = process_cpu_ns();
-        let layouts = suki_rewrites::layouts(&outcome.plan, &outcome.streams);
         let verdict = check(&program, &outcome.plan, &outcome.certificate, &layouts, &Default::default());
         assert!(verdict.is_ok(), "{name}: the certificate holds");
         (process_cpu_ns() - before) as f64

@@ -7,7 +7,7 @@
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use std::fmt::Write;
 use std::hint::black_box;
-use suki_ir::text::read;
+use suki_ir::read;
 use suki_ir::{infer, parse};
 
 /// Operators of the programs.

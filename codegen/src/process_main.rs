@@ -79,13 +79,8 @@ impl Glue<'_> {
         let membership = self.membership();
         let node = quote!(#receive #fire #start #log_keys #turn #persisted #membership);
         let keep = matches!(used, Use::Process(_) | Use::Simulation).then(|| self.keep(&roles));
-        let detour = (matches!(used, Use::Process(_)) && self.plan.stages.is_none()).then(|| self.detour());
+        let detour = (matches!(used, Use::Process(_)) && self.plan.stages.is_none()).then(|| self.detour()).flatten();
         let ports = matches!(used, Use::Process(_) | Use::Simulation).then(|| self.ports());
-        let types = state::log_types(self.plan);
-        let has_types = matches!(used, Use::Process(_)) && types.iter().any(|text| !text.is_empty());
-        let types = has_types.then(|| quote!(fn log_types(&self) -> &'static [&'static str] { &[#(#types),*] }));
-        let issuers = Some(self.plan.log_issuers()).filter(|all| has_types && all.iter().any(|text| !text.is_empty()));
-        let issuers = issuers.map(|all| quote!(fn log_issuers(&self) -> &'static [&'static str] { &[#(#all),*] }));
         let is_declared = matches!(used, Use::Process(_)) && self.process.is_declared_durable(self.plan.program);
         let declared = is_declared.then(|| {
             quote!(
@@ -94,7 +89,7 @@ impl Glue<'_> {
                 }
             )
         });
-        let node = quote!(impl Node for Glue { #node #types #issuers #declared #keep #detour #ports });
+        let node = quote!(impl Node for Glue { #node #declared #keep #detour #ports });
         let (imports, constant) = (imports(), self.plan.constant());
         let (staged, made) = self.staged(&roles, quote!(Glue { #(#made,)* #(#written_made,)* #(#list_made,)* #(#relays: suki_runtime::Relay::default(),)* me }));
         let main = match used {
@@ -296,10 +291,7 @@ impl Glue<'_> {
         });
         let clients = Literal::u64_unsuffixed(fingerprint::clients(self.plan, self.plan.fingerprints()));
         let list = self.plan.state_list(self.process);
-        let forms = self.plan.fingerprints().iter().copied().map(Literal::u64_unsuffixed);
         quote! {
-            fn forms(&self) -> &'static [u64] { &[#(#forms),*] }
-
             #[cfg(feature = "durable")]
             fn keep(
                 &mut self,

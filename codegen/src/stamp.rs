@@ -41,7 +41,10 @@ impl Stamp {
     /// Returns `None` and changes nothing if the build has inputs outside `files`: other crates, included files or variables.
     pub fn extract(files: &mut Files) -> Option<Self> {
         let sources = files.iter().filter(|(path, _)| path.ends_with(".rs"));
-        let (mut values, mut hash, mut rewritten) = (Vec::new(), None, Files::new());
+        // The first value has the hashes of the channels.
+        let mut values = vec![String::new()];
+        let mut hash = None;
+        let mut rewritten = Files::new();
         for (path, text) in sources {
             let (tokens, docs) = lex(text)?;
             let mut edits: Vec<Edit> = docs.into_iter().map(|doc| without_doc(text, doc, path == MESSAGES)).collect();
@@ -52,7 +55,7 @@ impl Stamp {
             } else if (0..tokens.len()).any(|at| reads_outside(&tokens[at..])) {
                 return None;
             } else if path == MESSAGES {
-                hash = (0..tokens.len()).find_map(|at| move_hash(&tokens[at..], &mut edits));
+                hash = (0..tokens.len()).find_map(|at| move_hashes(&tokens[at..], &mut values[0], &mut edits));
                 edits.push((text.len()..text.len(), READER.into()));
             }
             edits.sort_by_key(|(range, _)| std::cmp::Reverse(range.start));
@@ -137,12 +140,20 @@ fn reads_outside(tokens: &[Token]) -> bool {
     }
 }
 
-/// If the tokens begin with the definition of `PLAN`, renames it and returns its hash.
-fn move_hash(tokens: &[Token], edits: &mut Vec<Edit>) -> Option<u64> {
-    let literal = field(after(tokens, &["pub", "static", "PLAN"])?, "hash")?;
+/// If the tokens begin with the definition of `PLAN`, renames it, moves the hashes of its channels to `channels`, and returns its own hash.
+fn move_hashes(tokens: &[Token], channels: &mut String, edits: &mut Vec<Edit>) -> Option<u64> {
+    let definition = after(tokens, &["pub", "static", "PLAN"])?;
+    let fields = group(&definition[definition.iter().position(|token| token.text == "{")?..])?;
+    let literal = field(fields, "hash")?;
     let hash = literal.text.parse().ok()?;
     edits.push((tokens[0].range.start..tokens[2].range.end, "static UNSTAMPED_PLAN".into()));
     edits.push((literal.range.clone(), "0".into()));
+    for token in fields {
+        if let Some(number) = token.text.strip_suffix("u64").filter(|number| number.parse::<u64>().is_ok()) {
+            channels.extend([number, " "]);
+            edits.push((token.range.clone(), "0".into()));
+        }
+    }
     Some(hash)
 }
 
@@ -166,16 +177,6 @@ fn move_values(tokens: &[Token], values: &mut Vec<String>, edits: &mut Vec<Edit>
                 (meaning.range.clone(), "0".into()),
                 (end..end, ")".into()),
             ]);
-        }
-        "const" => {
-            let block = group(&tokens[1..])?;
-            after(block, &["{", "&", "[", "suki_runtime", ":", ":", "Hop"])?;
-            let is_word =
-                |text: &&str| text.starts_with(char::is_alphanumeric) && !["suki_runtime", "Hop"].contains(text);
-            let words: Vec<&str> = block.iter().map(|token| token.text).filter(is_word).collect();
-            let is_hop = |hop: &[&str]| matches!(hop, ["new" | "ordered", hash] if hash.parse::<u64>().is_ok());
-            values.push(words.chunks(2).all(is_hop).then(|| words.join(" "))?);
-            edits.push((start..block[0].range.end, format!("::messages::suki_stamp::hops({index})")));
         }
         _ => {}
     }
@@ -297,10 +298,11 @@ mod tests {
     fn semantic_hashes_are_not_compiled() {
         let mut files = files(PLAN).0;
         let count = |files: &Files, part: &str| files.values().map(|text| text.matches(part).count()).sum::<usize>();
+        let hashes = |files: &Files| (1..10).map(|digit| count(files, &format!("{digit}u64"))).sum::<usize>();
         let streams = count(&files, "meaning: ");
-        assert!(streams > 0 && count(&files, "suki_runtime::Hop::") > 0);
+        assert!(streams > 0 && hashes(&files) > 0);
         Stamp::extract(&mut files).expect("the program is self-contained");
-        assert_eq!((count(&files, "meaning: 0,"), count(&files, "suki_runtime::Hop::")), (streams, 0));
+        assert_eq!((count(&files, "meaning: 0,"), hashes(&files)), (streams, 0));
     }
 
     #[test]

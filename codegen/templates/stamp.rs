@@ -4,18 +4,28 @@ pub mod suki_stamp {
     use std::os::unix::fs::FileExt;
     use std::sync::{LazyLock, OnceLock};
     use suki_runtime::keep::Stream;
-    use suki_runtime::{Hop, Plan};
+    use suki_runtime::{Channel, Plan};
 
     struct Stamp {
         hash: u64,
-        values: Vec<(String, OnceLock<Stream>, OnceLock<Vec<Hop>>)>,
+        values: Vec<(String, OnceLock<Stream>)>,
     }
 
     static STAMP: LazyLock<Stamp> = LazyLock::new(|| {
         read().expect("cannot run an executable from the build cache directly; use `suki-opt run` or `--emit rust=DIR`")
     });
 
-    pub static PLAN: LazyLock<Plan> = LazyLock::new(|| Plan { hash: STAMP.hash, ..super::UNSTAMPED_PLAN });
+    pub static PLAN: LazyLock<Plan> = LazyLock::new(|| {
+        let mut hashes = text(0).split_whitespace().map(number);
+        let mut next = || hashes.next().expect("the stamp has the hashes of each channel");
+        let complete = |channel: &Channel| Channel {
+            form: channel.form.map(|_| next()),
+            hop: channel.hop.map(|hop| hop.with_signature(next())),
+            ..*channel
+        };
+        let channels = super::UNSTAMPED_PLAN.channels.iter().map(complete).collect::<Vec<_>>().leak();
+        Plan { hash: STAMP.hash, channels, ..super::UNSTAMPED_PLAN }
+    });
 
     pub fn text(index: usize) -> &'static str {
         &STAMP.values[index].0
@@ -24,11 +34,6 @@ pub mod suki_stamp {
     pub fn stream(index: usize, stream: &Stream) -> &'static Stream {
         let complete = || Stream { place: text(index), meaning: number(text(index + 1)), ..*stream };
         STAMP.values[index].1.get_or_init(complete)
-    }
-
-    pub fn hops(index: usize) -> &'static [Hop] {
-        let hop = |hop: &[&str]| if hop[0] == "new" { Hop::new(number(hop[1])) } else { Hop::ordered(number(hop[1])) };
-        STAMP.values[index].2.get_or_init(|| text(index).split(' ').collect::<Vec<_>>().chunks(2).map(hop).collect())
     }
 
     fn number(text: &str) -> u64 {
@@ -48,7 +53,7 @@ pub mod suki_stamp {
         let hash = u64::from_str_radix(&previous(16)?, 16).ok()?;
         let _checksum = previous(16)?;
         let length = u64::from_str_radix(&previous(16)?, 16).ok()?;
-        let values = previous(length)?.split('\0').map(|text| (text.into(), OnceLock::new(), OnceLock::new())).collect();
+        let values = previous(length)?.split('\0').map(|text| (text.into(), OnceLock::new())).collect();
         Some(Stamp { hash, values })
     }
 }

@@ -13,7 +13,7 @@ pub const LOOPBACK_DELAY_NS: f64 = 1_280.0;
 /// target does not tell whether several of its processes would fit.
 pub fn usable_cores(program: &Program, target: &Target, at: LocationId) -> u32 {
     let cores = target.machine.cores as u32;
-    if cores < 2 || target.isolation != Isolation::Machine || target.is_for_stored_plans() {
+    if cores < 2 || target.isolation != Isolation::Machine {
         return 1;
     }
     let domain = domain_of(program, at);

@@ -26,17 +26,15 @@ impl Routing {
     }
 
     /// Returns the routing of each operator of a plan.
-    pub(crate) fn all(plan: &Program, streams: &[Stream], target: &Target) -> Vec<Self> {
+    pub(crate) fn all(plan: &Program, streams: &[Stream]) -> Vec<Self> {
         let subset = LazyCell::new(|| Subset::of(plan));
         let positions =
             LazyCell::new(|| Positions::of(plan, streams, &|op, ty, path| subset.over(ty).copied_field(op, path)));
         let of = |id: OperatorId| {
             let (op, element) = (&plan.operator(id).op, &streams[id.index()].element);
             let (to, key) = (op.target()?, *op.closures().first()?);
-            let scatters = !target.is_legacy()
-                && plan.parts(to) > 1
-                && block_field(key).is_none()
-                && positions.occur_in(plan.family(to), element);
+            let scatters =
+                plan.parts(to) > 1 && block_field(key).is_none() && positions.occur_in(plan.family(to), element);
             Some(Self::new(key.cloned_field().as_deref(), element, scatters))
         };
         plan.operator_ids().map(|id| of(id).unwrap_or_default()).collect()

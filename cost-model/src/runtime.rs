@@ -44,12 +44,6 @@ pub struct Runtime {
     /// True if requests come through the HTTP gateway. See [`Target::with_gateway`].
     #[serde(skip)]
     pub(crate) has_gateway: bool,
-    /// See [`Target::legacy`].
-    #[serde(skip)]
-    pub(crate) is_legacy: bool,
-    /// See [`Target::for_stored_plans`].
-    #[serde(skip)]
-    pub(crate) is_for_stored_plans: bool,
     /// See [`Target::with_exact_states`].
     #[serde(skip)]
     pub(crate) has_exact_states: bool,
@@ -72,8 +66,6 @@ impl Default for Runtime {
             gateway_ns: 26_000.0,
             is_durable: false,
             has_gateway: false,
-            is_legacy: false,
-            is_for_stored_plans: false,
             has_exact_states: false,
             factors: None,
         }
@@ -87,26 +79,6 @@ impl Runtime {
 }
 
 impl Target {
-    /// Returns this target as releases up to 0.1.5 priced it: without positions, without a limit on syncs, and with the full prices
-    /// of logs. A stored plan without a certificate is checked by finding it again, which takes the prices that chose it.
-    #[must_use]
-    pub fn legacy(mut self) -> Self {
-        self.runtime = Runtime { eager_log_share: 1.0, is_legacy: true, ..self.runtime };
-        self.for_stored_plans()
-    }
-
-    /// Returns a target whose search also finds the valid plans that only earlier releases have made, to prove a stored one.
-    #[must_use]
-    pub fn for_stored_plans(mut self) -> Self {
-        self.runtime.is_for_stored_plans = true;
-        self
-    }
-
-    /// Returns whether this target is a result of [`Self::for_stored_plans`] or [`Self::legacy`].
-    pub fn is_for_stored_plans(&self) -> bool {
-        self.runtime.is_for_stored_plans
-    }
-
     /// Returns a target whose plans store exactly the states of their source, as durable ones do. Its prices are unchanged.
     #[must_use]
     pub fn with_exact_states(mut self) -> Self {
@@ -117,11 +89,6 @@ impl Target {
     /// Returns whether this target is a result of [`Self::with_exact_states`] or [`Self::durable`].
     pub fn has_exact_states(&self) -> bool {
         self.runtime.has_exact_states || self.runtime.is_durable
-    }
-
-    /// Returns whether this target is a result of [`Self::legacy`].
-    pub fn is_legacy(&self) -> bool {
-        self.runtime.is_legacy
     }
 }
 

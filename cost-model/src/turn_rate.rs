@@ -27,8 +27,9 @@ impl Target {
     /// Returns this target with the lowest rate of turns that any plan of `program` has, whatever its hops.
     #[must_use]
     pub fn with_fewest_turns(&self, program: &Program, streams: &[Stream], flush: Flush) -> Target {
-        let (mut target, syncs_ns) = (self.clone(), syncs_ns(program, streams, self, flush));
-        if syncs_ns > 0.0 && !self.is_legacy() {
+        let mut target = self.clone();
+        let syncs_ns = syncs_ns(program, streams, self, flush);
+        if syncs_ns > 0.0 {
             let affordable = SYNC_SHARE_MAX * self.machine.process_share() * 1e9 / syncs_ns;
             target.link.turn.turns_per_s = self.link.turn.turns_per_s.min(affordable);
         }

@@ -3,9 +3,6 @@
 use crate::{Code, Program};
 use serde::{Deserialize, Serialize};
 
-/// The first name in the determinant of an `#[agree]`.
-const ALL_MEMBERS: &str = "*";
-
 /// A fact or estimate in an attribute on a `let`; it speaks of the `let`'s result.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "fact", content = "value", rename_all = "snake_case", deny_unknown_fields)]
@@ -19,9 +16,18 @@ pub enum Fact {
     /// `#[in_flight(1)]`: at most so many elements are on their way around its cycle at a time. An estimate.
     InFlight(u64),
     /// `#[fd((ballot, slot) -> command)]`: the fields on the left determine those on the right, at each member.
-    ///
-    /// `#[agree(slot -> value)]` states the same of all members together. Its `determinant` begins with `*`, which is no field.
     Fd {
+        /// The determining fields, by name.
+        determinant: Vec<String>,
+        /// The determined fields, by name.
+        dependent: Vec<String>,
+    },
+    /// `#[agree(slot -> value)]`: the fields on the left determine those on the right, at all members together. Simulations check it,
+    /// and no plan depends on it.
+    ///
+    /// The JSON format spells it as an [`Fd`](Self::Fd).
+    #[serde(skip)]
+    Agree {
         /// The determining fields, by name.
         determinant: Vec<String>,
         /// The determined fields, by name.
@@ -63,15 +69,9 @@ pub(crate) struct Constrained<'a> {
 }
 
 impl Fact {
-    /// Creates an `#[agree]`.
-    pub(crate) fn agreement(mut determinant: Vec<String>, dependent: Vec<String>) -> Self {
-        determinant.insert(0, ALL_MEMBERS.into());
-        Fact::Fd { determinant, dependent }
-    }
-
-    /// Returns whether the fact is an `#[agree]`, which simulations check and plans do not depend on.
+    /// Returns whether the fact is an `#[agree]`.
     pub fn is_agreement(&self) -> bool {
-        matches!(self, Fact::Fd { determinant, .. } if determinant.first().is_some_and(|name| name == ALL_MEMBERS))
+        matches!(self, Fact::Agree { .. })
     }
 
     /// Returns whether the fact is an `#[accept]`.
@@ -82,7 +82,7 @@ impl Fact {
     /// Returns the fields that the fact constrains, if it is about the values of elements.
     pub(crate) fn constrained(&self) -> Option<Constrained<'_>> {
         let (attribute, determinant, dependent) = match self {
-            Fact::Fd { determinant, dependent } if self.is_agreement() => ("agree", &determinant[1..], Some(dependent)),
+            Fact::Agree { determinant, dependent } => ("agree", &determinant[..], Some(dependent)),
             Fact::Fd { determinant, dependent } => ("fd", &determinant[..], Some(dependent)),
             Fact::Unique(fields) => ("unique", &fields[..], None),
             _ => return None,

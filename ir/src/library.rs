@@ -33,20 +33,6 @@ impl LibraryModule {
         Some(format!("it is a library protocol: add `use std::{};` first", module.name))
     }
 
-    /// Returns the text with the flow `sessions` of release 0.1.3. It is padded to the same length, so all spans stay valid.
-    pub(crate) fn text_with_earlier_flows(&self) -> String {
-        const EARLIER: &str = "\
-            let open: (Key, Vec<(u64, Value)>) = marked.filter(|(is_over, _)| !*is_over).map(|(_, session)| session);
-            marked.filter(|(is_over, _)| *is_over).map(|(_, session)| session)";
-        let mut text = self.text.to_string();
-        if let Some(start) = text.find("// The cycle carries only the last event")
-            && let Some(length) = text[start..].find("\n}\n")
-        {
-            text.replace_range(start..start + length, &format!("{EARLIER:>length$}"));
-        }
-        text
-    }
-
     /// The names of its flows.
     fn flows(&self) -> impl Iterator<Item = &'static str> {
         let heads = self.text.lines().filter_map(|line| line.strip_prefix("flow "));

@@ -1,21 +1,15 @@
 //! The assignment of a plan's processes to machines.
 //!
 //! A machine runs processes of one fault domain only, so failures stay as independent as in the source. Each process needs a core.
-//! By default it gets a machine too, but a plan may have a `//!` line for a location that allows more processes on each:
-//!
-//! ```text
-//! //! Cores of each machine (format 1): 4 for proposers
-//! ```
+//! By default it gets a machine too, but the plan's [metadata](SharedCores) may allow a fault domain more processes on each.
 //!
 //! The fault domain then gets the fewest machines that suffice. They are filled evenly, with the root process first, and then the
 //! partitions of each helper in order. The assignment changes no behavior, so the certificate does not cover it.
 
+use crate::metadata::SharedCores;
 use crate::{AffinityKind, LocationId, Op, Program, Stream, dataflow};
 use std::collections::BTreeSet;
 use std::ops::Range;
-
-/// The start of each line. Stored plans contain it, so it never changes.
-const PREFIX: &str = "Cores of each machine (format 1): ";
 
 /// A machine that each of several members has.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -65,26 +59,19 @@ pub fn busy_locations(program: &Program, streams: &[Stream]) -> Vec<bool> {
     is_busy
 }
 
-/// Returns whether a `//!` line belongs to the assignment.
-pub fn describes_machines(line: &str) -> bool {
-    line.starts_with(PREFIX)
-}
-
 /// Returns the number of cores that `plan` allows on each machine of a fault `domain`.
 fn allowed_cores(plan: &Program, domain: LocationId) -> u32 {
-    let mut lines = plan.docs.iter().filter_map(|line| line.strip_prefix(PREFIX)?.split_once(" for "));
-    let cores = lines.find(|(_, name)| *name == plan.location(domain).name).and_then(|(cores, _)| cores.parse().ok());
-    cores.unwrap_or(1).max(1)
+    let shared = plan.metadata.cores.iter().find(|it| it.domain == plan.location(domain).name);
+    shared.map_or(1, |it| it.cores.max(1))
 }
 
 /// Replaces the assignment of `plan`. `cores` returns the number of cores that a fault domain may use on each machine.
 pub fn assign(plan: &mut Program, cores: impl Fn(&Program, LocationId) -> u32) {
     let helpers = plan.location_ids().filter(|at| plan.family(*at) != *at);
     let domains = BTreeSet::from_iter(helpers.map(|at| domain_of(plan, at)));
-    let shared = domains.into_iter().map(|at| (cores(plan, at), at)).filter(|(cores, _)| *cores > 1);
-    let lines = Vec::from_iter(shared.map(|(cores, at)| format!("{PREFIX}{cores} for {}", plan.location(at).name)));
-    plan.docs.retain(|line| !describes_machines(line));
-    plan.docs.extend(lines);
+    let all =
+        domains.into_iter().map(|at| SharedCores { domain: plan.location(at).name.clone(), cores: cores(plan, at) });
+    plan.metadata.cores = all.filter(|it| it.cores > 1).collect();
 }
 
 /// Lists the machines of `plan`, by fault domain. None uses more than the `cores_max` of its domain.

@@ -1,68 +1,10 @@
-//! The record of the states of a source program that have no operator of their own in its plan.
-//!
-//! A plan that is not made for durable processes may merge equal operators, and remove or move a `unique`. Its processes can still be
-//! started with a data directory, so the plan has one `//!` line for each such state:
-//!
-//! ```text
-//! //! Shared or omitted state (format 1): unique twin at front in own
-//! //! Shared or omitted state (format 1): unique once at front given 5f0c2a91d3b47e68
-//! ```
+//! The conditions under which a plan may omit a `unique`, which its [metadata](crate::metadata::OmittedState) records.
 
 use crate::check::redundant_uniques;
 use crate::state::{Items, own_meaning};
 use crate::{HASH_START, Kind, Op, OperatorId, Program, Stream, hash_text};
 use quote::ToTokens;
 use std::collections::BTreeMap;
-use std::fmt;
-
-/// The start of each line. Stored plans contain it, so it never changes.
-const PREFIX: &str = "Shared or omitted state (format 1): ";
-
-/// One line of the record.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct OmittedState<'a> {
-    /// The name of the operator, such as `unique`.
-    pub op: &'a str,
-    /// The name of the state in the source.
-    pub name: &'a str,
-    /// Its location in the source.
-    pub location: &'a str,
-    /// The reason why the plan does not need it.
-    pub substitute: Substitute<'a>,
-}
-
-/// The replacement for an omitted state.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Substitute<'a> {
-    /// The operator of the plan that has the same entries.
-    Holder(&'a str),
-    /// The [hash](Premises::hash) of the operators before it. No operator has its entries.
-    Premise(u64),
-}
-
-impl<'a> OmittedState<'a> {
-    /// Parses a `//!` line of a plan.
-    pub fn parse(line: &'a str) -> Option<Self> {
-        let words = Vec::from_iter(line.strip_prefix(PREFIX)?.split(' '));
-        let [op, name, "at", location, word, last] = words[..] else { return None };
-        let substitute = match word {
-            "in" => Substitute::Holder(last),
-            "given" => Substitute::Premise(u64::from_str_radix(last, 16).ok()?),
-            _ => return None,
-        };
-        Some(Self { op, name, location, substitute })
-    }
-}
-
-impl fmt::Display for OmittedState<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{PREFIX}{} {} at {} ", self.op, self.name, self.location)?;
-        match self.substitute {
-            Substitute::Holder(name) => write!(f, "in {name}"),
-            Substitute::Premise(hash) => write!(f, "given {hash:016x}"),
-        }
-    }
-}
 
 /// The redundant `unique` operators of a program, and the operators on which their redundancy depends.
 #[derive(Debug)]

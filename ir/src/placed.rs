@@ -1,5 +1,6 @@
 //! What a plan says beyond its program, and the program without it.
 
+use crate::metadata::Metadata;
 use crate::{Affinity, AffinityKind, Kind, LocationId, LocationKind, Op, Operator, OperatorId, Program, Tick};
 
 impl Program {
@@ -42,7 +43,8 @@ fn without_placement(plan: &Program) -> Program {
         span: affinity.span,
     });
     let mut logic = Program {
-        docs: plan.docs.iter().filter(|line| !crate::machines::describes_machines(line)).cloned().collect(),
+        docs: plan.docs.clone(),
+        metadata: Metadata { cores: Vec::new(), ..plan.metadata.clone() },
         items: plan.items.clone(),
         locations: plan.locations.iter().filter(|location| !is_helper(&location.kind)).cloned().collect(),
         ticks: plan.ticks.iter().map(|tick| Tick { at: renumbered.location(tick.at), ..tick.clone() }).collect(),

@@ -1,5 +1,6 @@
 //! One global dataflow program, or a plan for it: a program with helpers and moves.
 
+use crate::metadata::Metadata;
 use crate::written::Written;
 use crate::{
     Affinity, AffinityKind, Clause, ElementType, Fact, Location, LocationId, LocationKind, Op, OperatorId, Span,
@@ -9,8 +10,10 @@ use crate::{
 /// A program. Tables are in textual order; ids are positions in them.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Program {
-    /// The `//!` lines at the top, without the marker.
+    /// The author's `//!` lines at the top, without the marker.
     pub docs: Vec<String>,
+    /// The planner's records about a plan.
+    pub metadata: Metadata,
     /// Rust items that pass through to the generated code.
     pub items: Vec<Item>,
     /// All locations.

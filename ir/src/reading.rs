@@ -5,6 +5,8 @@ use crate::positions::written_out;
 use crate::sharding::Edition;
 use crate::shards::Function;
 use crate::source::Sources;
+pub(crate) mod old_data;
+
 use crate::text::{self, Load, Read};
 use crate::{Diagnostic, Program, Stream, sharding};
 
@@ -41,13 +43,6 @@ pub struct Reading {
 /// ```
 pub fn read(name: &str, text: &str, load: &mut Load) -> Reading {
     read_sources(Sources::of(name, text), load)
-}
-
-/// Reads a program as [`read`] does, but with the flow `sessions` of release 0.1.3, so that a job can finish as it has begun.
-pub fn read_with_earlier_flows(name: &str, text: &str, load: &mut Load) -> Reading {
-    let mut sources = Sources::of(name, text);
-    sources.has_earlier_flows = true;
-    read_sources(sources, load)
 }
 
 /// Reads a program as [`read`] does, but as if its shards had the option `remainder`, because its data has that function.

@@ -11,7 +11,7 @@ const IN_USE: &str = "in this use of ";
 pub struct Sources {
     files: Vec<SourceFile>,
     uses: Vec<FlowUse>,
-    /// Whether the library is read with the flows of an earlier release.
+    /// Whether the library is read with its [earlier flows](crate::read_with_earlier_flows).
     pub(crate) has_earlier_flows: bool,
     /// Whether each `#[shards]` is read as if it had the option `remainder`.
     pub(crate) has_remainders: bool,

@@ -15,6 +15,5 @@ pub use initializer::has_pure_initializer;
 pub use initializer::is_pure;
 pub use items::{Items, hash_tokens, items, types_and_constants};
 pub use meaning::{Meanings, key_text, own_meaning, unmoved};
-pub use names::names;
-pub use names::{NARROWED_JOIN, identifier, named_states, stem};
+pub use names::{NARROWED_JOIN, identifier, named_states, names, state_names, stem};
 pub use plan_file::{CHECKER_VERSION, Stamp, plan_file, split_plan_file};

@@ -2,9 +2,8 @@
 //!
 //! That crate is no dependency, because it enables `preserve_order` of `serde_json` for every crate in the same build.
 
-use crate::alternatives::inspect;
 use crate::saturate::{Saturated, located_class};
-use crate::{Failure, Goal};
+use crate::{Failure, Goal, Inputs, Planner};
 use serde::Serialize;
 use std::collections::BTreeMap;
 use suki_cost_model::{Profile, Target};
@@ -44,7 +43,8 @@ struct ClassData {
 /// # Errors
 /// Fails if the program has errors, or if the goal names an unknown location.
 pub fn egraph(program: &Program, profile: &Profile, target: &Target, goal: &Goal) -> Result<SerializedEGraph, Failure> {
-    Ok(inspect((program, profile, target), goal, SerializedEGraph::of)?.unwrap_or_default())
+    let planner = Planner::new(Inputs::new(program, profile, target, goal))?;
+    Ok(planner.map_or_default(|planner| SerializedEGraph::of(planner.saturated())))
 }
 
 impl SerializedEGraph {

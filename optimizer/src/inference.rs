@@ -7,7 +7,7 @@ use suki_ir::{Diagnostic, Program, Stream};
 
 /// A cache of the analyzed items and closures of one program, which its plans share.
 #[derive(Default)]
-pub(crate) struct Inference {
+pub struct Inference {
     /// The analyses, keyed by the names of a plan's locations, because closures may refer to those names.
     known: RefCell<HashMap<Vec<String>, (Vocabulary, Memo)>>,
 }

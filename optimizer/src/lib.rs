@@ -2,11 +2,10 @@
 //!
 //! **Scope**: equality saturation ([`saturate`]), the cost of each choice ([`charge`], [`volume`]), the resulting numeric
 //! problem ([`problem`], [`score`]), the search and its bound ([`extract`]), a weaker bound for large programs ([`relaxation`],
-//! [`bound`]), the whole pipeline ([`optimize()`]), and changes that would allow a better plan ([`alternatives`]).
+//! [`bound`]), and the whole pipeline ([`Planner`], [`optimize()`]).
 //! **Out of scope**: rules and their conditions (`suki-rewrites`), constants and estimates (`suki-cost-model`), checking
-//! certificates (`suki-verification`), printing.
+//! certificates (`suki-verification`), advice (`suki-driver`), printing.
 
-pub mod alternatives;
 pub mod bound;
 pub mod charge;
 mod cycle;
@@ -16,9 +15,8 @@ pub mod export;
 pub mod extract;
 mod goal;
 mod groupings;
-pub mod handlers;
 mod helpers;
-mod inference;
+pub mod inference;
 mod latency;
 pub mod limits;
 pub mod lists;
@@ -29,15 +27,15 @@ pub mod relaxation;
 pub mod saturate;
 pub mod score;
 pub mod sharing;
-mod skew;
+pub mod skew;
 mod stop;
 pub mod volume;
 
 pub use goal::{ConstraintViolation, Constraints, Goal, Interrupt, Objective};
 pub use helpers::configure_helpers;
 pub use optimize::{
-    Check, Failure, Objection, RefusedCandidate, are_separated, certificate_as_written, fusions, optimize, optimize_by,
-    optimize_checked,
+    Check, Failure, Inputs, Objection, Planner, RefusedCandidate, are_separated, certificate_as_written, fusions,
+    optimize,
 };
 pub use outcome::{EGraphReport, ExtractionReport, Outcome, RuleUse};
 pub use stop::Stop;

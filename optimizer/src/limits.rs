@@ -22,8 +22,6 @@ pub const GAIN_TOLD_MIN: f64 = 1.02;
 /// The share of throughput that a machine must add to a plan that is nearly as fast as the budget allows. In plans with more than
 /// [`MACHINES_DEFAULT`] machines, each is a smaller fraction of the whole, and the required share shrinks accordingly.
 pub const MACHINE_GAIN_MIN: f64 = 0.03;
-/// The maximum number of ordered streams for which advice looks for unneeded orders. Each requires another check of the program.
-pub const ORDERS_MAX: usize = 40;
 /// The number of rejected candidates after which the program is left unchanged. Each candidate costs a whole search.
 pub const CANDIDATES_MAX: usize = 3;
 /// A throughput that no program reaches, in units of workload per second. At this rate, any two messages share a system call.

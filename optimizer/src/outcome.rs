@@ -39,7 +39,7 @@ impl Outcome {
     /// Replaces the certificate with a smaller one that proves the same plan, and recounts the rules.
     pub fn slice_to(&mut self, certificate: Certificate) {
         let fused = self.rules.iter().filter(|rule| rule.name == "fuse").map(|rule| rule.times).sum();
-        self.rules = uses(&self.plan, &certificate, fused);
+        self.rules = uses(&certificate, fused);
         self.certificate = certificate;
     }
 }

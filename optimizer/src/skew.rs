@@ -6,7 +6,7 @@ use suki_ir::{Clause, Fact, Op, Operator, OperatorId, Program};
 ///
 /// It omits those to a leader, which does get all messages. A program has one if its workload follows redirects. So does a cluster
 /// that broadcasts to itself, as for heartbeats, and gets a `demux` from other servers.
-pub(crate) fn unbalanced_demuxes(program: &Program) -> impl Iterator<Item = OperatorId> {
+pub fn unbalanced_demuxes(program: &Program) -> impl Iterator<Item = OperatorId> {
     let streams = suki_ir::infer(program).0;
     let has_redirects = program.clauses().any(|clause| matches!(clause, Clause::Redirect { .. }));
     program.operator_ids().filter(move |id| {

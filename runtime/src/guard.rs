@@ -126,8 +126,8 @@ impl Guard {
         }
         HAS_FIRED.set(true);
         panic!(
-            "wrong plan: {} must not be split like this: {cause}. Running the original program with `--plan source` is safe \
-             (`--plan source` for a program in Rust). If suki-opt made this plan, please report it",
+            "wrong plan: {} must not be split like this: {cause}. Running the original program with `--plan source` is safe. \
+             If suki-opt made this plan, please report it",
             self.stream
         );
     }

@@ -12,13 +12,9 @@ mod audit;
 pub(crate) mod epochs;
 mod fields;
 #[cfg(feature = "durable")]
-pub(crate) mod handlers;
-#[cfg(feature = "durable")]
 pub(crate) mod identity;
 #[cfg(feature = "durable")]
 mod image;
-#[cfg(feature = "durable")]
-pub(crate) mod inexact;
 #[cfg(feature = "durable")]
 pub(crate) mod initial;
 #[cfg(feature = "durable")]
@@ -26,7 +22,7 @@ pub(crate) mod loading;
 #[cfg(feature = "durable")]
 mod merge;
 #[cfg(feature = "durable")]
-mod old_data;
+pub(crate) mod old_data;
 mod omission;
 #[cfg(feature = "durable")]
 mod pairing;
@@ -40,6 +36,8 @@ mod table;
 pub(crate) mod tests;
 #[cfg(feature = "durable")]
 mod validity;
+#[cfg(feature = "durable")]
+mod verbatim;
 
 #[cfg(feature = "durable")]
 pub(crate) use crate::stored::sections;

@@ -75,8 +75,9 @@ pub use serve::{install_panic_hook, run, run_embedded, serve, serve_compiled};
 #[cfg(feature = "simulation")]
 pub use suki_runtime_base::faults;
 pub use suki_runtime_base::stored::{
-    closure_text::{UNCONFIRMED, is_same_closure, without_unconfirmed},
+    closure_text::{UNCONFIRMED, without_unconfirmed},
     log_file::PROGRAMS,
+    old_data::is_same_closure,
     writer::executable_fingerprint,
 };
 pub use suki_runtime_base::{

@@ -6,7 +6,7 @@ mod image;
 use crate::keep::{KeepError, Parts};
 use crate::rejoin::{Change, Layout};
 use crate::wire::{Run, WireError};
-use crate::{Hop, LogKey, Net, Recovered, Sender};
+use crate::{LogKey, Net, Recovered, Sender};
 
 /// One process of a program, as the runtime sees it. Generated code implements it with the `State`, `Inputs` and
 /// `Outputs` of its locations.
@@ -45,29 +45,12 @@ pub trait Node {
         Vec::new()
     }
 
-    /// By log: the type of its elements as text, with the types that this names; empty for a log that is not recovered. Without an
-    /// implementation any type reads what it can decode.
-    fn log_types(&self) -> &'static [&'static str] {
-        &[]
-    }
-
-    /// Describes for each log the partitions that issue [`UniqueIds`](crate::UniqueIds) when it is replayed. The text is empty if none do.
-    fn log_issuers(&self) -> &'static [&'static str] {
-        &[]
-    }
-
     /// Handles everything that has arrived, and sends the results through `net`.
     fn turn(&mut self, net: &mut Net);
 
     /// Everything that the last turn passed to [`Net::persist`] is on disk. The next turn follows at once and handles
     /// it.
     fn persisted(&mut self) {}
-
-    /// By channel: the hash of all that its two ends must have alike, whatever else is different in their programs. Without an
-    /// implementation they must run the same plan.
-    fn forms(&self) -> &'static [u64] {
-        &[]
-    }
 
     /// Returns whether the plan leaves out the code and the types of the state. Every other executable then counts as another program:
     /// its state is migrated, and it never runs beside this one.
@@ -78,11 +61,6 @@ pub trait Node {
     /// Returns whether the program's `#[durable]` attributes make `--durable yes` the default of this process.
     fn is_declared_durable(&self) -> bool {
         false
-    }
-
-    /// By channel: what other plans of the program know it by. Without an implementation the process works with none of them.
-    fn hops(&self) -> &'static [Hop] {
-        &[]
     }
 
     /// In a home: the part that gets an element which `from` has sent on a hop to this family.
@@ -152,29 +130,17 @@ impl<N: Node + ?Sized> Node for Box<N> {
     fn log_keys(&self) -> Vec<LogKey<'_>> {
         (**self).log_keys()
     }
-    fn log_types(&self) -> &'static [&'static str] {
-        (**self).log_types()
-    }
-    fn log_issuers(&self) -> &'static [&'static str] {
-        (**self).log_issuers()
-    }
     fn turn(&mut self, net: &mut Net) {
         (**self).turn(net);
     }
     fn persisted(&mut self) {
         (**self).persisted();
     }
-    fn forms(&self) -> &'static [u64] {
-        (**self).forms()
-    }
     fn is_opaque(&self) -> bool {
         (**self).is_opaque()
     }
     fn is_declared_durable(&self) -> bool {
         (**self).is_declared_durable()
-    }
-    fn hops(&self) -> &'static [Hop] {
-        (**self).hops()
     }
     fn part(&self, channel: u16, from: Sender, payload: &[u8]) -> Result<u32, WireError> {
         (**self).part(channel, from, payload)
@@ -199,29 +165,5 @@ impl<N: Node + ?Sized> Node for Box<N> {
     }
     fn keep(&mut self, parts: &mut Parts<'_>) -> Result<(), KeepError> {
         (**self).keep(parts)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    struct Versioned;
-
-    impl Node for Versioned {
-        fn receive(&mut self, _channel: u16, _from: Sender, _payload: &[u8]) -> Result<(), WireError> {
-            Ok(())
-        }
-        fn turn(&mut self, _net: &mut Net) {}
-        fn forms(&self) -> &'static [u64] {
-            &[7]
-        }
-    }
-
-    /// Otherwise no two versions of a program speak with one another: generated processes are boxed.
-    #[test]
-    fn a_box_has_the_forms_of_what_is_in_it() {
-        let node: Box<dyn Node> = Box::new(Versioned);
-        assert_eq!(node.forms(), [7]);
     }
 }

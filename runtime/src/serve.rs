@@ -8,8 +8,8 @@ mod alone;
 pub(crate) mod change;
 mod dial;
 mod divergence;
-mod earlier_log;
 mod maintenance;
+mod old_data;
 mod panics;
 mod predecessor;
 mod reader;
@@ -91,7 +91,7 @@ fn serve_boxed(plan: &'static Plan, process: u16, compiled: Option<Compiled<'_>>
     };
     let place = Place { process, member: options.member, part: options.part };
     install_panic_hook(plan.name(place));
-    earlier_log::prepare();
+    old_data::prepare();
     crate::guard::suspend_if_offline(settles);
     // The node knows the declaration, and only the flags tell which node to create.
     let node = node(place);
@@ -121,7 +121,7 @@ fn serve_boxed(plan: &'static Plan, process: u16, compiled: Option<Compiled<'_>>
     match run_hosted(plan, process, options, node, Host::Process { without_tls }) {
         Ok(ended) => ExitCode::from(ended.code()),
         Err(error) => {
-            earlier_log::retry(&error);
+            old_data::retry(&error);
             crate::log::plain(&format!("{}: {error}", plan.name(place)));
             ExitCode::FAILURE
         }
@@ -136,7 +136,7 @@ fn refuse_flags(error: &str) -> ExitCode {
 /// This program with the same arguments.
 fn settle_command() -> Command {
     let mut command = own_program();
-    command.arg(SETTLE).args(std::env::args_os().skip(1)).env_remove(earlier_log::SECOND_ATTEMPT);
+    command.arg(SETTLE).args(std::env::args_os().skip(1)).env_remove(old_data::SECOND_ATTEMPT);
     command
 }
 
@@ -156,7 +156,7 @@ fn settle(plan: &'static Plan, process: u16, options: &Options, node: Box<dyn No
     match durable::settle(plan, process, options, node) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
-            earlier_log::retry(&error);
+            old_data::retry(&error);
             crate::log::plain(&format!("{}: {error}", plan.name(place)));
             ExitCode::FAILURE
         }
@@ -249,8 +249,8 @@ pub(crate) async fn start(
     // A durable process that has a state reads no log of another plan.
     if let Some(data) = options.data.as_deref().filter(|data| Folder::new(data, &plan.name(me)).check_unused().is_ok())
     {
-        types = NewTypes::find(plan, me, data, node.log_types())?;
-        types.check_issuers(plan, me, data, node.log_issuers(), &node.log_keys())?;
+        types = NewTypes::find(plan, me, data)?;
+        types.check_issuers(plan, me, data, &node.log_keys())?;
         repartition(plan, me, data, &node.log_keys(), &Logger::new(plan.name(me), 0))?;
         types.check_partitions(plan, me, data, &node.log_keys(), options.durable)?;
     }
@@ -259,7 +259,7 @@ pub(crate) async fn start(
         crate::data_directory::protect(data);
     }
     let mut net = Net::new(plan, me, random_id(), options.flush, journal);
-    net.peers.agree(&net.cx, node.forms());
+    net.peers.agree(&net.cx);
     net.cx.message_limit = Some(options.message_bytes());
     net.members.join(&mut net.cx, &mut net.peers, layout, has_disks);
     let rejoins = layout.cluster_at(plan, me).is_some();

@@ -381,14 +381,6 @@ impl Node for Staged {
         self.operators.log_keys()
     }
 
-    fn log_types(&self) -> &'static [&'static str] {
-        self.operators.log_types()
-    }
-
-    fn log_issuers(&self) -> &'static [&'static str] {
-        self.operators.log_issuers()
-    }
-
     fn turn(&mut self, net: &mut Net) {
         if net.scopes.progress.is_none() {
             net.peers.depend_on(&net.cx, self.schedule.channels());

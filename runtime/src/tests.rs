@@ -1,6 +1,6 @@
 //! Constructors for the plans that tests write by hand. The integration tests include this file too.
 
-use suki_runtime_base::{Channel, Process, Reach, Role};
+use suki_runtime_base::{Channel, Process, Role};
 
 /// Returns a process with one member and one partition.
 pub const fn process(name: &'static str) -> Process {
@@ -14,5 +14,5 @@ pub const fn role(name: &'static str, process: Option<u16>, family: u16) -> Role
 
 /// Returns a channel to all members that loses nothing.
 pub const fn channel(name: &'static str, from: u16, to: u16) -> Channel {
-    Channel { name, from, to, reach: Reach::Everyone, lossy: false, piggyback: false }
+    Channel::new(name, from, to)
 }

@@ -209,10 +209,6 @@ fn send(request: &Request, data: &Path, stop: &StopSignal) -> Result<Result<Stat
     match request.send(data, Instant::now() + RESPONSE_TIMEOUT, stop)? {
         Response::Accepted(status) => Ok(Ok(status)),
         Response::Refused(refusal) => Ok(Err(refusal)),
-        // The supervisor of an earlier release lacks this step.
-        Response::Failed(error) if error.starts_with("unknown variant `prepare_replacement`") => {
-            send(&Request::List, data, stop)
-        }
         Response::Failed(error) => {
             Err(Problem::could_not_run(format!("the service could not record the change: {error}")))
         }

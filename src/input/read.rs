@@ -8,9 +8,9 @@ use std::fs::File;
 use std::io::Read;
 use std::path::Path;
 use suki_cost_model::{Target, TunedProfile};
+use suki_ir::Reading;
 use suki_ir::limits::TEXT_BYTES_MAX;
 use suki_ir::shards::Function;
-use suki_ir::text::Reading;
 use suki_ir::{Clause, Program, json};
 use suki_supervisor::CommandLine;
 

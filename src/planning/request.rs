@@ -153,8 +153,7 @@ impl FileRequest {
         self.reported(self.ui.during("planning", || self.request.plan()))
     }
 
-    /// Plans a program that is served over HTTP. Raises a budget that only lacks room for the gateway, because earlier releases did
-    /// not count gateways.
+    /// Plans a program that is served over HTTP. If the budget only lacks room for the gateway, adds that machine with a warning.
     pub fn plan_with_gateway(&self) -> Result<CheckedPlan, Problem> {
         let plan = match (self.request.plan(), self.request.options().goal.machines_max) {
             (Err(error @ PlanError::NotFound(Failure::Budget { .. })), Some(budget)) => {

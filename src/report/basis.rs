@@ -6,7 +6,8 @@ use suki_ir::{Clause, Fact, HASH_START, Program, hash_text};
 ///
 /// It ignores estimates and the names of streams, so other rates that lead to the same processes give the same hash.
 pub fn plan_hash(plan: &Program) -> String {
-    let mut plan = Program { docs: Vec::new(), workload: None, ..plan.without_inert_facts() };
+    let mut plan =
+        Program { docs: Vec::new(), metadata: Default::default(), workload: None, ..plan.without_inert_facts() };
     for operator in &mut plan.operators {
         (operator.name, operator.annotation) = (None, None);
         operator.facts.retain(|fact| !matches!(fact, Fact::Rate(_) | Fact::Selectivity(_) | Fact::Bytes(_)));
@@ -14,10 +15,7 @@ pub fn plan_hash(plan: &Program) -> String {
             *closure = closure.with_cost_ns(None);
         }
     }
-    // The semantic hash in the mark of a split handler depends on `#[cost_ns]`.
-    let (splits, text) = (suki_ir::handler_part::splits(&plan), suki_ir::canonicalize(plan).to_string());
-    let text = splits.iter().fold(text, |text, it| text.replace(&format!("meaning {:x}", it.meaning), ""));
-    let hash = hash_text(HASH_START, &text);
+    let hash = hash_text(HASH_START, &suki_ir::canonicalize(plan).to_string());
     format!("{:08x}", (hash ^ (hash >> 32)) as u32)
 }
 

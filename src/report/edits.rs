@@ -5,8 +5,8 @@ use serde::Serialize;
 use similar::TextDiff;
 use std::ops::Range;
 use suki_driver::CheckedPlan;
+use suki_driver::alternatives::{Alternative, Change};
 use suki_ir::{OperatorId, Program, SourceFile, Sources};
-use suki_optimizer::alternatives::{Alternative, Change};
 
 /// The attribute that makes clients send to one address.
 const FIXED_ADDRESS: &str = "#[fixed_address]";
@@ -151,7 +151,7 @@ pub(super) fn read_edited(sources: &Sources, edits: &[Edit]) -> Option<Program> 
         Ok(apply(name, &file.text, edits).0)
     };
     let name = &sources.files().first()?.name;
-    let reading = suki_ir::text::read(name, &edited(name).ok()?, &mut edited);
+    let reading = suki_ir::read(name, &edited(name).ok()?, &mut edited);
     (!reading.diagnostics.iter().any(suki_ir::Diagnostic::is_error)).then_some(reading.program)
 }
 

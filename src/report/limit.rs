@@ -1,6 +1,6 @@
 //! The obstacles of a plan in words: where each one is, its cause, and the condition that a plan needs there.
 
-use super::{expression, handlers, obstacles, words};
+use super::{expression, obstacles, words};
 use serde::Serialize;
 use std::cell::LazyCell;
 use std::fmt;
@@ -11,14 +11,20 @@ use suki_driver::{CheckedPlan, CostedProgram};
 use suki_ir::check::unpartitioned_locations;
 use suki_ir::compare::twins;
 use suki_ir::connectors::written_name;
+use suki_ir::old_data::handler_part::HandlerPart;
+use suki_ir::reach::reached;
 use suki_ir::shards::is_sharded;
 use suki_ir::view::Picture;
-use suki_ir::{Kind, Op, OperatorId, Sources};
+use suki_ir::{Kind, Op, OperatorId, Program, Sources};
 use suki_optimizer::{Objective, Stop};
 use suki_rewrites::Rejection;
 use suki_rewrites::analyses::lineage::Unknown;
 use suki_rewrites::analyses::{barrier, combiner};
 use suki_rewrites::language::condition::Condition;
+
+/// The fix for a handler whose state ties all of its events together.
+const SEQUENTIAL: &str = "this handler is sequential; if keys are independent, use `#[shards]`, and if clients rely on one order, \
+                          count the votes with `quorum`; the manual's page \"Shards\" shows both";
 
 /// The changes after which a barrier needs no new closure.
 const BARRIER_IN_RUST: &str = "keep totals in a separate `fold` or `count`; bring all rare events in by one stream, and let all of \
@@ -138,7 +144,6 @@ impl<'a> Writer<'a> {
                 "aggregate at the sender, with one aggregate for each stream, no filter inside the tick, and only numbers and \
                  unsigned sums in a plain tuple or struct"
             }
-            "split-handler" | "split-counter" | "split-with-copies" => "count votes with `quorum`, outside the handler",
             barrier::NAME => BARRIER_IN_RUST,
             _ => "compute the key in a `map` at the sender, and use that field as the key",
         };
@@ -149,15 +154,15 @@ impl<'a> Writer<'a> {
         self.at(operator, cause, fix)
     }
 
-    /// Describes an obstacle, and the ties between the cases if it is the state of a handler. In a protocol, these come first.
+    /// Describes an obstacle. If it is the state of a protocol's handler, the ways to restructure the protocol come first.
     fn limits(&self, obstacle: explain::Obstacle) -> Vec<Limit> {
-        let (id, is_state) = (obstacle.operator, obstacle.cause == Cause::Rejected(Rejection::State));
-        let mut found = vec![self.obstacle(obstacle)];
-        if let Some((cause, fix)) = is_state.then(|| handlers::obstacle(self.plan, id)).flatten() {
-            let position = usize::from(!handlers::is_on_cycle(self.plan.source(), id));
-            found.insert(position, self.at(Some(id), format!("{}: {cause}", self.named(id)), fix));
-        }
-        found
+        let id = obstacle.operator;
+        let is_handler = obstacle.cause == Cause::Rejected(Rejection::State) && is_on_cycle(self.plan.source(), id);
+        let sequential = is_handler.then(|| {
+            let cause = format!("{} has one state for all of its events, and must see each of them", self.named(id));
+            self.at(Some(id), cause, SEQUENTIAL)
+        });
+        sequential.into_iter().chain([self.obstacle(obstacle)]).collect()
     }
 
     fn obstacle(&self, explain::Obstacle { operator, cause, detail, .. }: explain::Obstacle) -> Limit {
@@ -191,6 +196,10 @@ impl<'a> Writer<'a> {
             Cause::Rejected(Rejection::Aggregate) if matches!(self.op(operator), Op::Deal { .. }) => {
                 ("chooses all members at one instance", "compute the member from the element in a `map` instead")
             }
+            Cause::Unsupported if HandlerPart::of(self.op(operator)).is_some() => (
+                "is a part of a split handler, so the program stays as written",
+                "plan the program from which this one was made",
+            ),
             Cause::Skew if is_sharded(self.plan.source()) => {
                 ("has too few shards to spread its work evenly", "raise the number in `#[shards]`")
             }
@@ -272,6 +281,12 @@ impl<'a> Writer<'a> {
         let cause = format!("{named} limits throughput, and spreading it further is not predicted to pay");
         self.at(written, cause, "send fewer or smaller elements through it, and check its `#[rate]` and `#[cost_ns]`")
     }
+}
+
+/// Returns whether the results of an operator lead to its own input, as in a protocol.
+fn is_on_cycle(program: &Program, id: OperatorId) -> bool {
+    let inputs = |id| program.operator(id).inputs.iter().copied();
+    reached(inputs(id), inputs).contains(&id)
 }
 
 /// Returns a cause as a predicate of its operator, and a fix.

@@ -8,7 +8,6 @@ mod edits;
 mod explanation;
 mod expression;
 mod front;
-mod handlers;
 mod key_names;
 mod limit;
 mod obstacles;

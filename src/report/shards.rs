@@ -28,7 +28,7 @@ pub fn edit(plan: &CheckedPlan, sources: &Sources) -> Option<(Edit, f64)> {
     // A `#[unique]` or `#[fd]` that relies on state would hold only within each shard. An agreement of members is meant that way.
     let scans = program.operator_ids().filter(|id| is_scan(*id));
     let behind_state = reached(scans, |id| consumers[id.index()].clone());
-    let spans_keys = |fact: &Fact| matches!(fact, Fact::Unique(_) | Fact::Fd { .. }) && !fact.is_agreement();
+    let spans_keys = |fact: &Fact| matches!(fact, Fact::Unique(_) | Fact::Fd { .. });
     // The facts of a library flow are about its own messages, which stay within their shard.
     let record = program.written.record()?;
     let mut own = behind_state.iter().filter(|id| !record.statement(**id).is_library);

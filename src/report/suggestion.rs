@@ -6,9 +6,9 @@ use super::{obstacles, restatement, shards};
 use serde::Serialize;
 use std::collections::BTreeSet;
 use suki_driver::CheckedPlan;
+use suki_driver::alternatives::{Alternative, Change};
 use suki_ir::Sources;
 use suki_ir::connectors::written_name;
-use suki_optimizer::alternatives::{Alternative, Change};
 use suki_rewrites::language::condition::Condition;
 use suki_supervisor::CommandLine;
 

@@ -1,9 +1,9 @@
 //! Rules, statements and changes in plain words.
 
+use suki_driver::alternatives::Change;
 use suki_ir::connectors::written_name;
 use suki_ir::{Op, OperatorId, Order, Program, Retries, Stream};
 use suki_optimizer::RuleUse;
-use suki_optimizer::alternatives::Change;
 use suki_rewrites::language::condition::Condition;
 
 /// Rules whose uses say the same to a reader: what an operator needs to be where it is.

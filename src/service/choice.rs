@@ -5,7 +5,7 @@
 //! budget.
 
 use super::compiled::Compiled;
-use super::inexact;
+use super::old_data::inexact;
 use super::stored::{self, Stored};
 use crate::args::Search;
 use crate::build::cache;
@@ -146,7 +146,8 @@ impl Choice<'_> {
             return Ok(Some((own.with_plan(&written, &written)?, edit.record(&self.stored(&written, None), &written))));
         }
         if !(is_default && (self.mode.is_service || Ending::of(&written).is_some())) {
-            let stored = edit.record(&self.stored(&own.program, None), &written);
+            let certificate = recheck::certificate_in(&own.described.plan).filter(|_| own.described.planned);
+            let stored = edit.record(&Stored { certificate, ..self.stored(&own.program, None) }, &written);
             return Ok(Some((own, stored)));
         }
         let source = Text::new(format!("{}.ir", own.described.name), written.to_string());
@@ -177,7 +178,6 @@ impl Choice<'_> {
     fn check_edit(&self, written: &Program, source: Option<&Text>) -> Result<Edit, Problem> {
         let Some((data, changes)) = &self.continued else { return Ok(Edit::default()) };
         let Some(text) = suki_supervisor::stored_plan(data)? else { return Ok(Edit::default()) };
-        let text = stored::with_origin(text, written);
         let findings = inexact::check(&text, written, changes).or_else(|refusal| {
             let earlier = source.and_then(|source| stored::with_stored_library(&text, source, written));
             inexact::check(&text, &earlier.ok_or(refusal)?, changes)

@@ -3,7 +3,8 @@
 mod page;
 
 use super::choice::{Choice, Chosen, Mode};
-use super::{previous, supervisor};
+use super::old_data::previous;
+use super::supervisor;
 use crate::args::Search;
 use crate::build::cargo::Profile;
 use crate::build::compile::{Building, Place};

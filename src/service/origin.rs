@@ -18,11 +18,11 @@ pub struct Origin {
     pub program: String,
     /// The flags that the plan was made for.
     pub flags: Flags,
-    /// The proof of the plan; `None` if the program runs as written, or with its own `.plan` file.
+    /// The proof of the plan; `None` if the program runs as written, or with a `.plan` file that had none.
     pub certificate: Option<Certificate>,
     /// The layouts of its state. Releases up to 0.1.5 did not write them.
     pub layouts: Option<Layouts>,
-    /// The stored plan that this one is a plan of, if that has [changed a state](super::inexact) of the program.
+    /// The stored plan that this one is a plan of, if that has [changed a state](super::old_data::inexact) of the program.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub basis: Option<String>,
     /// The joins that may lack elements, because a plan of 0.1.5 or earlier has discarded them.

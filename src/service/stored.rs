@@ -1,6 +1,6 @@
 //! The plan that a data directory keeps.
 //!
-//! `plan.ir` has the text of the plan. Its last line is a comment with the plan's [`Origin`], which releases did not write. A stored
+//! `plan.ir` has the text of the plan. Its last line is a comment with the plan's [`Origin`]. A stored
 //! plan is used only after the current checker has accepted it for the program, so a plan that has turned out to be wrong is replaced.
 
 use super::origin::{BETWEEN, Flags, Narrowed, Origin, hash, hash_of_text};
@@ -14,12 +14,6 @@ use serde_json::{Value, json};
 use std::path::Path;
 use suki_ir::Program;
 use suki_rewrites::Certificate;
-
-/// Adds an origin to the stored plan `text` of a release before 0.1.2, if it is a proven plan of `program`.
-pub fn with_origin(text: String, program: &Program) -> String {
-    let proven = Origin::of(&text).is_none().then(|| Stored::parse(&text, program, &Flags::new()).ok()?).flatten();
-    proven.map_or(text, |stored| stored.text(program, &[]))
-}
 
 /// Returns `program` with the library functions and flows of the stored plan `text`, if an update of these is its only change since
 /// that plan.
@@ -111,18 +105,15 @@ impl Stored {
         if certificate.is_none() && plan.without_inert_facts() == program.without_inert_facts() {
             return Ok(Some(Stored { plan, flags, certificate, basis }));
         }
-        match recheck::proof_assuming(program, &plan, certificate, wrapping) {
-            Ok(certificate) => Ok(Some(Stored { plan, flags, certificate: Some(certificate), basis })),
-            Err(refusals) if is_same_program.is_some() => Err(Replaced(match refusals.first() {
-                Some(why) => format!("the current checker refuses it: {why}"),
-                None => "the current checker has no proof for it".into(),
-            })),
-            // Without an origin, it may be the plan of another version.
-            Err(_) => Ok(None),
-        }
+        let Some(certificate) = certificate else {
+            // A plan with an origin has come from the `.plan` file of a Rust program, which decides again.
+            return if is_same_program.is_some() { Ok(None) } else { Err(Replaced(recheck::NO_CERTIFICATE.into())) };
+        };
+        recheck::check(program, &plan, &certificate, wrapping).map_err(Replaced)?;
+        Ok(Some(Stored { plan, flags, certificate: Some(certificate), basis }))
     }
 
-    /// Returns the contents of `plan.ir` for this plan of `program`. `narrowed` comes from [`super::inexact::check`].
+    /// Returns the contents of `plan.ir` for this plan of `program`. `narrowed` comes from [`super::old_data::inexact::check`].
     pub fn text(&self, program: &Program, narrowed: &[Narrowed]) -> String {
         format!("{}{}", self.plan, self.last_line(program, narrowed))
     }
@@ -208,19 +199,11 @@ mod tests {
     }
 
     #[test]
-    fn a_plan_of_a_release_is_kept_only_with_a_proof() {
-        let text = stored().plan.to_string();
-        assert_eq!(is_kept(&text, KVS, &[]), Some(true));
+    fn a_plan_without_an_origin_is_kept_only_if_it_is_the_program() {
         assert_eq!(is_kept(KVS, KVS, &[]), Some(true));
-        assert_eq!(is_kept(&text, &KVS.replace("+= 1", "+= 2"), &[]), Some(false));
-        assert_eq!(is_kept(&text, &KVS.replace("note: u64", "note: u32"), &[]), Some(false));
-        assert_eq!([is_kept("not a plan", KVS, &[]), is_kept("", KVS, &[])], [None, None]);
-    }
-
-    #[test]
-    fn a_plan_gets_an_origin_only_for_its_own_program() {
-        let has_origin = |source: &str| Origin::of(&with_origin(stored().plan.to_string(), &program(source))).is_some();
-        assert!(has_origin(KVS) && !has_origin(&KVS.replace("+= 1", "+= 2")));
+        for text in [&stored().plan.to_string(), "not a plan", ""] {
+            assert_eq!(is_kept(text, KVS, &[]), None, "{text}");
+        }
     }
 
     #[test]
@@ -239,16 +222,11 @@ mod tests {
 
     #[test]
     fn a_plan_that_endangers_a_watermark_is_replaced() {
-        let source = program(recheck::TRAILING);
-        let mut options = Options::default().within(8);
-        options.target = options.target.for_stored_plans();
-        let found = suki_driver::plan(&source, &options).expect("it has a plan");
-        let certificate = Some(found.certificate().clone());
-        let text =
-            Stored { plan: found.program().clone(), flags: Flags::new(), certificate, basis: None }.text(&source, &[]);
-        let replaced = Stored::to_run(&text, &source, &Flags::new()).err();
+        let source = program(include_str!("../../tests/cli/stored/trailing.ir"));
+        let text = include_str!("../../tests/cli/stored/trailing.plan.ir");
+        let replaced = Stored::to_run(text, &source, &Flags::new()).err();
         assert!(replaced.as_ref().is_some_and(|it| it.0.contains("may drop unfinished keys")), "{replaced:?}");
-        assert!(Stored::source_in(&text, &source).is_some(), "its state can still be migrated");
+        assert!(Stored::source_in(text, &source).is_some(), "its state can still be migrated");
     }
 
     #[test]

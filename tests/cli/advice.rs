@@ -48,15 +48,17 @@ fn check(name: &str, text: &str, [old, new]: [&str; 2], blamed: &str, [cause, fi
 }
 
 #[test]
-fn a_handler_that_stays_whole_is_told_the_events_and_fields() {
-    let leader = include_str!("../../book/src/handlers.md").split("```").nth(1).expect("it has an example");
-    let leader = leader.trim_start_matches("ir");
-    assert!(report("handler", leader)["gain"].as_f64() > Some(2.0));
-    let cause = |old: &str, new: &str| report("handler", &leader.replace(old, new))["obstacle"]["cause"].to_string();
-    let tied = cause("remove(&slot)", "retain(|other, _| *other > slot)");
-    assert!(tied.contains("`Event::Vote` is 75 % of its events, and shares `open` with `Event::Request`"), "{tied}");
-    let ordered = cause(".unordered()", "");
-    assert!(ordered.contains("could have a `scan` of its own, but the order of the results"), "{ordered}");
+fn a_handler_that_counts_votes_is_told_of_quorum_and_shards() {
+    let obstacle = &report("handler", include_str!("stored/split.ir"))["obstacle"];
+    assert!(obstacle["cause"].to_string().contains("`effects` has one state for all of its events"), "{obstacle}");
+    assert!(["`quorum`", "`#[shards]`"].iter().all(|it| obstacle["fix"].to_string().contains(it)), "{obstacle}");
+}
+
+#[test]
+fn a_printed_plan_with_a_split_handler_is_not_partitioned_again() {
+    let found = report("split", include_str!("stored/split.plan.ir"));
+    assert_eq!(found["gain"].as_f64(), Some(1.0));
+    assert!(found["obstacle"]["cause"].to_string().contains("is a part of a split handler"), "{found}");
 }
 
 #[test]

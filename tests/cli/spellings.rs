@@ -67,13 +67,11 @@ fn spellings(text: &str, random: &mut fastrand::Rng) -> Vec<(&'static str, Strin
 fn differences(name: &str, text: &str, seed: u64) -> Vec<String> {
     let text = &text.replacen("struct Request {", &format!("struct Request {{ {PLAIN_FIELD}"), 1);
     let written = report(&format!("spelled_{name}"), text);
-    let is_split = written.to_string().contains("\"split-");
     let mut found = Vec::new();
     for (kind, changed) in spellings(text, &mut fastrand::Rng::with_seed(seed)) {
         let other = report(&format!("spelled_{name}"), &changed);
-        // The splits of handlers accept only certain spellings.
         let figures = ["/before/throughput_per_s", "/after/throughput_per_s", "/refused/throughput_per_s"];
-        for figure in figures.into_iter().filter(|it| !is_split || !it.starts_with("/after")) {
+        for figure in figures {
             let [old, new] = [&written, &other].map(|it| it.pointer(figure).and_then(|it| it.as_f64()).unwrap_or(0.0));
             if (new - old).abs() > TOLERANCE * old {
                 found.push(format!("{name} with {kind}: {figure} is {new:.0} instead of {old:.0}"));
@@ -84,9 +82,8 @@ fn differences(name: &str, text: &str, seed: u64) -> Vec<String> {
 }
 
 #[test]
-fn the_handler_of_the_manual_is_predicted_alike_in_any_spelling() {
-    let text = include_str!("../../book/src/handlers.md").split("```").nth(1).expect("it has an example");
-    assert_eq!(differences("handler", text.trim_start_matches("ir"), 1), [""; 0]);
+fn a_handler_is_predicted_alike_in_any_spelling() {
+    assert_eq!(differences("handler", include_str!("stored/split.ir"), 1), [""; 0]);
 }
 
 #[test]

@@ -13,7 +13,6 @@
 //! | `campaign` | plans the cases, and reports failures |
 //! | `translate`, `rustc`, `harness/` | compile hundreds of cases as one crate, and run them |
 //! | `summaries` | checks the claims of the analysis directly: divisions of a state, the number of results, exclusive filters |
-//! | `handlers` | runs each split of a handler beside the whole handler |
 //! | `coverage` | checks that the grammar is valid Rust, and covers the syntax of Rust |
 //!
 //! No case hides `clone` or `to_owned` behind a trait that the optimizer cannot see: the manual states this as an assumption.
@@ -29,7 +28,6 @@ mod case;
 mod compiled;
 mod coverage;
 mod grammar;
-mod handlers;
 mod lowering;
 #[path = "harness/random.rs"]
 mod random;

@@ -24,17 +24,8 @@ pub fn module(case: &Case, source: &Program, plans: &[Program]) -> String {
              compare_plans(&source, &[{plans}], Schedule::{schedule})"
         )
     });
-    let items = [case.items.clone(), added_types(source, plans)].concat().join("\n");
+    let items = case.items.join("\n");
     format!("pub mod case{seed} {{\nuse crate::*;\n{items}\npub fn run() -> Verdict {{\n{body}\n}}\n}}\n")
-}
-
-/// Returns the types that the split of a handler adds to `plans`. Their values are sent unchanged.
-fn added_types(source: &Program, plans: &[Program]) -> Vec<String> {
-    let items = plans.iter().flat_map(|plan| &plan.items).map(|item| &*item.text);
-    let added = BTreeSet::from_iter(items.filter(|text| source.items.iter().all(|item| item.text != *text)));
-    let defined =
-        |text| Some(format!("#[derive(Clone, Debug, PartialEq)] {text} impl Wire for {} {{}}", declared(text)?.1));
-    added.into_iter().filter_map(defined).collect()
 }
 
 /// Returns code that compiles the step only once, if the plan does no more than route requests to the source's scan.

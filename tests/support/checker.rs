@@ -1,9 +1,23 @@
-//! Runs the checker as the driver does, for the tests of the planning crates.
+//! Runs the optimizer and the checker separately, for the tests of the planning crates.
 #![allow(dead_code, reason = "each test executable uses a part")]
 
+use suki_cost_model::{Profile, Target};
 use suki_ir::Program;
+use suki_optimizer::{Failure, Goal, Inputs, Outcome};
 use suki_rewrites::{Certificate, Layouts};
 use suki_verification::{Checked, Permissions, Refusal};
+
+/// Returns the first candidate of the optimizer, without checking it.
+///
+/// # Errors
+/// Fails if there is no plan, or if that candidate is no valid program.
+pub fn optimize(program: &Program, profile: &Profile, target: &Target, goal: &Goal) -> Result<Outcome, Failure> {
+    let (outcome, refused) = suki_optimizer::optimize(Inputs::new(program, profile, target, goal), &mut |_| Ok(()))?;
+    match refused.into_iter().next() {
+        Some(refused) => Err(Failure::Plan(format!("{}\n{}", refused.reasons.join("; "), refused.plan))),
+        None => Ok(outcome),
+    }
+}
 
 /// Returns the layouts of state with which the back ends would run `plan`. A plan with errors has none.
 pub fn layouts(plan: &Program) -> Layouts {

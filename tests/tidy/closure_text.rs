@@ -3,7 +3,7 @@
 use super::{all_sources, forbid, root};
 
 /// The files that may examine the text of closures, with the reason.
-const READERS: [(&str, &[&str]); 4] = [
+const READERS: [(&str, &[&str]); 3] = [
     (
         "They write closures for a feature, and recognize them again.",
         &[
@@ -15,10 +15,6 @@ const READERS: [(&str, &[&str]); 4] = [
             "ir/src/positions.rs",
             "ir/src/slots.rs",
         ],
-    ),
-    (
-        "It recognizes the text that earlier releases have stored.",
-        &["verification/src/conditions/delivery/released.rs"],
     ),
     ("They are parsers.", &["ir/src/text", "suki/src/native/pick.rs"]),
     (

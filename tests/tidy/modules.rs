@@ -34,9 +34,7 @@ fn modules_use_one_another_in_one_direction() {
         let (Some(upper), Some(lower)) = (user.first(), used.first()) else { continue };
         let allowed =
             |module: &str| MODULES_OF_IR.iter().find(|(name, _)| *name == module).map(|(_, allowed)| *allowed);
-        // `text::read` and `text::Reading` were promised before there was a better path.
-        let is_promised = user == ["text"] && used == ["reading"];
-        let is_allowed = upper == lower || is_promised || allowed(upper).unwrap_or_default().contains(&lower.as_str());
+        let is_allowed = upper == lower || allowed(upper).unwrap_or_default().contains(&lower.as_str());
         if allowed(lower).is_some() && !is_allowed {
             found.push(format!("{} uses {}", user.join("::"), used.join("::")));
         }

@@ -82,7 +82,6 @@ const SOUND_DEFAULTS: [(&str, &[&str]); 3] = [
             "verification/src/conditions/delivery/commits.rs::of",
             "verification/src/conditions/dependency.rs::votes",
             "verification/src/conditions/layout.rs::layout",
-            "verification/src/handlers.rs::check_location",
             "verification/src/packing.rs::recognize",
             "verification/src/ticks/idle.rs::opens_value",
             "verification/src/ticks/remainder.rs::remainder",

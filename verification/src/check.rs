@@ -12,11 +12,12 @@ use crate::layouts::{Claims, kept};
 use crate::limits;
 use crate::promises::Compared;
 use crate::refusal::{Refusal, Side, Site};
-use crate::{barrier, combiner, handlers, hoisting, locks, packing, scopes, ticks, well_formed};
+use crate::{barrier, combiner, hoisting, locks, packing, scopes, ticks, well_formed};
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::borrow::Cow;
 use suki_certificate::{Certificate, Distribution, FORMAT_VERSION, Layouts, Logical};
 use suki_ir::check::{Memo, Vocabulary, parsed_items};
+use suki_ir::old_data::handler_part::first_part;
 use suki_ir::reach::reached;
 use suki_ir::{Kind, LocationId, LocationKind, Op, OperatorId, Order, Program, Stream, TickId};
 use suki_subset::Subset;
@@ -106,10 +107,9 @@ fn verdict(
     let plan = &plan.without_inert_facts();
     // What closures cost is no part of what they do: a plan may have learnt it from a profile.
     let (source, plan) = (&*without_costs(source), &*without_costs(plan));
-    if let Some((split, replaced)) = handlers::apply(source, plan, layouts)? {
-        let (checked, mut equated) = verdict_around_scopes(&split, plan, (certificate, layouts), permissions)?;
-        equated.retain(|(_, original)| original.index() < source.operators.len() && !replaced.contains(original));
-        return Ok((checked, equated));
+    // A migration unites the partitions of a part by its mark, which describes only the layout that the mark was written for.
+    if plan.is_placed() && first_part(plan).is_some() {
+        return Err(vec![Refusal::Declaration { reason: "it splits a handler, for which no rule exists".into() }]);
     }
     // A plan that changes only the inside of epochs gives each operator an origin.
     let is_by_origins = certificate.origins.len() >= plan.operators.len()

@@ -21,7 +21,6 @@ mod check;
 mod combiner;
 mod conditions;
 mod encode;
-mod handlers;
 mod hoisting;
 mod kernel;
 mod layouts;

@@ -397,7 +397,12 @@ pub(crate) fn binding_facts(operator: &Operator) -> impl Iterator<Item = &Fact> 
         Fact::Accept(_) => false,
         // Clients only reach root processes, so they have one address anyway.
         Fact::Routed | Fact::FixedAddress | Fact::Balanced => false,
-        Fact::InFlight(_) | Fact::Fd { .. } | Fact::Unique(_) | Fact::AtLeastOnce | Fact::Lossy => true,
+        Fact::InFlight(_)
+        | Fact::Fd { .. }
+        | Fact::Agree { .. }
+        | Fact::Unique(_)
+        | Fact::AtLeastOnce
+        | Fact::Lossy => true,
         Fact::Piggyback | Fact::Synced | Fact::Volatile => true,
     })
 }

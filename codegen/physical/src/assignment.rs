@@ -25,7 +25,7 @@ pub struct Assignment {
 impl Assignment {
     /// Returns the assignment of `plan`, whose processes the `manifest` names. It is empty unless the plan shares machines.
     pub fn of(plan: &Program, manifest: &Manifest) -> Self {
-        if !plan.docs.iter().any(|line| suki_ir::machines::describes_machines(line)) {
+        if plan.metadata.cores.is_empty() {
             return Self::default();
         }
         Self::on(&machines(plan, &suki_ir::infer(plan).0, |_| u32::MAX), plan, manifest)

@@ -7,8 +7,8 @@ use crate::{Channel, PhysicalPlan};
 use proc_macro2::TokenStream;
 use quote::ToTokens;
 use std::collections::BTreeMap;
-use suki_ir::handler_part::HandlerPart;
 use suki_ir::locks::{LockedScan, Wiring};
+use suki_ir::old_data::handler_part::HandlerPart;
 use suki_ir::shards::shard_function;
 use suki_ir::state::{Items, hash_tokens, types_and_constants};
 use suki_ir::{HASH_START, LocationId, Op, OperatorId, hash_text};
@@ -23,7 +23,7 @@ use syn::visit::Visit;
 pub fn plan(plan: &PhysicalPlan) -> u64 {
     let written = plan.written();
     let mut hashed = written.without_inert_facts();
-    hashed.docs.retain(|line| !suki_ir::machines::describes_machines(line));
+    hashed.metadata.cores.clear();
     let hash = hash_text(HASH_START, &hashed.to_string());
     let is_affected =
         suki_ir::unique_ids::scans(written).into_iter().any(|id| suki_ir::barrier::is_behind_barrier(written, id));

@@ -1,12 +1,10 @@
 //! The additions to the [list of states](crate::state_list) for a program with `#[shards]`.
 
-use crate::state_hashes::{Hashes, source_hashes};
 use crate::{PhysicalPlan, fingerprint};
 use quote::ToTokens;
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
 use suki_ir::shards::{COUNT, Function, shard_function};
-use suki_ir::state::{Items, hash_tokens, identifier, items, names};
+use suki_ir::state::{Items, hash_tokens, items};
 use suki_ir::{HASH_START, Op, Program};
 
 /// Adds to each of the `states` how the plan assigns requests to shards, if it has any.
@@ -33,13 +31,4 @@ fn layout(program: &Program) -> Option<u64> {
     })?;
     let count = Items::types(program).hash(COUNT.parse().ok()?, HASH_START);
     Some(hash_tokens(last_statement.into_token_stream(), count))
-}
-
-/// Returns the hashes that release 0.1.7 has stored for each operator of `plan`, by name, if its expansion has changed since.
-pub(crate) fn released_hashes(plan: &Program) -> BTreeMap<String, Hashes> {
-    let Some(released) = plan.written.record().and_then(|record| record.released_expansion.as_ref()) else {
-        return BTreeMap::new();
-    };
-    let hashes = source_hashes(released, &suki_ir::infer(released).0, None);
-    names(released, &[], identifier).into_iter().zip(hashes).filter_map(|(name, it)| Some((name, it?))).collect()
 }

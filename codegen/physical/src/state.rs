@@ -2,7 +2,7 @@
 
 use crate::{PhysicalPlan, Storage};
 use suki_ir::combiner::partial_of;
-use suki_ir::handler_part::{HandlerPart, PartRole};
+use suki_ir::old_data::handler_part::{HandlerPart, PartRole};
 use suki_ir::state::{Meanings, copied_state, is_spread, key_text};
 use suki_ir::{Kind, Op, OperatorId, unique_ids};
 
@@ -67,7 +67,7 @@ impl StateLayout {
         let meaning = stages.map_or_else(|| self.0.get(id), |it| it.meaning(id));
         let (meaning, key) = match HandlerPart::of(plan.op(id)) {
             Some(part) if part.role == PartRole::Hold => (meaning, part.share()),
-            Some(part) => (part.split.meaning, part.share()),
+            Some(part) => (part.meaning, part.share()),
             None => (meaning, key),
         };
         State { op, location, meaning, key, copied }

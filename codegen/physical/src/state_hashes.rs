@@ -2,11 +2,7 @@
 //! a printed plan that runs as a program of its own.
 //!
 //! A state has the hashes that it has in the source. Most rewrites do not change them, so they are computed from the plan. For any other
-//! state, the plan has a `//!` line with the hashes of the source. That line also has those of the plan, so an edit of the plan voids it:
-//!
-//! ```text
-//! //! Hashes of a state (format 1): balances 3c1f0e5a7b9d2468 0b7e151628aed2a6 abf7158809cf4f3c 0000000000000000
-//! ```
+//! state, the plan's metadata has the [hashes of the source](StateHashes).
 //!
 //! Snapshots store the hashes, so **they must never change**.
 
@@ -16,13 +12,11 @@ use crate::{PhysicalPlan, Stages};
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use suki_ir::check::redundant_uniques;
-use suki_ir::handler_part::{HandlerPart, PartRole};
-use suki_ir::omitted::{OmittedState, is_transport};
+use suki_ir::metadata::StateHashes;
+use suki_ir::old_data::handler_part::HandlerPart;
+use suki_ir::omitted::is_transport;
 use suki_ir::state::{Items, named_states, stem};
 use suki_ir::{Fact, HASH_START, Idiom, Kind, LocationId, LocationKind, Op, OperatorId, Program, Stream, hash_text};
-
-/// The start of each line. Stored plans contain it, so it never changes.
-const PREFIX: &str = "Hashes of a state (format 1): ";
 
 /// The effect of an operator that does not change the elements.
 const IDENTITY: Effect = Effect::Linear(0);
@@ -49,52 +43,44 @@ impl Hashes {
     }
 }
 
-/// Returns the hashes that each operator of `program` has in its source. They are `None` for a part of a handler without a line.
+/// Returns the hashes that each operator of `program` has in its source. They are `None` for a part of a handler without a record.
 pub(crate) fn source_hashes(program: &Program, streams: &[Stream], stages: Option<&Stages>) -> Vec<Option<Hashes>> {
-    let (derived, names) = (Written::of(program, streams, stages).hashes(), named_states(program, streams));
+    let derived = Written::of(program, streams, stages).hashes();
+    let names = named_states(program, streams);
     let recorded = |id: OperatorId| {
-        let start = format!("{PREFIX}{} {:016x} ", names.get(&id)?, derived[id.index()].content());
-        let numbers = program.docs.iter().find_map(|line| line.strip_prefix(&start))?.split(' ');
-        let numbers: Vec<u64> = numbers.map(|it| u64::from_str_radix(it, 16).ok()).collect::<Option<_>>()?;
-        let [own, inputs, readers] = numbers[..] else { return None };
+        let name = names.get(&id)?;
+        let is_valid = |it: &&StateHashes| it.name == *name && it.planned == derived[id.index()].content();
+        let &StateHashes { own, inputs, readers, .. } = program.metadata.hashes.iter().find(is_valid)?;
         Some(Hashes { own, inputs, readers })
     };
     let is_whole = |id: OperatorId| HandlerPart::of(&program.operator(id).op).is_none();
     program.operator_ids().map(|id| recorded(id).or(is_whole(id).then_some(derived[id.index()]))).collect()
 }
 
-/// Gives `plan` the record of its `source`, and a line for each state whose hashes would otherwise differ from those in that source.
+/// Gives `plan` the record of its `source`, and the hashes of each state that would otherwise differ from those in that source.
 pub fn record_source_hashes(source: &Program, plan: &mut Program) {
     plan.written = source.written.clone();
     if plan.operators == source.operators {
         return;
     }
-    plan.docs.retain(|line| !line.starts_with(PREFIX));
     let describe = |program: &Program| {
         (suki_ir::infer(program).0, program.has_scopes().then(|| PhysicalPlan::of(program).stages).flatten())
     };
-    let ((streams, stages), (plan_streams, plan_stages)) = (describe(source), describe(plan));
-    let (hashes, mut wanted) = (source_hashes(source, &streams, stages.as_ref()), BTreeMap::new());
-    wanted
-        .extend(named_states(source, &streams).into_iter().filter_map(|(id, name)| Some((name, hashes[id.index()]?))));
+    let (streams, stages) = describe(source);
+    let (plan_streams, plan_stages) = describe(plan);
+    let hashes = source_hashes(source, &streams, stages.as_ref());
+    let states = named_states(source, &streams).into_iter();
+    let wanted = BTreeMap::from_iter(states.filter_map(|(id, name)| Some((name, hashes[id.index()]?))));
     let derived = Written::of(plan, &plan_streams, plan_stages.as_ref()).hashes();
-    let line = |(id, name): (OperatorId, String)| {
-        let (found, written @ Hashes { own, inputs, readers }) = (derived[id.index()], *wanted.get(&name)?);
+    let record = |(id, name): (OperatorId, String)| {
+        let found = derived[id.index()];
+        let written @ Hashes { own, inputs, readers } = *wanted.get(&name)?;
         // The readers distinguish only states whose names differ in a number.
         let is_numbered = wanted.keys().any(|other| *other != name && stem(other) == stem(&name));
-        let is_needed = match HandlerPart::of(&plan.operator(id).op) {
-            Some(part) => part.role == PartRole::Front,
-            None => found.content() != written.content() || is_numbered && found.readers != readers,
-        };
-        is_needed.then(|| format!("{PREFIX}{name} {:016x} {own:016x} {inputs:016x} {readers:016x}", found.content()))
+        let is_needed = found.content() != written.content() || is_numbered && found.readers != readers;
+        is_needed.then(|| StateHashes { name, planned: found.content(), own, inputs, readers })
     };
-    let lines = Vec::from_iter(named_states(plan, &plan_streams).into_iter().filter_map(line));
-    plan.docs.extend(lines);
-}
-
-/// Returns whether a `//!` line of a plan describes a state, and is not one of its source's comments.
-pub fn describes_state(line: &str) -> bool {
-    line.starts_with(PREFIX) || OmittedState::parse(line).is_some()
+    plan.metadata.hashes = named_states(plan, &plan_streams).into_iter().filter_map(record).collect();
 }
 
 /// A plan without its locks, barriers and combiners, and before its scopes are lowered.

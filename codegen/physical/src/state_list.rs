@@ -5,8 +5,9 @@ use crate::state_hashes::source_hashes;
 use crate::{PhysicalPlan, Process, State, StateLayout, Storage, shard_states};
 use serde_json::{Value, json};
 use std::cell::LazyCell;
-use suki_ir::handler_part::{HandlerPart, PartRole};
-use suki_ir::omitted::{OmittedState, Premises, Substitute};
+use suki_ir::metadata::{OmittedState, Substitute};
+use suki_ir::old_data::handler_part::{HandlerPart, PartRole};
+use suki_ir::omitted::Premises;
 use suki_ir::state::{NARROWED_JOIN, identifier, names};
 use suki_ir::written::Written;
 use suki_ir::{Op, OperatorId};
@@ -34,16 +35,16 @@ impl StateLayout {
         };
         let written_names = names(written, &[], identifier);
         // The states of any other plan do not correspond to those of its source.
-        let is_exact = written.docs.iter().all(|line| OmittedState::parse(line).is_none())
-            && !written_names.iter().any(|name| name.starts_with(NARROWED_JOIN));
+        let is_exact =
+            written.metadata.omitted.is_empty() && !written_names.iter().any(|name| name.starts_with(NARROWED_JOIN));
         let identities = LazyCell::new(|| written.written.record().filter(|_| is_exact).map(Identities::of));
-        let released = shard_states::released_hashes(written);
+        let released = crate::old_data::released_hashes(written);
         let describe = |id: OperatorId| {
             let State { op, location, meaning, .. } = self.state(plan, id, "");
             let part = HandlerPart::of(plan.op(id));
-            let own = part.as_ref().map_or(name(plan.saved_as(id)), |part| &part.split.name);
+            let own = part.as_ref().map_or(name(plan.saved_as(id)), |part| &part.handler);
             let mut state = json!({ "name": own, "location": location, "op": op, "meaning": meaning });
-            let source_name = part.as_ref().map_or(&written_names[origin(id).index()], |part| &part.split.name);
+            let source_name = part.as_ref().map_or(&written_names[origin(id).index()], |part| &part.handler);
             let own_hashes = released.get(source_name).copied().or(hashes[origin(id).index()]);
             if let Some(it) = own_hashes.filter(|_| plan.storage(id) != Storage::None) {
                 (state["hashes"], state["readers"]) =
@@ -70,24 +71,23 @@ impl StateLayout {
             state
         };
         let listed = Vec::from_iter(plan.order().filter(is_listed));
-        let describe_omitted = |line: &String| {
-            let OmittedState { op, name: own, location, substitute } = OmittedState::parse(line)?;
+        let describe_omitted = |OmittedState { op, name: own, location, substitute }: &OmittedState| {
             let mut state = json!({ "name": own, "op": op, "location": location, "is_omitted": true });
             match substitute {
                 Substitute::Premise(hash) => state["premise"] = json!(hash),
                 Substitute::Holder(holder) => {
-                    let is_holder = |id: &&OperatorId| written_names[origin(**id).index()] == holder;
+                    let is_holder = |id: &&OperatorId| written_names[origin(**id).index()] == *holder;
                     let id = *listed.iter().find(is_holder).filter(|id| !plan.is_transient(**id))?;
                     let holder = describe(id);
                     state["stored_at"] = holder["location"].clone();
                     (state["holder"], state["is_moved"]) =
-                        (holder["name"].clone(), json!(holder["location"] != location));
+                        (holder["name"].clone(), json!(holder["location"] != *location));
                 }
             }
             Some(state)
         };
         let mut all = Vec::from_iter(
-            listed.iter().copied().map(describe).chain(written.docs.iter().filter_map(describe_omitted)),
+            listed.iter().copied().map(describe).chain(written.metadata.omitted.iter().filter_map(describe_omitted)),
         );
         shard_states::add_assignment(plan, &mut all);
         let list = |process: &Process| {

@@ -10,19 +10,14 @@ use suki_ir::Op;
 use suki_physical::{Channel, Tag};
 
 impl Glue<'_> {
-    /// `Node::hops`, and in a home `Node::translate`.
-    pub(super) fn detour(&self) -> TokenStream {
-        let hops = self.plan.hops().iter().map(|Hop { signature, is_ordered, .. }| {
-            let signature = Literal::u64_unsuffixed(signature.unwrap_or(0));
-            let made = if *is_ordered { quote!(ordered) } else { quote!(new) };
-            quote!(suki_runtime::Hop::#made(#signature))
-        });
+    /// Returns `Node::translate`, if this is a root process that needs it.
+    pub(super) fn detour(&self) -> Option<TokenStream> {
         let is_here = |channel: &Channel| self.process.locations.contains(&self.plan.program.family(channel.to));
         let known = self.plan.topology.channels.iter().zip(self.plan.hops());
         let known: Vec<_> = known.filter(|(channel, hop)| hop.signature.is_some() && is_here(channel)).collect();
         let variants = known.iter().flat_map(|(channel, hop)| hop.variants.iter().map(|it| self.variant(channel, it)));
         let variants: Vec<TokenStream> = variants.collect();
-        let translate = (!variants.is_empty()).then(|| {
+        (!variants.is_empty()).then(|| {
             quote! {
                 #[cfg(feature = "durable")]
                 #[allow(clippy::all, reason = "types are those of the operators")]
@@ -30,15 +25,7 @@ impl Glue<'_> {
                     match signature { #(#variants)* _ => Err(WireError::Control) }
                 }
             }
-        });
-        quote! {
-            #[cfg(feature = "durable")]
-            fn hops(&self) -> &'static [suki_runtime::Hop] {
-                const { &[#(#hops),*] }
-            }
-
-            #translate
-        }
+        })
     }
 
     /// Returns `Node::interface`, and in a root process `Node::part`, which routes the elements of other plans and programs.

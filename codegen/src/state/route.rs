@@ -2,12 +2,14 @@
 //!
 //! A partitioned `scan` without keys follows its certified [`Layout`]. For other operators, the key of the state is traced to its channel.
 
+mod old_data;
+
 use super::Share;
 use crate::plan::Plan;
 use suki_ir::barrier::is_behind_barrier;
 use suki_ir::locks::is_locked;
 use suki_ir::state::{copied_side, is_spread};
-use suki_ir::{Closure, LocationId, Op, OperatorId, Ty};
+use suki_ir::{Closure, Op, OperatorId, Ty};
 use suki_physical::Partitions;
 use suki_rewrites::analyses::barrier::may_copy_tables;
 use suki_rewrites::analyses::layout::{Route, Tracer, spelled};
@@ -110,27 +112,6 @@ impl<'a> Routes<'a> {
         }
         let locked = || Some(self.memo.subset().over(element).locking(init.text(), step.text()).ok()?.tables);
         Some((tables.or_else(locked)?, Share::All))
-    }
-
-    /// Returns the tables that a wrong plan of an earlier release may have partitioned, if no plan can partition the scan any more.
-    pub fn refused_tables(&self, id: OperatorId) -> Option<Vec<String>> {
-        let Op::Scan { init, step } = self.plan.op(id) else { return None };
-        let element = self.element(self.plan.input(id, 0));
-        let is_whole = self.partitions(id).count <= 1 && !self.plan.is_keyed(id);
-        let has_std_tables = !self.tracer.has_own_tables();
-        let has_no_keys =
-            || !self.is_saved_by_entry(init, step) && self.memo.state_keys(init, step, element).keys.is_empty();
-        let reader = (is_whole && has_std_tables && has_no_keys()).then(|| self.memo.subset().over(element))?;
-        reader.tables_of_refused_sharing(init.text(), step.text())
-    }
-
-    /// Returns whether a scan at `at` runs behind a barrier that the analysis refuses. Its accumulators are then unknown.
-    pub fn has_refused_barrier(&self, at: LocationId) -> bool {
-        let plan = self.plan;
-        let mut scans = plan.order().filter(|id| plan.at(*id) == at && matches!(plan.op(*id), Op::Scan { .. }));
-        scans.any(|id| {
-            is_behind_barrier(plan.program, id) && !plan.belongs_to_barrier(id) && !plan.layouts().contains_key(&id)
-        })
     }
 
     /// Returns whether a plan that partitions a scan copies the rest of its state, outside the tables of [`Self::tables`].

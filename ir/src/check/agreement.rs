@@ -36,7 +36,10 @@ fn line_for(program: &Program, log: OperatorId) -> Option<String> {
     let fields = Vocabulary::of(program).fields_of(&crate::infer(program).0[log.index()].element)?;
     let others = Vec::from_iter(fields.into_iter().map(|(name, _)| name).filter(|name| *name != slot));
     let name = program.operator(log).name.as_ref().filter(|_| !others.is_empty())?;
-    Some(format!("put `{}` before `let {name}`", crate::text::fact_text(&Fact::agreement(vec![slot], others))))
+    Some(format!(
+        "put `{}` before `let {name}`",
+        crate::text::fact_text(&Fact::Agree { determinant: vec![slot], dependent: others })
+    ))
 }
 
 #[cfg(test)]

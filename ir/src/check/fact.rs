@@ -16,7 +16,7 @@ pub(super) fn check(graph: &Graph, vocabulary: &Vocabulary, types: &[Ty]) -> Vec
         diagnostics.extend(unique_despite_retries(graph, id).filter(|_| has_retries[id.index()]));
         for fact in &graph.op(id).facts {
             match fact {
-                Fact::Fd { .. } | Fact::Unique(_) => {
+                Fact::Fd { .. } | Fact::Agree { .. } | Fact::Unique(_) => {
                     let Constrained { attribute, determinant, dependent } =
                         fact.constrained().expect("it names fields");
                     let (names, ty) = (determinant.iter().chain(dependent.unwrap_or_default()), &types[id.index()]);

@@ -10,6 +10,7 @@
 
 mod document;
 mod error;
+mod fact;
 mod operator;
 mod read;
 #[cfg(test)]

@@ -59,11 +59,9 @@ fn shaped(document: &Document) -> Result<Program, JsonError> {
         let text = canonical_item(text).map_err(|message| JsonError::at(format!("items[{at}]"), message))?;
         Ok(Item { text, span: Span::NONE })
     };
-    let mut program = Program {
-        docs: document.docs.clone(),
-        items: document.items.iter().enumerate().map(item).collect::<Result<_, _>>()?,
-        ..Program::default()
-    };
+    let mut program =
+        Program { items: document.items.iter().enumerate().map(item).collect::<Result<_, _>>()?, ..Program::default() };
+    document.docs.iter().for_each(|line| program.add_doc_line(line.clone()));
     let locations: Vec<LocationForm> = forms(&document.locations, "locations")?;
     let names: Vec<String> = locations.iter().map(|location| location.name.clone()).collect();
     let find = |name: &str, path: String| {
@@ -166,7 +164,12 @@ fn operator(form: OperatorForm, path: &str, count: usize, program: &Program) -> 
     let op = operator::op(&form.op, &form.parameters, program, path)?;
     let annotation = form.ty.map(|ty| quoted(&ty, Fragment::Type, &format!("{path}.type"))).transpose()?;
     let inputs = form.inputs.into_iter().map(OperatorId::new).collect();
-    Ok(Operator { name: form.name, annotation, facts: form.facts, ..Operator::new(op, inputs) })
+    Ok(Operator {
+        name: form.name,
+        annotation,
+        facts: form.facts.into_iter().map(super::fact::read).collect(),
+        ..Operator::new(op, inputs)
+    })
 }
 
 fn clauses_of(values: &[Value]) -> Result<Vec<Clause>, JsonError> {
@@ -216,7 +219,7 @@ fn first_difference(one: &Program, other: &Program) -> Option<String> {
         Some(format!("{list}[{differs}]"))
     }
     let clauses = |program: &Program| program.workload.clone().map_or(Vec::new(), |workload| workload.clauses);
-    position("docs", &one.docs, &other.docs)
+    position("docs", &one.doc_lines(), &other.doc_lines())
         .or_else(|| position("items", &one.items, &other.items))
         .or_else(|| position("locations", &one.locations, &other.locations))
         .or_else(|| position("ticks", &one.ticks, &other.ticks))

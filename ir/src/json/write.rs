@@ -19,7 +19,7 @@ pub fn write(program: &Program) -> String {
     let program = &canonicalize(program.clone());
     let document = Document {
         format_version: FORMAT_VERSION,
-        docs: program.docs.clone(),
+        docs: program.doc_lines(),
         items: program.items.iter().map(|item| item.text.clone()).collect(),
         locations: program.location_ids().map(|id| value(&location(program, id))).collect(),
         ticks: program.ticks.iter().map(|tick| value(&tick_form(program, tick))).collect(),
@@ -86,7 +86,7 @@ fn operator(program: &Program, operator: &Operator) -> OperatorForm {
         inputs: operator.inputs.iter().map(|input| input.index()).collect(),
         name: operator.name.clone(),
         ty: operator.annotation.as_ref().map(|annotation| annotation.text().to_string()),
-        facts: operator.facts.clone(),
+        facts: operator.facts.iter().map(super::fact::written).collect(),
         parameters: operator::parameters(&operator.op, program),
     }
 }

@@ -10,7 +10,7 @@
 mod code;
 mod groups;
 mod keys;
-mod released;
+mod old_data;
 mod tagging;
 #[cfg(test)]
 mod tests;

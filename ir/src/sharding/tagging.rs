@@ -383,8 +383,11 @@ impl Tagger<'_> {
 /// Adds the tag at `position` to the determining fields of each fact. A `#[unique]` without fields concerns the whole `element`.
 fn within_shard(mut facts: Vec<Fact>, position: usize, element: Range<usize>) -> Vec<Fact> {
     for fact in &mut facts {
-        if let Fact::Unique(fields) | Fact::Fd { determinant: fields, .. } = fact {
-            let whole = if fields.is_empty() { element.clone() } else { 0..0 };
+        let is_whole = matches!(fact, Fact::Unique(fields) if fields.is_empty());
+        if let Fact::Unique(fields) | Fact::Fd { determinant: fields, .. } | Fact::Agree { determinant: fields, .. } =
+            fact
+        {
+            let whole = if is_whole { element.clone() } else { 0..0 };
             fields.extend(whole.chain([position]).map(|at| at.to_string()));
         }
     }

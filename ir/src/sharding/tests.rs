@@ -85,7 +85,10 @@ fn a_fact_holds_within_each_shard() {
         Vec::from_iter(program.operators.into_iter().flat_map(|operator| operator.facts))
     };
     let names = |all: &[&str]| Vec::from_iter(all.iter().map(|name| name.to_string()));
-    assert_eq!(facts("#[agree(key -> name)]"), [Fact::agreement(names(&["key", "0"]), names(&["name"]))]);
+    assert_eq!(
+        facts("#[agree(key -> name)]"),
+        [Fact::Agree { determinant: names(&["key", "0"]), dependent: names(&["name"]) }]
+    );
     assert_eq!(facts("#[unique((0, key))]"), [Fact::Unique(names(&["0", "key", "2"]))]);
 }
 

@@ -4,7 +4,7 @@
 
 use super::code::{Parts, item, quoted, spelled};
 use super::tagging::statement_name;
-use super::{Edition, Editor, released, unsupported, wrong};
+use super::{Edition, Editor, old_data, unsupported, wrong};
 use crate::check::{Vocabulary, infer_whole, operators_that_free, streams_with_copies, unordered_watermarks};
 use crate::reach::reached;
 use crate::shards::{FREES_PAIRS, is_freeing_join};
@@ -34,16 +34,16 @@ pub(super) fn replace(program: &mut Program, edition: Edition) -> Result<Vec<Ope
                 let key = Parts::of(key).applied("&suki_vote");
                 let step = match edition {
                     Edition::Current => count_votes(&key, &position, *members, &repeated_vote(program, id)),
-                    Edition::Released => released::count_votes(&key, &position, *members),
+                    Edition::Released => old_data::count_votes(&key, &position, *members),
                 };
                 ("QuorumUntil", step)
             }
-            (_, Edition::Released) => ("JoinUntil", released::match_pairs(&position)),
+            (_, Edition::Released) => ("JoinUntil", old_data::match_pairs(&position)),
             (_, Edition::Current) => ("JoinUntil", match_pairs(&position, repeats(program, id))),
         };
         let init = match edition {
             Edition::Current => format!("|| {STATES}::{state}::default()"),
-            Edition::Released => released::INIT.into(),
+            Edition::Released => old_data::INIT.into(),
         };
         // An event is a tuple with an `Option` for each input.
         let types =
@@ -67,7 +67,7 @@ pub(super) fn replace(program: &mut Program, edition: Edition) -> Result<Vec<Ope
         }
     }
     if edition == Edition::Released && editor.program.operators.len() > program.operators.len() {
-        for function in released::functions() {
+        for function in old_data::functions() {
             editor.program.items.push(item(&function, editor.span)?);
         }
     }

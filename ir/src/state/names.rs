@@ -1,6 +1,6 @@
 //! A name for each operator.
 
-use crate::handler_part::{HandlerPart, PartRole};
+use crate::old_data::handler_part::{HandlerPart, PartRole};
 use crate::op::State;
 use crate::reach::reached;
 use crate::syntax::unused_name;
@@ -34,13 +34,19 @@ pub fn names(program: &Program, reserved: &[&str], of_port: fn(&str) -> String) 
     names
 }
 
+/// Returns for each operator the name under which a snapshot of the unchanged program holds its state.
+pub fn state_names(program: &Program) -> Vec<String> {
+    names(program, &[], identifier)
+}
+
 /// Lists the operators that may store elements, each with the name that identifies its state in all plans and versions of the program.
 ///
 /// Both parts of a split handler have the name of that handler. An operator that nothing reads is omitted, because it never runs. So are
 /// the operators of a barrier, which are idle during a migration, and the files, windows, loops and aggregates of epochs, which a plan
 /// divides among several operators.
 pub fn named_states(program: &Program, streams: &[Stream]) -> BTreeMap<OperatorId, String> {
-    let (names, roles) = (names(program, &[], identifier), barrier::roles(program));
+    let names = state_names(program);
+    let roles = barrier::roles(program);
     let op = |id: OperatorId| &program.operator(id).op;
     let ends = program.operator_ids().filter(|id| matches!(op(*id).kind(), Kind::Sink | Kind::Effect));
     let may_store = |id: &OperatorId| match (op(*id), streams[id.index()].scope) {
@@ -52,7 +58,7 @@ pub fn named_states(program: &Program, streams: &[Stream]) -> BTreeMap<OperatorI
         (op, None) => op.properties().state != State::Nothing,
     };
     let named = |id: OperatorId| match HandlerPart::of(op(id)) {
-        Some(part) => (part.role != PartRole::Hold).then_some((id, part.split.name)),
+        Some(part) => (part.role != PartRole::Hold).then_some((id, part.handler)),
         None => Some((id, names[id.index()].clone())),
     };
     reached(ends, |id| program.operator(id).inputs.clone()).into_iter().filter(may_store).filter_map(named).collect()

@@ -5,9 +5,9 @@ use super::fragment::{self, Expression, Parameters};
 use super::lex::{Delimiter, Lexical};
 use super::literal::text;
 use super::reader::Reader;
-use crate::handler_part;
 use crate::key_order;
 use crate::limits::{CPU_MILLI_MAX, MEMBERS_MAX};
+use crate::old_data::handler_part;
 use crate::shards::{self, Declaration};
 use crate::suggest::closest;
 use crate::{Code, Diagnostic, Fact, Span, Wishes};
@@ -163,7 +163,7 @@ impl Reader {
             "keys" => self.constants.integer(&attribute.expression()?)?.map(Fact::Keys),
             "hot_key" => self.measure(&attribute)?.map(Fact::HotKey),
             "fd" => Some(attribute.dependency(|determinant, dependent| Fact::Fd { determinant, dependent })?),
-            "agree" => Some(attribute.dependency(Fact::agreement)?),
+            "agree" => Some(attribute.dependency(|determinant, dependent| Fact::Agree { determinant, dependent })?),
             "unique" => {
                 let mut cursor = attribute.arguments()?;
                 let fields = fields(&mut cursor).ok_or_else(|| attribute.malformed(cursor.span()))?;
@@ -374,7 +374,7 @@ pub(super) fn repeats(facts: &[Fact], fact: &Fact) -> bool {
 }
 
 fn is_single(fact: &Fact) -> bool {
-    !matches!(fact, Fact::Fd { .. } | Fact::Unique(_) | Fact::Accept(_))
+    !matches!(fact, Fact::Fd { .. } | Fact::Agree { .. } | Fact::Unique(_) | Fact::Accept(_))
 }
 
 fn same_kind(a: &Fact, b: &Fact) -> bool {

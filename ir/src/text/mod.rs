@@ -22,6 +22,7 @@ mod items;
 mod lex;
 mod literal;
 mod lower;
+mod metadata;
 mod names;
 mod narrow;
 mod operators;
@@ -41,7 +42,6 @@ mod trees;
 mod workload;
 
 use crate::positions::written_out;
-pub use crate::reading::{Reading, read};
 use crate::source::Sources;
 use crate::{Diagnostic, Program};
 pub use canonicalize::canonicalize;

@@ -55,7 +55,7 @@ impl Sections {
 }
 
 fn docs(program: &Program) -> String {
-    program.docs.iter().map(|line| format!("//! {line}").trim_end().to_string() + "\n").collect()
+    program.doc_lines().iter().map(|line| format!("//! {line}").trim_end().to_string() + "\n").collect()
 }
 
 /// Items of one line and one sort stand together, others apart.

@@ -232,7 +232,9 @@ impl Reader {
                 let error = Diagnostic::new(Code::Syntax, tokens.place(range), "`//!` comments must be at the top");
                 self.report(error.help("write `//` here"));
             } else {
-                self.program.docs.extend(super::items::doc_lines(&tokens.text[range]));
+                for line in super::items::doc_lines(&tokens.text[range]) {
+                    self.program.add_doc_line(line);
+                }
             }
         }
     }

@@ -232,7 +232,7 @@ pub(crate) fn fact(fact: &Fact) -> String {
         Fact::InFlight(most) => format!("#[in_flight({most})]"),
         Fact::Keys(count) => format!("#[keys({count})]"),
         Fact::HotKey(share) => format!("#[hot_key({share:?})]"),
-        Fact::Fd { .. } | Fact::Unique(_) => {
+        Fact::Fd { .. } | Fact::Agree { .. } | Fact::Unique(_) => {
             let Constrained { attribute, determinant, dependent } = fact.constrained().expect("it names fields");
             let dependent = dependent.map(|names| format!(" -> {}", fields(names))).unwrap_or_default();
             format!("#[{attribute}({}{dependent})]", fields(determinant))

@@ -31,7 +31,6 @@ mod exclusion;
 mod fields;
 mod forms;
 mod gather;
-mod handler;
 mod items;
 pub mod limits;
 mod locks;
@@ -52,7 +51,6 @@ mod value;
 
 pub use fields::FieldKind;
 pub use gather::Gathering;
-pub use handler::{Case, FieldSet, Handler, SplitRates};
 pub use locks::{LockCases, Locking};
 pub use lower::has_plain_names;
 pub use merge::{Combine, FieldPath, field_access};

@@ -16,7 +16,3 @@ pub const LENGTH_MAX: u64 = 16_777_216;
 pub(crate) const SHARING_TABLES_MAX: usize = 8;
 /// Enums within one event whose variants are told apart to find its key.
 pub(crate) const SHARING_CASES_MAX: usize = 16;
-/// Cases of one handler. Further enums in its events are not told apart.
-pub(crate) const HANDLER_CASES_MAX: usize = 64;
-/// Forms of the elements of one stream, while the numbers of a counter are followed.
-pub(crate) const FORMS_MAX: usize = 64;

@@ -6,7 +6,7 @@
 //! tables only in *sweeps*, which treat each entry by itself. So every partition can apply it to its own entries, and all reach the
 //! same shared state. It may also reset accumulators, and emit them and aggregates of the tables, which the barrier then gathers.
 
-mod refused;
+mod old_data;
 
 use crate::eval::{Access, Applied, Evaluator, Part, Typed, Updates};
 use crate::gather::{Gathering, Merge};

@@ -4,8 +4,9 @@ pub use crate::advice::findings::{Unreadable, barrier_obstacles, combiner_obstac
 pub use crate::advice::new_closure::{NewClosure, new_closure};
 use crate::advice::obstacle::is_at_bottleneck;
 pub use crate::advice::obstacle::{Cause, Obstacle, obstacles, scales};
+use crate::alternatives::{Alternative, Change, alternative, colocations, facts, laws, settings, throughputs_under};
 use crate::reliance::Reliance;
-use crate::{CheckedPlan, CostedProgram, Options, parallel};
+use crate::{CheckedPlan, CostedProgram, parallel};
 use serde::Serialize;
 use std::collections::BTreeMap;
 use suki_cost_model::{Estimate, role_includes};
@@ -14,9 +15,6 @@ use suki_ir::shards::is_sharded;
 use suki_ir::view::{self, Picture};
 use suki_ir::written::Authored;
 use suki_ir::{Kind, LocationId, LocationKind, OperatorId, Program};
-use suki_optimizer::alternatives::{
-    Alternative, Change, alternative, colocations, facts, laws, settings, throughputs_under,
-};
 use suki_optimizer::{Objective, Stop};
 use suki_rewrites::language::condition::{Condition, Conditions};
 
@@ -198,7 +196,7 @@ pub fn trials_max(plan: &CheckedPlan) -> usize {
 fn statements(plan: &CheckedPlan) -> Vec<Change> {
     let source = CostedProgram::source(plan);
     let reliance = std::cell::LazyCell::new(|| Reliance::of(plan.source(), &source.streams));
-    let mut changes = suki_optimizer::alternatives::statements(plan.source());
+    let mut changes = crate::alternatives::statements(plan.source());
     changes
         .retain(|change| !matches!(change, Change::Unordered { operator } if reliance.order_of(*operator).is_some()));
     changes
@@ -251,8 +249,8 @@ pub fn conditions_that_bind(plan: &CheckedPlan) -> Vec<Alternative> {
     if plan.goal().objective != Objective::Throughput || lifted.is_empty() {
         return Vec::new();
     }
-    let (Options { target, profile, .. }, per_s) = (plan.options(), plan.after().throughput_per_s);
-    let found = throughputs_under(&lifted, (plan.source(), profile, target), plan.goal(), per_s).unwrap_or_default();
+    let per_s = plan.after().throughput_per_s;
+    let found = throughputs_under(plan.inputs(), &lifted, per_s).unwrap_or_default();
     let alternative =
         |(change, throughput_per_s)| Alternative { change, throughput_per_s, gain: throughput_per_s / per_s };
     best_first(changes.into_iter().zip(found).map(alternative).filter(|found| found.gain >= GAIN_MIN))
@@ -306,14 +304,12 @@ fn fewest_that_gain(plan: &CheckedPlan, mut changes: Vec<Change>) -> Option<Alte
     if plan.goal().objective != Objective::Throughput || changes.is_empty() || changes.len() > STATEMENTS_MAX {
         return None;
     }
-    let Options { target, profile, .. } = plan.options();
     let with = |changes: &[Change]| {
         let change = match changes {
             [one] => one.clone(),
             all => Change::Together { changes: all.to_vec() },
         };
-        let asked = (change, plan.after().throughput_per_s);
-        alternative(plan.source(), profile, target, plan.goal(), asked).ok()
+        alternative(plan.inputs(), change, plan.after().throughput_per_s).ok()
     };
     let mut best = with(&changes).filter(|all| all.gain >= GAIN_MIN)?;
     // The strongest declarations come last, and are dropped first.
@@ -364,13 +360,12 @@ fn gains(plan: &CheckedPlan, changes: Vec<Change>) -> Vec<Alternative> {
     if plan.goal().objective != Objective::Throughput {
         return Vec::new();
     }
-    let Options { target, profile, .. } = plan.options();
     let per_s = plan.after().throughput_per_s;
     let tried = parallel::each(&changes, |change| match change {
         Change::Machines { .. } => plan.other_budgets()[1].as_ref().map(|&Estimate { throughput_per_s, .. }| {
             Alternative { change: change.clone(), throughput_per_s, gain: throughput_per_s / per_s }
         }),
-        _ => alternative(plan.source(), profile, target, plan.goal(), (change.clone(), per_s)).ok(),
+        _ => alternative(plan.inputs(), change.clone(), per_s).ok(),
     });
     best_first(tried.into_iter().flatten().filter(|found| found.gain >= GAIN_MIN))
 }

@@ -7,6 +7,7 @@
 #![doc = include_str!("../embedded/library.md")]
 
 mod advice;
+pub mod alternatives;
 pub mod costed;
 mod error;
 pub mod explain;

@@ -32,6 +32,12 @@ pub struct CheckedPlan {
 }
 
 impl CheckedPlan {
+    /// Returns the inputs from which the optimizer has found this plan.
+    pub(crate) fn inputs(&self) -> suki_optimizer::Inputs<'_> {
+        let Options { profile, target, .. } = self.options();
+        suki_optimizer::Inputs::new(self.source(), profile, target, self.goal())
+    }
+
     /// Wraps an outcome. Only [`Request`] may call this, after it has checked the certificate.
     pub(crate) fn new(
         request: Request,

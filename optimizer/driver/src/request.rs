@@ -6,8 +6,7 @@ use std::time::Duration;
 use suki_cost_model::{Estimate, Profile, Target, operators_of_lets};
 use suki_ir::check::{keeps_forks, overtaken_requests};
 use suki_ir::{Fact, LocationId, LocationKind, Op, OperatorId, Program};
-use suki_optimizer::alternatives::estimates_within;
-use suki_optimizer::{Failure, Goal, Interrupt, Objection, Outcome, are_separated, optimize_checked};
+use suki_optimizer::{Failure, Goal, Inputs, Interrupt, Objection, Outcome, Planner, are_separated, optimize};
 use suki_rewrites::{Distribution, Layouts};
 use suki_verification::{Permissions, Refusal, Side, Site, check_states, slice};
 
@@ -122,8 +121,14 @@ impl Request {
     /// Predicts the performance of the best plans for two other machine budgets, without checking these plans.
     pub(crate) fn estimates_within(&self, known: &CheckedPlan, budgets: [u32; 2]) -> [Option<Estimate>; 2] {
         let Options { profile, target, goal, .. } = self.options();
-        let goal = Goal { protects_requests: known.goal().protects_requests, ..self.timed(goal) };
-        estimates_within(Some(known.program()), budgets, (&self.program, profile, target), &goal).unwrap_or_default()
+        let goal = Goal {
+            protects_requests: known.goal().protects_requests,
+            machines_max: budgets.into_iter().max(),
+            ..self.timed(goal)
+        };
+        let target = Target { machines_max: None, ..target.clone() };
+        let planner = Planner::new(Inputs::new(&self.program, profile, &target, &goal)).ok().flatten();
+        planner.and_then(|planner| planner.estimates_within(budgets, known.program()).ok()).unwrap_or_default()
     }
 
     /// Returns `goal` with the time limit of the options, which starts now.
@@ -134,8 +139,7 @@ impl Request {
     /// Returns the best plan in which no result can overtake its request. Its goal records whether that took a restriction.
     fn plan_for(&self, goal: &Goal) -> Result<CheckedPlan, PlanError> {
         let best = self.search(goal)?;
-        let is_safe = || overtaken_requests(best.program()).is_empty() && keeps_forks(&self.program, best.program());
-        if self.options.target.is_for_stored_plans() || is_safe() {
+        if overtaken_requests(best.program()).is_empty() && keeps_forks(&self.program, best.program()) {
             return Ok(best);
         }
         self.search(&Goal { protects_requests: true, ..goal.clone() })
@@ -163,7 +167,7 @@ impl Request {
             }
             verdict.as_ref().map(|_| ()).map_err(|refusals| refusals.iter().map(objection).collect())
         };
-        let planned = optimize_checked(program, &options.profile, &options.target, &timed, &mut check);
+        let planned = optimize(Inputs::new(program, &options.profile, &options.target, &timed), &mut check);
         match (planned, verdict) {
             (Ok((mut outcome, refused)), Ok(checked)) => {
                 suki_physical::record_source_hashes(program, &mut outcome.plan);

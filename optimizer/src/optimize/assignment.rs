@@ -21,20 +21,24 @@ impl Planner<'_> {
     pub(super) fn assign_machines(
         &self,
         plan: &mut Program,
-        (streams, items): (&[Stream], &Vocabulary),
+        streams: &[Stream],
+        items: &Vocabulary,
         fewest: u64,
         budget: u32,
     ) -> Estimate {
-        let (profile, target, goal) = (self.profile, self.target, self.goal);
+        let &Self { profile, target, goal, .. } = self;
         let estimate =
             |plan: &Program, machines| estimate_within(plan, streams, items, profile, target, goal.flush, machines);
         self.use_all_cores(plan);
         let mut best = estimate(plan, u32::try_from(fewest).unwrap_or(u32::MAX));
         let is_too_slow = |it: &Estimate| goal.throughput_per_s_min.is_some_and(|least| it.throughput_per_s < least);
-        let (mut last, mut limits, mut docs) = (best.clone(), BTreeMap::new(), plan.docs.clone());
+        let mut best_cores = plan.metadata.cores.clone();
+        let mut last = best.clone();
+        let mut limits = BTreeMap::new();
         while last.bound == Bound::Network && (goal.objective == Objective::Throughput || is_too_slow(&best)) {
             let Some(role) = last.roles.iter().find(|role| role.name == last.bottleneck) else { break };
-            let (domain, machines) = (domain_of(plan, role.location), machines_on(plan, streams, target));
+            let domain = domain_of(plan, role.location);
+            let machines = machines_on(plan, streams, target);
             let cores = machines.iter().filter(|it| it.domain == domain).map(Machine::cores).max();
             let Some(cores) = cores.filter(|cores| *cores > 1) else { break };
             limits.insert(domain, cores - 1);
@@ -44,10 +48,11 @@ impl Planner<'_> {
                 break;
             }
             if last.throughput_per_s > best.throughput_per_s * (1.0 + MACHINE_GAIN_MIN) {
-                (best, docs) = (last.clone(), plan.docs.clone());
+                best = last.clone();
+                best_cores = plan.metadata.cores.clone();
             }
         }
-        plan.docs = docs;
+        plan.metadata.cores = best_cores;
         best
     }
 }

@@ -1,13 +1,15 @@
 //! Candidate plans: decodes the results of a search into programs with certificates and estimates, and selects the best.
 
+use super::given::well_formed;
 use super::relays::Relays;
 use super::report::{assumptions, declarations, raises, unrounded, uses};
 use super::search::{Found, Fusion};
 use super::traffic::KEYS_PER_BATCH;
-use super::{Failure, Objection, Planner, certificate_as_written};
+use super::{Failure, Inputs, Objection, Planner, certificate_as_written};
 use crate::duplicate_sends::sends_copies;
 use crate::extract::staircase::{Step, choose, gap, stop};
 use crate::goal::{ConstraintViolation, Constraints, Goal, Objective};
+use crate::inference::Inference;
 use crate::limits::GAIN_MIN;
 use crate::outcome::{EGraphReport, ExtractionReport, Outcome};
 use crate::saturate::Saturated;
@@ -15,9 +17,9 @@ use crate::score::Score;
 use crate::stop::Stop;
 use egg::Id;
 use std::rc::Rc;
-use suki_cost_model::{Assumption, Estimate, Flush, annotate};
+use suki_cost_model::{Assumption, Estimate, Flush, annotate, estimate};
 use suki_ir::scope::keeps_ends;
-use suki_ir::{Diagnostic, LocationId, OperatorId, Program, Span, Stream};
+use suki_ir::{Diagnostic, OperatorId, Program, Span, Stream};
 use suki_rewrites::analyses::space::{Selection, Space};
 use suki_rewrites::decode::certify;
 use suki_rewrites::{Certificate, Origin};
@@ -26,11 +28,10 @@ use suki_rewrites::{Certificate, Origin};
 const PRICED_OPERATORS_MAX: usize = 25_000;
 
 /// The unchanged source program, which is itself a plan.
-#[derive(Clone, Copy)]
 pub(super) struct AsWritten<'a> {
     pub program: &'a Program,
-    pub streams: &'a [Stream],
-    pub estimate: &'a Estimate,
+    pub streams: Vec<Stream>,
+    pub estimate: Estimate,
 }
 
 /// A plan that has not been checked.
@@ -62,14 +63,23 @@ struct DecodedPlan {
     errors: Vec<Objection>,
 }
 
-impl AsWritten<'_> {
+impl<'a> AsWritten<'a> {
+    /// Infers the streams of the program, and estimates it. Fails if it has errors.
+    pub fn of(inputs: Inputs<'a>, inference: &Inference) -> Result<Self, Failure> {
+        let Inputs { program, profile, target, goal, .. } = inputs;
+        let streams = well_formed(program, inference)?;
+        let estimate =
+            inference.read(program, |items, _| estimate(program, &streams, items, profile, target, goal.flush));
+        Ok(Self { program, streams, estimate })
+    }
+
     /// Checks that the unchanged program meets the budget and the constraints of the goal.
     pub fn keeps(&self, goal: &Goal, machines_max: u32) -> Result<(), Failure> {
         let needed = self.estimate.machines;
         if needed > machines_max.into() {
             return Err(Failure::Budget { budget: machines_max, needed });
         }
-        ConstraintViolation::of(goal, self.estimate).map_or(Ok(()), |missed| Err(Failure::Unmet(missed)))
+        ConstraintViolation::of(goal, &self.estimate).map_or(Ok(()), |missed| Err(Failure::Unmet(missed)))
     }
 
     /// Returns the unchanged program as the only possible plan, as when no rule supports one of its operators.
@@ -83,14 +93,14 @@ impl AsWritten<'_> {
         };
         let extraction = ExtractionReport { bound_throughput_per_s: per_s, bound, gap: 0.0, stop: Stop::Optimal };
         let egraph = EGraphReport { nodes: 0, classes: 0, stop: Stop::Saturated, coverage: Vec::new() };
-        Ok(self.write().report((egraph, extraction), (goal.objective, machines_max), self.estimate).outcome)
+        Ok(self.write().report(egraph, extraction, goal.objective, machines_max, &self.estimate).outcome)
     }
 
     fn write(&self) -> DecodedPlan {
         DecodedPlan {
             plan: self.program.clone(),
-            streams: self.streams.to_vec(),
-            certificate: certificate_as_written(self.program, self.streams),
+            streams: self.streams.clone(),
+            certificate: certificate_as_written(self.program, &self.streams),
             estimate: self.estimate.clone(),
             fused: 0,
             made_of: None,
@@ -103,13 +113,15 @@ impl DecodedPlan {
     /// Adds the reports and assumptions that make this plan a candidate.
     fn report(
         self,
-        (egraph, extraction): (EGraphReport, ExtractionReport),
-        (objective, machines_max): (Objective, u32),
+        egraph: EGraphReport,
+        extraction: ExtractionReport,
+        objective: Objective,
+        machines_max: u32,
         before: &Estimate,
     ) -> Candidate {
         let DecodedPlan { plan, streams, certificate, estimate: after, fused, made_of, errors } = self;
         let outcome = Outcome {
-            rules: uses(&plan, &certificate, fused),
+            rules: uses(&certificate, fused),
             egraph,
             extraction,
             assumptions: declarations(&plan, &streams)
@@ -131,37 +143,25 @@ impl DecodedPlan {
 
 impl Planner<'_> {
     /// Searches for the best plan for the goal.
-    pub(super) fn candidate(
-        &self,
-        fusions: &[Vec<Vec<LocationId>>],
-        source: &AsWritten<'_>,
-    ) -> Result<Candidate, Failure> {
-        let too_few = Failure::Budget { budget: self.machines_max, needed: source.estimate.machines };
-        let found = self.search(fusions).ok_or(too_few)?;
-        let best = self.best_within(&found, self.machines_max, source)?;
-        Ok(self.without_relays(&best, found, fusions, source).unwrap_or(best))
+    pub(super) fn candidate(&self) -> Result<Candidate, Failure> {
+        let too_few = Failure::Budget { budget: self.machines_max, needed: self.source.estimate.machines };
+        let found = self.search(&self.fusions).ok_or(too_few)?;
+        let best = self.best_within(&found, self.machines_max)?;
+        Ok(self.without_relays(&best, found).unwrap_or(best))
     }
 
     /// Returns a plan without the [relays](super::relays) of `best`, unless they gain clearly or save machines.
-    fn without_relays(
-        &self,
-        best: &Candidate,
-        found: Found,
-        fusions: &[Vec<Vec<LocationId>>],
-        source: &AsWritten<'_>,
-    ) -> Option<Candidate> {
-        // The stored plans of earlier releases must still be found at their prices.
-        let applies =
-            self.goal.flush == Flush::Turn && self.goal.objective == Objective::Throughput && !self.target.is_legacy();
+    fn without_relays(&self, best: &Candidate, found: Found) -> Option<Candidate> {
+        let applies = self.goal.flush == Flush::Turn && self.goal.objective == Objective::Throughput;
         let rank = |(step, _): &&(Step, _)| step.found.score.rank(&Constraints::from(self.goal));
         let (_, base) = found.steps.iter().min_by_key(rank).filter(|_| applies)?;
         let relays = Relays::of(&self.saturated, &base.traffic.volumes);
         if !self.has_relay(best, &relays) {
             return None;
         }
-        let steps = self.steps_without(&relays, base, fusions);
+        let steps = self.steps_without(&relays, base, &self.fusions);
         let restricted = Found { steps, bounds: found.bounds.clone(), ..found };
-        self.replacement(best, self.machines_max, (&found, &restricted, &relays), source)
+        self.replacement(best, self.machines_max, &found, &restricted, &relays)
     }
 
     fn has_relay(&self, plan: &Candidate, relays: &Relays) -> bool {
@@ -174,14 +174,15 @@ impl Planner<'_> {
         &self,
         best: &Candidate,
         budget: u32,
-        searches @ (found, restricted, relays): (&Found, &Found, &Relays),
-        source: &AsWritten<'_>,
+        found: &Found,
+        restricted: &Found,
+        relays: &Relays,
     ) -> Option<Candidate> {
-        let direct = self.best_within(restricted, budget, source).ok().filter(|it| it.errors.is_empty())?;
+        let direct = self.best_within(restricted, budget).ok().filter(|it| it.errors.is_empty())?;
         let (with, without) = (&best.outcome.after, &direct.outcome.after);
         let faster_below = |machines: u64| {
             let budget = u32::try_from(machines.checked_sub(1)?).ok()?;
-            let plan = self.best_within(found, budget, source).ok()?;
+            let plan = self.best_within(found, budget).ok()?;
             (plan.outcome.after.throughput_per_s > without.throughput_per_s).then_some((plan, budget))
         };
         let is_as_good = without.throughput_per_s * GAIN_MIN > with.throughput_per_s
@@ -191,20 +192,17 @@ impl Planner<'_> {
         let levels = found.steps.iter().chain(&restricted.steps).map(|(step, _)| step.budget);
         let last_level = levels.filter(|level| *level <= budget.into()).max()?;
         let is_replaced = |(plan, budget)| {
-            self.has_relay(&plan, relays) && self.replacement(&plan, budget, searches, source).is_some()
+            self.has_relay(&plan, relays) && self.replacement(&plan, budget, found, restricted, relays).is_some()
         };
         (is_as_good && faster_below(last_level).is_none_or(is_replaced)).then_some(direct)
     }
 
     /// Returns the best plan with at most `machines_max` machines. The search may have had a larger budget.
-    pub(super) fn best_within(
-        &self,
-        found: &Found,
-        machines_max: u32,
-        source: &AsWritten<'_>,
-    ) -> Result<Candidate, Failure> {
-        let (goal, before) = (self.goal, source.estimate);
-        let (constraints, budget) = (Constraints::from(goal), u64::from(machines_max));
+    pub(super) fn best_within(&self, found: &Found, machines_max: u32) -> Result<Candidate, Failure> {
+        let Self { goal, source, .. } = self;
+        let before = &source.estimate;
+        let constraints = Constraints::from(*goal);
+        let budget = u64::from(machines_max);
         let too_few = || Failure::Budget { budget: machines_max, needed: before.machines };
         let Found { steps, bounds, has_withheld, ended } = found;
         let steps: Vec<_> = steps.iter().filter(|(step, _)| step.budget <= budget).collect();
@@ -217,7 +215,7 @@ impl Planner<'_> {
             if priced_operators > PRICED_OPERATORS_MAX && !step.found.shape.is_plain {
                 return None;
             }
-            let mut written = self.write(step, fusion, source, machines_max)?;
+            let mut written = self.write(step, fusion, machines_max)?;
             priced_operators += written.plan.operators.len();
             if !written.errors.is_empty() {
                 // The caller reports the errors, and searches again without their cause.
@@ -247,19 +245,14 @@ impl Planner<'_> {
         let stop = stop((&chosen, is_plain), (bound, &constraints), (*ended, *has_withheld));
         let extraction =
             ExtractionReport { bound_throughput_per_s, bound, gap: gap(score, bound, goal.objective), stop };
-        Ok(self.report(chosen.priced, extraction, before))
+        Ok(self.report(chosen.priced, extraction))
     }
 
     /// Returns the unchanged program as the fallback plan. `bounds` are those of a rejected candidate, if there is one.
-    pub(super) fn as_written(
-        &self,
-        source: &AsWritten<'_>,
-        fusions: &[Vec<Vec<LocationId>>],
-        bounds: Option<ExtractionReport>,
-    ) -> Outcome {
-        let per_s = source.estimate.throughput_per_s;
+    pub(super) fn as_written(&self, bounds: Option<ExtractionReport>) -> Outcome {
+        let per_s = self.source.estimate.throughput_per_s;
         let bound_per_s =
-            bounds.map_or_else(|| self.rough_bound_per_s(fusions), |bounds| bounds.bound_throughput_per_s);
+            bounds.map_or_else(|| self.rough_bound_per_s(&self.fusions), |bounds| bounds.bound_throughput_per_s);
         let bound_per_s = unrounded(bound_per_s, per_s);
         // For latency and machines, only the trivial bound of zero is known.
         let (bound, gap) = match self.goal.objective {
@@ -267,17 +260,18 @@ impl Planner<'_> {
             Objective::Latency | Objective::Machines | Objective::Price => (0.0, 1.0),
         };
         let extraction = ExtractionReport { bound_throughput_per_s: bound_per_s, bound, gap, stop: Stop::Refused };
-        self.report(source.write(), extraction, source.estimate).outcome
+        self.report(self.source.write(), extraction).outcome
     }
 
-    fn report(&self, written: DecodedPlan, extraction: ExtractionReport, before: &Estimate) -> Candidate {
+    fn report(&self, written: DecodedPlan, extraction: ExtractionReport) -> Candidate {
         let Saturated { nodes, classes, stop, coverage, encoded, .. } = &self.saturated;
         let egraph = EGraphReport { nodes: *nodes, classes: *classes, stop: *stop, coverage: coverage.clone() };
         let rewriting = written
             .made_of
             .as_ref()
             .and_then(|it| encoded.rewriting_of(self.saturated.space_or(&it.numbered), &it.selection));
-        let mut candidate = written.report((egraph, extraction), (self.goal.objective, self.machines_max), before);
+        let mut candidate =
+            written.report(egraph, extraction, self.goal.objective, self.machines_max, &self.source.estimate);
         for (operator, name) in rewriting.iter().flat_map(|it| &it.rewritten.keyed) {
             let sentence =
                 format!("`{name}`: assumed to have {KEYS_PER_BATCH} distinct keys in the batch of a partition");
@@ -288,9 +282,10 @@ impl Planner<'_> {
 
     /// Decodes and prices a step. Returns `None` if it sends a message twice, blocks the end of the input,
     /// merges partial results where they are made, or gives one partition to a helper that needs several.
-    fn write(&self, step: &Step, fusion: &Fusion, source: &AsWritten<'_>, budget: u32) -> Option<DecodedPlan> {
-        let encoded = &self.saturated.encoded;
-        let (space, derivations) = (self.saturated.space_or(&fusion.numbered), &self.saturated.derivations);
+    fn write(&self, step: &Step, fusion: &Fusion, budget: u32) -> Option<DecodedPlan> {
+        let source = &self.source;
+        let Saturated { encoded, derivations, .. } = &self.saturated;
+        let space = self.saturated.space_or(&fusion.numbered);
         let selection = &step.found.shape.plan.selection(&fusion.problem);
         let combiners = encoded.rewriting_of(space, selection).map_or(Vec::new(), |it| it.numbers.clone());
         if sends_copies(encoded, space, selection)
@@ -318,24 +313,27 @@ impl Planner<'_> {
         let is_rest_unchanged =
             decoded.helpers.is_empty() && fusion.fused.is_empty() && certificate.instances.is_empty();
         if let Some(draft) = scopes.filter(|_| is_rest_unchanged) {
-            (decoded.program, certificate) = draft.finish(&certificate_as_written(source.program, source.streams));
+            (decoded.program, certificate) = draft.finish(&certificate_as_written(source.program, &source.streams));
             decoded.streams = vec![None; decoded.program.operators.len()];
         }
-        let (profile, carried) = (self.profile, fusion.traffic.volumes.carried(&decoded.streams));
+        let profile = self.profile;
+        let carried = fusion.traffic.volumes.carried(&decoded.streams);
         let made_of = Some(Provenance {
             selection: selection.clone(),
             numbered: fusion.numbered.clone(),
             streams: decoded.streams,
         });
-        let (mut plan, fused) = (decoded.program, fusion.fused.len());
+        let mut plan = decoded.program;
+        let fused = fusion.fused.len();
         self.inference.of(&plan.clone(), |streams, diagnostics, items| {
             if diagnostics.iter().any(Diagnostic::is_error) {
-                let (estimate, errors) = (source.estimate.clone(), self.errors(&plan));
+                let estimate = source.estimate.clone();
+                let errors = self.errors(&plan);
                 return Some(DecodedPlan { plan, streams, certificate, estimate, fused, made_of, errors });
             }
             annotate(&mut plan, &streams, items, profile, &carried);
             crate::charge::state_signal_rates(&mut plan, &streams, profile, step.found.score.per_s);
-            let estimate = self.assign_machines(&mut plan, (&streams, items), step.machines, budget);
+            let estimate = self.assign_machines(&mut plan, &streams, items, step.machines, budget);
             Some(DecodedPlan { plan, streams, certificate, estimate, fused, made_of, errors: Vec::new() })
         })
     }

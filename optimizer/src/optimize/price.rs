@@ -1,29 +1,28 @@
 //! The machine budget that a price limit allows where prices differ between regions.
 
-use super::candidate::AsWritten;
-use super::{Failure, Planner, Purpose};
-use suki_ir::LocationId;
+use super::{Failure, Planner};
 
 impl Planner<'_> {
     /// Lowers the machine budget by bisection until its best plan meets the price limit.
     ///
     /// # Errors
     /// Fails if even the smallest plan is too expensive.
-    pub(super) fn limit_price(
-        &mut self,
-        fusions: &[Vec<Vec<LocationId>>],
-        source: &AsWritten<'_>,
-    ) -> Result<(), Failure> {
-        let applies = self.target.regions.is_some() && !matches!(self.purpose, Purpose::Inspect(_));
-        let Some(limit) = self.goal.price_per_hour_max.filter(|_| applies) else { return Ok(()) };
-        let (mut low, mut high) = (0, self.machines_max);
-        let (mut too_expensive, mut has_plan) = (None, false);
+    pub(super) fn limit_price(&mut self) -> Result<(), Failure> {
+        let Some(limit) = self.goal.price_per_hour_max.filter(|_| self.target.regions.is_some()) else { return Ok(()) };
+        let mut low = 0;
+        let mut high = self.machines_max;
+        let mut too_expensive = None;
+        let mut has_plan = false;
         while low < high {
-            match self.candidate(fusions, source) {
+            match self.candidate() {
                 Err(Failure::Unmet(plan)) if plan.price_per_hour.is_some_and(|price| price > limit) => {
-                    (high, too_expensive) = (self.machines_max - 1, Some(plan));
+                    high = self.machines_max - 1;
+                    too_expensive = Some(plan);
                 }
-                result => (low, has_plan) = (self.machines_max, !matches!(result, Err(Failure::Budget { .. }))),
+                result => {
+                    low = self.machines_max;
+                    has_plan = !matches!(result, Err(Failure::Budget { .. }));
+                }
             }
             self.machines_max = low + (high - low).div_ceil(2);
         }

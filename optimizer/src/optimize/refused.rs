@@ -61,7 +61,8 @@ impl Forbidden {
         objections: &[Objection],
         rules: &[Rule],
         saturated: &Saturated,
-        (made_of, outcome): (&Provenance, &Outcome),
+        made_of: &Provenance,
+        outcome: &Outcome,
     ) -> bool {
         let known = self.rules.len();
         let placed = self.placements.len();
@@ -93,7 +94,7 @@ impl Forbidden {
     pub fn left(&self, rules: &[Rule]) -> Vec<Rule> {
         let is_left = |rule: &&Rule| match rule.apply {
             Apply::Algebra(_) => !self.is_plain && !self.rules.iter().any(|name| name == rule.name),
-            Apply::Placement(_) | Apply::Process => !self.is_plain || rule.name != combiner::NAME,
+            Apply::Placement(_) => !self.is_plain || rule.name != combiner::NAME,
         };
         rules.iter().filter(is_left).copied().collect()
     }

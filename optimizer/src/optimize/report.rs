@@ -21,13 +21,12 @@ pub(super) fn unrounded(bound_per_s: f64, per_s: f64) -> f64 {
     if per_s <= bound_per_s * (1.0 + ROUNDED) { bound_per_s.max(per_s) } else { bound_per_s }
 }
 
-/// Counts the uses of each rule in a plan and its certificate, in the order of the rule table.
-pub(crate) fn uses(plan: &Program, certificate: &Certificate, fused: usize) -> Vec<RuleUse> {
+/// Counts the uses of each rule in a certificate, in the order of the rule table.
+pub(crate) fn uses(certificate: &Certificate, fused: usize) -> Vec<RuleUse> {
     let algebra = certificate.instances.iter().map(|instance| instance.rule.as_str());
     let placement = certificate.placements.iter().map(|placement| placement.rule.as_str());
     let fusion = std::iter::repeat_n("fuse", fused);
-    let splits = suki_ir::handler_part::splits(plan).into_iter().map(|split| split.rule.name());
-    let used: Vec<&str> = algebra.chain(placement).chain(fusion).chain(Vec::from_iter(splits)).collect();
+    let used: Vec<&str> = algebra.chain(placement).chain(fusion).collect();
     let counts = rules()
         .iter()
         .map(|rule| RuleUse { name: rule.name, times: used.iter().filter(|name| **name == rule.name).count() });

@@ -4,11 +4,11 @@
 //! load per process, so it gets weighted averages of them. An average is at most the maximum, so each weighting yields bounds
 //! for all plans.
 
+use super::Planner;
 use super::fusions::helper_fusions;
 use super::numbering::Numbering;
 use super::relays::Relays;
 use super::traffic::Traffic;
-use super::{Planner, Purpose};
 use crate::charge::{Charges, NetworkWeights, Prices, state_lock_sizes, state_packed_sizes};
 use crate::extract::Task;
 use crate::extract::staircase::{Bounds, Staircase, Step};
@@ -34,6 +34,17 @@ const NETWORK_WEIGHTS: [(f64, f64); 5] = [(0.0, 0.0), (2.0, 0.0), (0.0, 2.0), (6
 const FUSED_FULL_MAX: usize = 3;
 /// The number of labels for the wide domains of a larger group.
 const FUSED_LABELS_MAX: usize = 32;
+
+/// The work that a search spends on each result.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Accuracy {
+    /// No plan is decoded, because it may be invalid under a lifted condition. Its latency is a lower bound.
+    Score,
+    /// Plans are decoded to estimate their latency.
+    Plan,
+    /// The bounds are also tightened beyond what the search itself needs.
+    Bounds,
+}
 
 /// The groups of locations that share their root processes, and those that share their helpers too.
 pub(super) struct Grouping<'a> {
@@ -109,16 +120,16 @@ impl Planner<'_> {
     }
 
     /// Searches every way of fusing locations. Returns `None` if no plan fits the budget.
-    ///
-    /// Only the search for a plan spends work on bounds that it does not need itself.
     pub(super) fn search(&self, fusions: &[Vec<Vec<LocationId>>]) -> Option<Found> {
-        let tightens = matches!(self.purpose, Purpose::Plan);
+        let tightens = self.accuracy == Accuracy::Bounds;
         let constraints = Constraints::from(self.goal);
         // A latency limit that the fastest plan meets should not change the result.
         let is_limited = constraints.objective != Objective::Latency && constraints.needs_latency();
         let unlimited = is_limited.then_some(Constraints { latency_ns_max: f64::INFINITY, ..constraints });
-        let (mut steps, mut bounds, mut has_withheld, mut ended) =
-            (Vec::new(), None::<Bounds>, false, Stop::LocalOptimum);
+        let mut steps = Vec::new();
+        let mut bounds: Option<Bounds> = None;
+        let mut has_withheld = false;
+        let mut ended = Stop::LocalOptimum;
         for grouping in self.groupings(fusions) {
             let weights = &NETWORK_WEIGHTS
                 [..if self.network_may_be_bottleneck(&grouping.traffic) { NETWORK_WEIGHTS.len() } else { 1 }];
@@ -131,7 +142,7 @@ impl Planner<'_> {
                     let search =
                         |relaxation: &Relaxation, task: &Task| Staircase::of(relaxation, task, labels_max, tightens);
                     let Some(mut found) = self.solve(&fusion, constraints, search) else { continue };
-                    let numbered = self.with_numbered_helpers((&grouping, network, &fusion), &found, constraints);
+                    let numbered = self.with_numbered_helpers(&grouping, &fusion, &found, constraints);
                     if !numbered.is_empty() {
                         self.solve(&fusion, constraints, |relaxation, task| found.allow_any_helpers(relaxation, task));
                     }
@@ -183,7 +194,8 @@ impl Planner<'_> {
     /// Returns the steps with several unpartitioned helpers for a location that are faster than those `found` for the e-graph's problem.
     fn with_numbered_helpers(
         &self,
-        (grouping, network, fusion): (&Grouping, NetworkWeights, &Fusion),
+        grouping: &Grouping,
+        fusion: &Fusion,
         found: &Staircase,
         constraints: &Constraints,
     ) -> Vec<(Step, Rc<Fusion>)> {
@@ -191,7 +203,7 @@ impl Planner<'_> {
         if !fusion.fused.is_empty() || encoded.program().has_scopes() {
             return Vec::new();
         }
-        let prices = self.prices(&grouping.traffic, &fusion.piggyback, network);
+        let prices = self.prices(&grouping.traffic, &fusion.piggyback, fusion.network);
         let price = |site: &Site, choice: &space::Choice| {
             let charges = fusion.charges.of_choice(space, &prices, site, choice).into_iter();
             charges.map(|charge| (fusion.charges.roles[charge.role], charge)).collect()
@@ -203,7 +215,7 @@ impl Planner<'_> {
                 u64::from(fusion.problem.machines.instances_max).saturating_sub(base.machines),
             );
             for numbered in Numbering::new(&self.saturated, &selection).plans(&price, spare) {
-                let fusion = Rc::new(self.fusion(grouping, network, Some(Rc::new(numbered))));
+                let fusion = Rc::new(self.fusion(grouping, fusion.network, Some(Rc::new(numbered))));
                 let faster = self
                     .solve(&fusion, constraints, |relaxation, task| found.faster_steps(relaxation, task, base.level));
                 steps.extend(faster.into_iter().map(|step| (step, fusion.clone())));
@@ -216,7 +228,7 @@ impl Planner<'_> {
     fn solve<T>(&self, fusion: &Fusion, constraints: &Constraints, search: impl FnOnce(&Relaxation, &Task) -> T) -> T {
         let relaxation = Relaxation::of(&fusion.problem);
         let latency_ns = |plan: &Plan, score: &Score| {
-            if self.purpose.is_hypothetical() {
+            if self.accuracy == Accuracy::Score {
                 return relaxation.latency_least_ns(plan);
             }
             let mut plan = self.decode(fusion, &plan.selection(&fusion.problem), score).0.program;
@@ -231,7 +243,9 @@ impl Planner<'_> {
     }
 
     fn prices<'p>(&'p self, traffic: &'p Traffic, piggyback: &'p [Id], network: NetworkWeights) -> Prices<'p> {
-        let (encoded, target, flush) = (&self.saturated.encoded, self.prices, self.goal.flush);
+        let encoded = &self.saturated.encoded;
+        let target = &self.prices;
+        let flush = self.goal.flush;
         let Traffic { volumes, rates, .. } = traffic;
         Prices { encoded, volumes, rates, target, flush, most_per_s: THROUGHPUT_MAX, piggyback, network }
     }

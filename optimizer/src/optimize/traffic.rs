@@ -93,10 +93,15 @@ impl Planner<'_> {
     pub(super) fn traffics(&self) -> Vec<Traffic> {
         let encoded = &self.saturated.encoded;
         let all = encoded.combiners();
-        let alone: Vec<Rates> = all.iter().map(|combiner| self.rates_of(combiner.program())).collect();
+        let alone: Vec<Rates> = all
+            .iter()
+            .map(|combiner| combiner.program())
+            .map(|(program, streams)| self.rates_of(program, streams))
+            .collect();
         let is_local = |number: usize| {
             let mut others = encoded.program().operator_ids().filter(|id| !all[number].replaces(*id));
-            all[number].is_local(encoded) && others.all(|id| alone[number].of(id).total == self.rates.of(id).total)
+            all[number].is_local(encoded)
+                && others.all(|id| alone[number].of(id).total == self.encoder.rates.of(id).total)
         };
         let is_global =
             |number: &usize| (0..all.len()).any(|other| all[*number].overlaps(&all[other]) && !is_local(other));
@@ -133,13 +138,13 @@ impl Planner<'_> {
     /// A stream has the rate that it has in the source. At worst, each instance has a partial result for each key.
     pub(super) fn restate_rates(&self, draft: &mut Draft) {
         let rate = |(origin, instances): (&OperatorId, &Option<u32>)| {
-            let whole = self.rates.of(*origin).total;
-            let elements = || self.rates.of(self.saturated.encoded.program().operator(*origin).inputs[0]).total;
+            let whole = self.encoder.rates.of(*origin).total;
+            let elements = || self.encoder.rates.of(self.saturated.encoded.program().operator(*origin).inputs[0]).total;
             instances.map_or(whole, |instances| (whole * f64::from(instances)).min(elements()))
         };
         let expected: Vec<f64> = draft.origins.iter().zip(&draft.partials).map(rate).collect();
         for _ in 0..RESTATED_MAX {
-            let rates = self.rates_of((&draft.program, &draft.streams));
+            let rates = self.rates_of(&draft.program, &draft.streams);
             let is_off = |id: &OperatorId| {
                 let (stream, expected) = (&draft.streams[id.index()], expected[id.index()]);
                 matches!(stream.shape, Shape::Collection | Shape::Keyed)
@@ -164,15 +169,15 @@ impl Planner<'_> {
         }
     }
 
-    fn rates_of(&self, (program, streams): (&Program, &[Stream])) -> Rates {
+    fn rates_of(&self, program: &Program, streams: &[Stream]) -> Rates {
         self.inference.read(program, |items, _| rates(program, streams, items, self.profile))
     }
 
     /// Computes the rates of the plans that have `set` of the `global` combiners. `alone` has the rates with each single combiner.
     fn traffic(&self, set: &[usize], global: &[usize], alone: &[Rates]) -> Traffic {
         let encoded = &self.saturated.encoded;
-        let rewritten = encoded.rewriting(set).map(|it| self.rates_of((&it.rewritten.program, it.streams())));
-        let mut rates = rewritten.unwrap_or_else(|| self.rates.clone());
+        let rewritten = encoded.rewriting(set).map(|it| self.rates_of(&it.rewritten.program, it.streams()));
+        let mut rates = rewritten.unwrap_or_else(|| self.encoder.rates.clone());
         let mut volumes = Volumes::of(encoded, &rates);
         volumes.combiners = set.to_vec();
         for (combiner, rates) in encoded.combiners().iter().zip(alone) {

@@ -426,17 +426,9 @@ fn plans(mutant: &Mutant) -> (usize, Vec<String>) {
     })
 }
 
-/// The rules whose wrong plans are made elsewhere: in `verification/tests/refused/{channels,siblings}.rs`, in
-/// `optimizer/tests/plans/epochs.rs`, and by the `[[split]]` cases in `handlers.toml`.
-const FORGED_ELSEWHERE: [&str; 7] = [
-    GATHER_TOGETHER,
-    PARTITION_TOGETHER,
-    "split-epoch",
-    "split-file",
-    "split-handler",
-    "split-counter",
-    "split-with-copies",
-];
+/// The rules whose wrong plans are made elsewhere: in `verification/tests/refused/{channels,siblings}.rs`, and in
+/// `optimizer/tests/plans/epochs.rs`.
+const FORGED_ELSEWHERE: [&str; 4] = [GATHER_TOGETHER, PARTITION_TOGETHER, "split-epoch", "split-file"];
 
 #[test]
 fn the_checker_refuses_a_wrong_plan_of_every_rule() {

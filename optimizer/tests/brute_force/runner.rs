@@ -44,7 +44,6 @@ impl Searcher<Node, Context> for OfTable {
         let wanted = |node: &Node| match self.0.apply {
             Apply::Algebra(_) => matches!(node.head, Head::Logical(_)),
             Apply::Placement(_) => matches!(node.head, Head::At(_)),
-            Apply::Process => false,
         };
         let found = graph[class].nodes.iter().any(wanted);
         found.then(|| SearchMatches { eclass: class, substs: vec![Subst::default()], ast: None })
@@ -61,7 +60,6 @@ impl Applier<Node, Context> for OfTable {
         whole(graph, |encoded, shared| match self.0.apply {
             Apply::Algebra(apply) => derive(encoded, class, apply),
             Apply::Placement(apply) => meet(encoded, shared, class, (self.0.name, apply)),
-            Apply::Process => {}
         });
         if graph.number_of_classes() + graph.total_size() == before { Vec::new() } else { vec![class] }
     }

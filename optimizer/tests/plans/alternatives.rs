@@ -3,9 +3,10 @@
 use crate::support::plan::Ask;
 use crate::support::{microbenchmark, read};
 use suki_cost_model::{Flush, Profile};
+use suki_driver::alternatives::{Alternative, Change, alternative, changes, laws};
 use suki_ir::{OperatorId, Program};
 use suki_optimizer::Goal;
-use suki_optimizer::alternatives::{Alternative, Change, alternative, changes, laws};
+use suki_optimizer::Inputs;
 use suki_rewrites::language::condition::Condition;
 
 const COUNTER: &str = r#"
@@ -20,7 +21,7 @@ const COUNTER: &str = r#"
 fn gains(program: &Program, changes: Vec<Change>) -> Vec<Alternative> {
     let (profile, target) = (Profile::default(), crate::support::target("emulated-cluster"));
     let goal = Goal { machines_max: Some(8), ..Goal::default() };
-    let with = |change, base| alternative(program, &profile, &target, &goal, (change, base)).unwrap();
+    let with = |change, base| alternative(Inputs::new(program, &profile, &target, &goal), change, base).unwrap();
     // The same budget is no change.
     let base = with(Change::Machines { machines_max: 8 }, 1.0).throughput_per_s;
     let all = changes.into_iter().map(|change| with(change, base));
@@ -46,8 +47,14 @@ fn advice_has_the_throughput_of_the_plan_with_the_change() {
     let word_count = include_str!("../../../examples/epochs/word_count.ir");
     for text in [&microbenchmark("peak"), word_count] {
         let [few, many] = [3, 6].map(Ask::per_turn);
-        let asked = (Change::Machines { machines_max: 6 }, few.of(text).after.throughput_per_s);
-        let advice = alternative(&read(text).0, &Profile::default(), &few.target(), &few.goal(), asked).unwrap();
+        let base_per_s = few.of(text).after.throughput_per_s;
+        let change = Change::Machines { machines_max: 6 };
+        let advice = alternative(
+            Inputs::new(&read(text).0, &Profile::default(), &few.target(), &few.goal()),
+            change,
+            base_per_s,
+        )
+        .unwrap();
         assert!(advice.gain > 1.5, "{advice:?}");
         assert_eq!(advice.throughput_per_s, many.of(text).after.throughput_per_s);
     }

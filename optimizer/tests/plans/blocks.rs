@@ -1,12 +1,13 @@
 //! Routing by blocks of positions, and the plans of the textbook Multi-Paxos at the shipped prices.
 
+use crate::checker::optimize;
 use crate::support::plan::{assert_accepted, helpers, named, runs_at};
 use crate::support::{example, read};
 use suki_cost_model::{Flush, Profile, Target, estimate};
 use suki_ir::blocks::block_field;
 use suki_ir::check::Vocabulary;
 use suki_ir::{Op, Program};
-use suki_optimizer::{Goal, Outcome, optimize};
+use suki_optimizer::{Goal, Outcome};
 
 fn multipaxos(clients: f64) -> (Outcome, Target) {
     let (text, mut target) = (example("multipaxos"), Target::shipped("emulated-cluster").unwrap());

@@ -1,13 +1,15 @@
 //! The optimizer's trade-offs between machines, cores, messages and latency, and the constraints that it must meet.
 
+use crate::checker::optimize;
 use crate::support::plan::{gain, helpers, optimized};
 use crate::support::{cluster, example, read, with_fixed_addresses};
 use suki_cost_model::{Bound, Flush, Profile, Target, estimate};
+use suki_driver::alternatives::{Change, alternative, laws};
 use suki_ir::AffinityKind;
 use suki_ir::check::Vocabulary;
-use suki_optimizer::alternatives::{Change, alternative, laws};
+use suki_optimizer::Inputs;
 use suki_optimizer::limits::MACHINE_GAIN_MIN;
-use suki_optimizer::{Failure, Goal, Interrupt, Objective, Outcome, optimize};
+use suki_optimizer::{Failure, Goal, Interrupt, Objective, Outcome};
 
 fn goal(machines: u32) -> Goal {
     Goal { machines_max: Some(machines), ..Goal::default() }
@@ -37,7 +39,7 @@ fn batching_pays_where_messages_are_expensive() {
     let (program, profile) = (read(&example("voting")).0, Profile::default());
     let gain = |target: &Target| {
         let base = optimized(&example("voting"), target, &goal(4)).after.throughput_per_s;
-        let found = alternative(&program, &profile, target, &goal(4), (Change::FlushTurn, base));
+        let found = alternative(Inputs::new(&program, &profile, target, &goal(4)), Change::FlushTurn, base);
         found.expect("there is a plan").gain
     };
     assert!(gain(&cluster()) > 3.0, "{}", gain(&cluster()));
@@ -150,7 +152,7 @@ fn conditions_can_be_lifted_under_a_latency_goal() {
     let (program, profile) = (read(&example("cart")).0, Profile::default());
     let goal = Goal { objective: Objective::Latency, ..goal(6) };
     for law in laws() {
-        let found = alternative(&program, &profile, &cluster(), &goal, (law.clone(), 1.0));
+        let found = alternative(Inputs::new(&program, &profile, &cluster(), &goal), law.clone(), 1.0);
         assert!(found.is_ok_and(|found| found.throughput_per_s > 0.0), "{law:?}");
     }
 }

@@ -5,13 +5,14 @@
 //! `SUKI_PROGRAMS=10000 SUKI_SEED=1000 cargo test --test plans every_program -- --ignored --nocapture`
 
 use crate::checker::check;
+use crate::checker::optimize;
 use crate::support::random::Random;
 use crate::support::written::{ROWS, Step, text};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use suki_cost_model::{Flush, Profile, Target};
 use suki_ir::Diagnostic;
-use suki_optimizer::{Goal, certificate_as_written, optimize};
+use suki_optimizer::{Goal, certificate_as_written};
 use suki_verification::{Permissions, slice};
 
 /// Programs of the short campaign.

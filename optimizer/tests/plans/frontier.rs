@@ -1,12 +1,13 @@
 //! The guarantees of extraction: monotone in the budget, close to its bound, and no worse than the best plans known.
 
+use crate::checker::optimize;
 use crate::support::plan::{optimized, within};
 use crate::support::search::Search;
 use crate::support::{EXAMPLES, cluster, example, read};
 use suki_cost_model::{Flush, Profile};
 use suki_optimizer::extract::{Task, extract};
 use suki_optimizer::limits::MACHINE_GAIN_MIN;
-use suki_optimizer::{Failure, Goal, Outcome, optimize};
+use suki_optimizer::{Failure, Goal, Outcome};
 
 /// Units of workload per second and machines of the best plans known with 20 machines: with one write for each message, and
 /// with one write per turn.

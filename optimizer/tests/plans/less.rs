@@ -1,8 +1,8 @@
 //! Rewrites that send less, and that durable plans must not use.
 
+use crate::checker::optimize;
 use crate::support::microbenchmark;
 use crate::support::plan::{Ask, uses};
-use suki_optimizer::optimize;
 
 /// After an edit, the state at a sender could withhold elements that the receiver has never had.
 #[test]

@@ -22,7 +22,6 @@ mod frontier;
 mod fusing;
 mod gathering;
 mod grounded;
-mod handlers;
 mod large;
 mod layouts;
 mod less;

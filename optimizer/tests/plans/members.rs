@@ -1,11 +1,12 @@
 //! Plans and prices of clusters whose members come and go.
 
+use crate::checker::optimize;
 use crate::support::plan::{Ask, gain, helpers, named, optimized, predict, runs_at, within};
 use crate::support::{example, read};
 use suki_cost_model::{Profile, Target};
 use suki_ir::durability::Durability;
 use suki_ir::{Fact, Kind, Op, Program};
-use suki_optimizer::{Outcome, optimize};
+use suki_optimizer::Outcome;
 
 /// A store with expensive keys, which every node applies and confirms. Reads need no log, and writes wait for it.
 const STORE: &str = r#"

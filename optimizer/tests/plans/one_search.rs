@@ -4,7 +4,7 @@ use crate::support::plan::{Ask, assert_gains};
 use crate::support::read;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use suki_cost_model::Profile;
-use suki_optimizer::optimize_by;
+use suki_optimizer::{Inputs, optimize};
 use suki_rewrites::rules::Apply;
 use suki_rewrites::{Rule, Sort, rules};
 
@@ -24,8 +24,14 @@ fn one_saturation_yields_a_plan_with_all_mechanisms() {
     });
     let counting = [rules(), &[Rule { armed_by: &[Sort::Sink], apply, ..rules()[0] }]].concat();
     let ask = Ask::per_turn(20);
-    let found =
-        optimize_by(&counting, (&read(ALL).0, &Profile::default(), &ask.target()), &ask.goal(), &mut |_| Ok(()));
+    let inputs = Inputs {
+        program: &read(ALL).0,
+        profile: &Profile::default(),
+        target: &ask.target(),
+        goal: &ask.goal(),
+        rules: &counting,
+    };
+    let found = optimize(inputs, &mut |_| Ok(()));
     assert_eq!(found.expect("it has a plan").0.plan, outcome.plan);
     assert_eq!(DEMANDS.load(Ordering::Relaxed), ALL.matches(".output(").count());
 }

@@ -1,15 +1,13 @@
 //! Candidates that a check rejects: the optimizer falls back to the next best, and finally to the unchanged program.
 
 use crate::checker::check;
+use crate::checker::optimize;
 use crate::support::plan::{Ask, helpers};
 use crate::support::{EXAMPLES, example, read};
 use suki_cost_model::Profile;
 use suki_ir::{Closure, LocationKind, Op, OperatorId, Program, Span};
 use suki_optimizer::limits::CANDIDATES_MAX;
-use suki_optimizer::{
-    Check, Failure, Objection, Outcome, RefusedCandidate, Stop, certificate_as_written, optimize, optimize_by,
-    optimize_checked,
-};
+use suki_optimizer::{Check, Failure, Inputs, Objection, Outcome, RefusedCandidate, Stop, certificate_as_written};
 use suki_rewrites::analyses::Encoded;
 use suki_rewrites::language::{Derived, Node, Side};
 use suki_rewrites::rules::{Apply, Rule};
@@ -20,7 +18,7 @@ type Found = Result<(Outcome, Vec<RefusedCandidate>), Failure>;
 
 fn plan(program: &Program, check: &mut Check<'_>) -> Found {
     let ask = Ask::machines(20);
-    optimize_checked(program, &Profile::default(), &ask.target(), &ask.goal(), check)
+    suki_optimizer::optimize(Inputs::new(program, &Profile::default(), &ask.target(), &ask.goal()), check)
 }
 
 fn objection(operator: Option<OperatorId>) -> Objection {
@@ -153,8 +151,14 @@ fn an_unsound_rule_does_not_prevent_a_plan() {
         [rules(), &[rule]].concat()
     };
     for (apply, reason) in [(untyped as fn(&mut Encoded, &Node) -> _, "S0"), (wrong, "gone-wrong")] {
-        let given = (&program, &Profile::default(), &ask.target());
-        let found: Found = optimize_by(&rules_with(apply), given, &ask.goal(), &mut |plan| prove(&program, plan));
+        let inputs = Inputs {
+            program: &program,
+            profile: &Profile::default(),
+            target: &ask.target(),
+            goal: &ask.goal(),
+            rules: &rules_with(apply),
+        };
+        let found = suki_optimizer::optimize(inputs, &mut |plan| prove(&program, plan));
         let (outcome, refused) = found.unwrap();
         assert!(!refused.is_empty(), "{reason}: the wrong rule was not used");
         assert!(refused[0].reasons[0].contains(reason), "{:?}", refused[0].reasons);

@@ -3,12 +3,13 @@
 //! Each program is planned for a range of budgets. The plans are then priced again with other numbers of partitions, by the cost
 //! model alone. No such variant may exceed the bound of a budget that it fits, or beat that budget's plan by more than the manual allows.
 
+use crate::checker::optimize;
 use crate::support::random::Random;
 use crate::support::{EXAMPLES, example, generate, read};
 use suki_cost_model::{Estimate, Flush, Profile, Target, estimate};
 use suki_ir::check::Vocabulary;
 use suki_ir::{AffinityKind, Fact, LocationId, LocationKind, Op, Program, barrier};
-use suki_optimizer::{Failure, Goal, Outcome, optimize};
+use suki_optimizer::{Failure, Goal, Outcome};
 
 /// Returns a pipeline of keyed scans with 32 keys. Each stage names its location and the cost of its step.
 pub fn pipeline(declarations: &str, stages: &[(&str, u64)]) -> String {

@@ -1,10 +1,11 @@
 //! Plans, queried by the names of their `let`s.
 
 use super::{example, read};
+use crate::checker::optimize;
 use suki_cost_model::{Estimate, Flush, Isolation, Profile, Target, estimate};
 use suki_ir::check::Vocabulary;
 use suki_ir::{Kind, LocationId, LocationKind, Op, OperatorId, Program, Stream};
-use suki_optimizer::{Failure, Goal, Outcome, optimize};
+use suki_optimizer::{Failure, Goal, Outcome};
 use suki_rewrites::Certificate;
 
 /// What is asked of the optimizer.
@@ -178,8 +179,7 @@ pub fn assert_gains(text: &str, least: f64) -> Outcome {
 /// Requires that the checker accepts a plan of the program `text`, with its layouts of state.
 #[track_caller]
 pub fn assert_accepted(text: &str, Outcome { plan, certificate, .. }: &Outcome) {
-    let layouts = suki_rewrites::layouts(plan, &suki_ir::infer(plan).0);
-    let verdict = suki_verification::check(&read(text).0, plan, certificate, &layouts, &Default::default());
+    let verdict = crate::checker::check(&read(text).0, plan, certificate);
     assert_eq!(verdict.err(), None, "\n{text}\n{plan}");
 }
 

@@ -29,7 +29,6 @@ pub mod encode;
 pub mod epochs;
 pub mod facts;
 mod gaps;
-pub mod handlers;
 mod hoisting;
 mod key_order;
 mod key_width;

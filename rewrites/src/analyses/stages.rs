@@ -66,7 +66,8 @@ impl SourceFacts {
         let (Source { program, streams, .. }, mut readers) = (source, source.program.consumers());
         readers.iter_mut().for_each(|readers| readers.retain(|reader| source.is_needed(*reader)));
         let keys_in_order = keys_in_order(program, streams);
-        let unpartitioned = source.conditions.protects_watermarks().then(|| unpartitioned_locations(program, streams));
+        let unpartitioned =
+            source.conditions.hold(Condition::WatermarkBehindData).then(|| unpartitioned_locations(program, streams));
         let needed = request_paths(program).into_iter().filter(|path| source.is_needed(path.join));
         let paths = Vec::from_iter(needed.flat_map(|path| path.streams));
         // An operator that moved to the sender would give its branch a channel of its own, which the check of a plan does not see.
@@ -189,11 +190,6 @@ impl Encoded {
     pub fn find_barriers(&self, rate: &dyn Fn(OperatorId) -> f64) -> Barriers {
         let observed = LazyCell::new(|| observed::analyze(self.view(), self.order_inputs(), &Divided::default()));
         Barriers::find(&self.barrier_finder(rate), &observed)
-    }
-
-    /// Plans as if no field were a position, so that nothing is routed by blocks.
-    pub fn ignore_positions(&mut self) {
-        self.source_facts.positions = Positions::default();
     }
 
     /// Lets plans use `barriers`, which were found in this program.

@@ -2,7 +2,6 @@
 
 use super::{Decoded, Decoder, Wire, forks, initial, names, omitted};
 use crate::Origin;
-use suki_ir::handler_part::HandlerPart;
 use suki_ir::{Kind, Operator, OperatorId, Span};
 
 impl Decoder<'_> {
@@ -52,7 +51,7 @@ impl Decoder<'_> {
                 Some(id) => self.encoded.state_names.get(&id).filter(|_| source.operator(id).op == operator.op),
                 None => self.names.state_name(self.encoded, &operator.op, stream(operator.span.start)?),
             };
-            HandlerPart::of(&operator.op).is_none().then_some((operator.span.start, name?))
+            Some((operator.span.start, name?))
         };
         let wanted = self.plan.operators.iter().filter_map(state_name).collect();
         let mut program = names::with_state_names(self.plan, wanted, |plan| {
@@ -74,8 +73,8 @@ impl Decoder<'_> {
         origins.sort_by_key(|origin| (origin.plan, origin.source));
         origins.dedup();
         let mut decoded = Decoded { program, placements, origins, streams, helpers: self.helpers.0 };
-        let lines = omitted::lines(&decoded, self.encoded, &self.names);
-        decoded.program.docs.extend(lines);
+        let omitted = omitted::states(&decoded, self.encoded, &self.names);
+        decoded.program.metadata.omitted.extend(omitted);
         decoded
     }
 }

@@ -75,7 +75,7 @@ impl Names {
             Fact::Keys(_) | Fact::HotKey(_) => !moved,
             // These facts belong to one network operator of the source, not to others that carry the same stream.
             Fact::Lossy | Fact::Synced => false,
-            Fact::Accept(_) => false,
+            Fact::Agree { .. } | Fact::Accept(_) => false,
             Fact::Volatile => !moved && !encoded.is_definition(stream),
             Fact::Rate(_) | Fact::Bytes(_) | Fact::InFlight(_) | Fact::Fd { .. } | Fact::Unique(_) => true,
         };

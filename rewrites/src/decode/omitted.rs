@@ -3,19 +3,19 @@
 use super::Decoded;
 use super::names::Names;
 use crate::Logical;
-use crate::analyses::handlers::state_names;
 use crate::analyses::{Encoded, reached};
 use egg::Id;
 use std::cell::LazyCell;
 use suki_ir::durability::has_state;
-use suki_ir::omitted::{OmittedState, Premises, Substitute};
-use suki_ir::state::unmoved;
+use suki_ir::metadata::{OmittedState, Substitute};
+use suki_ir::omitted::Premises;
+use suki_ir::state::{state_names, unmoved};
 use suki_ir::{Kind, Op, OperatorId};
 
-/// Returns the lines for a finished plan. All states that share an operator get one, because an edit may separate any of them.
+/// Returns the records for a finished plan. All states that share an operator get one, because an edit may separate any of them.
 ///
 /// A state that nothing reads gets none, because it does not run in the source either.
-pub(super) fn lines(decoded: &Decoded, encoded: &Encoded, names: &Names) -> Vec<String> {
+pub(super) fn states(decoded: &Decoded, encoded: &Encoded, names: &Names) -> Vec<OmittedState> {
     let (source, plan) = (encoded.program(), &decoded.program);
     let op = |id: OperatorId| &source.operator(id).op;
     let ends = source.operator_ids().filter(|id| matches!(op(*id).kind(), Kind::Sink | Kind::Effect));
@@ -50,18 +50,18 @@ pub(super) fn lines(decoded: &Decoded, encoded: &Encoded, names: &Names) -> Vec<
         |id: &&OperatorId| *op(**id) == Op::Unique || states.iter().any(|it| it != *id && are_equal(*it, **id));
     let held = Vec::from_iter(states.iter().filter(may_be_omitted).map(|id| (*id, holder(*id))));
     let [source_names, plan_names] = [source, plan].map(|program| LazyCell::new(move || state_names(program)));
-    let line = |&(id, (holder, is_own)): &(OperatorId, (Option<OperatorId>, bool))| {
+    let record = |&(id, (holder, is_own)): &(OperatorId, (Option<OperatorId>, bool))| {
         if is_own && held.iter().all(|(other, (shared, _))| *other == id || *shared != holder) {
             return None;
         }
         let substitute = match holder {
-            Some(holder) => Substitute::Holder(&plan_names[holder.index()]),
+            Some(holder) => Substitute::Holder(plan_names[holder.index()].clone()),
             None => Substitute::Premise(premises.hash(id)),
         };
-        let location = &source.location(source.family(encoded.streams()[id.index()].at)).name;
-        Some(OmittedState { op: op(id).name(), name: &source_names[id.index()], location, substitute }.to_string())
+        let location = source.location(source.family(encoded.streams()[id.index()].at)).name.clone();
+        Some(OmittedState { op: op(id).name().into(), name: source_names[id.index()].clone(), location, substitute })
     };
-    held.iter().filter_map(line).filter(|line| !plan.docs.contains(line)).collect()
+    held.iter().filter_map(record).filter(|state| !plan.metadata.omitted.contains(state)).collect()
 }
 
 /// Lists the streams that become `stream` when they are sent or lose their order.

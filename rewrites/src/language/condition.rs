@@ -120,9 +120,6 @@ impl Default for Conditions {
 }
 
 impl Conditions {
-    /// The bit, above those of all conditions, that extends [`Condition::WatermarkBehindData`] to unordered watermarks.
-    const UNORDERED_WATERMARKS: u32 = 1 << 31;
-
     /// Returns the set of all conditions. No other set is sound.
     pub fn all() -> Self {
         Self(u32::MAX)
@@ -131,17 +128,6 @@ impl Conditions {
     /// Removes `condition`, to show which unsound rewrites it prevents.
     pub fn without(self, condition: Condition) -> Self {
         Self(self.0 & !(1 << condition as u32))
-    }
-
-    /// Removes the restriction of unordered watermarks, which the checker does not require and earlier releases did not have.
-    #[must_use]
-    pub fn for_stored_plans(self) -> Self {
-        Self(self.0 & !Self::UNORDERED_WATERMARKS)
-    }
-
-    /// Returns whether the operators before a watermark get no partitions if it may depend on the order of their results.
-    pub(crate) fn protects_watermarks(self) -> bool {
-        self.hold(Condition::WatermarkBehindData) && self.0 & Self::UNORDERED_WATERMARKS != 0
     }
 
     /// Returns whether `condition` is enforced.

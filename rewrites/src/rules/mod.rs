@@ -30,8 +30,6 @@ enum Property {
     InventsClosures,
     /// The rule moves, narrows, adds or removes a state, so a migration lacks elements that another plan or version needs.
     PinsState,
-    /// Results wait for a message that the quarantine of a durable process could skip.
-    AwaitsConfirmation,
 }
 
 macro_rules! table {
@@ -98,9 +96,6 @@ table! {
     partitioning::combine_before_send,
     partitioning::split_epoch,
     partitioning::split_file,
-    decoupling::split_handler,
-    decoupling::split_counter [InventsClosures],
-    decoupling::split_with_copies [InventsClosures, AwaitsConfirmation],
     fusion::fuse,
 }
 
@@ -119,11 +114,6 @@ impl Rule {
     /// as one in Rust, is planned without these rules.
     pub fn invents_closures(&self) -> bool {
         self.has(&Property::InventsClosures)
-    }
-
-    /// Returns whether a plan for durable processes may use the rule.
-    pub fn suits_durable_plans(&self) -> bool {
-        self.keeps_states() && !self.has(&Property::AwaitsConfirmation)
     }
 
     /// Returns whether a plan that uses the rule still stores exactly the states of its source.

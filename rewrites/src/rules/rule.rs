@@ -63,6 +63,4 @@ pub enum Apply {
     Algebra(fn(&mut Encoded, &Node) -> Vec<Derived>),
     /// Takes a demand, and returns the offers that meet it.
     Placement(fn(&Encoded, &Demand) -> Vec<Offer>),
-    /// Applies to a whole program or plan, outside the e-graph.
-    Process,
 }

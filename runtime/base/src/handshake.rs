@@ -2,7 +2,7 @@
 
 use crate::tls::{Tls, TlsError, client_name, connect_named, instance_name};
 use crate::transport::{Reading, Writing};
-use crate::wire::hello::{From, Hello, Refusal, WELCOME_BYTES, Welcome, decode_answer};
+use crate::wire::hello::{Answer, From, Hello, Refusal, WELCOME_BYTES, Welcome, decode_answer};
 use crate::{Membership, Place, Plan};
 use std::io;
 use std::path::Path;
@@ -11,7 +11,7 @@ use tokio::io::AsyncReadExt;
 use tokio::time::timeout;
 
 /// A connection with what the process has answered to the handshake.
-pub type Greeted = (Reading, Writing, Result<Welcome, Refusal>);
+pub type Greeted<A = Welcome> = (Reading, Writing, Result<A, Refusal>);
 
 /// How the processes of a program are reached.
 pub struct Access {
@@ -34,7 +34,7 @@ impl Access {
     }
 
     /// Connects to `process`, sends `hello`, and reads the answer.
-    pub async fn greet(&self, process: &str, hello: Hello) -> io::Result<Greeted> {
+    pub async fn greet<A: Answer>(&self, process: &str, hello: Hello) -> io::Result<Greeted<A>> {
         let address = self.membership.address_of(process).map_err(io::Error::other)?;
         let address = address.ok_or_else(|| io::Error::other(format!("{process} has not started yet")))?;
         // The old certificates may still be good.
@@ -49,7 +49,7 @@ impl Access {
     }
 
     /// Greets `process`, or its `root` process if it is gone. After a change of plan, that continues the sessions of former helpers.
-    pub async fn resume(&self, process: &str, root: &str, hello: Hello) -> io::Result<Greeted> {
+    pub async fn resume<A: Answer>(&self, process: &str, root: &str, hello: Hello) -> io::Result<Greeted<A>> {
         let greeted = self.greet(process, hello).await;
         if root == process || !matches!(greeted, Err(_) | Ok((_, _, Err(Refusal::Plan | Refusal::Address)))) {
             return greeted;
@@ -60,7 +60,7 @@ impl Access {
 }
 
 /// Connects to a process of `plan` and introduces a client.
-pub async fn greet(plan: &Plan, access: &Access, to: Place, from: From) -> io::Result<Greeted> {
+pub async fn greet<A: Answer>(plan: &Plan, access: &Access, to: Place, from: From) -> io::Result<Greeted<A>> {
     let root = if matches!(from, From::Session { .. }) { plan.home(to) } else { to };
     access.resume(&plan.name(to), &plan.name(root), Hello { plan: plan.hash, to, from }).await
 }

@@ -3,8 +3,8 @@
 //! All elements of a turn are one block of the file, each after its `u32` length.
 
 mod element_type;
-mod first_form;
 mod layout;
+mod old_data;
 mod repartition;
 
 use crate::disk::File;
@@ -20,7 +20,7 @@ use crate::wire::{Codec, Wire, WireError};
 use crate::{Log, Place, Plan};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use std::io::{self, ErrorKind, Read, Seek, SeekFrom, Write};
+use std::io::{self, ErrorKind, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
 /// "suki", and the version of the file format.
@@ -276,7 +276,7 @@ impl Journal {
                 Stored::Records(file) => {
                     let mut records = Vec::with_capacity(open.pending.len() * 2);
                     elements(&open.pending[BLOCK_HEADER_BYTES..])
-                        .for_each(|element| first_form::append(&mut records, element));
+                        .for_each(|element| old_data::append(&mut records, element));
                     file.write_all(&records).and_then(|()| file.sync_contents())
                 }
                 Stored::ByHost => continue,
@@ -303,7 +303,7 @@ fn elements(mut block: &[u8]) -> impl Iterator<Item = &[u8]> {
 fn stored(path: &Path, may_have_gaps: bool, found: &mut Vec<Vec<u8>>) -> Result<(Stored, Option<Cut>), JournalError> {
     let io = |error| JournalError::Io { path: path.into(), error };
     let mut file = block_file::open_locked(path).map_err(|error| JournalError::new(path, error))?;
-    if !is_first_form(&file).map_err(io)? {
+    if !old_data::is_first_form(&file).map_err(io)? {
         let opened = BlockFile::open(file, path, MAGIC, may_have_gaps, &mut |block| {
             found.extend(elements(&block).map(<[u8]>::to_vec));
             Ok(())
@@ -311,36 +311,13 @@ fn stored(path: &Path, may_have_gaps: bool, found: &mut Vec<Vec<u8>>) -> Result<
         let (file, cut) = opened.map_err(|error| JournalError::new(path, error))?;
         return Ok((Stored::Blocks(file), cut));
     }
-    let (records, end, length) = read_first_form(&file).map_err(|error| JournalError::new(path, error))?;
+    let (records, end, length) = old_data::read_first_form(&file).map_err(|error| JournalError::new(path, error))?;
     *found = records;
     let cut = if end < length { Some(block_file::cut_off(&mut file, path, end, length).map_err(io)?) } else { None };
     file.set_len(end).and_then(|()| file.seek(SeekFrom::Start(end))).map_err(io)?;
     // This format does not show where the last write began, which may be unsynced.
     block_file::rewrite(path, 0, end).map_err(io)?;
     Ok((Stored::Records(file), cut))
-}
-
-/// Whether a file is in the first form.
-fn is_first_form(mut file: &File) -> io::Result<bool> {
-    let mut magic = Vec::new();
-    file.seek(SeekFrom::Start(0))?;
-    file.take(first_form::MAGIC.len() as u64).read_to_end(&mut magic)?;
-    Ok(magic == first_form::MAGIC)
-}
-
-/// The elements of a file in the first form, the end of the last whole one, and the length of the file.
-fn read_first_form(mut file: &File) -> Result<(Vec<Vec<u8>>, u64, u64), BlockError> {
-    let mut bytes = Vec::new();
-    file.seek(SeekFrom::Start(0))?;
-    file.read_to_end(&mut bytes)?;
-    // A log whose header was interrupted has the rest of it now.
-    bytes.resize(bytes.len().max(first_form::HEADER_BYTES), 0);
-    let (records, end) = first_form::records(&bytes[first_form::HEADER_BYTES..]).ok_or(BlockError::Damaged)?;
-    let end = first_form::HEADER_BYTES + end;
-    if first_form::is_damaged_record(&bytes[end..], end as u64) {
-        return Err(BlockError::DamagedEnd(end as u64));
-    }
-    Ok((records, end as u64, bytes.len() as u64))
 }
 
 /// Reads all logs of the roles at `place` while their process runs.
@@ -375,8 +352,8 @@ pub fn read(plan: &Plan, place: Place, log: &Log, folder: &Path) -> Result<Vec<V
 fn read_file(path: &Path) -> Result<Vec<Vec<u8>>, JournalError> {
     let found = || {
         let file = File::open(path)?;
-        if is_first_form(&file)? {
-            return Ok(read_first_form(&file)?.0);
+        if old_data::is_first_form(&file)? {
+            return Ok(old_data::read_first_form(&file)?.0);
         }
         let mut found = Vec::new();
         block_file::read(&file, MAGIC, false, &mut |block| {

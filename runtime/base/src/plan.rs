@@ -66,6 +66,17 @@ pub struct Channel {
     /// Whether elements need no write of their own: they are written with the next message to the same process, at the
     /// latest at the end of the turn.
     pub piggyback: bool,
+    /// The hash of all that its two ends must have alike, whatever else differs in their programs. Without one, they must run the same plan.
+    pub form: Option<u64>,
+    /// Its identity in other plans of the program. Without one, the process works with none of them.
+    pub hop: Option<Hop>,
+}
+
+impl Channel {
+    /// Returns a reliable channel between all members of two roles, which only processes of the same plan can use.
+    pub const fn new(name: &'static str, from: u16, to: u16) -> Channel {
+        Channel { name, from, to, reach: Reach::Everyone, lossy: false, piggyback: false, form: None, hop: None }
+    }
 }
 
 /// A channel as other plans of the program know it.
@@ -84,6 +95,11 @@ impl Hop {
     /// The same for an output whose order clients may rely on.
     pub const fn ordered(signature: u64) -> Hop {
         Hop { signature, is_ordered: true }
+    }
+
+    /// Returns this hop with another signature.
+    pub fn with_signature(self, signature: u64) -> Hop {
+        Hop { signature, ..self }
     }
 
     /// Returns the signature that identifies the channel across plans, if it has one.
@@ -124,6 +140,17 @@ pub struct Log {
     pub name: &'static str,
     /// Index of its role.
     pub role: u16,
+    /// The type of its elements as text, with the types that this names. If it is empty, any type reads what it can decode.
+    pub element_type: &'static str,
+    /// A description of the partitions that issue `UniqueIds` when the log is replayed. It is empty if none do.
+    pub issuers: &'static str,
+}
+
+impl Log {
+    /// Returns a log that is never recovered.
+    pub const fn new(name: &'static str, role: u16) -> Log {
+        Log { name, role, element_type: "", issuers: "" }
+    }
 }
 
 /// One running process: a [`Process`] with its member and part.
@@ -138,6 +165,11 @@ pub struct Place {
 }
 
 impl Plan {
+    /// Returns the [forms](Channel::form) of the channels that have one.
+    pub fn forms(&self) -> Vec<u64> {
+        self.channels.iter().filter_map(|channel| channel.form).collect()
+    }
+
     /// Whether this process is one of the plan's.
     pub fn has(&self, place: Place) -> bool {
         self.processes

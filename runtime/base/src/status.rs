@@ -1,10 +1,9 @@
 //! The state of a replicated log, as its closures report it for monitoring: leadership, and the progress of a replica.
 //!
 //! The reports are stored for the thread, and no closure can read them, so they do not affect the program. A client obtains them
-//! with a handshake for a role that no plan has, and the process answers in place of a welcome. Processes of earlier releases refuse
-//! that handshake.
+//! as the answer to a handshake.
 
-use crate::wire::hello::Welcome;
+use crate::wire::hello::Answer;
 use std::any::TypeId;
 use std::cell::{Cell, RefCell};
 
@@ -103,20 +102,20 @@ impl Status {
         let is_suspended = self.is_suspended || other.is_suspended;
         Status { is_leader: self.is_leader.max(other.is_leader), applied, is_suspended }
     }
+}
 
-    /// Packs the status into the fields of a welcome.
-    pub fn encode(self) -> Welcome {
+impl Answer for Status {
+    fn to_words(self) -> [u64; 2] {
         let leads = self.is_leader.map_or(0, |is_leader| Self::CAN_LEAD | if is_leader { Self::LEADS } else { 0 });
         let replica =
             self.applied.map_or(0, |_| Self::APPLIES) | if self.is_suspended { Self::IS_SUSPENDED } else { 0 };
-        Welcome { incarnation: leads | replica, received: self.applied.unwrap_or(0) }
+        [leads | replica, self.applied.unwrap_or(0)]
     }
 
-    /// Unpacks the result of [`Status::encode`].
-    pub fn decode(Welcome { incarnation: bits, received }: Welcome) -> Status {
+    fn from_words([bits, applied]: [u64; 2]) -> Status {
         Status {
             is_leader: (bits & Self::CAN_LEAD != 0).then_some(bits & Self::LEADS != 0),
-            applied: (bits & Self::APPLIES != 0).then_some(received),
+            applied: (bits & Self::APPLIES != 0).then_some(applied),
             is_suspended: bits & Self::IS_SUSPENDED != 0,
         }
     }
@@ -128,7 +127,7 @@ mod tests {
 
     #[test]
     fn progress_is_summed_over_orders_and_logs() {
-        let reported = || Status::decode(Status::here().encode());
+        let reported = || Status::from_words(Status::here().to_words());
         assert_eq!(reported(), Status::default());
         [4, 9, 8].into_iter().for_each(|next| applied::<u8>(next, 4));
         applied::<u16>(10, 1);
@@ -142,7 +141,7 @@ mod tests {
     fn a_member_is_suspended_while_any_shard_of_any_process_is() {
         let reports = [(0, true), (31, true), (0, false), (31, false)].map(|(shard, is_suspended)| {
             suspended(shard, is_suspended);
-            Status::default().and(Status::decode(Status::here().encode())).is_suspended
+            Status::default().and(Status::from_words(Status::here().to_words())).is_suspended
         });
         assert_eq!(reports, [true, true, true, false]);
     }

@@ -9,6 +9,7 @@ pub mod links;
 pub mod log_file;
 pub mod names;
 pub mod offline;
+pub mod old_data;
 pub mod origin;
 pub mod report;
 pub mod sections;

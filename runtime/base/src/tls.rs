@@ -144,7 +144,7 @@ impl Guest {
 pub(crate) fn introduced(plan: &Plan, from: &From) -> String {
     match from {
         From::Peer { place, .. } => instance_name(plan.program, &plan.name(*place)),
-        From::Client { .. } | From::Session { .. } => client_name(plan.program),
+        From::Client { .. } | From::Session { .. } | From::Asker(_) => client_name(plan.program),
     }
 }
 

@@ -173,7 +173,9 @@ where
     let last = ClientId::new(first.number() + CLIENTS_PER_IDENTITY - 1);
     for place in places {
         // One that cannot be reached says nothing.
-        if let Ok((_, _, Ok(welcome))) = greet(plan, &shared.access, place, From::Client { role, client: last }).await {
+        if let Ok((_, _, Ok(welcome))) =
+            greet::<crate::wire::hello::Welcome>(plan, &shared.access, place, From::Client { role, client: last }).await
+        {
             shared.driver.borrow_mut().has_others |= welcome.received > 0;
         }
     }

@@ -6,7 +6,7 @@
 use super::session::{self, Session};
 use crate::ClientId;
 use crate::transport::Writing;
-use crate::wire::hello::{From, Refusal, Terms, Welcome};
+use crate::wire::hello::{From, Refusal, Welcome};
 use crate::wire::message::{self, Message};
 use crate::wire::{WireError, frame};
 use std::io;
@@ -171,7 +171,7 @@ impl Link {
                 self.message_bytes = Some(session::message_bytes(welcome));
                 if !self.has_session || self.session.resume(welcome) {
                     self.writing = Some(Arc::new(writing));
-                    self.confirms = Terms::of(welcome).is_some_and(|terms| terms.confirms);
+                    self.confirms = welcome.terms.is_some_and(|terms| terms.confirms);
                     self.note_acknowledged(if self.has_session { welcome.received } else { 0 });
                     self.queue_confirm();
                     return Greeting::Connected;
@@ -286,7 +286,7 @@ mod tests {
     use crate::transport::memory::Pipe;
     use suki_runtime_base::limits::FRAME_BYTES_MAX;
 
-    const WELCOME: Welcome = Welcome { incarnation: 1, received: 0 };
+    const WELCOME: Welcome = Welcome { terms: None, received: 0 };
 
     fn refuse(link: &mut Link, refusal: Refusal) -> Greeting {
         link.greeted(Writing::Memory(Pipe::new(0)), Err(refusal))

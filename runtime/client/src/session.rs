@@ -36,7 +36,7 @@ impl Session {
     /// session. The process then has an empty one, as it would if no request had arrived. The generation tells the two cases
     /// apart. If it has changed, requests may have been handled, and must not be sent again.
     pub fn resume(&mut self, welcome: Welcome) -> bool {
-        let terms = Terms::of(welcome);
+        let terms = welcome.terms;
         let may_have_ended = self.terms.zip(terms).is_some_and(|(before, now)| before.generation != now.generation);
         if may_have_ended && welcome.received == 0 {
             self.outbox.restart();
@@ -81,5 +81,5 @@ impl Session {
 
 /// Returns the size limit of requests on a connection. Processes of earlier releases take one frame.
 pub(super) fn message_bytes(welcome: Welcome) -> usize {
-    Terms::of(welcome).map_or(FRAME_BYTES_MAX, |terms| terms.message_bytes)
+    welcome.terms.map_or(FRAME_BYTES_MAX, |terms| terms.message_bytes)
 }

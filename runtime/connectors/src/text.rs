@@ -2,11 +2,11 @@
 
 use crate::input_file::InputFile;
 use crate::{fail, gzip};
-use encoding_rs::{Decoder, DecoderResult, Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
+use encoding_rs::{Decoder, DecoderResult, Encoding, UTF_8, WINDOWS_1252};
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Cursor, Read};
 
-/// Bytes that are read at once, and those that tell how a file is encoded.
+/// Bytes that are read at once.
 const PIECE_BYTES: usize = 64 << 10;
 
 /// The byte order mark. Concatenated files may have one at the start of each of their parts.
@@ -83,7 +83,7 @@ impl Text<Bytes> {
 }
 
 impl<R: Read> Text<R> {
-    /// Finds out how a file is encoded; the inner error says what it is instead of a text.
+    /// Decodes a file by its byte order mark, or else as declared. The inner error says what it is instead of a text.
     fn new(mut from: R, is_windows_1252: bool) -> io::Result<Result<Self, &'static str>> {
         let mut first = Vec::new();
         from.by_ref().take(PIECE_BYTES as u64).read_to_end(&mut first)?;
@@ -93,8 +93,15 @@ impl<R: Read> Text<R> {
         if first.get(257..).is_some_and(|rest| rest.starts_with(b"ustar\0") || rest.starts_with(b"ustar  \0")) {
             return Ok(Err("a tar archive, not text: extract its files"));
         }
-        let guessed = || (if is_windows_1252 { WINDOWS_1252 } else { without_mark(&first) }, 0);
-        let (encoding, mark_bytes) = Encoding::for_bom(&first).unwrap_or_else(guessed);
+        let declared = if is_windows_1252 { WINDOWS_1252 } else { UTF_8 };
+        let (encoding, mark_bytes) = Encoding::for_bom(&first).unwrap_or((declared, 0));
+        // UTF-16 without a mark may be valid in these encodings too, so no decoder would report it. Its line breaks have a NUL byte.
+        let line_end = first.iter().position(|byte| *byte == b'\n').map_or(first.len(), |at| at + 2);
+        if mark_bytes == 0 && first.iter().take(line_end).any(|byte| *byte == 0) {
+            return Ok(Err(
+                "not UTF-8 text: its first line has a NUL byte, as UTF-16 without a byte order mark has. Save it as UTF-8",
+            ));
+        }
         let decoder = (encoding != UTF_8).then(|| encoding.new_decoder_without_bom_handling());
         let mut text = Text { from, decoder, ready: Cursor::default(), marks: Vec::new(), is_at_end: false };
         text.add(first.split_off(mark_bytes))?;
@@ -136,16 +143,6 @@ const OTHERS: [(&[u8], &str); 4] = [
     (&gzip::MAGIC, "compressed twice: decompress it once"),
     (b"PAR1", "a Parquet file, not text: read it with `parquet(\"..\")`"),
 ];
-
-/// The encoding of a file without a mark: Latin letters have a zero on one side in UTF-16.
-fn without_mark(bytes: &[u8]) -> &'static Encoding {
-    let zeros = |from: usize| bytes.iter().skip(from).step_by(2).filter(|byte| **byte == 0).count();
-    match (zeros(0), zeros(1)) {
-        (0, high) if high * 4 > bytes.len() => UTF_16LE,
-        (high, 0) if high * 4 > bytes.len() => UTF_16BE,
-        _ => UTF_8,
-    }
-}
 
 impl<R: Read> Read for Text<R> {
     fn read(&mut self, out: &mut [u8]) -> io::Result<usize> {
@@ -189,8 +186,6 @@ mod tests {
         ] {
             assert!(read(&bytes) == text, "{:?}", &bytes[..4]);
         }
-        let plain: Vec<u8> = "id;name\n1;a\n".encode_utf16().flat_map(u16::to_le_bytes).collect();
-        assert_eq!(read(&plain), "id;name\n1;a\n");
         assert_eq!(read(b""), "");
     }
 
@@ -200,6 +195,10 @@ mod tests {
         assert!(refused(&[&[0; 257][..], b"ustar\0"].concat()).is_some_and(|what| what.contains("tar")));
         assert!(refused(b"PK\x03\x04..").is_some_and(|what| what.contains("CSV")));
         assert!(refused(&[0x1f, 0x8b, 8]).is_some_and(|what| what.contains("twice")));
+        for bytes in [u16::to_le_bytes, u16::to_be_bytes] {
+            let unmarked = Vec::from_iter("中\n1\n".encode_utf16().flat_map(bytes));
+            assert!(refused(&unmarked).is_some_and(|what| what.contains("UTF-16 without a byte order mark")));
+        }
     }
 
     #[test]

@@ -84,7 +84,7 @@ fn later_blocks_have_the_layout_of_the_first() {
         price: f64,
     }
     let text = format!("sep=;\nSales;\n\nPrice;Name\n1,5;\"{}\"\n1.234;b", "long\n".repeat(900));
-    let wide: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let wide: Vec<u8> = format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect();
     let is_valid = |bytes: &[u8]| check(&csv(&saved("layout", bytes)), CsvConnector::read::<Sale>, true);
     assert!(is_valid(text.as_bytes()) && is_valid(&wide) && is_valid(b""));
     assert!(!is_valid(format!("{text}\n1;c;d\n").as_bytes()));

@@ -31,6 +31,7 @@ mod loader;
 mod members;
 mod nodes;
 mod objects;
+mod old_data;
 mod ownership;
 mod patches;
 mod prerequisites;

@@ -4,12 +4,12 @@
 //! belongs to a deployment only if it has both labels of [`Deployment::selector`].
 
 use crate::addons::ISSUED_FOR;
-use crate::{Error, Kubectl, LABEL_MAX, Result, name_of, pod_name};
+use crate::{Error, Kubectl, Result, name_of, pod_name};
 use std::collections::{BTreeMap, BTreeSet};
 use suki_codegen::Manifest;
 use suki_codegen::deploy::{Certificates, Deployment};
 
-const CLAIM: &str = "persistentvolumeclaim";
+pub(crate) const CLAIM: &str = "persistentvolumeclaim";
 const SECRET: &str = "secret";
 
 /// Refuses to deploy if an object that the deployment would write or mount exists and is not its own.
@@ -41,41 +41,6 @@ pub fn check_names(kubectl: &Kubectl, deployment: &Deployment, manifest: &Manife
     Err(Error::ForeignObjects { name, namespace, selector, objects: foreign })
 }
 
-/// Refuses to start on empty volumes while the logs are in claims with the earlier names, such as `keeper-0-0`.
-///
-/// `name` is the name of the deployment as the user gave it.
-///
-/// # Errors
-/// Lists each such claim that has no successor. Also fails if the cluster cannot be read.
-pub(crate) fn check_earlier_claims(kubectl: &Kubectl, deployment: &Deployment, name: &str) -> Result<()> {
-    let letter = |letter: char| if letter.is_ascii_alphanumeric() { letter.to_ascii_lowercase() } else { '-' };
-    let app: String = name.chars().map(letter).collect();
-    let app = app.trim_matches('-');
-    if app.len() > LABEL_MAX {
-        return Ok(());
-    }
-    let claims = format!("{CLAIM}s");
-    let mut earlier = kubectl.list(&claims, &format!("app={app}"))?;
-    earlier.retain(|claim| {
-        let labels = &claim["metadata"]["labels"];
-        labels["instance"] == name_of(claim) && labels["location"].is_string()
-    });
-    if earlier.is_empty() {
-        return Ok(());
-    }
-    let own = kubectl.list(&claims, &deployment.selector())?;
-    let missing = earlier.iter().map(name_of).filter_map(|old| {
-        let new = claim_name(deployment, &old.replace('-', "_"));
-        (!own.iter().any(|claim| name_of(claim) == new)).then(|| format!("`{old}` is now called `{new}`"))
-    });
-    let missing: Vec<String> = missing.collect();
-    if missing.is_empty() {
-        Ok(())
-    } else {
-        Err(Error::EarlierClaims { name: deployment.name.clone(), claims: missing })
-    }
-}
-
 /// Returns the names of all objects that the deployment writes or mounts, by kind.
 fn needed(deployment: &Deployment, manifest: &Manifest) -> BTreeMap<String, BTreeSet<String>> {
     let mut needed: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
@@ -105,6 +70,6 @@ fn needed(deployment: &Deployment, manifest: &Manifest) -> BTreeMap<String, BTre
 }
 
 /// Returns the name of the volume claim of an instance without `#[rejoin]`.
-fn claim_name(deployment: &Deployment, instance: &str) -> String {
+pub(crate) fn claim_name(deployment: &Deployment, instance: &str) -> String {
     format!("data-{}", pod_name(deployment, instance))
 }

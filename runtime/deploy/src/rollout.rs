@@ -15,6 +15,7 @@ mod follow;
 mod job;
 mod members;
 mod migration;
+mod old_data;
 mod restore;
 mod rolling;
 mod strategy;
@@ -41,9 +42,6 @@ use suki_codegen::deploy::{Certificates, Deployment};
 use suki_supervisor::backup::Backup;
 use suki_supervisor::members::MemberRecord;
 use suki_supervisor::{Context, Progress, StreamChanges, in_parallel};
-
-/// The annotation of the ConfigMap with which the first releases named the plan whose state they were committing.
-const COMMITTING: &str = "suki-opt/exchange";
 
 /// The settings of a [`Rollout`].
 pub struct RolloutOptions<'a> {
@@ -138,17 +136,14 @@ impl<'a> Rollout<'a> {
                 .note(&format!("{callee} is not running in this namespace; requests to it wait until it is deployed"));
         }
         if configmap["data"]["manifest.json"].is_null() {
-            ownership::check_earlier_claims(kubectl, deployment, rollout.options.given_name)?;
+            crate::old_data::check_earlier_claims(kubectl, deployment, rollout.options.given_name)?;
         }
         let old = rollout.record()?;
         rollout.check_kind(old.as_ref())?;
         rollout.check_origin(old.as_ref())?;
         rollout.adopt(old.as_ref())?;
         ownership::check_names(kubectl, &rollout.deployment, new)?;
-        // Some volumes have the state of that plan, and others still that of the one before.
-        if let Some(pending) = configmap["metadata"]["annotations"][COMMITTING].as_str().filter(|it| *it != new.hash) {
-            return Err(Error::UnfinishedUpgrade { plan: new.hash.clone(), pending: pending.into() });
-        }
+        old_data::check_unfinished_commit(&configmap, new)?;
         Ok(rollout)
     }
 

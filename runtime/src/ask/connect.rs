@@ -11,7 +11,7 @@ use crate::limits::{ASK_OUTDATED_MS_MAX, ASK_REDIAL_MS, ASK_SILENT_MS, HELLO_MS_
 use crate::log::Level;
 use crate::process::Core;
 use crate::transport::{Reading, Writing};
-use crate::wire::hello::{From, Hello, Refusal, Terms, Welcome};
+use crate::wire::hello::{From, Hello, Refusal, Welcome};
 use crate::{ClientId, Membership};
 use std::io;
 use std::path::{Path, PathBuf};
@@ -266,7 +266,7 @@ impl Task {
         let linked = linked.into_iter().collect::<Result<Vec<Linked>, Break>>()?;
         let mut connections = Connections { links: Vec::new(), routers: Vec::new(), message_bytes: usize::MAX };
         for (index, Linked { reading, writing, welcome, is_durable }) in linked.into_iter().enumerate() {
-            let (link, terms) = (&mut session.links[index], Terms::of(welcome));
+            let (link, terms) = (&mut session.links[index], welcome.terms);
             if is_new {
                 link.generation = terms.filter(|_| is_durable).map(|terms| terms.generation);
             } else if !link.can_resume(welcome, self.in_flight() > 0) {

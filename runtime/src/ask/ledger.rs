@@ -3,7 +3,7 @@
 use super::interface::Contract;
 use crate::ClientId;
 use crate::wire::form::{Bytes, Form};
-use crate::wire::hello::{Terms, Welcome};
+use crate::wire::hello::Welcome;
 use crate::wire::message;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
@@ -63,7 +63,7 @@ impl Link {
     ///
     /// A process without any request cannot tell an ended session from a new one, but it has another generation then.
     pub fn can_resume(&self, welcome: Welcome, has_requests_in_flight: bool) -> bool {
-        let is_same = self.generation == Terms::of(welcome).map(|terms| terms.generation);
+        let is_same = self.generation == welcome.terms.map(|terms| terms.generation);
         let is_unused = self.end() == 0 && has_requests_in_flight;
         (self.acknowledged..=self.end()).contains(&welcome.received) && (welcome.received > 0 || is_same || is_unused)
     }
@@ -144,7 +144,10 @@ mod tests {
     fn resumes(acknowledged: u64, generation: u32, received: u64) -> bool {
         let link = Link { generation: Some(5), acknowledged, frames: Payload(vec![0; 10]), received: 0 };
         link.can_resume(
-            Welcome { incarnation: Terms { message_bytes: 1 << 20, generation, confirms: true }.encode(), received },
+            Welcome {
+                terms: Some(crate::wire::hello::Terms { message_bytes: 1 << 20, generation, confirms: true }),
+                received,
+            },
             true,
         )
     }

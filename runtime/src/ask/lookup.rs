@@ -10,7 +10,7 @@ use crate::limits::{ASK_WINDOW_BYTES, FRAME_BYTES_MAX, HELLO_MS_MAX, READ_BYTES_
 use crate::process::Core;
 use crate::tls::Guest;
 use crate::transport::{Reading, Watched, Writing};
-use crate::wire::hello::{From, Hello, Refusal, Welcome, encode_answer};
+use crate::wire::hello::{From, Hello, Question, Refusal, encode_answer};
 use crate::wire::{Bincode, Codec};
 use crate::{ClientId, Place, Sender, poison};
 use serde::de::DeserializeOwned;
@@ -21,7 +21,8 @@ use tokio::io::AsyncReadExt;
 use tokio::time::timeout;
 
 /// The handshake of a lookup. It has the version of this protocol in place of the hash of a plan.
-pub(crate) const HELLO: Hello = Hello { plan: 1, to: Place { process: 0, member: 0, part: 0 }, from: From::LOOKUP };
+pub(crate) const HELLO: Hello =
+    Hello { plan: 1, to: Place { process: 0, member: 0, part: 0 }, from: From::Asker(Question::Lookup) };
 
 /// The longest time for the content of a message.
 const CONTENT_TIME_MAX: Duration = Duration::from_secs(60);
@@ -70,7 +71,7 @@ pub(crate) async fn serve(core: &Core, hello: &Hello, guest: &Guest, halves: (Re
         true => core.lookups.try_acquire().map_err(|_| Refusal::Full),
         false => Err(Refusal::Version),
     });
-    let welcome = permit.as_ref().map(|_| Welcome { incarnation: 0, received: 0 }).map_err(|refusal| *refusal);
+    let welcome = permit.as_ref().map(|_| ()).map_err(|refusal| *refusal);
     writing.write_all(&encode_answer(welcome)).await?;
     let _permit = permit.map_err(io::Error::other)?;
     let names = async {

@@ -6,7 +6,7 @@ use crate::disk::File;
 use crate::environment::choose_random;
 use crate::folder::Folder;
 use crate::net::{Net, Target};
-use crate::op::earlier::{SEMANTICS, Semantics};
+use crate::op::old_data::{SEMANTICS, Semantics};
 use crate::quarantine::Screening;
 use crate::turn::step;
 use crate::turn_log::{Entry, Head, MAGIC, SAID_BYTES, refused};

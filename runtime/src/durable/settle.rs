@@ -40,7 +40,7 @@ pub fn settle(plan: &'static Plan, process: u16, options: &Options, mut node: Bo
     net.members.join(&mut net.cx, &mut net.peers, node.layout(), true);
     let identity = Identity::read(data, &plan.name(me)).map_err(|error| refused(folder.path(), error.into()))?;
     net.members.resume_as(&mut *node, identity.unwrap_or_default().incarnation);
-    net.make_durable(node.hops());
+    net.make_durable();
     let mut replay = Replay {
         node: &mut *node,
         net: &mut net,

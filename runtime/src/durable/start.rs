@@ -9,7 +9,7 @@ use crate::folder::Folder;
 use crate::keep::{KeepError, Parts, check_complete};
 use crate::log::Level;
 use crate::net::Net;
-use crate::op::earlier::{SEMANTICS, Semantics};
+use crate::op::old_data::{SEMANTICS, Semantics};
 use crate::turn_log::{Head, LogWriter, MAGIC, Settling, TurnLog, first_block, refused};
 use crate::{Node, Options, Recovered, ServeError, data_directory, quarantine, start_record};
 use std::path::Path;
@@ -55,7 +55,7 @@ pub(crate) fn open(
     let lock = block_file::open_locked(&lock).map_err(|error| refused(&lock, error))?;
     data_directory::protect(data);
     let mut extent = folder.extent()?;
-    net.make_durable(node.hops());
+    net.make_durable();
     let started = Instant::now();
     let mut replay = Replay {
         node,

@@ -121,7 +121,7 @@ pub fn take_over(
     let mut net = Net::new(plan, me, 0, Flush::Turn, Journal::noted());
     net.cx.log = Logger::silent();
     net.members.join(&mut net.cx, &mut net.peers, node.layout(), true);
-    net.make_durable(node.hops());
+    net.make_durable();
     let identity = match node.layout().cluster_at(plan, me) {
         None => None,
         Some(cluster) => match succession::identity(plan, me, cluster, &old, &from.folder).map_err(failed)? {
@@ -160,7 +160,7 @@ pub fn take_over(
         let names: Vec<String> = file.value(PER_EPOCH).unwrap_or_default();
         file.sections.retain(|section| !names.contains(&section.title.name));
     }
-    crate::keep::handlers::assemble(&mut files).map_err(|error| failed(error.into()))?;
+    crate::keep::old_data::handlers::assemble(&mut files).map_err(|error| failed(error.into()))?;
     let before = old_titles(&files).into_iter().map(|title| {
         let entries = files
             .iter()

@@ -40,7 +40,7 @@ static PLAN: Plan = Plan {
         channel("itself", 0, 0),
     ],
     timers: &[],
-    logs: &[Log { name: "numbers", role: 0 }],
+    logs: &[Log::new("numbers", 0)],
 };
 
 const ME: Place = Place { process: 0, member: 0, part: 0 };

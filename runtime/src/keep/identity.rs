@@ -40,7 +40,7 @@ pub(super) struct State {
     pub shard_function: Option<ShardFunction>,
     /// Its differences from the state of the source, which no durable plan has.
     #[serde(flatten)]
-    pub inexact: super::inexact::Marks,
+    pub inexact: super::old_data::inexact::Marks,
     /// The name of the sections with its entries, if there are any.
     #[serde(skip)]
     pub section: Option<String>,

@@ -2,8 +2,8 @@
 //!
 //! A key at the initial value has no entry, so another initial value would change the state of that key.
 
-use super::handlers::{decoded, encoded};
 use super::sections::Saved;
+use super::verbatim::{decoded, encoded};
 use super::{KeepError, Mode, Parts, Savable, SectionHeader, Unsavable};
 use crate::initial_state::Initial;
 use crate::wire::named::Verbatim;

@@ -4,7 +4,7 @@
 mod edits;
 mod losses;
 
-use crate::keep::handlers::{self, PartKey};
+use crate::keep::old_data::handlers::{self, PartKey};
 use crate::keep::old_data::{has_same_key, key_closure, votes};
 use crate::keep::sections::Saved;
 use crate::keep::{CLIENTS_FORM, FORM, GUARDED, KeepError, SectionHeader, Stream};
@@ -36,7 +36,7 @@ pub struct Loading {
     pub(crate) renamed: Vec<(String, String)>,
     /// What the clients of the program that loads depend on.
     pub clients_form: Option<u64>,
-    /// The [incomplete](super::inexact::INCOMPLETE) states, if a migration has determined them anew.
+    /// The [incomplete](super::old_data::inexact::INCOMPLETE) states, if a migration has determined them anew.
     pub(crate) incomplete: Option<Vec<String>>,
     /// The states before which no operator has changed.
     same_inputs: Vec<String>,
@@ -324,7 +324,7 @@ impl Loading {
 
     /// Returns the encoding of an initial `state`, if it is that of a handler's part which is being migrated.
     pub(super) fn initial(&self, title: &SectionHeader, state: &impl Serialize) -> Result<Option<Verbatim>, KeepError> {
-        let encoded = self.part.and(PartKey::of(&title.key)).map(|_| handlers::encoded(state));
+        let encoded = self.part.and(PartKey::of(&title.key)).map(|_| super::verbatim::encoded(state));
         encoded.transpose().map_err(|error| KeepError::new(error.to_string()))
     }
 

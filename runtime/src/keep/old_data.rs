@@ -3,9 +3,13 @@
 //! Only the names of their sections are known. An expansion may have numbered those, or given them to the first use of a flow, so
 //! such a name decides alone only if the author has written it. The same rules relate a printed plan to its source.
 
+pub(crate) mod handlers;
+pub(crate) mod inexact;
+
 use super::SectionHeader;
 use super::identity::{Identity, State};
-use crate::stored::closure_text::{is_same_closure, without_variable_names};
+use crate::stored::closure_text::without_variable_names;
+use crate::stored::old_data::is_same_closure;
 
 /// The fields that the library has removed from its states since the first release. None of them holds data of the program.
 const REMOVED_FIELDS: [(&str, &str); 9] = [

@@ -4,7 +4,7 @@
 //! partition, so it accepts only entries that are known to belong there.
 
 use super::accumulators::{self, Accumulator};
-use super::handlers::{decoded, encoded};
+use super::verbatim::{decoded, encoded};
 use super::{KeepError, Mode, Parts, SectionHeader, Share};
 use serde::Serialize;
 use serde::de::DeserializeOwned;

@@ -4,17 +4,17 @@ use super::{Connection, Lazy, Net, Storage};
 use crate::counters::Counters;
 use crate::turn_log::{Entry, Tail, TurnLog, unwritten};
 use crate::wire::hello::Refusal;
-use crate::{ClientId, Flush, Hop, profile, rejoin};
+use crate::{ClientId, Flush, profile, rejoin};
 use std::rc::Rc;
 
 impl Net {
     /// Makes this the network of a durable or lazy process that replays its log.
-    pub(crate) fn make_durable(&mut self, hops: &'static [Hop]) {
+    pub(crate) fn make_durable(&mut self) {
         if self.members.storage() == Some(rejoin::Storage::Lazy) {
             self.cx.storage = Storage::Lazy(Box::new(Lazy::new(self.cx.plan, self.members.layout())));
             return self.peers.mute(true);
         }
-        self.detour.find_homes(&self.cx, &mut self.peers, hops);
+        self.detour.find_homes(&self.cx, &mut self.peers);
         self.cx.storage = Storage::Durable(Box::default());
         self.cx.message_limit = None;
         // Messages leave at the end of a turn.

@@ -167,9 +167,9 @@ impl Peers {
     }
 
     /// Peers may run another version of the program, if these channels have the same forms.
-    pub fn agree(&mut self, cx: &Context, forms: &[u64]) {
+    pub fn agree(&mut self, cx: &Context) {
         for peer in &mut self.all {
-            peer.agreement = agreement(cx.plan, forms, cx.me, peer.place);
+            peer.agreement = agreement(cx.plan, cx.me, peer.place);
         }
     }
 
@@ -385,15 +385,15 @@ fn is_family(plan: &Plan, a: Place, b: Place) -> bool {
 
 /// The hash of all that two processes must have alike: the forms of the channels between them. The processes of a member are one
 /// location, which has one plan.
-fn agreement(plan: &Plan, forms: &[u64], a: Place, b: Place) -> u64 {
+fn agreement(plan: &Plan, a: Place, b: Place) -> u64 {
     let families = |place| plan.roles_at(place).map(|(_, role)| role.family).collect::<Vec<u16>>();
     let is_one = a.member == b.member && families(a).iter().any(|family| families(b).contains(family));
-    if is_one || forms.len() != plan.channels.len() {
+    if is_one || plan.channels.iter().any(|channel| channel.form.is_none()) {
         return plan.hash;
     }
     let leads = |channel| leads(plan, channel, a, b) || leads(plan, channel, b, a);
     let shared =
-        plan.channels.iter().zip(forms).filter(|(channel, _)| leads(channel)).map(|(_, form)| form.to_le_bytes());
+        plan.channels.iter().filter(|channel| leads(channel)).filter_map(|channel| channel.form).map(u64::to_le_bytes);
     XxHash3_64::oneshot(&shared.flatten().collect::<Vec<u8>>())
 }
 

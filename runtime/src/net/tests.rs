@@ -73,7 +73,7 @@ fn a_batched_broadcast_equals_single_messages() {
     let effect = |is_durable: bool, send: &dyn Fn(&mut Net)| {
         let mut net = Net::hosted(&PLAN, FIRST, 1);
         if is_durable {
-            net.make_durable(&[]);
+            net.make_durable();
         }
         send(&mut net);
         let (traffic, log) = (&net.cx.counters.channels[ACCEPT as usize], format!("{:?}", net.cx.storage.durable()));
@@ -144,7 +144,7 @@ fn long_elements_travel_in_pieces() {
 /// A durable leader with the sessions of clients 0 and 1, which stand in for the follower's role.
 fn with_sessions(message_limit: Option<usize>) -> Net {
     let mut net = Net::hosted(&PLAN, FIRST, 1);
-    net.make_durable(&[]);
+    net.make_durable();
     net.cx.message_limit = message_limit;
     for client in [0, 1] {
         net.client_resumed((1, crate::ClientId::new(client)), 1, [0, 0], None).expect("there is room");

@@ -2,8 +2,8 @@
 
 use crate::Node;
 use crate::control::StateMigration;
-use crate::keep::inexact::INCOMPLETE;
 use crate::keep::loading::Loading;
+use crate::keep::old_data::inexact::INCOMPLETE;
 use crate::keep::sections::Writer;
 use crate::keep::{Image, KeepError, Parts};
 
@@ -60,7 +60,7 @@ impl Image {
         node.keep(&mut Parts::check(&mut streams))?;
         let mut files: Vec<_> = all.iter().map(Image::saved).collect::<Result<_, _>>()?;
         let mut loading = if let Some(part) = part {
-            crate::keep::handlers::assemble(&mut files)?;
+            crate::keep::old_data::handlers::assemble(&mut files)?;
             Loading::take_over(files, part, &streams)
         } else {
             Loading::earlier(files.pop().ok_or_else(|| KeepError::new("there is no snapshot"))?, &streams)

@@ -8,11 +8,11 @@ pub mod aggregate;
 pub mod barrier;
 mod dealer;
 mod delta;
-pub(crate) mod earlier;
 mod groups;
 mod in_order;
 mod join;
 mod keyed;
+pub(crate) mod old_data;
 mod quorum;
 #[cfg(feature = "durable")]
 mod saved;

@@ -1,6 +1,6 @@
 //! Produces each key once, when enough members have sent it.
 
-use super::earlier::{IGNORED_A_VOTE, Semantics};
+use super::old_data::{IGNORED_A_VOTE, Semantics};
 use super::{Forget, Repeat};
 use crate::sequence::Window;
 use foldhash::HashMap;

@@ -3,7 +3,7 @@
 //! If a key comes twice on one side while it waits, the join cannot tell which partner belongs to which element. It then reports
 //! the violation, and emits no pair for that key until both sides have sent it equally often.
 
-use super::earlier::Semantics;
+use super::old_data::Semantics;
 use super::{Forget, Repeat};
 use foldhash::HashMap;
 use std::collections::hash_map::{Entry, OccupiedEntry};
@@ -161,7 +161,7 @@ impl<K: Hash + Eq, L, R> Forget<K> for UniqueJoin<K, L, R> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::op::earlier::SEMANTICS;
+    use crate::op::old_data::SEMANTICS;
     use crate::op::violation;
 
     const REPEAT: Repeat<'static> = Repeat::Violation("replies");

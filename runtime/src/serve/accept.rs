@@ -11,7 +11,7 @@ use crate::status::Status;
 use crate::tls::{self, Door, Guest};
 use crate::transport::{Listener, Reading, Writing};
 use crate::wire::greeting::Greeting;
-use crate::wire::hello::{From, HELLO_BYTES, Hello, Refusal, Terms, Welcome, encode_answer};
+use crate::wire::hello::{From, HELLO_BYTES, Hello, PeerWelcome, Question, Refusal, Terms, Welcome, encode_answer};
 use std::rc::Rc;
 use std::time::Duration;
 use tokio::io::AsyncReadExt;
@@ -49,12 +49,12 @@ pub(super) fn admit(core: &Rc<Core>, halves: (Reading, Writing)) {
         core.handshakes.remove(number);
         let Ok(handle) = receiver.await else { return };
         match hello {
-            Ok((hello, _)) if hello.from == From::STATUS => {
-                let reported = caller(&core.net.borrow(), &hello, &guest).map(|_| Status::here().encode());
+            Ok((hello, _)) if hello.from == From::Asker(Question::Status) => {
+                let reported = caller(&core.net.borrow(), &hello, &guest).map(|_| Status::here());
                 // If the answer does not fit, the process counts as unreachable.
                 let _ = writing.try_write(&encode_answer(reported));
             }
-            Ok((hello, _)) if hello.from == From::LOOKUP => {
+            Ok((hello, _)) if hello.from == From::Asker(Question::Lookup) => {
                 // The asker reports the error, or connects again.
                 let _ = lookup::serve(&core, &hello, &guest, (reading, writing)).await;
             }
@@ -124,8 +124,9 @@ async fn hello(reading: &mut Reading) -> Result<(Hello, Option<Greeting>), Optio
     let read = async {
         let mut bytes = [0; HELLO_BYTES];
         reading.read_exact(&mut bytes).await.map_err(|_| None)?;
-        let (hello, is_greeted) = Hello::decode_any(bytes).map_err(Some)?;
-        Ok((hello, rejoin::read_greeting(reading, is_greeted).await.map_err(|_| None)?))
+        let hello = Hello::decode(&bytes).map_err(Some)?;
+        let has_greeting = matches!(hello.from, From::Peer { has_greeting: true, .. });
+        Ok((hello, rejoin::read_greeting(reading, has_greeting).await.map_err(|_| None)?))
     };
     tokio::time::timeout(Duration::from_millis(HELLO_MS_MAX), read).await.unwrap_or(Err(None))
 }
@@ -144,18 +145,19 @@ enum Caller {
 /// Finds out who says a hello, and whether it is meant for this process.
 fn caller(net: &Net, hello: &Hello, guest: &Guest) -> Result<Caller, Refusal> {
     // The positions in the hello of another home, or of an earlier client, are those of its own plan.
-    if let (From::Peer { incarnation, met, received, .. }, Some(link)) =
+    if let (From::Peer { incarnation, met, received, has_greeting, .. }, Some(link)) =
         (hello.from, net.detour.link_with(&net.peers, hello.plan))
     {
         let place = net.peers[link].place;
         return guest
-            .check(net.cx.plan, &From::Peer { place, incarnation, met, received })
+            .check(net.cx.plan, &From::Peer { place, incarnation, met, received, has_greeting })
             .map(|()| Caller::Peer(link));
     }
     guest.check(net.cx.plan, &hello.from)?;
     if let (From::Session { .. }, Some(role)) = (hello.from, net.detour.earlier_role(&net.cx, hello.plan, hello.to)) {
         return Ok(Caller::Client(role));
     }
+    let is_known_client = || hello.plan == net.cx.plan.hash || net.clients.callers().contains(&hello.plan);
     let (agrees, caller) = match hello.from {
         From::Peer { place, .. } => {
             let known = net.peers.find(place);
@@ -164,11 +166,9 @@ fn caller(net: &Net, hello: &Hello, guest: &Guest) -> Result<Caller, Refusal> {
         }
         From::Client { role, .. } | From::Session { role, .. } => {
             let is_external = net.cx.plan.roles.get(role as usize).is_some_and(|role| role.process.is_none());
-            (
-                hello.plan == net.cx.plan.hash || net.clients.callers().contains(&hello.plan),
-                is_external.then_some(Caller::Client(role)),
-            )
+            (is_known_client(), is_external.then_some(Caller::Client(role)))
         }
+        From::Asker(_) => (is_known_client(), None),
     };
     match (agrees, hello.to == net.cx.me) {
         (false, _) => Err(Refusal::Plan),
@@ -196,9 +196,9 @@ fn greet(
     if net.cx.stopping || net.cx.ended.is_some() {
         return Err(Refusal::Stopping);
     }
-    let is_client = matches!(hello.from, From::Client { .. } | From::Session { .. });
+    let is_client = !matches!(hello.from, From::Peer { .. });
     if is_client && (is_closed(core) || (net.members.awaits_incarnation() && matches!(caller, Caller::Client(_)))) {
-        // Clients retry after this refusal, including those of earlier releases.
+        // Clients retry after this refusal.
         return Err(Refusal::Stopping);
     }
     if is_client && net.clients.are_full(crate::transport::clients_max(net.peers.len())) {
@@ -254,17 +254,18 @@ fn greet(
         }
         _ => return Err(Refusal::Stranger),
     };
-    let incarnation = match target {
-        Target::Peer(index) => net.peers.token(&net.cx, index),
+    let answer = match target {
+        Target::Peer(index) => {
+            let welcome = PeerWelcome { incarnation: net.peers.token(&net.cx, index), received };
+            let greeting = rejoin::greeting(net, index);
+            encode_answer(Ok(welcome)).into_iter().chain(greeting.iter().flat_map(Greeting::encode)).collect()
+        }
         Target::Client(at) => {
             let generation = net.clients.session_generation(at);
-            Terms { message_bytes: net.cx.message_bytes(), generation, confirms: true }.encode()
+            let terms = Terms { message_bytes: net.cx.message_bytes(), generation, confirms: true };
+            encode_answer(Ok(Welcome { terms: Some(terms), received })).to_vec()
         }
     };
-    let mut answer = encode_answer(Ok(Welcome { incarnation, received })).to_vec();
-    if let Target::Peer(index) = target {
-        answer.extend(rejoin::greeting(net, index).iter().flat_map(Greeting::encode));
-    }
     // A new connection accepts these few bytes at once; otherwise it is broken.
     if connection.writing.try_write(&answer).ok() != Some(answer.len()) {
         connection.reader.abort();
@@ -320,5 +321,5 @@ fn refuse(core: &Core, writing: &Writing, refusal: Refusal, from: &str) {
 
 fn answer(writing: &Writing, refusal: Refusal) {
     // If the answer does not fit, the end of the connection shows the refusal.
-    let _ = writing.try_write(&encode_answer(Err(refusal)));
+    let _ = writing.try_write(&encode_answer(Err::<(), _>(refusal)));
 }

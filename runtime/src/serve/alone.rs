@@ -5,7 +5,7 @@ use crate::exposure::Protection;
 use crate::limits::ALONE_MS_MAX;
 use crate::tls::{Tls, connect, is_refusal};
 use crate::transport::Listener;
-use crate::wire::hello::{From, Hello, Refusal, WELCOME_BYTES, decode_answer};
+use crate::wire::hello::{From, Hello, Question, Refusal, WELCOME_BYTES, decode_answer};
 use crate::{Address, Membership, Place, Plan, ServeError};
 use std::io::ErrorKind;
 use std::time::Duration;
@@ -79,9 +79,9 @@ async fn refusal(plan: &Plan, me: Place, tls: Option<&Tls>, address: &Address) -
         // It may be the same process with other certificates.
         Err(error) => return is_refusal(&error).then_some(Refusal::Plan),
     };
-    let hello = Hello { plan: plan.hash, to: me, from: From::PROBE };
+    let hello = Hello { plan: plan.hash, to: me, from: From::Asker(Question::Probe) };
     let mut answer = [0; WELCOME_BYTES];
     writing.write_all(&hello.encode()).await.ok()?;
     reading.read_exact(&mut answer).await.ok()?;
-    decode_answer(&answer).err()
+    decode_answer::<()>(&answer).err()
 }

@@ -7,7 +7,7 @@ use crate::net::{Bond, Connection, Peer, Target};
 use crate::tls::{connect, is_refusal};
 use crate::transport::Reading;
 use crate::wire::greeting::Greeting;
-use crate::wire::hello::{From, Hello, Refusal, WELCOME_BYTES, Welcome, decode_answer};
+use crate::wire::hello::{From, Hello, PeerWelcome, Refusal, WELCOME_BYTES, decode_answer};
 use crate::{Address, ExitReason, Membership};
 use std::fmt::Display;
 use std::io;
@@ -84,16 +84,19 @@ async fn run_connection(core: Rc<Core>, index: usize, handle: AbortHandle) -> bo
             return false;
         }
         let peer = &net.peers[index];
+        let greeting = rejoin::greeting(&net, index);
         let from = From::Peer {
             place: core.me,
             incarnation: net.peers.token(&net.cx, index),
             met: peer.remembered(),
             received: peer.received(),
+            has_greeting: greeting.is_some(),
         };
-        (Hello { plan: peer.agreement(), to: place, from }, rejoin::greeting(&net, index), progress(peer))
+        (Hello { plan: peer.agreement(), to: place, from }, greeting, progress(peer))
     };
     core.net.borrow_mut().peers[index].awaits_answer = true;
-    let answer = match writing.write_all(&hello.encode_with(greeting)).await {
+    let bytes = Vec::from_iter(hello.encode().into_iter().chain(greeting.iter().flat_map(Greeting::encode)));
+    let answer = match writing.write_all(&bytes).await {
         Ok(()) => answer(&mut reading, greeting.is_some()).await,
         Err(error) => Err(error),
     };
@@ -144,7 +147,7 @@ fn progress(peer: &Peer) -> [u64; 3] {
 fn welcomed(
     core: &Core,
     index: usize,
-    welcome: Welcome,
+    welcome: PeerWelcome,
     greeting: Option<Greeting>,
     connection: &Rc<Connection>,
 ) -> bool {
@@ -162,7 +165,10 @@ fn welcomed(
     met.is_ok()
 }
 
-async fn answer(reading: &mut Reading, is_greeted: bool) -> io::Result<Result<(Welcome, Option<Greeting>), Refusal>> {
+async fn answer(
+    reading: &mut Reading,
+    is_greeted: bool,
+) -> io::Result<Result<(PeerWelcome, Option<Greeting>), Refusal>> {
     let read = async {
         let mut bytes = [0; WELCOME_BYTES];
         reading.read_exact(&mut bytes).await?;

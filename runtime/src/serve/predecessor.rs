@@ -5,7 +5,7 @@
 use crate::net::{Bond, Net};
 use crate::rejoin::{Identity, Storage};
 use crate::tls::{Tls, connect};
-use crate::wire::hello::{From, Hello, WELCOME_BYTES, Welcome, decode_answer};
+use crate::wire::hello::{Answer, From, Hello, WELCOME_BYTES, decode_answer};
 use crate::{Address, Options, Place, Plan};
 use std::task::Poll;
 use std::time::Duration;
@@ -15,9 +15,22 @@ use tokio::io::AsyncReadExt;
 const PEERS_MAX: usize = 16;
 const PATIENCE: Duration = Duration::from_millis(500);
 
-/// No session has the token 0. Earlier releases refuse this hello, because no greeting follows it.
+/// The highest generation that a peer knows for the slot of the asker.
+pub struct Generation(u64);
+
+impl Answer for Generation {
+    fn to_words(self) -> [u64; 2] {
+        [self.0, 0]
+    }
+
+    fn from_words([generation, _]: [u64; 2]) -> Self {
+        Self(generation)
+    }
+}
+
+/// Returns the sender of the question. No session has the token 0.
 fn question(place: Place) -> From {
-    From::Peer { place, incarnation: 0, met: 0, received: u64::MAX }
+    From::Peer { place, incarnation: 0, met: 0, received: u64::MAX, has_greeting: false }
 }
 
 pub fn is_question(from: From) -> bool {
@@ -25,9 +38,9 @@ pub fn is_question(from: From) -> bool {
 }
 
 /// Answers the question of the peer at `index`.
-pub fn answer(net: &Net, index: usize) -> Welcome {
+pub fn answer(net: &Net, index: usize) -> Generation {
     let known = net.peers[index].open().known.and_then(|known| known.incarnation);
-    Welcome { incarnation: known.unwrap_or_default().generation, received: 0 }
+    Generation(known.unwrap_or_default().generation)
 }
 
 /// Returns the highest generation that a peer knows for this slot, or 0. Returns `None` if the order of this process is settled.
@@ -62,5 +75,5 @@ async fn ask_peer(plan: &Plan, tls: Option<&Tls>, address: Address, hello: Hello
     let ((mut reading, writing), mut answer) = (connect(tls, plan, hello.to, &address).await.ok()?, [0; WELCOME_BYTES]);
     writing.write_all(&hello.encode()).await.ok()?;
     reading.read_exact(&mut answer).await.ok()?;
-    Some(decode_answer(&answer).ok()?.incarnation)
+    Some(decode_answer::<Generation>(&answer).ok()?.0)
 }

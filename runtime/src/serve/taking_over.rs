@@ -13,7 +13,7 @@ pub fn inspect(
     from: &Origin,
 ) -> ExitCode {
     answer(durable::inspect(plan, &node.layout(), node.is_opaque(), from).map(|found| {
-        let mut found = found.compared_with(node.forms());
+        let mut found = found.compared_with(&plan.forms());
         // Only a program in Rust can change the code of a key without changing its plan.
         if let Some(node) = any_node.filter(|_| found.is_own && found.has_other_writer) {
             let stored = |place: Place| found.processes.iter().find(|it| it.name == plan.name(place));

@@ -27,21 +27,26 @@ const SERVER: u16 = 0;
 const CLIENTS: u16 = 1;
 const STORE: u16 = 2;
 
+/// Returns a channel that has the same form in all versions.
+const fn formed(name: &'static str, from: u16, to: u16) -> Channel {
+    Channel { form: Some(1), ..channel(name, from, to) }
+}
+
 pub static PLAN: Plan = Plan {
     program: "durable",
     hash: 8,
     processes: &[plans::process("server"), plans::process("store")],
     roles: &[role("server", Some(0), SERVER), role("clients", None, CLIENTS), role("store", Some(1), STORE)],
     channels: &[
-        channel("requests", CLIENTS, SERVER),
-        channel("replies", SERVER, CLIENTS),
-        channel("asked", SERVER, STORE),
-        channel("told", STORE, SERVER),
-        Channel { lossy: true, ..channel("noise", SERVER, STORE) },
-        channel("itself", STORE, STORE),
+        formed("requests", CLIENTS, SERVER),
+        formed("replies", SERVER, CLIENTS),
+        formed("asked", SERVER, STORE),
+        formed("told", STORE, SERVER),
+        Channel { lossy: true, ..formed("noise", SERVER, STORE) },
+        formed("itself", STORE, STORE),
     ],
     timers: &[Timer { name: "noise", role: SERVER, period_ms: 3 }],
-    logs: &[Log { name: "values", role: STORE }],
+    logs: &[Log::new("values", STORE)],
 };
 /// Another version of the program, which differs in nothing that matters to others.
 static LATER: Plan = Plan { hash: 9, ..PLAN };
@@ -73,10 +78,6 @@ impl Node for Server {
         self.requests.drain(..).for_each(|request| net.send(2, store, &request));
         self.noise.drain(..).for_each(|number| net.send(4, store, &number));
         self.replies.drain(..).for_each(|(client, reply)| net.reply(1, client, &reply));
-    }
-
-    fn forms(&self) -> &'static [u64] {
-        &[1; 6]
     }
 
     fn keep(&mut self, parts: &mut Parts<'_>) -> Result<(), KeepError> {
@@ -129,10 +130,6 @@ impl Node for Store {
 
     fn persisted(&mut self) {
         self.stored.append(&mut self.waiting);
-    }
-
-    fn forms(&self) -> &'static [u64] {
-        &[1; 6]
     }
 
     fn keep(&mut self, parts: &mut Parts<'_>) -> Result<(), KeepError> {

@@ -12,7 +12,7 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 use suki_runtime::wire::frame::{self, HEADER_BYTES};
 use suki_runtime::wire::hello::{
-    From, HELLO_BYTES, Hello, Refusal, WELCOME_BYTES, Welcome, decode_answer, encode_answer,
+    From, HELLO_BYTES, Hello, PeerWelcome, Refusal, WELCOME_BYTES, decode_answer, encode_answer,
 };
 use suki_runtime::wire::{WireError, decode};
 use suki_runtime::{Address, ClientId, ExitReason, Membership, Net, Node, Options, Place, Plan, Sender, Stop, run};
@@ -91,7 +91,7 @@ pub fn accept_as_peer(listener: &UnixListener) -> (UnixStream, Hello) {
     let (mut socket, _) = listener.accept().expect("a process connects");
     let mut hello = [0; HELLO_BYTES];
     socket.read_exact(&mut hello).expect("it says hello");
-    socket.write_all(&encode_answer(Ok(Welcome { incarnation: 1, received: 0 }))).expect("it is connected");
+    socket.write_all(&encode_answer(Ok(PeerWelcome { incarnation: 1, received: 0 }))).expect("it is connected");
     (socket, Hello::decode(&hello).expect("it is a hello"))
 }
 
@@ -283,7 +283,7 @@ impl Socket {
     pub fn hello(&mut self, hello: &Hello) -> Result<(), Refusal> {
         self.write(&hello.encode()).expect("it is connected");
         let answer: [u8; WELCOME_BYTES] = self.read().expect("it answers");
-        decode_answer(&answer).map(|_| ())
+        decode_answer(&answer)
     }
 
     /// Sends one message.

@@ -24,7 +24,7 @@ pub const fn part(part: u32) -> Place {
 }
 
 const fn channel(name: &'static str, from: u16, to: u16) -> Channel {
-    Channel { name, from, to, reach: Reach::Family, lossy: false, piggyback: false }
+    Channel { reach: Reach::Family, ..Channel::new(name, from, to) }
 }
 
 pub static PLAN: Plan = Plan {

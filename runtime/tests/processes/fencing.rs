@@ -3,7 +3,7 @@
 use crate::cluster::{Cluster, Socket, stop};
 use crate::echo::{CLIENTS, ECHO, ECHO_PLACE, LEADER, LEADER_PLACE, Leader, PLAN, assert_served, echoing, start};
 use crate::plans::role;
-use suki_runtime::wire::hello::{From, HELLO_BYTES, Hello, Refusal, Welcome, encode_answer};
+use suki_runtime::wire::hello::{From, HELLO_BYTES, Hello, PeerWelcome, Refusal, encode_answer};
 use suki_runtime::{ExitReason, Plan, Role};
 
 static RESTARTABLE: Plan = Plan {
@@ -64,11 +64,11 @@ fn of_two_crossing_connections_that_of_the_dialer_remains() {
     let mut dialled = Socket::Unix(listener.accept().expect("the leader connects").0);
     dialled.read::<HELLO_BYTES>().expect("a hello");
 
-    let from = From::Peer { place: ECHO_PLACE, incarnation: 5, met: 0, received: 0 };
+    let from = From::Peer { place: ECHO_PLACE, incarnation: 5, met: 0, received: 0, has_greeting: false };
     let crossing = Hello { plan: PLAN.hash, to: LEADER_PLACE, from };
     assert_eq!(cluster.connect(LEADER_PLACE).hello(&crossing), Err(Refusal::Stage));
 
-    dialled.write(&encode_answer(Ok(Welcome { incarnation: 5, received: 0 }))).expect("it is connected");
+    dialled.write(&encode_answer(Ok(PeerWelcome { incarnation: 5, received: 0 }))).expect("it is connected");
     cluster.wait_health(LEADER_PLACE, "\"missing\":[]");
     assert_eq!(leader.stop(), ExitReason::Stopped);
 }

@@ -32,7 +32,7 @@ fn refused(refusal: Refusal, change: impl Fn(&mut Hello)) {
 }
 
 fn peer(place: Place, incarnation: u64, received: u64) -> From {
-    From::Peer { place, incarnation, met: 0, received }
+    From::Peer { place, incarnation, met: 0, received, has_greeting: false }
 }
 
 #[test]
@@ -64,7 +64,7 @@ fn asking_for_a_session_is_no_fault() {
 fn the_memory_of_a_stranger_ends_nobody() {
     let cluster = Cluster::new(&PLAN, false);
     let leader = cluster.start(LEADER_PLACE, Leader::default);
-    let from = From::Peer { place: ECHO_PLACE, incarnation: 5, met: 99, received: 0 };
+    let from = From::Peer { place: ECHO_PLACE, incarnation: 5, met: 99, received: 0, has_greeting: false };
     let hello = Hello { plan: PLAN.hash, to: LEADER_PLACE, from };
     assert_eq!(cluster.connect(LEADER_PLACE).hello(&hello), Err(Refusal::Resume));
     let echo = cluster.start(ECHO_PLACE, echoing);

@@ -152,7 +152,7 @@ fn a_killed_helper_on_this_host_ends_its_root_process() {
     cluster.wait_health(HOME_PLACE, r#""missing":["parts/0/0"]"#);
 
     // A second copy of a connected helper is no successor.
-    let from = From::Peer { place: part(1), incarnation: 2, met: 0, received: 0 };
+    let from = From::Peer { place: part(1), incarnation: 2, met: 0, received: 0, has_greeting: false };
     let hello = Hello { plan: PLAN.hash, to: HOME_PLACE, from };
     assert_eq!(cluster.connect(HOME_PLACE).hello(&hello), Err(Refusal::Incarnation));
 

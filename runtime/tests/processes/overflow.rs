@@ -5,7 +5,7 @@ use crate::echo::{ANSWERS, CLIENTS, ECHO, LEADER, LEADER_PLACE, PLAN, QUESTIONS,
 use crate::plans::{channel, process, role};
 use std::os::unix::net::UnixStream;
 use suki_runtime::wire::{WireError, decode};
-use suki_runtime::{Channel, ClientId, ExitReason, Instance, Net, Node, Place, Plan, Process, Reach, Role, Sender};
+use suki_runtime::{Channel, ClientId, ExitReason, Instance, Net, Node, Place, Plan, Process, Role, Sender};
 
 /// As `echo`, with two members that echo.
 pub static FAN: Plan = Plan {
@@ -124,7 +124,7 @@ fn a_member_that_is_gone_takes_nobody_along() {
 pub static LOSSY: Plan = Plan {
     channels: &[
         channel("requests", CLIENTS, LEADER),
-        Channel { name: "questions", from: LEADER, to: ECHO, reach: Reach::Everyone, lossy: true, piggyback: false },
+        Channel { lossy: true, ..Channel::new("questions", LEADER, ECHO) },
         channel("answers", ECHO, LEADER),
         channel("replies", LEADER, CLIENTS),
     ],

@@ -16,7 +16,7 @@ static PLAN: Plan = Plan {
     roles: &[Role { restartable: true, ..role("leader", Some(0), LEADER) }, role("clients", None, 1)],
     channels: &[channel("requests", 1, LEADER), channel("replies", LEADER, 1)],
     timers: &[],
-    logs: &[Log { name: "values", role: LEADER }],
+    logs: &[Log::new("values", LEADER)],
 };
 
 /// Stores values, and answers with the sum of all that are stored.

@@ -138,7 +138,7 @@ fn nobody_is_somebody_else() {
     let running = guarded.start();
     guarded.authority.write(&guarded.folder("stranger"), &["suki://other/client", "suki://other/echo/0/0"]);
     guarded.authority.write(&guarded.folder("nameless"), &[]);
-    let peer = From::Peer { place: ECHO_PLACE, incarnation: 1, met: 0, received: 0 };
+    let peer = From::Peer { place: ECHO_PLACE, incarnation: 1, met: 0, received: 0, has_greeting: false };
     let check = |folder, from, refusal| {
         assert_eq!(guarded.connect(folder).hello(&hello(from)), Err(refusal), "{folder}");
         guarded.is_served(5);

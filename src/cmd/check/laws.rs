@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 use suki_codegen::{Laws, laws};
-use suki_ir::text::Reading;
+use suki_ir::Reading;
 use suki_supervisor::{Tie, TiedChild};
 
 /// How long the tests of one program may take, in seconds; a merge that does not end is wrong too.

@@ -85,12 +85,15 @@ impl Args {
             return Err(Problem::failed(format!("cannot keep the deployed plan: {why}"))
                 .help("deploy without --keep-plan, which migrates the state to a new plan"));
         }
-        let known = Origin::of(text).and_then(|origin| origin.certificate);
-        if let Some(certificate) = recheck::valid(text).and_then(|_| recheck::proof(program, &plan, known).ok()) {
-            return Ok((plan, Some(certificate)));
-        }
-        Err(Problem::failed(format!("cannot keep the deployed plan: the checker has no proof that it is a plan for {file}"))
-            .help("give the version of the program that is deployed; \"Keeping the deployed plan\" in the manual lists other causes"))
+        let refused = |why: &str| {
+            Problem::failed(format!("cannot keep the deployed plan as a plan for {file}: {why}")).help(
+                "give the version of the program that is deployed; \"Keeping the deployed plan\" in the manual lists other causes",
+            )
+        };
+        let certificate = Origin::of(text).and_then(|origin| origin.certificate);
+        let certificate = certificate.ok_or_else(|| refused(recheck::NO_CERTIFICATE))?;
+        recheck::check(program, &plan, &certificate, false).map_err(|why| refused(&why))?;
+        Ok((plan, Some(certificate)))
     }
 }
 

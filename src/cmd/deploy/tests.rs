@@ -56,7 +56,10 @@ fn the_deployed_plan_is_kept_only_for_its_own_program() {
     let plan = |text: &str, flag: &str, running: Option<&str>| {
         std::fs::write(&file, text).expect("a file");
         let args = Command::parse_from(["deploy", &file.display().to_string(), flag]).args;
-        Args { running_plan: running.map(Into::into), ..args }.program(None, &ui).ok().map(|it| it.source.text)
+        Args { running_plan: running.map(Into::into), ..args }
+            .program(None, &ui)
+            .ok()
+            .map(|it| it.source.text + &it.origin)
     };
     for flag in ["--max-machines=3", "--plan=source"] {
         let deployed = plan(text, flag, None).expect("it has a plan");
@@ -65,4 +68,7 @@ fn the_deployed_plan_is_kept_only_for_its_own_program() {
         assert_eq!(plan(&text.replace("+ STEP", "* STEP"), "--keep-plan", Some(&deployed)), None);
     }
     assert_eq!(plan(text, "--keep-plan", None), None);
+    let planned = plan(text, "--max-machines=3", None).expect("it has a plan");
+    let (uncertified, _) = planned.split_once(crate::service::origin::BETWEEN).expect("it has a certificate");
+    assert_eq!(plan(text, "--keep-plan", Some(uncertified)), None);
 }

@@ -1,7 +1,7 @@
 //! The page of an error code.
 
 use crate::ui::Ui;
-use suki_ir::text::Reading;
+use suki_ir::Reading;
 use suki_ir::{Code, Page, explain};
 
 /// Files that failing examples use, by the names that they have in the repository.
@@ -24,5 +24,5 @@ fn example(page: &Page) -> Reading {
         let used = USED.iter().find(|(known, _)| *known == name);
         used.map(|(_, text)| text.to_string()).ok_or_else(|| "no such file or directory".to_string())
     };
-    suki_ir::text::read(&format!("tests/errors/{}.ir", page.name), page.example, &mut load)
+    suki_ir::read(&format!("tests/errors/{}.ir", page.name), page.example, &mut load)
 }

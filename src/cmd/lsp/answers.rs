@@ -99,7 +99,7 @@ pub fn rename(documents: &Documents, asked: &RenameParams) -> Result<WorkspaceEd
     let errors = |reading: &Reading| reading.diagnostics.iter().filter(|it| it.is_error()).count();
     for before in readings() {
         let root = &before.sources.files()[0];
-        let after = suki_ir::text::read(&root.name, changed.get(&root.name).unwrap_or(&root.text), &mut load);
+        let after = suki_ir::read(&root.name, changed.get(&root.name).unwrap_or(&root.text), &mut load);
         if errors(&after) > errors(before) {
             let first = after.diagnostics.iter().find(|it| it.is_error()).map_or("", |it| it.message.as_str());
             return Err(format!("cannot rename `{}` to `{new}` in {}: {first}", name.text, root.name));

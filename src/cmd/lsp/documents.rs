@@ -61,7 +61,7 @@ impl Documents {
 
     /// Reads a text under a path as it would be if it stood there.
     pub fn reading(&self, path: &str, text: &str) -> Reading {
-        suki_ir::text::read(path, text, &mut |name: &str| self.source(name))
+        suki_ir::read(path, text, &mut |name: &str| self.source(name))
     }
 
     /// The text of a file: the editor's, else that on disk.

@@ -4,7 +4,7 @@ use super::documents::Documents;
 use super::names::{Name, declaration, names};
 use super::position::byte;
 use lsp_types::{Position, Uri};
-use suki_ir::text::Reading;
+use suki_ir::Reading;
 
 /// A name with the text that it stands in, and where it is declared.
 pub struct Found {

@@ -3,9 +3,9 @@
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::time::Duration;
+use suki_driver::alternatives::Alternative;
 use suki_driver::{CheckedPlan, Options, explain};
 use suki_ir::Program;
-use suki_optimizer::alternatives::Alternative;
 
 /// A program with more operators is not planned.
 const OPERATORS_MAX: usize = 150;

@@ -4,10 +4,10 @@
 use super::Restatement;
 use crate::report::edits::{Edit, copies, edits};
 use crate::report::words::{statement, unordered_promise};
+use suki_driver::alternatives::Change;
 use suki_driver::reliance::{Interleave, Reliance};
 use suki_ir::delivery::Delivery;
 use suki_ir::{Fact, Kind, LocationKind, Op, OperatorId, Order, Program, Shape, SourceFile, Sources, Stream};
-use suki_optimizer::alternatives::Change;
 use suki_rewrites::analyses::{order_key, order_keys};
 
 /// Lists the edits for each place of `program`, the weakest first. `partitionable` has the same operators, and shows their keys.

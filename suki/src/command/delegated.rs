@@ -1,8 +1,8 @@
 //! Commands that `suki-opt` carries out with this very program, which is all of its processes: `deploy`, `status` and `undeploy` on a
 //! cluster, `upgrade`, `backup` and the other commands for stored state, `run` as a service, and `bench` in the mode of a service.
 
-use super::begun::{self, Build};
 use super::kept::Kept;
+use super::{Build, executables, old_data};
 use super::{Failure, chosen_by, help, plan, refuse_build_flag};
 use crate::Flow;
 use std::ffi::OsString;
@@ -58,9 +58,9 @@ pub(super) fn call(flow: &Flow, verb: &str, flags: &[String]) -> Failure {
 /// Tells `suki-opt` which program this is. A job that `suki-opt` resumes has the form in which it has begun.
 pub(super) fn describe(flow: &Flow, build: Build<'_>, arguments: &[String]) -> Result<(), Failure> {
     let ignores_plan = arguments.iter().any(|it| it == suki_supervisor::DESCRIBE_SOURCE);
-    let resume = |data: OsString| begun::resume(flow, build, data.as_ref(), ignores_plan);
+    let resume = |data: OsString| old_data::resume(flow, build, data.as_ref(), ignores_plan);
     let data = std::env::var_os(suki_supervisor::RESUMED_VARIABLE);
-    let has_other_executable = data.as_ref().is_some_and(|data| begun::has_other_executable(data.as_ref()));
+    let has_other_executable = data.as_ref().is_some_and(|data| executables::has_other_executable(data.as_ref()));
     let resumed = data.map_or(Ok(None), resume)?;
     let flow = resumed.as_ref().map_or(flow, |(begun, _)| begun);
     let which = (ignores_plan || matches!(resumed, Some((_, true)))).then_some(suki_supervisor::run::Which::Source);

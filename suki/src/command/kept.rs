@@ -143,8 +143,10 @@ impl Kept {
     pub fn executable(&self, flow: &Flow) -> Result<Executable, Failure> {
         let one = Executable::planned(&flow.name, &self.plan, &flow.program, &flow.makes)
             .map_err(|unbound| refused(&unbound))?;
-        self.annex.iter().for_each(|annex| one.set_annex(annex));
-        Ok(one)
+        Ok(match &self.annex {
+            Some(annex) => one.with_annex(annex.clone()),
+            None => one,
+        })
     }
 }
 

@@ -2,14 +2,15 @@
 
 mod admin;
 mod application;
-mod begun;
 mod delegated;
 mod embedded;
 mod excerpt;
+mod executables;
 mod gateway;
 mod help;
 mod kept;
 mod measure;
+mod old_data;
 mod plan;
 mod processes;
 mod run;
@@ -28,6 +29,9 @@ use std::process::ExitCode;
 use suki_ir::check::declared_constraints;
 use suki_runtime::log;
 use suki_supervisor::run::Which;
+
+/// A function that builds the program.
+type Build<'a> = &'a dyn Fn() -> Result<Flow, crate::Problems>;
 
 /// Ends with this code when the program is wrong, or a check has failed.
 const FAILED: u8 = 1;
@@ -75,7 +79,7 @@ pub fn run<Places>(program: impl Protocol<Places>) -> ExitCode {
 }
 
 /// What does not depend on the program's type.
-fn start(build: begun::Build<'_>) -> ExitCode {
+fn start(build: Build<'_>) -> ExitCode {
     let flow = match build() {
         Ok(flow) => flow,
         Err(problems) => {
@@ -88,7 +92,7 @@ fn start(build: begun::Build<'_>) -> ExitCode {
         return failed(failure);
     }
     if let Some(role) = processes::role() {
-        let flow = begun::flow(&flow, build, std::env::var_os(source::PLAN).map(Into::into)).unwrap_or(flow);
+        let flow = old_data::flow(&flow, build, std::env::var_os(source::PLAN).map(Into::into)).unwrap_or(flow);
         return processes::serve(&flow, &role).unwrap_or_else(failed);
     }
     let mut arguments: Vec<String> = std::env::args().skip(1).collect();

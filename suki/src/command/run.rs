@@ -1,7 +1,7 @@
 //! `run`: chooses the plan of a Rust program, and passes it to [`suki_supervisor::run`].
 
-use super::begun::{self, Build};
 use super::kept::Kept;
+use super::{Build, executables, old_data};
 use super::{Failure, as_written, chosen, delegated, measure, processes};
 use crate::Flow;
 use crate::native::Executable;
@@ -73,9 +73,9 @@ pub(super) fn run(flow: &Flow, build: Build<'_>, arguments: Vec<String>) -> Resu
     if let Some(id) = workload_ids().into_iter().find(is_given).filter(|_| ending.is_some()) {
         return Err(Error::NoClients(format!("--{}", id.replace('_', "-"))).into());
     }
-    let is_rebuilt = ending.is_some() && args.data.as_deref().is_some_and(begun::has_other_executable);
+    let is_rebuilt = ending.is_some() && args.data.as_deref().is_some_and(executables::has_other_executable);
     args.check_executable(is_rebuilt).map_err(|(why, fix)| Failure::new(why, fix))?;
-    let resume = |data| begun::resume(flow, build, data, args.which() == Some(Which::Source));
+    let resume = |data| old_data::resume(flow, build, data, args.which() == Some(Which::Source));
     let resumed = args.data.as_deref().map_or(Ok(None), resume)?;
     let (flow, (one, is_planned)) = match &resumed {
         Some((begun, true)) => (begun, (as_written(begun)?, false)),

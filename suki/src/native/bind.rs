@@ -8,7 +8,6 @@ use super::serde_path::HiddenField;
 use std::fmt;
 use suki_ir::barrier::Step;
 use suki_ir::combiner::merged_parts;
-use suki_ir::handler_part::{HandlerPart, SplitRule, closure_hash};
 use suki_ir::projection::Layouts;
 use suki_ir::{Op, OperatorId, Shape, Ty};
 use suki_physical::PhysicalPlan;
@@ -200,12 +199,6 @@ fn is_same(plan: &PhysicalPlan, id: OperatorId, source: &PhysicalPlan, other: Op
         (Op::Recover { log, .. } | Op::RecoverPart { log, .. }, Op::Recover { log: known, .. }) => log == known,
         (Op::Send { .. } | Op::Broadcast { .. }, Op::Send { .. } | Op::Broadcast { .. })
         | (Op::Demux { .. }, Op::Demux { .. }) => sender(plan, id) == sender(source, other),
-        // The back's step only adds a test that all of its events pass.
-        (Op::Scan { .. }, Op::Scan { .. }) if HandlerPart::of(op).is_some() => {
-            let is_part =
-                |part: HandlerPart| part.split.rule == SplitRule::Independent && part.closures == closure_hash(known);
-            HandlerPart::of(op).is_some_and(is_part) && !is_keyed(source, other)
-        }
         (Op::DeferTick { init }, Op::DeferTick { init: known }) if init.is_some() != known.is_some() => false,
         (Op::Snapshot(_), Op::Snapshot(_)) => plan.shape(plan.input(id, 0)) == source.shape(source.input(other, 0)),
         _ => {

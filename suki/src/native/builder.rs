@@ -98,7 +98,7 @@ impl<'g> Builder<'g> {
             shared,
             plan: &shared.plan,
             makes: &shared.makes,
-            annex: shared.annex.get(),
+            annex: shared.annex.as_ref(),
             at,
             me,
             queues,

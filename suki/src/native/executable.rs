@@ -1,7 +1,6 @@
 //! A program, or a plan for it, with the compiled operators that it runs.
 
 use super::bind::{Unbound, bind};
-use super::kept::RoutingMarker;
 use super::make::{Make, Type};
 use super::network;
 use super::process::{Process, Shared};
@@ -10,7 +9,7 @@ use suki_ir::state::Annex;
 use suki_ir::{OperatorId, Program};
 use suki_physical::{BuildSideRule, PhysicalPlan, Topology};
 use suki_runtime::staged::{Staged, describe_frame};
-use suki_runtime::{Hop, Node, Place, Plan};
+use suki_runtime::{Node, Place, Plan};
 
 /// A program that can run: all of its processes, each made on request.
 #[derive(Clone)]
@@ -47,17 +46,15 @@ impl Executable {
             timers.iter().map(|timer| timer.id).collect(),
             logs.iter().map(|log| log.id).collect(),
         ];
-        let constant = network::constant(&plan, name, RoutingMarker::of(&makes));
-        let (descriptors, annex, hops, interface) = Default::default();
         let shared = Shared {
             layout: network::layout(&plan),
             plan,
             makes,
-            constant,
-            descriptors,
-            annex,
-            hops,
-            interface,
+            name: name.into(),
+            constant: Default::default(),
+            descriptors: Default::default(),
+            annex: None,
+            interface: Default::default(),
             open_orders: Default::default(),
             checks: Default::default(),
             services,
@@ -65,13 +62,16 @@ impl Executable {
         Ok(Executable { shared: Arc::new(shared), operators })
     }
 
-    /// Gives its processes the metadata for their guards, and for changing from or to another plan. The first call counts.
-    pub fn set_annex(&self, annex: &Annex) {
-        let hop = |(signature, is_ordered): &(u64, bool)| {
-            if *is_ordered { Hop::ordered(*signature) } else { Hop::new(*signature) }
-        };
-        self.shared.annex.get_or_init(|| annex.clone());
-        self.shared.hops.get_or_init(|| annex.hops.iter().map(hop).collect::<Vec<_>>().leak());
+    /// Gives its processes the metadata for their guards, and for changing from or to another plan.
+    ///
+    /// # Panics
+    /// Panics if it has a clone or a process already.
+    #[must_use]
+    pub fn with_annex(mut self, annex: Annex) -> Self {
+        let shared = Arc::get_mut(&mut self.shared).expect("the executable is new");
+        shared.annex = Some(annex);
+        shared.constant.take();
+        self
     }
 
     /// By channel: the hash of all that its two ends must have alike.
@@ -81,7 +81,7 @@ impl Executable {
 
     /// What the runtime and the simulator know of it.
     pub fn plan(&self) -> &'static Plan {
-        self.shared.constant
+        self.shared.constant.get_or_init(|| network::constant(&self.shared))
     }
 
     /// The program or plan that it is.
@@ -115,7 +115,7 @@ impl Executable {
 
     /// Returns the plan's metadata, if it has any.
     pub(crate) fn annex(&self) -> Option<&Annex> {
-        self.shared.annex.get()
+        self.shared.annex.as_ref()
     }
 
     pub(crate) fn physical(&self) -> &PhysicalPlan {

@@ -1,13 +1,22 @@
 //! The topology as a constant for the runtime.
 
 use super::kept::RoutingMarker;
+use super::process::Shared;
 use suki_physical::{self as physical, PhysicalPlan, fingerprint, role};
 use suki_runtime::rejoin::{Cluster, Layout, Storage};
-use suki_runtime::{Channel, Log, Plan, Process, Reach, Role, Timer};
+use suki_runtime::{Channel, Hop, Log, Plan, Process, Reach, Role, Timer};
 
 /// Returns the runtime's view of a plan. It is leaked, because the runtime needs it as long as the process lives.
-pub(super) fn constant(plan: &PhysicalPlan, name: &str, marker: RoutingMarker) -> &'static Plan {
+pub(super) fn constant(shared: &Shared) -> &'static Plan {
+    let Shared { plan, name, makes, annex, .. } = shared;
     let topology = &plan.topology;
+    let fingerprints = shared.descriptors().fingerprints;
+    // A program with stages runs only with processes of its own plan.
+    let is_staged = plan.stages.is_some();
+    let hop = |number: usize| {
+        let (signature, is_ordered) = *annex.as_ref()?.hops.get(number)?;
+        Some(if is_ordered { Hop::ordered(signature) } else { Hop::new(signature) })
+    };
     let process = |it: &physical::Process| Process { name: text(&it.name), members: it.members, parts: it.parts };
     let roles = plan.program.location_ids().zip(&topology.roles).map(|(at, role)| Role {
         name: text(plan.location_name(at)),
@@ -24,28 +33,28 @@ pub(super) fn constant(plan: &PhysicalPlan, name: &str, marker: RoutingMarker) -
         reach: if channel.is_exchange { Reach::Family } else { Reach::Everyone },
         lossy: channel.is_lossy,
         piggyback: channel.is_piggyback,
+        form: Some(fingerprints.channels[usize::from(channel.number)]).filter(|_| !is_staged),
+        hop: hop(channel.number.into()).filter(|_| !is_staged),
     });
-    let controls = plan.schedule.channels.iter().map(|channel| Channel {
-        name: text(&channel.name),
-        from: channel.roles[0],
-        to: channel.roles[1],
-        reach: Reach::Everyone,
-        lossy: false,
-        piggyback: false,
-    });
+    let controls = plan.schedule.channels.iter().map(|it| Channel::new(text(&it.name), it.roles[0], it.roles[1]));
     let clocks =
         plan.schedule.timers.iter().map(|it| Timer { name: text(&it.name), role: it.role, period_ms: it.period_ms });
     let timer =
         |it: &physical::Timer| Timer { name: text(&it.name), role: role(plan.at(it.id)), period_ms: it.period_ms };
-    let log = |it: &physical::Log| Log { name: text(&it.name), role: role(plan.at(it.id)) };
+    let logs = topology.logs.iter().zip(plan.log_issuers()).map(|(log, issuers)| Log {
+        name: text(&log.name),
+        role: role(plan.at(log.id)),
+        element_type: log.readers.first().map_or("", |id| &fingerprints.elements[id]),
+        issuers: issuers.leak(),
+    });
     Box::leak(Box::new(Plan {
         program: text(name),
-        hash: marker.apply(fingerprint::plan(plan)),
+        hash: RoutingMarker::of(makes).apply(fingerprint::plan(plan)),
         processes: Box::leak(topology.processes.iter().map(process).collect()),
         roles: Box::leak(roles.collect()),
         channels: Box::leak(channels.chain(controls).collect()),
         timers: Box::leak(topology.timers.iter().map(timer).chain(clocks).collect()),
-        logs: Box::leak(topology.logs.iter().map(log).collect()),
+        logs: Box::leak(logs.collect()),
     }))
 }
 

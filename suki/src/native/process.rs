@@ -19,21 +19,21 @@ use suki_runtime::keep::{KeepError, Parts, Stream};
 use suki_runtime::rejoin::Layout;
 use suki_runtime::staged::{Action, Handle, Operators};
 use suki_runtime::wire::{Run, WireError};
-use suki_runtime::{Change, Hop, LogKey, Net, Node, Place, Plan, Recovered, Sender};
+use suki_runtime::{Change, LogKey, Net, Node, Place, Plan, Recovered, Sender};
 
 /// What all processes of a program share.
 pub(super) struct Shared {
     pub plan: PhysicalPlan,
     /// By operator: its code; none for those that no process runs.
     pub makes: Vec<Option<Make>>,
-    /// The topology, for the runtime.
-    pub constant: &'static Plan,
+    /// The name of the program.
+    pub name: String,
+    /// The topology, for the runtime. It is created on demand, because it depends on the metadata.
+    pub constant: OnceLock<&'static Plan>,
     pub layout: Layout,
-    /// Created on demand, because most simulations do not need them.
     pub descriptors: OnceLock<Descriptors>,
     /// The metadata of the plan, if it has any.
-    pub annex: OnceLock<Annex>,
-    pub hops: OnceLock<&'static [Hop]>,
+    pub annex: Option<Annex>,
     pub interface: OnceLock<&'static str>,
     /// Created by the first simulation that reorders elements.
     pub open_orders: OnceLock<BTreeMap<OperatorId, OpenOrder>>,
@@ -195,10 +195,6 @@ impl Node for Process {
         self.reset(|id| self.shared.plan.is_transient(id));
     }
 
-    fn forms(&self) -> &'static [u64] {
-        &self.shared.descriptors().fingerprints.channels
-    }
-
     fn is_opaque(&self) -> bool {
         self.shared.services.is_some()
     }
@@ -209,10 +205,6 @@ impl Node for Process {
             .processes
             .get(usize::from(self.me.process))
             .is_some_and(|it| it.is_declared_durable(&plan.program))
-    }
-
-    fn hops(&self) -> &'static [Hop] {
-        self.shared.hops.get().copied().unwrap_or_default()
     }
 
     fn part(&self, channel: u16, from: Sender, payload: &[u8]) -> Result<u32, WireError> {
@@ -239,14 +231,6 @@ impl Node for Process {
         self.shared.interface.get_or_init(|| &*plan.interface(payload).leak())
     }
 
-    fn log_types(&self) -> &'static [&'static str] {
-        self.shared.descriptors().log_types
-    }
-
-    fn log_issuers(&self) -> &'static [&'static str] {
-        self.shared.descriptors().log_issuers
-    }
-
     fn keep(&mut self, parts: &mut Parts<'_>) -> Result<(), KeepError> {
         // Initializers may read `self_id()`.
         data::enter(self.me.member);
@@ -262,7 +246,7 @@ impl Node for Process {
         kept.into_iter().try_for_each(|(id, stream, kept)| {
             let (partitioning, partitions) =
                 (plan.partitioning(id, stream.part), plan.topology.partitions(plan.at(id)));
-            let route = annex.get().and_then(|annex| annex.routes.get(&id.0));
+            let route = annex.as_ref().and_then(|annex| annex.routes.get(&id.0));
             if !matches!(plan.op(id), Op::Barrier(_)) {
                 parts.of(stream);
             }
@@ -275,7 +259,7 @@ impl Node for Process {
                 return Ok(());
             }
             let mut partitioner = Partitioner::new(partitioning, partitions, route);
-            partitioner.has_copies = annex.get().is_some_and(|annex| annex.shared.contains(&id.0));
+            partitioner.has_copies = annex.as_ref().is_some_and(|annex| annex.shared.contains(&id.0));
             partitioner.is_split_window = plan.is_split_window(id);
             kept.keep(parts, &partitioner)
         })?;

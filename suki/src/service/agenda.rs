@@ -3,6 +3,7 @@
 //! Messages between two shards form a channel. The sender numbers them and retains each until it is acknowledged, and the receiver
 //! applies only the number that it expects. So each message is applied once and in order, however often a batch is delivered.
 
+mod old_data;
 pub(super) mod repair;
 
 use super::call::{MethodCall, Parts};
@@ -185,13 +186,6 @@ impl Agenda {
     fn add_immediate(&mut self, message: Message, now_ms: u64) {
         self.add(Delivery::Timer { due_ms: now_ms }, message, now_ms);
         self.immediate.get_or_insert_default().insert(self.next);
-    }
-
-    /// Completes the state of a release that did not mark results. Any timer that was due at its last command may be one.
-    #[inline]
-    pub fn mark_immediate(&mut self, last_ms: u64) {
-        let due = || self.timers.all().range(..=(last_ms, u64::MAX)).map(|((_, number), _)| *number).collect();
-        self.immediate.get_or_insert_with(due);
     }
 
     /// Retains a call for the operator.

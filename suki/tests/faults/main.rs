@@ -41,7 +41,8 @@ impl Subject {
         let plan = planned.as_ref().unwrap_or(&flow.program);
         let executable =
             Executable::planned(&flow.name, plan, &flow.program, &flow.makes).expect("it has the closures");
-        executable.set_annex(&suki_codegen::compiled_annex(plan, suki_codegen::Source { name: "a.ir", text: "" }));
+        let executable =
+            executable.with_annex(suki_codegen::compiled_annex(plan, suki_codegen::Source { name: "a.ir", text: "" }));
         Subject { flow, executable, callees: Vec::new(), successor: None }
     }
 

@@ -61,7 +61,8 @@ fn run_routed_by(flow: &Flow, routed: &str) {
     };
     let one =
         suki::native::Executable::planned(&flow.name, &plan(routed), &flow.program, &flow.makes).expect("it runs");
-    one.set_annex(&suki_codegen::compiled_annex(&plan("item"), suki_codegen::Source { name: "a.ir", text: "" }));
+    let one =
+        one.with_annex(suki_codegen::compiled_annex(&plan("item"), suki_codegen::Source { name: "a.ir", text: "" }));
     go_on(&one, &mut Vec::new(), &asks());
 }
 

@@ -26,7 +26,6 @@ mod errors;
 mod facts;
 mod freeing;
 mod guards;
-mod handlers;
 mod identity;
 mod members;
 mod open_orders;

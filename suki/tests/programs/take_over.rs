@@ -342,8 +342,7 @@ pub fn go_on_at<T: suki::native::Element>(
 /// A plan with the annex that `suki-opt` gives it.
 pub fn executable(flow: &Flow, plan: &Program) -> Executable {
     let one = Executable::planned(&flow.name, plan, &flow.program, &flow.makes).expect("it has the program's closures");
-    one.set_annex(&suki_codegen::compiled_annex(plan, suki_codegen::Source { name: "a.ir", text: "" }));
-    one
+    one.with_annex(suki_codegen::compiled_annex(plan, suki_codegen::Source { name: "a.ir", text: "" }))
 }
 
 pub fn planned(flow: &Flow, machines: u32) -> Program {

@@ -61,8 +61,7 @@ pub fn compare_native(flow: Result<suki::Flow, suki::Problems>, row: fn(&[u8]) -
         let (text, annex) = suki_ir::state::Annex::split(&text);
         let executable = Executable::planned("case", &suki_ir::parse(text).0, &flow.program, &flow.makes)
             .unwrap_or_else(|unbound| fail(&format!("unbound: {unbound:?}")));
-        executable.set_annex(&annex.expect("the plan has metadata"));
-        executable
+        executable.with_annex(annex.expect("the plan has metadata"))
     }));
     if executables.is_empty() {
         return print!("{}", flow.program);

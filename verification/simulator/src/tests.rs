@@ -13,7 +13,7 @@ use suki_runtime::client::rng::Rng;
 use suki_runtime::client::workload::{Call, Meaning, Workload};
 use suki_runtime::keep::{KeepError, Parts};
 use suki_runtime::wire::{WireError, decode};
-use suki_runtime::{Channel, ClientId, Instance, Net, Node, Plan, Process, Reach, Role, Sender};
+use suki_runtime::{Channel, ClientId, Instance, Net, Node, Plan, Process, Role, Sender};
 
 static PLAN: Plan = Plan {
     program: "register",
@@ -23,10 +23,7 @@ static PLAN: Plan = Plan {
         Role { name: "clients", process: None, members: 0, parts: 0, family: 0, restartable: false },
         Role { name: "store", process: Some(0), members: 1, parts: 1, family: 1, restartable: false },
     ],
-    channels: &[
-        Channel { name: "requests", from: 0, to: 1, reach: Reach::Everyone, lossy: false, piggyback: false },
-        Channel { name: "replies", from: 1, to: 0, reach: Reach::Everyone, lossy: false, piggyback: false },
-    ],
+    channels: &[Channel::new("requests", 0, 1), Channel::new("replies", 1, 0)],
     timers: &[],
     logs: &[],
 };

@@ -10,10 +10,8 @@ mod commits;
 mod forks;
 mod items;
 mod key_order;
-mod released;
 mod senders;
 mod siblings;
-pub mod splits;
 
 use super::{Keys, Placing};
 use crate::asserted_facts::Same;

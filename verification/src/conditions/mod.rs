@@ -23,7 +23,7 @@ use crate::operators::{TermKind, any_aggregate, properties};
 use crate::refusal::{Refusal, Side, Site};
 use crate::ticks::idle_ticks;
 pub use by_key::RULE as SEND_BY_KEY;
-pub use delivery::{Classes, first_elements, reached, splits, synchronized_paths};
+pub use delivery::{Classes, first_elements, reached, synchronized_paths};
 use dependency::Dependencies;
 pub use dependency::{Votes, votes};
 pub use keys::Keys;
@@ -55,8 +55,6 @@ pub(crate) struct Placing<'a> {
     claims: Vec<&'a Distribution>,
     rules: Vec<&'a str>,
     layouts: Option<&'a Layouts>,
-    /// The format version of the certificate.
-    version: u32,
 }
 
 /// Checks the claimed placement of every operator; returns how many hold.
@@ -90,7 +88,6 @@ pub fn check(
         heard,
         claims,
         layouts,
-        version: certificate.version,
         rules: certificate.placements.iter().map(|placement| placement.rule.as_str()).collect(),
     };
     let before = refusals.len();

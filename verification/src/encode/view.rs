@@ -29,23 +29,7 @@ pub struct View<'a> {
     pub loses_order: Vec<bool>,
 }
 
-impl<'a> View<'a> {
-    /// Returns a view for the analyses that read only the operators and streams of a source. It relates nothing to a plan.
-    pub fn of_source(program: &'a Program, vocabulary: &'a Vocabulary, streams: &'a [Stream]) -> Self {
-        Self {
-            side: Side::Source,
-            program,
-            vocabulary,
-            streams,
-            families: &[],
-            ticks: &[],
-            origins: &[],
-            variables: &[],
-            is_origin: &[],
-            loses_order: Vec::new(),
-        }
-    }
-
+impl View<'_> {
     /// The origin of an operator that must have one.
     pub fn origin(&self, id: OperatorId) -> Result<OperatorId, Refusal> {
         self.origins[id.index()].ok_or_else(|| {

@@ -34,7 +34,7 @@ fn exchanged(halves: &str) -> Case {
 }
 
 #[test]
-fn only_a_released_certificate_may_separate_the_siblings_of_a_library_step() {
+fn no_certificate_may_separate_the_siblings_of_a_library_step() {
     let case = |version| {
         changed(exchanged("pairs.flat_map(|it| [it, it])"), |case| {
             case.certificate.version = version;
@@ -45,6 +45,8 @@ fn only_a_released_certificate_may_separate_the_siblings_of_a_library_step() {
             }
         })
     };
-    case(1).accepted();
-    all_refused(vec![("the current format", case(suki_rewrites::FORMAT_VERSION), TORN)]);
+    all_refused(vec![
+        ("the first format", case(1), TORN),
+        ("the current format", case(suki_rewrites::FORMAT_VERSION), TORN),
+    ]);
 }

@@ -1,10 +1,11 @@
 //! Programs, and certificates made by hand: no optimizer is needed to test the checker.
 #![allow(dead_code, missing_docs)]
 
+use crate::checker::optimize;
 use std::collections::BTreeMap;
 use suki_cost_model::{Profile, Target};
 use suki_ir::{Kind, LocationKind, Op, OperatorId, Program, infer, parse};
-use suki_optimizer::{Goal, Outcome, optimize};
+use suki_optimizer::{Goal, Outcome};
 use suki_rewrites::{Certificate, Distribution, FORMAT_VERSION, Instance, Key, Logical, Origin, Placement, Term};
 use suki_verification::{Checked, Permissions, Refusal, check};
 

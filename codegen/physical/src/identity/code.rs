@@ -97,11 +97,6 @@ impl<'a> Parsed<'a> {
     }
 }
 
-/// Returns whether a definition may be missing from the hashes that 0.1.7 has stored.
-pub(super) fn is_unlisted(definition: &Definition) -> bool {
-    definition.kind != DefinitionKind::Code || definition.names.iter().any(|name| name.contains("::"))
-}
-
 /// Hashes definitions, whatever their order.
 pub(super) fn combined<'a>(start: u64, definitions: impl IntoIterator<Item = &'a Definition>) -> u64 {
     let hashes = BTreeSet::from_iter(definitions.into_iter().map(|it| it.hash));

@@ -3,7 +3,9 @@
 //! An operator that only selects, moves or orders elements leaves no trace, and neither does code for other parts of an element. The
 //! result is a set, so a further way to the state adds to it, and changes none of its members.
 
-use super::code::{self, Code, Fragment, Parsed, combined};
+mod old_data;
+
+use super::code::{Code, Fragment, Parsed, combined};
 use super::selection::{self, Path, Selection};
 use std::collections::{BTreeMap, BTreeSet};
 use suki_ir::reach::reached;
@@ -138,16 +140,6 @@ impl<'a> Tracer<'a> {
         // An enum may gain variants, so each number is an origin of its own.
         let numbers = reached.iter().filter(|it| has_cast && it.kind == DefinitionKind::Variant).map(|it| it.hash);
         numbers.chain([combined(HASH_START, traits.into_iter().chain(called))]).collect()
-    }
-
-    /// Returns whether the traced values depend on code that the hashes of 0.1.7 omit.
-    pub fn has_unlisted_code(&self) -> bool {
-        let counts = |it: &Definition| match it.kind {
-            DefinitionKind::Variant => self.mentions.contains(CAST),
-            DefinitionKind::Alias => false,
-            _ => is_code(it),
-        };
-        self.reached().into_iter().any(|it| counts(it) && code::is_unlisted(it))
     }
 
     /// Lists all definitions that the traced code and the types of the inputs reach.

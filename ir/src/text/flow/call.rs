@@ -1,6 +1,5 @@
 //! Reads uses of flows: `f(x, leader, 3)` and `x.f::<u64>(leader, 3)`.
 
-use super::earlier::complete_multi_paxos;
 use super::{Call, Given};
 use crate::suggest::closest;
 use crate::text::cursor::{Cursor, Name};
@@ -39,10 +38,9 @@ impl Reader {
                 return None;
             }
         }
-        let mut call =
+        let call =
             Call { flow, at, has_receiver: method, types, arguments, span: name.span.to(group.span), statement: None };
         let signature = &self.flows[flow];
-        complete_multi_paxos(&mut call, signature);
         let found = call.arguments.len() + usize::from(method);
         if found != signature.parameters.len() {
             let (due, gets) = (count(signature.parameters.len(), "argument"), found.to_string());

@@ -2,12 +2,11 @@
 //!
 //! A flow is read once (`define`), so that its errors are found though nothing uses it; `call` reads uses, `cycle`
 //! refuses flows that use themselves, `expand` puts copies in their places, `substitute` writes arguments into closures,
-//! types, constants and items. `earlier` translates uses that were written for earlier releases.
+//! types, constants and items.
 
 mod call;
 mod cycle;
 mod define;
-mod earlier;
 mod expand;
 mod substitute;
 

@@ -2,7 +2,7 @@
 
 use super::{PRELUDE, round_trip, sound};
 use crate::limits::{EXPANDED_OPERATORS_MAX, FLOW_DEPTH_MAX};
-use crate::{Code, parse, text::read};
+use crate::{Code, parse, read};
 
 /// A text after the prelude, and the statements that it becomes.
 #[track_caller]
@@ -418,52 +418,27 @@ fn the_library_never_refers_to_a_type_of_the_same_name_in_the_program() {
     assert!(names.contains(&"Note") && printed.contains("Note2::Empty") && wrong.is_empty(), "{wrong:?}");
 }
 
+/// `UPGRADING.md` gives this key for data whose orders were selected by a number. It assumes 32 shards and this hash function.
 #[test]
-fn multi_paxos_may_omit_its_proxy_share() {
-    let expanded = |shares: &str| {
-        let program = sound(&format!(
-            r#"use std::replicated; cluster nodes[3]; external clients;
-            struct Put {{ seq: u64, acked: u64, attempt: u64, value: u64 }}
-            let requests = clients.input::<(MemberId<nodes>, Put)>("requests").demux(nodes);
-            let (replies, redirects) = requests.multi_paxos::<Put, (), u64, u64>(
-                nodes, nodes, nodes, {shares}, |_| 1, |_| (), |_| (), |state, put| put.value + *state, |_| false, |_, _| 0,
-            );
-            clients.output("replies", replies); clients.output("redirects", redirects);"#
-        ));
-        program.to_string()
-    };
-    assert_eq!(expanded("0.25"), expanded("0.25, 0.0"));
-}
-
-#[test]
-fn multi_paxos_accepts_the_signature_of_0_1_1() {
-    let expanded = |call: &str| {
-        let program = sound(&format!(
-            r#"use std::replicated; cluster nodes[3]; external clients;
-            struct Put {{ seq: u64, acked: u64, attempt: u64, value: u64 }}
-            fn lane(put: &Put) -> u64 {{ put.value }}
-            fn serve(state: &mut u64, put: Put) -> u64 {{ put.value + *state }}
-            flow outer<Request>(asked, #[rejoin] members, select) {{
-                let (replies, redirects) = {call};
-                (replies, redirects)
-            }}
-            let requests = clients.input::<(MemberId<nodes>, Put)>("requests").demux(nodes);
-            let (replies, redirects) = requests.outer::<Put>(nodes, lane);
-            clients.output("replies", replies); clients.output("redirects", redirects);"#
-        ));
-        program.to_string()
-    };
-    for order_of in ["lane", "select", "|put| put.value / 2"] {
-        let current = expanded(&format!(
-            "asked.multi_paxos::<Request, u64, u64, u64>(members, members, members, 0.0, 0.0, |all| all, |ordered_request| {{
-                let order_of: fn(&Request) -> u64 = {order_of};
+fn multi_paxos_accepts_a_key_that_selects_an_order() {
+    let program = sound(
+        r#"use std::replicated; cluster nodes[3]; external clients;
+        struct Put { seq: u64, acked: u64, attempt: u64, value: u64 }
+        let requests = clients.input::<(MemberId<nodes>, Put)>("requests").demux(nodes);
+        let (replies, redirects) = requests.multi_paxos::<Put, u64, u64, u64>(
+            nodes, nodes, nodes, 0.0, 0.0, |all| all,
+            |ordered_request| {
+                let order_of: fn(&Put) -> u64 = |put| put.value;
                 let shard = order_of(ordered_request) % 32;
                 (0u64..).find(|key| suki_runtime::route::stable_hash(key, |key| *key) % 32 == shard).unwrap_or(0)
-            }}, |(shard, _)| *shard, serve, |_| false, |_, _| unreachable!())"
-        ));
-        assert!(current.contains("const SHARDS: u64 = 32;"), "the translation assumes 32 shards");
-        let rest = format!("members, members, members, |all| all, {order_of}, |(shard, _)| *shard, serve");
-        assert_eq!(expanded(&format!("asked.multi_paxos::<Request, u64, u64>({rest})")), current);
-        assert_eq!(expanded(&format!("multi_paxos::<Request, u64, u64>(asked, {rest})")), current);
-    }
+            },
+            |(shard, _)| *shard, |state, put| put.value + *state, |_| false, |_, _| unreachable!(),
+        );
+        clients.output("replies", replies); clients.output("redirects", redirects);"#,
+    );
+    let text = program.to_string();
+    assert!(
+        text.contains("const SHARDS: u64 = 32;") && text.contains("(suki_runtime::route::stable_hash::<"),
+        "{text}"
+    );
 }

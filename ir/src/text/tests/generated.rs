@@ -210,6 +210,7 @@ fn declarations() -> Program {
     let tick = |name: &str, at| Tick::new(name, LocationId(at));
     let scope = |name: &str, kind| Tick { kind, ..tick(name, 0) };
     Program {
+        metadata: Default::default(),
         written: Default::default(),
         docs: vec!["Made at random.".into(), String::new()],
         items: vec![Item { text: "const F: usize = 1;".into(), span: Span::NONE }],

@@ -15,11 +15,6 @@ impl Part {
         }
     }
 
-    /// Lists the fields of a struct or tuple by name. A leaf has none.
-    pub fn fields(&self) -> &[(String, Part)] {
-        if let Kind::Group(fields) = &self.kind { fields } else { &[] }
-    }
-
     /// Returns the path and the kind of a leaf.
     pub fn described(&self) -> (String, FieldKind) {
         let kind = match self.kind {

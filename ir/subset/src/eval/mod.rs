@@ -31,9 +31,9 @@ use crate::types::{Container, Type};
 use crate::unknown::{self, Cause, Unknown};
 use crate::value::{NONE, Value};
 pub(crate) use call::{EMPTY, REPEATED};
-pub(crate) use shared::{Applied, READS};
+pub(crate) use shared::Applied;
 use state::Place;
-pub(crate) use state::{Access, OF_MAPS, Part};
+pub(crate) use state::{Access, Part};
 pub(crate) use symbols::{is_fresh_id, item, list_of, with_numbered_items};
 pub(crate) use update::Updates;
 

@@ -1,12 +1,12 @@
 //! The reasons why a plan does not partition an operator at its bottleneck:
 //! closures outside the checker's subset, and conditions of barriers and combiners.
 
-use crate::{CheckedPlan, CostedProgram, Options};
+use crate::{CheckedPlan, CostedProgram};
 use serde::Serialize;
 use suki_cost_model::role_includes;
 use suki_ir::compare::twins;
 use suki_ir::{Op, OperatorId, Shape, TickId};
-use suki_optimizer::alternatives::inspect;
+use suki_optimizer::Planner;
 use suki_optimizer::saturate::Saturated;
 use suki_rewrites::Rejection;
 use suki_rewrites::analyses::lineage::{Memo, Unknown};
@@ -78,7 +78,7 @@ pub(crate) struct Reasons {
 /// Returns the reasons for a plan. The first call saturates its source again.
 pub(crate) fn reasons(plan: &CheckedPlan) -> &Reasons {
     plan.reasons.get_or_init(|| {
-        let (Options { profile, target, .. }, is_harmless) = (plan.options(), harmless(plan));
+        let is_harmless = harmless(plan);
         let (program, source, goal) = (plan.source(), CostedProgram::source(plan), plan.goal());
         let rate = |id| source.rates.of(id).total;
         let look = |Saturated { encoded, space, .. }: &Saturated| {
@@ -88,7 +88,7 @@ pub(crate) fn reasons(plan: &CheckedPlan) -> &Reasons {
             (encoded.rejections(space), barriers, Vec::from_iter(whole_ticks))
         };
         let (rejections, barriers, whole_ticks) =
-            inspect((program, profile, target), goal, look).ok().flatten().unwrap_or_default();
+            Planner::new(plan.inputs()).ok().flatten().map_or_default(|planner| look(planner.saturated()));
         let is_busy = |id| rate(id) >= combiner::RATE_MIN;
         let scope = combiner::Scope { keeps_closures: goal.keeps_closures, with_keys: true, is_busy: &is_busy };
         let combiners = combiner::obstacles(program, &source.streams, scope, plan.certificate());

@@ -1,12 +1,13 @@
 //! Detects the programs that the rewrite rules do not support.
 
 use crate::analyses::dependences;
+use suki_ir::old_data::handler_part::first_part;
 use suki_ir::{Kind, Op, OperatorId, Program, Stream};
 
 /// Returns the first operator that keeps a program out of the e-graph.
 ///
 /// The rules do not support a tick whose output feeds back into it without a network operator, or a `defer_tick` on a cycle that belongs to
-/// no tick.
+/// no tick. Nor do they support the parts of a split handler, whose state no migration could assemble from new partitions.
 ///
 /// ```
 /// let text = "process p; tick t at p; let beats = p.interval(1s); let seen = beats.batch(t).max().all_ticks();
@@ -22,7 +23,7 @@ pub fn unsupported(program: &Program, streams: &[Stream]) -> Option<OperatorId> 
             && streams[id.index()].group().or(streams[id.index()].scope).is_none()
     };
 
-    program.operator_ids().find(is_tickless).or_else(|| looped_tick(program, streams))
+    program.operator_ids().find(is_tickless).or_else(|| looped_tick(program, streams)).or_else(|| first_part(program))
 }
 
 /// Returns an entry at which a tick reads its own output. Only network operators can be feedback variables, and this cycle has none.

@@ -26,14 +26,15 @@ const USED: &str = "suki-used-1";
 pub struct NewTypes(Vec<(PathBuf, &'static str)>);
 
 impl NewTypes {
-    /// Compares the `types` of the logs at `place` with those in `folder`. A log of an earlier version has none.
+    /// Compares the types of the logs at `place` with those in `folder`. A log of an earlier version has none.
     ///
     /// # Errors
     /// A log has elements of another type, or is missing although its type was recorded.
-    pub fn find(plan: &Plan, place: Place, folder: &Path, types: &[&'static str]) -> Result<NewTypes, JournalError> {
+    pub fn find(plan: &Plan, place: Place, folder: &Path) -> Result<NewTypes, JournalError> {
         let is_here = |role: u16| plan.roles_at(place).any(|(here, _)| here == role);
         let mut new = Vec::new();
-        for (log, now) in plan.logs.iter().zip(types).filter(|(log, now)| is_here(log.role) && !now.is_empty()) {
+        for log in plan.logs.iter().filter(|log| is_here(log.role) && !log.element_type.is_empty()) {
+            let now = &log.element_type;
             let names = Names::new(plan, place.member, log);
             let path = folder.join(format!("{}.log.type", names.stem));
             let was = disk::read_to_string(&path).unwrap_or_default().trim().to_string();
@@ -58,7 +59,7 @@ impl NewTypes {
         Ok(NewTypes(new))
     }
 
-    /// Compares the `issuers` of the logs at `place` with those in `folder`. If none are recorded, the files must have the plan's partitions.
+    /// Compares the issuers of the logs at `place` with those in `folder`. If none are recorded, the files must have the plan's partitions.
     ///
     /// # Errors
     /// Fails if a log has elements for which this plan may issue other IDs.
@@ -67,10 +68,10 @@ impl NewTypes {
         plan: &Plan,
         place: Place,
         folder: &Path,
-        issuers: &[&'static str],
         keys: &[LogKey<'_>],
     ) -> Result<(), JournalError> {
-        for ((number, log), now) in (0..).zip(plan.logs).zip(issuers) {
+        for (number, log) in (0..).zip(plan.logs) {
+            let now = &log.issuers;
             if now.is_empty() || plan.roles_at(place).all(|(here, _)| here != log.role) {
                 continue;
             }
@@ -153,15 +154,20 @@ mod tests {
         roles: &[Role { name: "store", process: Some(0), members: 1, parts: 1, family: 0, restartable: true }],
         channels: &[],
         timers: &[],
-        logs: &[Log { name: "pairs", role: 0 }],
+        logs: &[Log::new("pairs", 0)],
     };
     const ME: Place = Place { process: 0, member: 0, part: 0 };
+
+    /// Returns [`PLAN`] with this type and these issuers for its log.
+    fn plan(element_type: &'static str, issuers: &'static str) -> Plan {
+        Plan { logs: vec![Log { element_type, issuers, ..PLAN.logs[0] }].leak(), ..PLAN }
+    }
 
     #[test]
     fn a_lost_log_is_refused_until_its_type_is_removed() {
         let folder = tempfile::tempdir().expect("a temporary directory");
         let start = || {
-            let new = NewTypes::find(&PLAN, ME, folder.path(), &["u8"])?;
+            let new = NewTypes::find(&plan("u8", ""), ME, folder.path())?;
             Journal::open(&PLAN, ME, Some(folder.path()), false, &[]).and_then(|_| new.write())
         };
         start().and_then(|()| start()).expect("it has its log");
@@ -177,7 +183,7 @@ mod tests {
         let folder = tempfile::tempdir().expect("a temporary directory");
         let starts = |issuers: &'static str, keys: &[LogKey<'_>]| {
             let mut new = NewTypes::default();
-            new.check_issuers(&PLAN, ME, folder.path(), &[issuers], keys).and_then(|()| new.write()).is_ok()
+            new.check_issuers(&plan("", issuers), ME, folder.path(), keys).and_then(|()| new.write()).is_ok()
         };
         assert!(starts("4", &[]) && starts("1", &[]), "an empty log fits any plan");
         let (mut journal, _) = Journal::open(&PLAN, ME, Some(folder.path()), false, &[]).expect("it is free");
@@ -196,7 +202,7 @@ mod tests {
         let temporary = tempfile::tempdir().expect("a temporary directory");
         let folder = temporary.path().join("data");
         let start = |element: &'static str| {
-            let types = NewTypes::find(&PLAN, ME, &folder, &[element]).map_err(|error| error.to_string())?;
+            let types = NewTypes::find(&plan(element, ""), ME, &folder).map_err(|error| error.to_string())?;
             let (journal, recovered) = Journal::open(&PLAN, ME, Some(&folder), false, &[]).expect("it is free");
             types.write().expect("it can be written");
             Ok::<_, String>((journal, recovered))

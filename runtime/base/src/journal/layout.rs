@@ -92,7 +92,7 @@ pub(crate) fn is_work_directory(path: &Path) -> bool {
 fn has_magic(path: &Path) -> bool {
     let mut start = Vec::new();
     let read = disk::File::open(path).and_then(|file| (&file).take(super::MAGIC.len() as u64).read_to_end(&mut start));
-    read.is_err() || start == super::MAGIC || start == super::first_form::MAGIC
+    read.is_err() || start == super::MAGIC || start == super::old_data::MAGIC
 }
 
 /// Parses `KEY-PART-of-PARTS`, and returns the layout and the part.

@@ -14,7 +14,7 @@ static PLAN: Plan = Plan {
     roles: &[role("p")],
     channels: &[],
     timers: &[],
-    logs: &[Log { name: "a", role: 0 }, Log { name: "elsewhere", role: 1 }],
+    logs: &[Log::new("a", 0), Log::new("elsewhere", 1)],
 };
 static OTHER: Plan = Plan { hash: 2, ..PLAN };
 const PLACE: Place = Place { process: 0, member: 0, part: 0 };
@@ -86,7 +86,7 @@ fn a_torn_end_is_cut_off_wherever_it_is_torn() {
 /// A log as it was written before there were blocks.
 fn in_first_form(values: &[u64]) -> Vec<u8> {
     let mut bytes = [&b"sukilog1"[..], &1_u64.to_le_bytes()].concat();
-    values.iter().for_each(|value| first_form::append(&mut bytes, &value.to_le_bytes()));
+    values.iter().for_each(|value| old_data::append(&mut bytes, &value.to_le_bytes()));
     bytes
 }
 
@@ -145,7 +145,7 @@ fn a_damaged_last_record_is_an_error() {
 fn a_damaged_version_is_an_error() {
     let (_temporary, folder) = &written(&[1]);
     write(folder, &[2]);
-    let bytes = [&first_form::MAGIC, &std::fs::read(file(folder)).expect("it is there")[MAGIC.len()..]].concat();
+    let bytes = [&old_data::MAGIC, &std::fs::read(file(folder)).expect("it is there")[MAGIC.len()..]].concat();
     std::fs::write(file(folder), &bytes).expect("it can be written");
     assert!(matches!(open(folder, &PLAN), Err(JournalError::Damaged { .. })));
     assert_eq!(std::fs::read(file(folder)).expect("it is there"), bytes, "it is unchanged");

@@ -1,11 +1,11 @@
 //! The head of a snapshot or log file: its process, its plan, and the code that wrote it.
 //!
-//! In a log file, the head is `MARKER` followed by MessagePack, which does not depend on the codec. The first format has no
-//! marker and no [`Writer`], and is encoded with the codec.
+//! In a log file, the head is `MARKER` followed by MessagePack, which does not depend on the codec.
+
+mod old_data;
 
 use super::writer::Writer;
 use crate::ids::random_id;
-use crate::wire::{Codec, Wire};
 use crate::{Place, Plan, Recovered, msgpack, route};
 use serde::{Deserialize, Serialize};
 use twox_hash::XxHash3_64;
@@ -28,15 +28,6 @@ pub struct Head {
     pub recovered: Vec<u64>,
     /// The code that began the file; none in the first format.
     pub writer: Option<Writer>,
-}
-
-/// The fields of a head in the first format.
-pub type FirstHead = (String, u64, u64, u64, Vec<u64>);
-
-impl From<FirstHead> for Head {
-    fn from((process, plan, shape, incarnation, recovered): FirstHead) -> Head {
-        Head { process, plan, shape, incarnation, recovered, writer: None }
-    }
 }
 
 impl Head {
@@ -79,8 +70,8 @@ impl Head {
                 "a later version of suki-opt wrote it. Use that version, or restore a backup of the folder".into()
             );
         }
-        let first = Wire::decode::<FirstHead>(block).map(Head::from);
-        first.map_err(|_| "its header cannot be decoded. Build the program with the codec that wrote it".into())
+        old_data::decode(block)
+            .ok_or_else(|| "its header cannot be decoded. Build the program with the codec that wrote it".into())
     }
 
     /// The name of the process.
@@ -110,7 +101,7 @@ impl Head {
 
     /// Whether the numbers of processes, channels, timers and logs in the file mean the same in `plan`.
     pub fn has_shape_of(&self, plan: &Plan) -> bool {
-        self.shape == if self.writer.is_some() { shape(plan) } else { first_shape(plan) }
+        self.shape == if self.writer.is_some() { shape(plan) } else { old_data::shape(plan) }
     }
 
     /// Whether `plan` is partitioned, and this build assigns keys to other partitions than the writer did.
@@ -162,24 +153,4 @@ fn shape(plan: &Plan) -> u64 {
     plan.timers.iter().for_each(|it| add(b't', it.name, &[it.role.into()]));
     plan.logs.iter().for_each(|it| add(b'l', it.name, &[it.role.into()]));
     XxHash3_64::oneshot(&bytes)
-}
-
-/// Computes the shape of the first format, which hashed the text that is spelled out here.
-fn first_shape(plan: &Plan) -> u64 {
-    fn list<T>(items: &[T], text: impl Fn(&T) -> String) -> String {
-        format!("[{}]", items.iter().map(text).collect::<Vec<_>>().join(", "))
-    }
-    let lists = [
-        list(plan.processes, |it| {
-            format!("Process {{ name: {:?}, members: {}, parts: {} }}", it.name, it.members, it.parts)
-        }),
-        list(plan.roles, |it| {
-            let process = it.process.map_or_else(|| "None".into(), |process| format!("Some({process})"));
-            format!("({:?}, {process}, {}, {})", it.name, it.members, it.parts)
-        }),
-        list(plan.channels, |it| format!("({:?}, {}, {})", it.name, it.from, it.to)),
-        list(plan.timers, |it| format!("({:?}, {})", it.name, it.role)),
-        list(plan.logs, |it| format!("Log {{ name: {:?}, role: {} }}", it.name, it.role)),
-    ];
-    XxHash3_64::oneshot(format!("({})", lists.join(", ")).as_bytes())
 }

@@ -91,18 +91,6 @@ impl SectionHeader {
         SectionHeader { name: name.into(), ..SectionHeader::default() }
     }
 
-    /// Checks whether this is state that `std::replicated` no longer has, so that a migration may discard it. `saved` are the sections
-    /// of the same member.
-    ///
-    /// It concerns only the ballot that was current when the service stopped, and a new one begins after the migration.
-    pub fn is_obsolete<'a>(&self, mut saved: impl Iterator<Item = &'a SectionHeader>) -> bool {
-        let is = |header: &SectionHeader, (name, entry): (&str, &str)| {
-            header.location == self.location && header.name.contains(name) && header.entry.contains(entry)
-        };
-        [("known", "Option<Slots"), ("fresh", "Slots"), ("chosen_scan", "Tally")].into_iter().any(|it| is(self, it))
-            && saved.any(|header| is(header, ("shifts", "Reign")))
-    }
-
     /// Whether it belongs to an operator.
     pub fn is_stream(&self) -> bool {
         !self.op.is_empty()

@@ -1,9 +1,8 @@
 //! The handshake at the start of a connection.
 //!
-//! The connecting side sends a [`Hello`], the other answers with a [`Welcome`]. Both have a fixed length, so that other
+//! The connecting side sends a [`Hello`], the other sends an [`Answer`] or a [`Refusal`]. Both have a fixed length, so that other
 //! protocols are detected after a few bytes. Integers are little-endian.
 
-use super::greeting::Greeting;
 use crate::{ClientId, Place};
 
 /// "suki" on the wire.
@@ -12,15 +11,18 @@ pub const MAGIC: [u8; 4] = *b"suki";
 pub const VERSION: u16 = 1;
 /// Length of a [`Hello`].
 pub const HELLO_BYTES: usize = 60;
-/// Length of a [`Welcome`].
+/// Length of an [`Answer`].
 pub const WELCOME_BYTES: usize = 24;
 
-/// The position of the kind in a hello.
-const KIND_AT: usize = 6;
-/// The kind of a peer's hello that a greeting follows. Earlier releases refuse it.
-const GREETED: u8 = 4;
-/// The kind of any other peer's hello.
+// The kinds of a hello. 0 were peers that counted control frames too.
+const CLIENT: u8 = 1;
 const PEER: u8 = 2;
+const SESSION: u8 = 3;
+const PEER_WITH_GREETING: u8 = 4;
+
+/// The role with which a question is encoded as a client. No plan has it, and the client's number is the position in [`QUESTIONS`].
+const QUESTION_ROLE: u16 = u16::MAX;
+const QUESTIONS: [Question; 3] = [Question::Probe, Question::Status, Question::Lookup];
 
 /// The message of the connecting side.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,6 +48,8 @@ pub enum From {
         met: u64,
         /// Bytes of the session that it has received; the other side continues after them.
         received: u64,
+        /// Whether a [`Greeting`](super::greeting::Greeting) follows, because one of the two belongs to a `#[rejoin]` member.
+        has_greeting: bool,
     },
     /// An external client. Messages to clients are not retransmitted.
     Client {
@@ -67,49 +71,75 @@ pub enum From {
         /// Bytes of the session that the process has acknowledged.
         acknowledged: u64,
     },
+    /// A caller that only asks a question, and sends no elements.
+    Asker(Question),
 }
 
-impl From {
+/// The question of a [`From::Asker`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Question {
     /// A check for a duplicate process. The process refuses it as a stranger if plan and place are its own.
-    pub const PROBE: From = From::reserved(0);
-    /// A request for the status of the process.
-    pub const STATUS: From = From::reserved(1);
+    Probe,
+    /// A request for the [`Status`](crate::status::Status) of the process.
+    Status,
     /// Another program's lookup of ports.
-    pub const LOOKUP: From = From::reserved(2);
+    Lookup,
+}
 
-    /// Returns a client of a role that no plan has.
-    const fn reserved(number: u64) -> From {
-        From::Client { role: u16::MAX, client: ClientId::new(number) }
+/// The answer to an accepted [`Hello`], whose sender decides the type. Each has two words on the wire.
+pub trait Answer {
+    /// Encodes the answer.
+    fn to_words(self) -> [u64; 2];
+    /// Decodes the answer.
+    fn from_words(words: [u64; 2]) -> Self;
+}
+
+/// An answer that only accepts the hello.
+impl Answer for () {
+    fn to_words(self) -> [u64; 2] {
+        [0, 0]
     }
 
-    /// The number on the wire. 0 were peers that counted control frames too.
-    fn kind(&self) -> u8 {
-        match self {
-            From::Client { .. } => 1,
-            From::Peer { .. } => PEER,
-            From::Session { .. } => 3,
-        }
+    fn from_words(_: [u64; 2]) {}
+}
+
+/// The answer to a process of the program.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct PeerWelcome {
+    /// The incarnation of the answering side.
+    pub incarnation: u64,
+    /// Bytes of the session that it has received.
+    pub received: u64,
+}
+
+impl Answer for PeerWelcome {
+    fn to_words(self) -> [u64; 2] {
+        [self.incarnation, self.received]
+    }
+
+    fn from_words([incarnation, received]: [u64; 2]) -> Self {
+        Self { incarnation, received }
     }
 }
 
-/// The answer to a [`Hello`].
+/// The answer to a client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Welcome {
-    /// The incarnation of the answering side. For a client: the terms of the connection.
-    pub incarnation: u64,
-    /// Bytes of the session that it has received. For a client without a session: 1 if clients of another identity have
+    /// The terms of the connection, if the process announces them.
+    pub terms: Option<Terms>,
+    /// Bytes of the session that the process has received. For a client without a session: 1 if clients of another identity have
     /// connected, else 0.
     pub received: u64,
 }
 
-/// The terms that a process announces to a client, in the place of its incarnation. Clients of earlier releases ignore that field.
+/// The terms that a process announces to a client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Terms {
     /// The size limit of requests and replies: a whole number of MiB.
     pub message_bytes: usize,
     /// The number of sessions that the process had ended by force when this one began.
     pub generation: u32,
-    /// Whether the process answers [`CONFIRM`](super::frame::CONFIRM). Earlier releases would close the connection.
+    /// Whether the process answers [`CONFIRM`](super::frame::CONFIRM). Any other would close the connection.
     pub confirms: bool,
 }
 
@@ -119,19 +149,26 @@ impl Terms {
     /// The bit above the generation.
     const CONFIRMS: u32 = 1 << 31;
 
-    /// Packs the terms into one word.
-    pub fn encode(self) -> u64 {
+    fn encode(self) -> u64 {
         let low = self.generation & !Self::CONFIRMS | if self.confirms { Self::CONFIRMS } else { 0 };
         Self::MARKER << 40 | u64::from((self.message_bytes >> 20) as u8) << 32 | u64::from(low)
     }
 
-    /// Reads the terms in a welcome. Processes of earlier releases announce none.
-    pub fn of(welcome: Welcome) -> Option<Terms> {
-        let bits = welcome.incarnation;
+    fn decode(bits: u64) -> Option<Terms> {
         let message_bytes = usize::from((bits >> 32) as u8) << 20;
         let generation = bits as u32 & !Self::CONFIRMS;
         let confirms = bits as u32 & Self::CONFIRMS != 0;
         (bits >> 40 == Self::MARKER).then_some(Terms { message_bytes, generation, confirms })
+    }
+}
+
+impl Answer for Welcome {
+    fn to_words(self) -> [u64; 2] {
+        [self.terms.map_or(0, Terms::encode), self.received]
+    }
+
+    fn from_words([terms, received]: [u64; 2]) -> Self {
+        Self { terms: Terms::decode(terms), received }
     }
 }
 
@@ -224,15 +261,25 @@ impl Hello {
     /// Its bytes.
     pub fn encode(&self) -> [u8; HELLO_BYTES] {
         let mut out = Writer::new();
+        let kind = match self.from {
+            From::Peer { has_greeting: false, .. } => PEER,
+            From::Peer { has_greeting: true, .. } => PEER_WITH_GREETING,
+            From::Client { .. } | From::Asker(_) => CLIENT,
+            From::Session { .. } => SESSION,
+        };
         out.put(&MAGIC).put(&VERSION.to_le_bytes());
-        out.put(&[self.from.kind(), 0]).put(&self.plan.to_le_bytes()).place(self.to);
+        out.put(&[kind, 0]).put(&self.plan.to_le_bytes()).place(self.to);
         match self.from {
-            From::Peer { place, incarnation, met, received } => {
+            From::Peer { place, incarnation, met, received, .. } => {
                 out.place(place);
                 out.put(&incarnation.to_le_bytes()).put(&met.to_le_bytes()).put(&received.to_le_bytes());
             }
             From::Client { role, client } => {
                 out.put(&role.to_le_bytes()).put(&client.number().to_le_bytes());
+            }
+            From::Asker(question) => {
+                let number = QUESTIONS.iter().position(|it| *it == question).expect("all questions are listed") as u64;
+                out.put(&QUESTION_ROLE.to_le_bytes()).put(&number.to_le_bytes());
             }
             From::Session { role, client, incarnation, received, acknowledged } => {
                 out.put(&role.to_le_bytes()).put(&client.number().to_le_bytes());
@@ -240,25 +287,6 @@ impl Hello {
             }
         }
         out.bytes
-    }
-
-    /// Encodes the hello of a peer, and the greeting that follows it if one of the two belongs to a `#[rejoin]` member.
-    pub fn encode_with(&self, greeting: Option<Greeting>) -> Vec<u8> {
-        let mut bytes = self.encode().to_vec();
-        if let Some(greeting) = greeting {
-            bytes[KIND_AT] = GREETED;
-            bytes.extend(greeting.encode());
-        }
-        bytes
-    }
-
-    /// Decodes a hello of any kind, and returns whether a greeting follows it.
-    pub fn decode_any(mut bytes: [u8; HELLO_BYTES]) -> Result<(Hello, bool), Refusal> {
-        let is_greeted = bytes[KIND_AT] == GREETED;
-        if is_greeted {
-            bytes[KIND_AT] = PEER;
-        }
-        Ok((Hello::decode(&bytes)?, is_greeted))
     }
 
     /// Decodes a handshake.
@@ -273,17 +301,22 @@ impl Hello {
         let to = input.place();
         let from = match (kind, zero) {
             (0, 0) => return Err(Refusal::Version),
-            (PEER, 0) => From::Peer {
+            (PEER | PEER_WITH_GREETING, 0) => From::Peer {
                 place: input.place(),
                 incarnation: u64::from_le_bytes(input.take()),
                 met: u64::from_le_bytes(input.take()),
                 received: u64::from_le_bytes(input.take()),
+                has_greeting: kind == PEER_WITH_GREETING,
             },
-            (1, 0) => From::Client {
-                role: u16::from_le_bytes(input.take()),
-                client: ClientId::new(u64::from_le_bytes(input.take())),
-            },
-            (3, 0) => From::Session {
+            (CLIENT, 0) => {
+                let role = u16::from_le_bytes(input.take());
+                let number = u64::from_le_bytes(input.take());
+                match usize::try_from(number).ok().and_then(|number| QUESTIONS.get(number)) {
+                    Some(question) if role == QUESTION_ROLE => From::Asker(*question),
+                    _ => From::Client { role, client: ClientId::new(number) },
+                }
+            }
+            (SESSION, 0) => From::Session {
                 role: u16::from_le_bytes(input.take()),
                 client: ClientId::new(u64::from_le_bytes(input.take())),
                 incarnation: u64::from_le_bytes(input.take()),
@@ -297,11 +330,11 @@ impl Hello {
 }
 
 /// Encodes an answer.
-pub fn encode_answer(answer: Result<Welcome, Refusal>) -> [u8; WELCOME_BYTES] {
+pub fn encode_answer(answer: Result<impl Answer, Refusal>) -> [u8; WELCOME_BYTES] {
     let mut out = Writer::<WELCOME_BYTES>::new();
-    out.put(&MAGIC).put(&VERSION.to_le_bytes()).put(&[answer.err().map_or(0, Refusal::number), 0]);
-    if let Ok(Welcome { incarnation, received }) = answer {
-        out.put(&incarnation.to_le_bytes()).put(&received.to_le_bytes());
+    out.put(&MAGIC).put(&VERSION.to_le_bytes()).put(&[answer.as_ref().err().map_or(0, |refusal| refusal.number()), 0]);
+    if let Ok([first, second]) = answer.map(Answer::to_words) {
+        out.put(&first.to_le_bytes()).put(&second.to_le_bytes());
     }
     out.bytes
 }
@@ -310,13 +343,11 @@ pub fn encode_answer(answer: Result<Welcome, Refusal>) -> [u8; WELCOME_BYTES] {
 ///
 /// # Errors
 /// The refusal of the other side, or [`Refusal::Magic`] or [`Refusal::Version`] for bytes that are no answer.
-pub fn decode_answer(bytes: &[u8; WELCOME_BYTES]) -> Result<Welcome, Refusal> {
+pub fn decode_answer<A: Answer>(bytes: &[u8; WELCOME_BYTES]) -> Result<A, Refusal> {
     let mut input = Reader { bytes };
     head(&mut input)?;
     match input.take() {
-        [0, 0] => {
-            Ok(Welcome { incarnation: u64::from_le_bytes(input.take()), received: u64::from_le_bytes(input.take()) })
-        }
+        [0, 0] => Ok(A::from_words([input.take(), input.take()].map(u64::from_le_bytes))),
         [number, 0] => Err(Refusal::ALL.get(number as usize - 1).copied().unwrap_or(Refusal::Magic)),
         _ => Err(Refusal::Magic),
     }

@@ -2,7 +2,10 @@
 
 use super::form::{self, Bytes, Itself};
 use super::frame::{self, HEADER_BYTES};
-use super::hello::{From, HELLO_BYTES, Hello, Refusal, WELCOME_BYTES, Welcome, decode_answer, encode_answer};
+use super::hello::{
+    From, HELLO_BYTES, Hello, PeerWelcome, Question, Refusal, Terms, WELCOME_BYTES, Welcome, decode_answer,
+    encode_answer,
+};
 use super::{Bincode, Codec, Postcard, WireError};
 use crate::limits::FRAME_BYTES_MAX;
 use crate::{ClientId, Place};
@@ -31,8 +34,15 @@ fn places() -> impl Strategy<Value = Place> {
 }
 
 fn hellos() -> impl Strategy<Value = Hello> {
-    let peer = (places(), any::<u64>(), any::<u64>(), any::<u64>())
-        .prop_map(|(place, incarnation, met, received)| From::Peer { place, incarnation, met, received });
+    let peer = (places(), any::<u64>(), any::<u64>(), any::<u64>(), any::<bool>()).prop_map(
+        |(place, incarnation, met, received, has_greeting)| From::Peer {
+            place,
+            incarnation,
+            met,
+            received,
+            has_greeting,
+        },
+    );
     let client =
         (any::<u16>(), any::<u64>()).prop_map(|(role, number)| From::Client { role, client: ClientId::new(number) });
     let session = (any::<u16>(), any::<u64>(), any::<[u64; 3]>()).prop_map(|(role, number, numbers)| {
@@ -159,7 +169,7 @@ proptest! {
 
     #[test]
     fn answers_are_read_as_written(incarnation in any::<u64>(), received in any::<u64>()) {
-        let welcome = Welcome { incarnation, received };
+        let welcome = PeerWelcome { incarnation, received };
         prop_assert_eq!(decode_answer(&encode_answer(Ok(welcome))), Ok(welcome));
     }
 
@@ -176,14 +186,32 @@ proptest! {
         let mut bytes = [0; HELLO_BYTES];
         bytes[..32].copy_from_slice(&hello);
         let _ = Hello::decode(&bytes);
-        let _ = decode_answer(&answer);
+        let _ = decode_answer::<Welcome>(&answer);
     }
+}
+
+#[test]
+fn a_question_has_the_bytes_of_a_client_of_the_last_role() {
+    let hello = |from| Hello { plan: 7, to: Place { process: 1, member: 2, part: 3 }, from };
+    for (number, question) in (0..).zip([Question::Probe, Question::Status, Question::Lookup]) {
+        let bytes = hello(From::Client { role: u16::MAX, client: ClientId::new(number) }).encode();
+        assert_eq!(hello(From::Asker(question)).encode(), bytes);
+        assert_eq!(Hello::decode(&bytes), Ok(hello(From::Asker(question))));
+    }
+}
+
+#[test]
+fn terms_have_the_place_of_an_incarnation() {
+    let welcome = Welcome { terms: Some(Terms { message_bytes: 2 << 20, generation: 5, confirms: true }), received: 9 };
+    let bytes = encode_answer(Ok(PeerWelcome { incarnation: 0x5354_0102_8000_0005, received: 9 }));
+    assert_eq!(encode_answer(Ok(welcome)), bytes);
+    assert_eq!(decode_answer(&bytes), Ok(welcome));
 }
 
 #[test]
 fn every_refusal_comes_back() {
     for refusal in Refusal::ALL {
-        assert_eq!(decode_answer(&encode_answer(Err(refusal))), Err(refusal));
+        assert_eq!(decode_answer::<()>(&encode_answer(Err::<(), _>(refusal))), Err(refusal));
     }
 }
 

@@ -2,7 +2,7 @@
 
 use crate::handshake::{Access, greet};
 use crate::status::Status;
-use crate::wire::hello::From;
+use crate::wire::hello::{From, Question};
 use crate::{Place, Plan};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -36,10 +36,12 @@ pub(super) async fn survey(plan: &'static Plan, access: &Arc<Access>) -> Vec<Mem
     for place in plan.places().filter(|place| access.may_know(plan, *place)) {
         let access = Arc::clone(access);
         asked.spawn(async move {
-            let greeted = tokio::time::timeout(ANSWER_MAX, greet(plan, &access, place, From::STATUS)).await;
+            let greeted =
+                tokio::time::timeout(ANSWER_MAX, greet::<Status>(plan, &access, place, From::Asker(Question::Status)))
+                    .await;
             // A process of another release or plan refuses the question, which shows that it runs.
             let answer = greeted.ok().and_then(Result::ok).map(|(.., answer)| answer);
-            (plan.home(place), answer.map(|answer| answer.map(Status::decode).unwrap_or_default()))
+            (plan.home(place), answer.map(Result::unwrap_or_default))
         });
     }
     let mut members = BTreeMap::<Place, Option<Status>>::new();

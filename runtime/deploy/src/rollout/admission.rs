@@ -1,14 +1,11 @@
 //! The objects that the Job of a base writes or deletes itself, so that a refused version cannot change them.
 
-use super::{Rollout, Target, takes_part};
+use super::{Rollout, Target};
 use crate::base::draft::{self, is_deferred, is_draft};
-use crate::members::slots;
 use crate::objects::{self, as_applied, differs, find, version};
-use crate::record::Record;
 use crate::{Error, KINDS, Result, addons, name_of};
 use serde_json::Value;
 use std::time::Duration;
-use suki_codegen::deploy::Deployment;
 
 const BUDGETS: &str = "poddisruptionbudgets";
 /// The time without a new draft after which the missing ones count as deleted by an overlay.
@@ -17,9 +14,9 @@ const DRAFT_WAIT: Duration = Duration::from_secs(5);
 /// The objects of which a base contains only drafts.
 pub(super) struct Deferred {
     /// The objects that the drafts of this version describe.
-    wanted: Vec<Value>,
+    pub(super) wanted: Vec<Value>,
     /// The real objects in the cluster.
-    present: Vec<Value>,
+    pub(super) present: Vec<Value>,
 }
 
 impl Deferred {
@@ -76,18 +73,5 @@ impl Rollout<'_> {
             return Err(Error::Concurrent(self.deployment.name.clone()));
         }
         Ok(foreign.iter().filter(|it| selected(it) && find(&target.objects, it).is_none()).map(objects::id).collect())
-    }
-
-    /// Recreates the budgets of the `running` version if it has none. A base of release 0.1.5 contains them, so they may have been pruned.
-    pub(super) fn restore_budgets(&self, running: &Record, deferred: &Deferred) -> Result<()> {
-        if !deferred.present.iter().any(|object| object["kind"] == "PodDisruptionBudget") {
-            let slots = slots(&running.members, &running.clusters(), takes_part);
-            let mut budgets = Deployment { slots, ..self.deployment.clone() }.budgets(&running.manifest);
-            let drafted = self.deployment.budgets(self.new);
-            let is_deleted = |it: &Value| find(&drafted, it).is_some() && find(&deferred.wanted, it).is_none();
-            budgets.retain(|budget| !is_deleted(budget));
-            self.kubectl.apply(&budgets)?;
-        }
-        Ok(())
     }
 }

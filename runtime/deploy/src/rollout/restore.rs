@@ -3,7 +3,7 @@
 //! Everything here is decided from the cluster, never from memory: a write that has reported an error may have succeeded, and the
 //! rollout may be that of a command that was killed. Every step can be repeated.
 
-use super::{COMMITTING, Rollout};
+use super::Rollout;
 use crate::objects::{self, is_paused, is_set, previous};
 use crate::record::{Phase, Record, Upgrade};
 use crate::wait::Restarts;
@@ -16,12 +16,7 @@ impl Rollout<'_> {
     ///
     /// An interrupted rolling upgrade is left as it is, because the service is running and [`Rollout::apply`] continues from there.
     pub fn recover(&mut self) -> Result<()> {
-        if self.configmap()?.is_some_and(|configmap| configmap["metadata"]["annotations"][COMMITTING].is_string()) {
-            // The release that began this commit could not revert it. It is for the new plan, and all pods are paused.
-            self.volumes().commit(&self.available(self.new))?;
-            self.target(&[]).record.write(self.kubectl, None)?;
-            self.kubectl.annotate(&self.deployment.name, COMMITTING, None)?;
-        }
+        self.finish_commit()?;
         let Some(Upgrade { phase, .. }) = self.record()?.and_then(|record| record.upgrade) else { return Ok(()) };
         if matches!(phase, Phase::Rolling | Phase::Restoring) {
             return Ok(());

@@ -28,7 +28,7 @@ impl Process {
         let node = Counter::new(version, &version.plan.name(me));
         let mut net = Net::new(&version.plan, me, 1, Flush::Turn, Journal::noted());
         net.cx.log = Logger::silent();
-        net.make_durable(node.hops());
+        net.make_durable();
         Process { version, node, net }
     }
 

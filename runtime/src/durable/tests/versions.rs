@@ -3,7 +3,7 @@
 use super::*;
 use crate::block_file::{self, BLOCK_HEADER_BYTES, BlockFile};
 use crate::control::{Inspection, Origin};
-use crate::op::earlier::{SEMANTICS, Semantics};
+use crate::op::old_data::{SEMANTICS, Semantics};
 use crate::turn_log::writer::Writer;
 use crate::turn_log::{Head, MAGIC};
 use crate::wire::{Codec, Wire};

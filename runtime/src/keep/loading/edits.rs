@@ -1,9 +1,9 @@
 //! Applies an edit of the program to the states that a process loads.
 
 use super::{Loading, is_of, old_titles};
-use crate::keep::handlers::PartKey;
 use crate::keep::identity::{self, State};
-use crate::keep::inexact::{Stored, with_omitted};
+use crate::keep::old_data::handlers::PartKey;
+use crate::keep::old_data::inexact::{Stored, with_omitted};
 use crate::keep::pairing::{Predecessor, have_one_statement, moves, needless_exchanges, pair};
 use crate::keep::validity::{SHARDS, ShardChange};
 use crate::keep::{KeepError, SectionHeader, old_data, validity};

@@ -1,6 +1,6 @@
 //! Finds what the new types of a state would lose of its stored entries.
 
-use crate::keep::handlers::{decoded, encoded};
+use crate::keep::verbatim::{decoded, encoded};
 use crate::msgpack::{self, Change, Field};
 use crate::wire::named::Verbatim;
 use serde::Serialize;

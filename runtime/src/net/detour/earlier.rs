@@ -8,7 +8,7 @@ use crate::stored::names::EarlierPlace;
 use crate::wire::envelope::Envelope;
 use crate::wire::frame::{self, Frame};
 use crate::wire::{WireError, message};
-use crate::{ClientId, Hop, Place, Plan};
+use crate::{ClientId, Place, Plan};
 use serde::{Deserialize, Serialize};
 
 /// No plan has so many locations.
@@ -42,12 +42,12 @@ pub(crate) struct Port {
 
 impl Port {
     /// Those of a plan. None if one has no signature, or an order that one session in place of several would not keep.
-    pub fn all(plan: &Plan, hops: &[Hop]) -> Option<Vec<Port>> {
+    pub fn all(plan: &Plan) -> Option<Vec<Port>> {
         let role = |index: u16| &plan.roles[index as usize];
         let all = (0..).zip(plan.channels).map(|(number, channel)| (number, role(channel.from), role(channel.to)));
         let ports =
             all.filter(|(_, from, to)| from.process.is_none() || to.process.is_none()).map(|(channel, from, _)| {
-                let hop = hops.get(channel as usize).filter(|hop| !hop.is_ordered() || from.parts == 1)?;
+                let hop = plan.channels[usize::from(channel)].hop.filter(|hop| !hop.is_ordered() || from.parts == 1)?;
                 Some(Port { channel, signature: hop.signature()?, sender: from.process })
             });
         ports.collect()

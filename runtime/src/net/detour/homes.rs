@@ -1,7 +1,7 @@
 //! The routes of a detour: from a helper to its home, from there to the home of the receiver, and on to one of its helpers.
 
 use crate::net::{Context, Detour, Peer, Peers};
-use crate::{Channel, Hop, Instance, Place, Plan};
+use crate::{Channel, Instance, Place, Plan};
 use rustc_hash::FxHashMap;
 use std::ops::Range;
 use twox_hash::XxHash3_64;
@@ -9,8 +9,8 @@ use twox_hash::XxHash3_64;
 /// What a process knows of homes. Processes are named by their positions among the peers.
 #[derive(Debug, Default)]
 pub(crate) struct Homes {
-    /// By channel; empty where there are no detours.
-    hops: &'static [Hop],
+    /// The channels of the plan; empty where there are no detours.
+    hops: &'static [Channel],
     /// By signature.
     channels: FxHashMap<u64, u16>,
     /// By process of the plan: its home.
@@ -68,7 +68,7 @@ impl Homes {
 
     /// What other plans know a channel by.
     pub fn signature(&self, channel: u16) -> Option<u64> {
-        self.hops.get(channel as usize)?.signature()
+        self.hops.get(channel as usize)?.hop?.signature()
     }
 
     /// The channel of this plan that has a signature.
@@ -89,9 +89,11 @@ fn agreement(plan: &Plan, a: Place, b: Place) -> Option<u64> {
 
 impl Detour {
     /// Lets a durable process take detours, if its program knows its hops.
-    pub fn find_homes(&mut self, cx: &Context, peers: &mut Peers, hops: &'static [Hop]) {
-        let (plan, own) = (cx.plan, peers.own());
-        if hops.len() != plan.channels.len() || hops.is_empty() || own >= peers.len() {
+    pub fn find_homes(&mut self, cx: &Context, peers: &mut Peers) {
+        let plan = cx.plan;
+        let own = peers.own();
+        let hops = plan.channels;
+        if hops.iter().any(|channel| channel.hop.is_none()) || hops.is_empty() || own >= peers.len() {
             return;
         }
         let home = |(index, peer): (usize, &Peer)| {
@@ -99,7 +101,8 @@ impl Detour {
             home.and_then(|(role, _)| peers.index(Instance::new(role, peer.place.member, 0))).unwrap_or(index)
         };
         let of: Vec<usize> = peers.iter().enumerate().map(home).collect();
-        let channels = (0..).zip(hops).filter_map(|(channel, hop)| Some((hop.signature()?, channel))).collect();
+        let channels =
+            (0..).zip(hops).filter_map(|(number, channel)| Some((channel.hop?.signature()?, number))).collect();
         let mut links = FxHashMap::default();
         for other in (0..of.len()).filter(|other| of[own] == own && *other != own && of[*other] == *other) {
             let place = peers[other].place;

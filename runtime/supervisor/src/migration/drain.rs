@@ -1,7 +1,8 @@
 //! Draining of stored state: only the executable that wrote a log can replay it, so the old processes run once more.
 
+mod old_data;
+
 use super::{Migration, MigrationReport, cores, files, kind, lock};
-use crate::admin::{Statuses, is_quiescent};
 use crate::child::{self, ChildProcess, stop_all};
 use crate::members::folders;
 use crate::restart::has_crashed;
@@ -19,9 +20,6 @@ const FIRST_RUN: Duration = Duration::from_millis(200);
 /// The time that processes get to replay their logs and connect.
 const REPLAY_TIMEOUT: Duration = Duration::from_secs(600);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
-
-/// The time that an isolated fault domain gets to become quiescent.
-const ISOLATION_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The cause and the remedy if a process has stopped without a snapshot.
 const NO_SNAPSHOT: &str = "writes no snapshot when it stops; the event `log_only_grows` or `no_snapshot` in its log names the \
@@ -131,34 +129,6 @@ impl Migration<'_> {
             }
         }
         waited.and_then(|()| self.stop(running)).map(|()| None)
-    }
-
-    /// Isolates one fault domain after another, and waits each time until its processes have handled all of their messages.
-    ///
-    /// This also stops the timers of executables that ignore [`TIMERS_STOPPED`]. Stopping the processes would not suffice: each one
-    /// exits after a short silence, while a message may still be on its way through the others.
-    fn isolate_domains(&self, running: &mut [Running]) -> Result<()> {
-        for at in 0..running.len() {
-            // A process that reports peers in its fault domain has installed its signal handler.
-            let status = admin::stage(&running[at].1).filter(|it| !it.is_isolated && !it.domain.is_empty());
-            let Some(status) = status else { continue };
-            let first = running[at].0.name.clone();
-            let is_member = |(child, _): &&mut Running| child.name == first || status.domain.contains_key(&child.name);
-            let mut domain = Vec::from_iter(running.iter_mut().filter(is_member));
-            domain.iter_mut().for_each(|(child, _)| child.isolate());
-            let (began, mut before) = (Instant::now(), Statuses::new());
-            while began.elapsed() < ISOLATION_TIMEOUT {
-                self.context.stop.check()?;
-                let now = Statuses::from_iter(domain.iter().map(|it| (it.0.name.clone(), admin::stage(&it.1))));
-                // Processes are polled in sequence, so only an identical second round shows that nothing was sent in between.
-                if now.values().any(Option::is_none) || (now == before && is_quiescent(&now)) {
-                    break;
-                }
-                before = now;
-                std::thread::sleep(POLL_INTERVAL);
-            }
-        }
-        Ok(())
     }
 
     /// Makes each process replay its log and write a snapshot without its peers, so their logs need not be consistent.

@@ -1,13 +1,11 @@
 //! The descriptors and fingerprints that identify state and channels to other versions and plans of the program.
 
 use crate::native::make::Make;
-use crate::native::serde_path::SerdePath;
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::{Mutex, OnceLock, PoisonError};
-use suki_ir::handler_part::HandlerPart;
 use suki_ir::{OperatorId, hash_text};
-use suki_physical::{Log, PhysicalPlan, State, StateLayout, WAITING, fingerprint};
+use suki_physical::{PhysicalPlan, State, StateLayout, WAITING, fingerprint};
 use suki_runtime::keep::Stream;
 
 /// The marker that distinguishes the fingerprints of a plan whose keys have other paths in serde than in Rust.
@@ -34,10 +32,6 @@ pub(in crate::native) struct Descriptors {
     layout: StateLayout,
     state_lists: OnceLock<Vec<String>>,
     pub fingerprints: &'static fingerprint::Native,
-    /// By log: the type of its elements; empty if it is never recovered.
-    pub log_types: &'static [&'static str],
-    /// See [`PhysicalPlan::log_issuers`].
-    pub log_issuers: &'static [&'static str],
     streams: Mutex<BTreeMap<(OperatorId, &'static str, &'static str), &'static Stream>>,
 }
 
@@ -46,14 +40,11 @@ impl Descriptors {
         let mut fingerprints = fingerprint::Native::of(plan);
         fingerprints.channels.iter_mut().for_each(|hash| *hash = marker.apply(*hash));
         let fingerprints: &'static _ = Box::leak(Box::new(fingerprints));
-        let log_type = |log: &Log| log.readers.first().map_or("", |id| fingerprints.elements[id].as_str());
         Descriptors {
             names: suki_ir::state::names(&plan.program, &[], suki_calls::identifier),
             layout: StateLayout::of(plan),
             state_lists: OnceLock::new(),
             fingerprints,
-            log_types: Box::leak(plan.topology.logs.iter().map(log_type).collect()),
-            log_issuers: Box::leak(plan.log_issuers().into_iter().map(|text| &*text.leak()).collect()),
             streams: Mutex::default(),
         }
     }
@@ -74,7 +65,6 @@ impl Descriptors {
         let mut known = self.streams.lock().unwrap_or_else(PoisonError::into_inner);
         known.entry((id, section, entry)).or_insert_with(|| {
             let State { op, location, meaning, key, copied } = self.layout.state(plan, id, section);
-            let key = HandlerPart::of(plan.op(id)).map_or(key, |part| share_in_serde(part, entry));
             let place = make
                 .and_then(|make| make.at)
                 .map(|at| format!("{}:{}", Path::new(at.file()).file_name().unwrap_or_default().display(), at.line()));
@@ -94,16 +84,6 @@ impl Descriptors {
     }
 }
 
-/// Describes the share that a part of a split handler has of its `state`, with the names that snapshots give the fields.
-fn share_in_serde(mut part: HandlerPart, state: &'static str) -> String {
-    for path in [&mut part.tables, &mut part.values, &mut part.unused].into_iter().flatten() {
-        if let Ok(translated) = SerdePath::of(state, &Vec::from_iter(path.split('.').map(String::from))) {
-            *path = translated.names.join(".");
-        }
-    }
-    part.share()
-}
-
 /// Removes the module paths from the name of a type.
 fn without_modules(name: &str) -> String {
     let mut pieces: Vec<&str> = name.split("::").collect();
@@ -115,25 +95,6 @@ fn without_modules(name: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[crate::data]
-    #[serde(rename_all = "camelCase")]
-    struct Shop {
-        hit_counts: BTreeMap<u64, u64>,
-        #[serde(rename = "total")]
-        puts: u64,
-    }
-
-    #[test]
-    fn a_part_of_a_handler_lists_its_fields_as_snapshots_name_them() {
-        let mark = "version 1; handler shop; role back; tables hit_counts; unused puts; rule split-handler; moved E::Hit; \
-                    operator 1; closures 1; meaning 1";
-        let text = format!("process p; let x = p.interval(1s).scan(#[part({mark:?})] || 0, |_, x, out| out.push(x));");
-        let part =
-            suki_ir::parse(&text).0.operators.iter().find_map(|it| HandlerPart::of(&it.op)).expect("it has a mark");
-        let share = share_in_serde(part, std::any::type_name::<Shop>());
-        assert_eq!(share, "version 1; handler shop; role back; tables hitCounts; unused total");
-    }
 
     #[test]
     fn types_are_named_without_their_modules() {

@@ -62,8 +62,7 @@ fn guarded() -> Executable {
         (4, Route { key: Some("|x| x.1.item_id.clone()".into()), tables: Vec::new() }),
     ]);
     let guard = |(id, Route { key, tables })| (id, Guarded { keys: vec![key], tables });
-    let executable = planned("item_id");
-    executable.set_annex(&Annex {
+    let executable = planned("item_id").with_annex(Annex {
         guards: routes.clone().into_iter().map(guard).collect(),
         routes,
         ..Annex::default()

@@ -21,7 +21,14 @@ const WITH_STATE_LIST: [u64; 4] =
 fn stored(executable: &Executable, show: fn(Image) -> String) -> u64 {
     let image = |place| Image::of(&mut *executable.node(place, random)).expect("the process can be saved");
     let images = Vec::from_iter(executable.plan().places().map(image).map(show)).join(", ");
-    hash_text(HASH_START, &format!("{:?} {:?} [{images}]", executable.plan(), executable.forms()))
+    hash_text(HASH_START, &format!("{} {:?} [{images}]", topology(executable.plan()), executable.forms()))
+}
+
+/// Prints a plan without the descriptions of its channels and logs, which the pinned hashes do not cover.
+fn topology(plan: &suki_runtime::Plan) -> String {
+    let channels = plan.channels.iter().map(|it| format!(", form: {:?}, hop: {:?}", it.form, it.hop));
+    let logs = plan.logs.iter().map(|it| format!(", element_type: {:?}, issuers: {:?}", it.element_type, it.issuers));
+    channels.chain(logs).fold(format!("{plan:?}"), |text, described| text.replace(&described, ""))
 }
 
 /// Prints an image without its list of states: a title with its length, one block with its length and count, and an end marker.

@@ -5,7 +5,6 @@ pub mod forged;
 mod helper;
 pub mod planned;
 pub mod space;
-pub mod split;
 
 use crate::observable::Observable;
 use crate::property::input_type;
@@ -23,9 +22,6 @@ pub struct Cases {
     /// Whether the programs come from [`crate::scopes`] instead.
     #[serde(default)]
     pub epochs: bool,
-    /// Whether the programs and the mutants come from [`crate::handlers`] instead.
-    #[serde(default)]
-    pub handlers: bool,
     /// Whether all plans have combiners.
     #[serde(default)]
     pub combiners: bool,
@@ -33,7 +29,7 @@ pub struct Cases {
     pub conditions: Vec<Counterexample>,
     #[serde(default, rename = "mutant")]
     pub mutants: Vec<Mutant>,
-    /// The texts for the placeholders of the next four kinds of cases, which [`expand::variants`] reads.
+    /// The texts for the placeholders of the next three kinds of cases, which [`expand::variants`] reads.
     #[serde(default)]
     pub text: expand::Texts,
     #[serde(default)]
@@ -42,8 +38,6 @@ pub struct Cases {
     pub plan: Vec<toml::Table>,
     #[serde(default)]
     pub forged: Vec<toml::Table>,
-    #[serde(default)]
-    pub split: Vec<toml::Table>,
 }
 
 /// A program for which the rule yields a wrong plan if a named condition is disabled.

@@ -274,7 +274,8 @@ fn a_removed_unique_stays_behind_the_state_that_has_its_elements() {
         let added = format!("let new: (u64, u64) = z{state}; let once = new");
         let [source, edited] = ["let once = own", ["let once = other", &added][random.choose(2)]]
             .map(|once| program(&format!("{both} {once}.unique(); let all = own.union(other).union(once);")));
-        let plan = Some(Plans::of(&source).draw(random)?.program).filter(|it| it.docs.concat().contains("once at"))?;
+        let plan = Some(Plans::of(&source).draw(random)?.program)
+            .filter(|it| it.metadata.omitted.iter().any(|state| state.name.ends_with("once")))?;
         let edited = if random.choose(2) == 0 { Plans::of(&edited).draw(random)?.program } else { edited };
         let states = |program: &Program| processes(program, |_| "old".into());
         let [same, changed] = [&source, &edited].map(|new| migrated(states(&plan), states(new)));

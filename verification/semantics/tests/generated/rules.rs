@@ -9,7 +9,6 @@ mod checker;
 mod closures;
 mod conditions;
 mod expression;
-mod handlers;
 mod locks;
 mod observable;
 mod opaque;
@@ -30,7 +29,6 @@ use cases::expand::{Texts, folder, load, variants};
 use cases::forged::Forged;
 use cases::planned::Planned;
 use cases::space::Space;
-use cases::split::Split;
 use cases::{Cases, all_conditions, condition};
 use conditions::{check_counterexample, check_mutant};
 use libtest_mimic::{Arguments, Trial};
@@ -76,11 +74,6 @@ fn main() {
             "the_readme_lists_the_conditions_that_no_trace_refutes",
             the_readme_lists_the_conditions_that_no_trace_refutes,
         ),
-        test("handlers::results_wait_for_earlier_copies", handlers::results_must_wait_for_the_copies_before_them),
-        test(
-            "handlers::a_watermark_keeps_its_shared_stream",
-            handlers::a_watermark_must_not_lose_the_stream_that_it_shares_with_its_data,
-        ),
     ];
     for entry in std::fs::read_dir(folder()).expect("the folder exists") {
         let name = entry.expect("the folder can be listed").file_name();
@@ -119,11 +112,10 @@ fn tests_of(file: &str) -> Vec<Trial> {
     for case in std::mem::take(&mut cases.mutants) {
         tests.push(test(&name("mutant", &case.mistake), move || check_mutant(&case)));
     }
-    let kinds: [(&str, &[Table], CheckCase); 4] = [
+    let kinds: [(&str, &[Table], CheckCase); 3] = [
         ("space", &cases.space, |case, texts| check_variants(case, texts, Space::check)),
         ("plan", &cases.plan, |case, texts| check_variants(case, texts, Planned::check)),
         ("forged", &cases.forged, |case, texts| check_variants(case, texts, Forged::check)),
-        ("split", &cases.split, |case, texts| check_variants(case, texts, Split::check)),
     ];
     for (kind, all, check) in kinds {
         for case in all {
@@ -133,7 +125,7 @@ fn tests_of(file: &str) -> Vec<Trial> {
             tests.push(test(&name(kind, title), move || check(&case, &texts)));
         }
     }
-    let has_programs = cases.handlers || cases.epochs || !cases.fragments.is_empty();
+    let has_programs = cases.epochs || !cases.fragments.is_empty();
     if has_programs || !cases.conditions.is_empty() {
         let rule = rules().iter().find(|rule| rule.name == file);
         let rule = rule
@@ -163,9 +155,6 @@ fn check_variants<T: DeserializeOwned + RefUnwindSafe>(case: &Table, texts: &Tex
 
 fn check_random_programs(rule: &str, cases: &Cases) {
     cases.fragments.iter().for_each(|fragment| check_fragment(rule, fragment, cases));
-    if cases.handlers {
-        handlers::check(rule);
-    }
     if cases.epochs {
         note(format!("{} plans have the results of their programs", scopes::check_plans_with(rule)));
     }
@@ -206,8 +195,8 @@ fn plans_with(rule: &str, source: &Program, cases: &Cases, seed: u64) -> impl It
 fn every_rule_has_a_fragment_and_a_mutant() {
     for rule in rules() {
         let cases: Cases = load(rule.name);
-        assert!(cases.epochs || cases.handlers || !cases.fragments.is_empty(), "`{}` has no fragment", rule.name);
-        assert!(cases.handlers || !cases.mutants.is_empty(), "`{}` has no mutant", rule.name);
+        assert!(cases.epochs || !cases.fragments.is_empty(), "`{}` has no fragment", rule.name);
+        assert!(!cases.mutants.is_empty(), "`{}` has no mutant", rule.name);
     }
 }
 

@@ -1,5 +1,6 @@
 //! Random programs with epochs: their plans pass the checker and have the same results, and hops in a scope change no result.
 
+use crate::checker::optimize;
 use crate::closures::Evaluated;
 use crate::program::read;
 use crate::property::setting;
@@ -8,7 +9,7 @@ use suki_cost_model::{Profile, Target};
 use suki_ir::check::Vocabulary;
 use suki_ir::{Op, Program};
 use suki_meaning::{Choices, EvalContext, Recorded, Seeded, Value, evaluate};
-use suki_optimizer::{Goal, certificate_as_written, optimize};
+use suki_optimizer::{Goal, certificate_as_written};
 use suki_rewrites::analyses::epochs::Space;
 
 /// Statements in an epoch. `X` and `Y` are earlier streams, `N` is the new one, and `R` a loop. `HOP` stands for a round trip or

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use suki_runtime::keep::{KeepError, Parts};
 use suki_runtime::staged::{Action, Format, Handle, Operators, Rows, Staged, Target, Windows};
 use suki_runtime::wire::{WireError, decode};
-use suki_runtime::{Channel, Instance, Net, Node, Plan, Reach, Role, Sender, Timer};
+use suki_runtime::{Channel, Instance, Net, Node, Plan, Role, Sender, Timer};
 
 const ROWS: u64 = 24;
 const WINDOW_MS: u64 = 4;
@@ -23,7 +23,7 @@ const fn process(name: &'static str, members: u32) -> suki_runtime::Process {
 }
 
 const fn channel(name: &'static str, from: u16, to: u16) -> Channel {
-    Channel { name, from, to, reach: Reach::Everyone, lossy: false, piggyback: false }
+    Channel::new(name, from, to)
 }
 
 static PLAN: Plan = Plan {

@@ -9,10 +9,10 @@ use suki_runtime::client::check::View;
 use suki_runtime::keep::{KeepError, Parts};
 use suki_runtime::rejoin::{Cluster, Layout, Storage};
 use suki_runtime::wire::{WireError, decode};
-use suki_runtime::{Change, Channel, ClientId, Instance, Net, Node, Place, Plan, Process, Reach, Role, Sender};
+use suki_runtime::{Change, Channel, ClientId, Instance, Net, Node, Place, Plan, Process, Role, Sender};
 
 const fn channel(name: &'static str, from: u16, to: u16) -> Channel {
-    Channel { name, from, to, reach: Reach::Everyone, lossy: false, piggyback: false }
+    Channel::new(name, from, to)
 }
 
 const fn role(name: &'static str, process: Option<u16>, members: u32, family: u16) -> Role {

@@ -19,8 +19,6 @@ pub(super) struct Bundle {
     pub(super) streams: BTreeSet<OperatorId>,
     /// The streams that reach an end without a hop.
     pub(super) local: BTreeSet<OperatorId>,
-    /// Those among them that reach an operator with `until` as data.
-    pub(super) data: BTreeSet<OperatorId>,
     has_watermark: bool,
 }
 
@@ -61,7 +59,7 @@ fn of_watermark(source: &Graph<'_>, end: OperatorId) -> Bundle {
     let streams = reached(forks, |id| readers(id).filter(|id| *id != end && (data.contains(id) || marks.contains(id))));
     let near = reached(watermark, |id| before(id).filter(move |_| !source.flow(id).is_channel()));
     let local = streams.iter().copied().filter(|id| data.contains(id) || near.contains(id)).collect();
-    Bundle { ends: vec![end], data: &data & &streams, streams, local, has_watermark: true }
+    Bundle { ends: vec![end], streams, local, has_watermark: true }
 }
 
 /// One bundle for each stream with an order that feeds several entries of a tick.
@@ -153,11 +151,6 @@ impl Bundle {
             }
         }
         Ok(roots)
-    }
-
-    /// Lists the streams by which elements enter the local paths.
-    pub(super) fn roots(&self, source: &Graph<'_>) -> Vec<OperatorId> {
-        self.local.iter().copied().filter(|id| self.is_root(source, *id)).collect()
     }
 
     /// Whether elements enter the local paths by this stream.

@@ -86,7 +86,18 @@ mod tests {
         );
         let (streams, subset) = (suki_ir::infer(&program).0, Subset::of(&program));
         let vocabulary = Default::default();
-        let view = View::of_source(&program, &vocabulary, &streams);
+        let view = View {
+            side: crate::Side::Source,
+            program: &program,
+            vocabulary: &vocabulary,
+            streams: &streams,
+            families: &[],
+            ticks: &[],
+            origins: &[],
+            variables: &[],
+            is_origin: &[],
+            loses_order: Vec::new(),
+        };
         let derived = Guarantees::of(&program, &streams, &|_| false);
         let is_valid = |name: &str, change: fn(&mut Guarantee, OperatorId)| {
             let mut claims = Vec::from_iter(program.operator_ids().map(|id| derived[id]));

@@ -6,7 +6,6 @@
 //! could pass between siblings at different partitions.
 
 use super::claims::has_one_result;
-use super::released::is_exempt;
 use super::{Broken, Classes, Flow, Graph, items, reached};
 use crate::conditions::{Keys, Placing};
 use crate::packing::{KEYED_RULE, RULE};
@@ -29,8 +28,7 @@ pub(super) fn separated(
     let keys = &placing.keys;
     let twins = plan.ids().filter(|id| matches!(plan.flow(*id), Flow::Choice | Flow::Entry));
     let twins = twins.filter_map(|id| Some((plan.view.origins[id.index()]?, id)));
-    let observers: Vec<(OperatorId, OperatorId)> =
-        twins.filter(|(written, _)| observes(source, *written, placing.version)).collect();
+    let observers: Vec<(OperatorId, OperatorId)> = twins.filter(|(written, _)| observes(source, *written)).collect();
     let (late, meetings_of_siblings) = (items::late(plan), RefCell::default());
     let compared = Compared { source, plan, classes, placing, shared, late, observers, meetings_of_siblings };
     let multiplies = multiplying(source, keys);
@@ -42,13 +40,6 @@ pub(super) fn separated(
         found.extend(compared.separation(id, meetings(source, Some(keys), id)));
     }
     found.into_iter().map(|id| (id, "a tick or scan may see only some results of one element".into())).collect()
-}
-
-/// Returns whether several results of one element may reach an operator together.
-pub(super) fn reach(source: &Graph<'_>, keys: &Keys<'_>, observer: OperatorId) -> bool {
-    let (before, multiplies) = (reached([observer], |id| causes(source, id)), multiplying(source, keys));
-    let met = before.iter().flat_map(|id| meetings(source, Some(keys), *id));
-    reached(before.iter().copied().filter(|id| multiplies(*id)).chain(met), |id| next(source, id)).contains(&observer)
 }
 
 /// Returns the test whether an operator may yield several results for one element.
@@ -90,9 +81,7 @@ fn next(source: &Graph<'_>, id: OperatorId) -> Vec<OperatorId> {
 }
 
 /// Returns whether an operator enters a tick whose results depend on its batches, or chooses the order of a `scan`.
-///
-/// `version` is that of the certificate.
-fn observes(source: &Graph<'_>, id: OperatorId, version: u32) -> bool {
+fn observes(source: &Graph<'_>, id: OperatorId) -> bool {
     if source.flow(id) == Flow::Entry {
         let tick = source.op(id).tick();
         let inside = |at| source.local_readers(at).filter(|it| source.view.streams[it.index()].group() == tick);
@@ -104,11 +93,10 @@ fn observes(source: &Graph<'_>, id: OperatorId, version: u32) -> bool {
         let passes = matches!(source.flow(at), Flow::Choice | Flow::Each | Flow::Inspect);
         if passes { next(source, at) } else { Vec::new() }
     };
-    let needs_siblings = |at| shape(source, at) != Shape::Keyed || !is_exempt(source.op(at), version);
     // A sequence keeps its siblings adjacent, and a tick has taken them together.
     source.is_outside_ticks(id)
         && source.inputs(id).iter().all(|input| source.view.streams[input.index()].order == Order::None)
-        && reached([id], in_order).into_iter().any(|at| source.flow(at) == Flow::Scan && needs_siblings(at))
+        && reached([id], in_order).into_iter().any(|at| source.flow(at) == Flow::Scan)
 }
 
 /// Returns whether the entries of a keyed aggregate behind `id` are grouped again, so that one result may cover several keys.

@@ -20,7 +20,7 @@ fn plan(parts: u32) -> Plan {
         roles: vec![role("p", 0, 1), role("h", 1, parts)].leak(),
         channels: &[],
         timers: &[],
-        logs: vec![Log { name: "a", role: u16::from(parts > 0) }].leak(),
+        logs: vec![Log::new("a", u16::from(parts > 0))].leak(),
     }
 }
 
@@ -120,14 +120,14 @@ fn the_log_of_a_fused_process_is_not_overlooked() {
 
 #[test]
 fn a_log_in_the_first_form_is_split() {
-    use crate::journal::first_form;
+    use crate::journal::old_data;
     use crate::wire::{Codec, Wire};
-    let (data, mut bytes) = (Data::written(0), first_form::MAGIC.to_vec());
-    bytes.resize(first_form::HEADER_BYTES, 0);
+    let (data, mut bytes) = (Data::written(0), old_data::MAGIC.to_vec());
+    bytes.resize(old_data::HEADER_BYTES, 0);
     for number in [9u32, 10, 11] {
         let mut element = Vec::new();
         Wire::encode(&number, &mut element).expect("it is a number");
-        first_form::append(&mut bytes, &element);
+        old_data::append(&mut bytes, &element);
     }
     fs::write(data.path.join("p-0-0-a.log"), bytes).expect("it is ours");
     data.check(2, &[&[10], &[9, 11]]);

@@ -5,11 +5,15 @@ use crate::keep::{KeepError, Parts, Share, Stream};
 use crate::route::part_of;
 use crate::tests::{channel, process};
 use crate::wire::{WireError, decode};
-use crate::{ClientId, Hop, Instance, Net, Node, Plan, Process, Role, Sender, keep_table};
+use crate::{Channel, ClientId, Hop, Instance, Net, Node, Plan, Process, Role, Sender, keep_table};
 use std::collections::BTreeMap;
 
 const fn role(name: &'static str, process: Option<u16>, members: u32, parts: u32, family: u16) -> Role {
     Role { name, process, members, parts, family, restartable: false }
+}
+
+const fn hop(signature: u64, name: &'static str, from: u16, to: u16) -> Channel {
+    Channel { hop: Some(Hop::new(signature)), ..channel(name, from, to) }
 }
 
 /// A plan, and the numbers of its channels.
@@ -18,7 +22,6 @@ pub struct Version {
     pub requests: u16,
     counts: u16,
     pub replies: u16,
-    hops: &'static [Hop],
 }
 
 pub static WHOLE: Version = Version {
@@ -27,14 +30,13 @@ pub static WHOLE: Version = Version {
         hash: 1,
         processes: &[process("front"), Process { name: "stores", members: 2, parts: 1 }],
         roles: &[role("front", Some(0), 1, 1, 0), role("stores", Some(1), 2, 1, 1), role("clients", None, 0, 1, 2)],
-        channels: &[channel("requests", 2, 0), channel("counts", 0, 1), channel("replies", 1, 2)],
+        channels: &[hop(11, "requests", 2, 0), hop(12, "counts", 0, 1), hop(13, "replies", 1, 2)],
         timers: &[],
         logs: &[],
     },
     requests: 0,
     counts: 1,
     replies: 2,
-    hops: &[Hop::new(11), Hop::new(12), Hop::new(13)],
 };
 
 /// Its processes, locations and channels are in another order.
@@ -55,14 +57,13 @@ pub static SPLIT: Version = Version {
             role("front_part", Some(2), 1, 2, 2),
             role("stores_part", Some(3), 2, 3, 1),
         ],
-        channels: &[channel("replies", 4, 0), channel("requests", 0, 3), channel("counts", 3, 4)],
+        channels: &[hop(13, "replies", 4, 0), hop(11, "requests", 0, 3), hop(12, "counts", 3, 4)],
         timers: &[],
         logs: &[],
     },
     requests: 1,
     counts: 2,
     replies: 0,
-    hops: &[Hop::new(13), Hop::new(11), Hop::new(12)],
 };
 
 impl Version {
@@ -114,10 +115,6 @@ impl Node for Counter {
             }
         }
         self.counts = counts.into_iter().collect();
-    }
-
-    fn hops(&self) -> &'static [Hop] {
-        self.version.hops
     }
 
     fn part(&self, channel: u16, _: Sender, payload: &[u8]) -> Result<u32, WireError> {

@@ -4,12 +4,12 @@ use super::*;
 use crate::net::tests::{EMPTY, Idle, unconnected};
 use crate::net::{Net, Target};
 use crate::tests::{process, role};
-use crate::{Channel, Place, Plan, Reach};
+use crate::{Channel, Place, Plan};
 
 const COUNT: usize = 4;
 
 const fn channel(from: u16, to: u16) -> Channel {
-    Channel { name: "told", from, to, reach: Reach::Everyone, lossy: false, piggyback: false }
+    Channel::new("told", from, to)
 }
 
 /// Three processes in a circle, in both directions; the first also sends to a fourth.

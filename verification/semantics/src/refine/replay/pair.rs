@@ -6,7 +6,6 @@ use crate::refine::machines;
 use crate::{Bounds, EvalContext, InterpretError, Machine, Store, ValueId};
 use rustc_hash::FxHashMap;
 use std::collections::BTreeSet;
-use suki_ir::handler_part::{SplitRule, splits};
 use suki_ir::reach::reached;
 use suki_ir::{Fact, Kind, LocationKind, Op, OperatorId, Program};
 
@@ -142,9 +141,7 @@ impl<'p> Pair<'p> {
             let labels = deciders.filter_map(|id| side.labels[id.index()]).map(|label| &self.labels[label]);
             labels.map(|label| (label.kind, &label.place)).collect()
         });
-        let program = self.plan.machine.layout.program;
-        let delays_steps = splits(program).iter().any(|split| split.rule != SplitRule::Independent);
-        source == plan && !suki_ir::locks::are_used(program) && !delays_steps
+        source == plan && !suki_ir::locks::are_used(self.plan.machine.layout.program)
     }
 }
 

@@ -2,6 +2,7 @@
 
 use super::expand::{Edit, edited, replaced};
 use super::helper::Helper;
+use crate::checker::optimize;
 use crate::optimizer::plan::{assert_accepted, gain, helpers, named, runs_at, uses};
 use crate::optimizer::{read, target};
 use crate::support::said;
@@ -12,7 +13,7 @@ use suki_ir::barrier::{Gathered, has_barrier};
 use suki_ir::blocks::block_field;
 use suki_ir::locks::LockedScan;
 use suki_ir::{Code, Kind, Op, Operator};
-use suki_optimizer::{Goal, Outcome, Stop, optimize};
+use suki_optimizer::{Goal, Outcome, Stop};
 use suki_rewrites::analyses::combiner::{self, Scope};
 
 #[derive(Default, Deserialize)]

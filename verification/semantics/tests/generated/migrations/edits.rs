@@ -187,7 +187,7 @@ fn history(random: &mut Seeded, planner: Planner, is_exact: bool) -> Result<Vec<
             });
             events.extend(old_planned.has_partitioned_state().then_some("partitions"));
             events.extend(SITES[site].contains("broadcast").then_some("cluster"));
-            events.extend((!plan.docs.is_empty()).then_some("records"));
+            events.extend((plan.metadata != Default::default()).then_some("records"));
         }
         log = next;
         let requests = requests(random);
@@ -232,7 +232,7 @@ fn an_edit_under_any_other_plan_is_refused_or_has_the_results_of_the_source() {
 #[ignore = "slow: plans versions until one fails"]
 fn the_comparison_finds_a_plan_that_hides_its_omitted_states() {
     let hiding: Planner =
-        |source, random| inexact_plan(source, random).map(|plan| Program { docs: Vec::new(), ..plan });
+        |source, random| inexact_plan(source, random).map(|plan| Program { metadata: Default::default(), ..plan });
     let fails = |seed, planner| history(&mut Seeded::new(seed), planner, false).is_err();
     let seed = (0..300).find(|seed| fails(*seed, hiding)).expect("a state starts empty");
     assert!(!fails(seed, inexact_plan));
@@ -250,7 +250,8 @@ fn relay(stages: &str) -> Program {
 #[test]
 fn a_moved_unique_continues_once_the_program_has_it_at_the_sender() {
     let [far, near] = [".send(b).unique()", ".unique().send(b)"].map(relay);
-    let moved = (0..40).find_map(|seed| inexact_plan(&far, &mut Seeded::new(seed)).filter(|it| !it.docs.is_empty()));
+    let moved = (0..40)
+        .find_map(|seed| inexact_plan(&far, &mut Seeded::new(seed)).filter(|it| it.metadata != Default::default()));
     let [mut old, mut far, mut near] = [&moved.expect("a plan moves it"), &far, &near].map(Execution::of);
     assert_eq!(old.run(&[("x", one())]).len(), 1);
     assert!(far.load(&old, false, &[], &[]).is_err_and(|why| why.contains("before the `send`")));

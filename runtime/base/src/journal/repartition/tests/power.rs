@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::disk::simulated::scenario::*;
-use crate::journal::{NewTypes, first_form};
+use crate::journal::{NewTypes, old_data};
 
 const NUMBERS: std::ops::Range<u32> = 0..4;
 
@@ -53,7 +53,7 @@ fn check(parts: u32) -> Outcome {
 const FIRST_FORMAT: Scenario = Scenario {
     prepare: || {
         disk::create_dir_all(data())?;
-        Ok(disk::write(&data().join("p-0-0-a.log"), [first_form::MAGIC, [0; 8]].concat())?)
+        Ok(disk::write(&data().join("p-0-0-a.log"), [old_data::MAGIC, [0; 8]].concat())?)
     },
     run: fill,
     recover: || check(0),
@@ -72,10 +72,10 @@ const REMOTE_PARTITIONS: Scenario = Scenario {
 
 const ELEMENT_TYPE: Scenario = Scenario {
     prepare: || fill().map(|()| acknowledge(0)),
-    run: || Ok(NewTypes::find(&plan(0), HOME, data(), &["u32"])?.write().map(|()| acknowledge(1))?),
+    run: || Ok(NewTypes::find(&typed("u32"), HOME, data())?.write().map(|()| acknowledge(1))?),
     recover: || {
-        NewTypes::find(&plan(0), HOME, data(), &["u32"])?;
-        ensure(acknowledged() == 0 || NewTypes::find(&plan(0), HOME, data(), &["i32"]).is_err(), "no type")
+        NewTypes::find(&typed("u32"), HOME, data())?;
+        ensure(acknowledged() == 0 || NewTypes::find(&typed("i32"), HOME, data()).is_err(), "no type")
     },
 };
 
@@ -112,4 +112,10 @@ fn every_sync_is_needed() {
         ("repartition.rs", include_str!("../../repartition.rs")),
     ];
     assert_syncs_are_needed(&[FIRST_FORMAT, ELEMENT_TYPE, REMOTE_PARTITIONS, MERGING, SPLITTING], &sources);
+}
+
+/// Returns the plan without helpers, with this type for its log.
+fn typed(element_type: &'static str) -> crate::Plan {
+    let plan = plan(0);
+    crate::Plan { logs: vec![crate::Log { element_type, ..plan.logs[0] }].leak(), ..plan }
 }
