@@ -37,7 +37,7 @@ pub struct Output {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Policy {
     /// The files work only together. Obsolete ones are removed, and a conflict fails the command before it changes anything.
-    /// Without a record, as in the directories of 0.1.6, edits cannot be told from generated text, so conflicts get a backup instead.
+    /// Without a record, edits cannot be told from generated text, so conflicts get a backup instead.
     Unit,
     /// The results of several runs accumulate. A conflict gets a backup, because a failure could waste a long measurement.
     Collection,

@@ -30,8 +30,8 @@ fn main() {
     // Cargo passes `--bench`.
     let folder = std::env::args().skip(1).find(|word| !word.starts_with("--")).map(PathBuf::from);
     println!("operators  hottest  bound  gap  CPU seconds");
-    for (operators, homes) in SIZES {
-        let placement = Placement::random(operators, homes, CANDIDATES, SECOND, 1);
+    for (operators, roots) in SIZES {
+        let placement = Placement::random(operators, roots, CANDIDATES, SECOND, 1);
         if let Some(folder) = &folder {
             let path = folder.join(format!("{operators}.lp"));
             std::fs::write(&path, placement.lp()).unwrap_or_else(|error| panic!("{}: {error}", path.display()));

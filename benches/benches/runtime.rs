@@ -23,8 +23,8 @@ const CLIENTS: u16 = 1;
 const REQUESTS: u16 = 0;
 const REPLIES: u16 = 1;
 
-const fn role(name: &'static str, process: Option<u16>, family: u16) -> Role {
-    Role { name, process, members: 1, parts: 1, family, restartable: false }
+const fn role(name: &'static str, process: Option<u16>, domain: u16) -> Role {
+    Role { name, process, members: 1, parts: 1, domain, restartable: false }
 }
 
 const fn channel(name: &'static str, from: u16, to: u16) -> Channel {

@@ -43,7 +43,7 @@ pub(crate) struct Function<'a> {
     pub name: String,
     closure: &'a Closure,
     /// The location whose member `self_id()` returns.
-    family: Type,
+    domain: Type,
     pub parameters: Vec<Type>,
     /// Whether the first parameter is a reference that lasts only for the call.
     lends_first: bool,
@@ -84,7 +84,7 @@ fn functions_of<'a>(plan: &'a Plan<'_>, id: OperatorId) -> Vec<Function<'a>> {
     let function = |part: &str, closure: &'a Closure, parameters: Vec<Type>, result: Returned| Function {
         name: name(plan, id, part).to_string(),
         closure,
-        family: plan.marker(plan.program.family(plan.at(id))),
+        domain: plan.marker(plan.program.root_of(plan.at(id))),
         parameters,
         lends_first: !matches!(plan.op(id), Op::Map(_) | Op::FilterMap(_) | Op::FlatMap(_)),
         result,
@@ -160,7 +160,7 @@ fn functions_of<'a>(plan: &'a Plan<'_>, id: OperatorId) -> Vec<Function<'a>> {
 impl Function<'_> {
     /// The location whose member the closure uses, if it does: the type of its first parameter.
     pub fn own_id(&self) -> Option<&Type> {
-        uses_self_id(self.closure).then_some(&self.family)
+        uses_self_id(self.closure).then_some(&self.domain)
     }
 
     /// Returns the function, given the `names` of all functions of its crate.
@@ -197,7 +197,7 @@ impl Function<'_> {
             Returned::Key => quote!(-> impl serde::Serialize + use<>),
         };
         let member = plan.unused("own_id");
-        let own = self.own_id().map(|family| quote!(#member: MemberId<#family>,));
+        let own = self.own_id().map(|domain| quote!(#member: MemberId<#domain>,));
         let bind = self.own_id().map(|_| quote!(let self_id = move || #member;));
         // The function of a stream that is called `drop` or `Some` would hide that name of the prelude.
         let prelude = (!identifiers(quote!(#inputs #body)).is_disjoint(names)).then(|| {

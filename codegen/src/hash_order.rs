@@ -277,7 +277,7 @@ impl<'a> Visit<'a> for Names {
     }
 
     fn visit_expr_match(&mut self, chosen: &'a syn::ExprMatch) {
-        chosen.arms.iter().for_each(|arm| self.bind(&arm.pat, &chosen.expr));
+        chosen.arms.iter().for_each(|arm| self.bind(suki_ir::syntax::pattern_and_guard(arm).0, &chosen.expr));
         visit::visit_expr_match(self, chosen);
     }
 

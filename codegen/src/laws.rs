@@ -46,7 +46,7 @@ pub fn laws(program: &Program) -> Option<Laws> {
         {
             let (syn::Item::Impl(block), span) = item else { continue };
             let is_lattice = |path: &syn::Path| path.segments.last().is_some_and(|last| last.ident == "Lattice");
-            let Some((_, path, _)) = &block.trait_ else { continue };
+            let Some((path, _)) = &block.trait_ else { continue };
             let syn::Type::Path(ty) = &*block.self_ty else { continue };
             let Some(name) = ty.path.segments.last().map(|last| last.ident.to_string()) else { continue };
             if is_lattice(path) {

@@ -51,7 +51,6 @@ pub use manifest::{
 pub use source::Source;
 pub use stamp::Stamp;
 use suki_ir::{OperatorId, Program};
-pub use suki_physical::manifest::HTTP_LOAD;
 pub use type_probe::{TypeProbe, type_probe};
 pub use types::Types;
 pub use workspace::Files;

@@ -21,7 +21,7 @@ pub(crate) fn of(plan: &Plan) -> Manifest {
     let roles = program.location_ids().map(|at| RoleEntry {
         name: name(at),
         crate_name: (!plan.is_external(at)).then(|| plan.crates.get(at).to_string()),
-        family: name(program.family(at)),
+        domain: name(program.root_of(at)),
         is_cluster: plan.is_cluster(at),
         members: plan.topology.members(at),
         parts: plan.topology.parts(at),
@@ -63,7 +63,7 @@ pub(crate) fn of(plan: &Plan) -> Manifest {
 fn resources(plan: &Plan, process: &Process) -> ResourceRequest {
     let program = plan.program;
     let wishes = || {
-        let pair = |at: &LocationId| [*at, program.family(*at)].map(|at| &program.location(at).wishes);
+        let pair = |at: &LocationId| [*at, program.root_of(*at)].map(|at| &program.location(at).wishes);
         process.locations.iter().map(pair)
     };
     let programs: Vec<connectors::Use> = program
@@ -75,10 +75,10 @@ fn resources(plan: &Plan, process: &Process) -> ResourceRequest {
         programs_cpu_milli: programs.iter().filter_map(|used| used.cpu_milli).fold(0, u32::saturating_add),
         programs_memory_mib: programs.iter().filter_map(|used| used.memory_mib).fold(0, u32::saturating_add),
         // Fused locations need the resources of all of them.
-        cpu_milli: wishes().filter_map(|[own, home]| own.cpu_milli.or(home.cpu_milli)).reduce(u32::saturating_add),
-        memory_mib: wishes().filter_map(|[own, home]| own.memory_mib.or(home.memory_mib)).reduce(u64::saturating_add),
-        machine: wishes().find_map(|[own, home]| own.machine.clone().or_else(|| home.machine.clone())),
-        region: wishes().find_map(|[own, home]| own.region.clone().or_else(|| home.region.clone())),
+        cpu_milli: wishes().filter_map(|[own, root]| own.cpu_milli.or(root.cpu_milli)).reduce(u32::saturating_add),
+        memory_mib: wishes().filter_map(|[own, root]| own.memory_mib.or(root.memory_mib)).reduce(u64::saturating_add),
+        machine: wishes().find_map(|[own, root]| own.machine.clone().or_else(|| root.machine.clone())),
+        region: wishes().find_map(|[own, root]| own.region.clone().or_else(|| root.region.clone())),
         durable: program.names_durable() && process.is_durable,
         with_root: wishes().any(|[own, _]| own.with_root),
     }

@@ -122,7 +122,7 @@ pub(crate) fn probe_items(program: &Program) -> Vec<(String, Span)> {
 fn needs_serde(item: &syn::Item) -> bool {
     let signature = match item {
         syn::Item::Use(item) => item.tree.to_token_stream(),
-        syn::Item::Impl(item) => item.trait_.as_ref().map(|(_, path, _)| path).to_token_stream(),
+        syn::Item::Impl(item) => item.trait_.as_ref().map(|(path, _)| path).to_token_stream(),
         syn::Item::Fn(item) => item.sig.generics.params.to_token_stream(),
         _ => return false,
     };
@@ -219,7 +219,7 @@ fn implemented(items: &[syn::Item]) -> BTreeSet<(String, String)> {
     let mut found = BTreeSet::new();
     for item in items {
         let syn::Item::Impl(item) = item else { continue };
-        let Some((_, path, _)) = &item.trait_ else { continue };
+        let Some((path, _)) = &item.trait_ else { continue };
         if let (syn::Type::Path(ty), Some(name)) = (&*item.self_ty, path.segments.last()) {
             let ty = ty.path.segments.last().map(|last| last.ident.to_string()).unwrap_or_default();
             found.insert((ty, name.ident.to_string()));

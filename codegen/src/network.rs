@@ -15,19 +15,19 @@ pub(crate) fn constant(plan: &Plan) -> TokenStream {
         quote!(::suki_runtime::Process { name: #name, members: #members, parts: #parts })
     });
     let roles = plan.program.location_ids().map(|at| {
-        let Role { process, family, is_restartable, .. } = topology.roles[at.index()];
+        let Role { process, domain, is_restartable, .. } = topology.roles[at.index()];
         let process = optional(process.map(small));
-        let (name, family) = (plan.location_name(at), small(family));
+        let (name, domain) = (plan.location_name(at), small(domain));
         let (members, parts) = (wide(topology.members(at)), wide(topology.parts(at)));
         quote!(::suki_runtime::Role {
-            name: #name, process: #process, members: #members, parts: #parts, family: #family, restartable: #is_restartable
+            name: #name, process: #process, members: #members, parts: #parts, domain: #domain, restartable: #is_restartable
         })
     });
     // A program with stages runs only with processes of its own plan.
     let is_staged = plan.stages.is_some();
     let channels = topology.channels.iter().map(|Channel { number, name, roles, is_exchange, is_lossy, is_piggyback, .. }| {
         let [from, to] = roles.map(small);
-        let reach = if *is_exchange { quote!(Family) } else { quote!(Everyone) };
+        let reach = if *is_exchange { quote!(Domain) } else { quote!(Everyone) };
         let form = optional((!is_staged).then(|| hash_literal(plan.fingerprints()[usize::from(*number)])));
         let hop = optional((!is_staged).then(|| hop(&plan.hops()[usize::from(*number)])));
         quote!(::suki_runtime::Channel {

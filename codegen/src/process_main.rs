@@ -47,10 +47,10 @@ impl Glue<'_> {
             quote!(#state: ::#krate::State, #inputs: ::#krate::Inputs, #outputs: ::#krate::Outputs)
         });
         let made =
-            roles.iter().zip(&self.process.locations).map(|(Role { krate, state, inputs, outputs, family }, at)| {
+            roles.iter().zip(&self.process.locations).map(|(Role { krate, state, inputs, outputs, domain }, at)| {
                 let guarded = self.plan.needs_part(*at).then(|| quote!(.guarded_as_part(me.part)));
                 quote! {
-                    #state: ::#krate::State::new(MemberId::<#family>::new(me.member)) #guarded,
+                    #state: ::#krate::State::new(MemberId::<#domain>::new(me.member)) #guarded,
                     #inputs: ::#krate::Inputs::default(),
                     #outputs: ::#krate::Outputs::default()
                 }
@@ -131,7 +131,7 @@ impl Glue<'_> {
         let field = |part: &str| if single { format_ident!("{part}") } else { format_ident!("{part}_of_{name}") };
         Role {
             krate: print::ident(name),
-            family: self.plan.marker(self.plan.program.family(at)),
+            domain: self.plan.marker(self.plan.program.root_of(at)),
             state: field("state"),
             inputs: field("inputs"),
             outputs: field("outputs"),
@@ -352,7 +352,7 @@ impl Glue<'_> {
 /// The fields of one location in `Glue`.
 struct Role {
     krate: Ident,
-    family: syn::Type,
+    domain: syn::Type,
     state: Ident,
     inputs: Ident,
     outputs: Ident,

@@ -3,10 +3,10 @@
 use crate::stored_names::path_of_type;
 use crate::types::{SCALARS, arguments};
 use std::collections::{BTreeMap, BTreeSet};
-pub(crate) use suki_calls::items;
 use suki_ir::Program;
 use suki_ir::check::Vocabulary;
 use suki_ir::membership::RuntimeNames;
+pub(crate) use suki_ir::state::items;
 use syn::visit_mut::{self, VisitMut};
 
 /// The types that need no import, either in a program or in generated code.

@@ -48,9 +48,9 @@ pub(crate) fn file(plan: &Plan, form: Form) -> String {
 }
 
 fn described(role: &RoleEntry) -> String {
-    let RoleEntry { name, family, members, parts, .. } = role;
+    let RoleEntry { name, domain, members, parts, .. } = role;
     let count = |count: u32, what: &str| format!("{count} {what}{}", if count == 1 { "" } else { "s" });
-    let of = if name == family { String::new() } else { format!(" of `{family}`") };
+    let of = if name == domain { String::new() } else { format!(" of `{domain}`") };
     match parts {
         1 => format!("`{name}`{of}: {}", count(*members, "member")),
         parts => format!("`{name}`{of}: {} with {} each", count(*members, "member"), count(*parts, "part")),

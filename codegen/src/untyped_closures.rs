@@ -34,7 +34,7 @@ pub(crate) fn module(plan: &Plan, functions: &[Function]) -> TokenStream {
 
 fn wrapper(function: &Function, forms: &Forms) -> TokenStream {
     let name = print::ident(&function.name);
-    let own: Option<Type> = function.own_id().map(|family| syn::parse_quote!(MemberId<#family>));
+    let own: Option<Type> = function.own_id().map(|domain| syn::parse_quote!(MemberId<#domain>));
     let types: Vec<&Type> = own.iter().chain(&function.parameters).collect();
     let (mut reads, mut passed, mut kept) = (Vec::new(), Vec::new(), Vec::new());
     for (position, ty) in types.iter().enumerate() {

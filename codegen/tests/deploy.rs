@@ -86,10 +86,10 @@ fn processes_avoid_each_other_and_members_most() {
             let rules = far.iter().filter(|rule| applies(&rule["podAffinityTerm"]));
             let weight: u64 = rules.filter_map(|rule| rule["weight"].as_u64()).sum();
             let [own, its] = [process(one), process(other)];
-            let is_family = label(one, "suki-opt/family") == label(other, "suki-opt/family");
-            let are_members = own.starts_with("participants") && its.starts_with("participants") && !is_family;
+            let is_one_domain = label(one, "suki-opt/family") == label(other, "suki-opt/family");
+            let are_members = own.starts_with("participants") && its.starts_with("participants") && !is_one_domain;
             let shares = label(one, "suki-opt/machine") == label(other, "suki-opt/machine");
-            assert!(is_family || !shares, "{own} {its}");
+            assert!(is_one_domain || !shares, "{own} {its}");
             assert_eq!((weight > 0, weight > 100), (!shares, are_members), "{own} {its}");
             member_pairs += usize::from(are_members);
         }

@@ -20,8 +20,8 @@ pub(crate) fn aligned(program: &Program, streams: &[Stream]) -> Vec<bool> {
         let [from, to] = [input, id].map(|id| streams[id.index()].at);
         is_aligned(program, &spreads, &operator.op, from)
             || matches!(operator.op, Op::Send { key: Some(_), .. })
-                && program.family(from) != program.family(to)
-                && program.location(program.family(from)).kind == LocationKind::Process
+                && program.root_of(from) != program.root_of(to)
+                && program.location(program.root_of(from)).kind == LocationKind::Process
                 && fused.iter().any(|group| group.contains(&from) && group.contains(&to))
                 && spreads[from.index()].is_striped() == spreads[to.index()].is_striped()
                 && routes.key(id).is_some_and(|key| routes.is_partitioned_by(input, key))

@@ -144,7 +144,7 @@ fn is_dealt(program: &Program, id: OperatorId) -> bool {
         (*at == id || keeps_elements(&program.operator(*at).op)).then_some(input)
     };
     let mut sent = std::iter::successors(Some(id), before).take(program.operators.len());
-    sent.any(|at| matches!(program.operator(at).op, Op::Deal { among } if among == program.family(to)))
+    sent.any(|at| matches!(program.operator(at).op, Op::Deal { among } if among == program.root_of(to)))
 }
 
 /// Returns whether the number of outputs per input depends on the data, so that it must be declared, measured or assumed.

@@ -146,7 +146,7 @@ impl Costs<'_> {
                 if split::is_marked(&operator.op) {
                     let ns = scopes::dealing_ns(self.target, self.flush, self.rates.bytes[id.index()]);
                     let (each, rate) = (Each { hottest_ns: ns, average_ns: ns }, self.rates.of(id));
-                    charges.push(charge(What::Send, (self.program.family(at), rate), each, false));
+                    charges.push(charge(What::Send, (self.program.root_of(at), rate), each, false));
                     charges.push(charge(What::Receive, (at, rate), each, false));
                 }
             }
@@ -372,7 +372,7 @@ pub(crate) fn sharing(
     let fused = program.groups(AffinityKind::Fuse);
     // Fused helpers share their connections.
     let end = |at: LocationId| {
-        fused.iter().find(|group| program.family(at) != at && group.contains(&at)).map_or(at, |group| group[0])
+        fused.iter().find(|group| program.root_of(at) != at && group.contains(&at)).map_or(at, |group| group[0])
     };
     // Returns an operator's route, which identifies its set of connections, and its message rate on each connection.
     let route = |id: OperatorId| {

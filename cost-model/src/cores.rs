@@ -21,7 +21,7 @@ pub fn usable_cores(program: &Program, target: &Target, at: LocationId) -> u32 {
         let wishes = &program.location(at).wishes;
         let is_other_type =
             wishes.machine.as_ref().is_some_and(|it| target.cloud.as_ref().is_none_or(|cloud| cloud.machine != *it));
-        let is_elsewhere = program.family(at) != at && wishes.region.is_some();
+        let is_elsewhere = program.root_of(at) != at && wishes.region.is_some();
         if wishes.cpu_milli.is_some() || wishes.memory_mib.is_some() || is_other_type || is_elsewhere {
             return 1;
         }

@@ -235,7 +235,7 @@ fn alignment(&Costs { program, streams, rates, keys, .. }: &Costs) -> Option<Ass
 /// Returns the hourly price of all machines, each at the price of its region. A single-machine target costs the same for any number of
 /// processes.
 fn price_per_hour(program: &Program, target: &Target, roles: &Roles, gateways: u32) -> Option<f64> {
-    let request = |at: &LocationId| &program.location(program.family(*at)).wishes;
+    let request = |at: &LocationId| &program.location(program.root_of(*at)).wishes;
     let prices = roles.roles.iter().zip(roles.machine_counts()).map(|(role, machines)| {
         let placed = role.locations.iter().map(request).find(|request| request.region.is_some());
         let price = |member| target.price_per_hour_in(placed.and_then(|request| request.region_of(member)));

@@ -18,7 +18,7 @@ impl IdleRoot {
     /// Returns the wake-ups of the root process that runs the locations for which `is_here` holds.
     pub fn of(program: &Program, target: &Target, is_here: impl Fn(LocationId) -> bool) -> Self {
         let timers = program.operators.iter().filter_map(|operator| match operator.op {
-            Op::Interval { period_ms, at } | Op::Random { period_ms, at, .. } if is_here(program.family(at)) => {
+            Op::Interval { period_ms, at } | Op::Random { period_ms, at, .. } if is_here(program.root_of(at)) => {
                 Some(1e3 / period_ms.max(1) as f64)
             }
             _ => None,

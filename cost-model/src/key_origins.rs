@@ -11,7 +11,7 @@ impl<'a> KeyOrigins<'a> {
     /// Follows the keys of each `key_by` and of each table in the fault domain `family` upstream, as far as they stay known.
     pub fn of(program: &'a Program, streams: &[Stream], subset: &Subset, domain: LocationId) -> Self {
         let mut found: BTreeMap<&str, Vec<Value>> = BTreeMap::new();
-        for id in program.operator_ids().filter(|id| program.family(streams[id.index()].at) == domain) {
+        for id in program.operator_ids().filter(|id| program.root_of(streams[id.index()].at) == domain) {
             let (mut open, mut seen) = (keys(program, streams, subset, id), BTreeSet::new());
             while let Some((id, key)) = open.pop() {
                 let operator = program.operator(id);
@@ -66,7 +66,7 @@ fn result(program: &Program, streams: &[Stream], subset: &Subset, id: OperatorId
         Op::Scan { step, .. } => reader.pushed_for(step.text(), &Value::Element).ok()?.pop(),
         op if op.kind() == Kind::Hop => {
             let payload = if matches!(op, Op::Demux { .. }) { half("1") } else { Value::Element };
-            let is_tagged = program.location(program.family(input.at)).kind != LocationKind::Process;
+            let is_tagged = program.location(program.root_of(input.at)).kind != LocationKind::Process;
             Some(if is_tagged { Value::Tuple(vec![Value::Never, payload]) } else { payload })
         }
         Op::ArrivalOrder | Op::Unique | Op::Batch(_) | Op::AllTicks | Op::Barrier(_) => Some(Value::Element),

@@ -37,7 +37,7 @@ impl KeySpread {
             for fact in program.operator(id).facts.iter().filter(|fact| matches!(fact, Fact::Keys(_) | Fact::HotKey(_)))
             {
                 let Some(at) = location_of(program, id) else { continue };
-                let spread = &mut by_domain[program.family(at).index()];
+                let spread = &mut by_domain[program.root_of(at).index()];
                 match *fact {
                     Fact::Keys(count) => spread.count = Some(spread.count.map_or(count, |known| known.min(count))),
                     Fact::HotKey(share) => spread.hot_share = spread.hot_share.max(share),
@@ -48,8 +48,8 @@ impl KeySpread {
         distinguish_keys(program, &mut by_domain);
         distinguish_origins(program, &mut by_domain);
         let spread = |at: LocationId| {
-            let spread = by_domain[program.family(at).index()];
-            let is_helper = program.family(at) != at;
+            let spread = by_domain[program.root_of(at).index()];
+            let is_helper = program.root_of(at) != at;
             Self {
                 is_striped: if is_helper { program.location(at).wishes.striped } else { spread.count.is_some() },
                 ..spread
@@ -63,11 +63,11 @@ impl KeySpread {
     pub fn with_types(program: &Program, streams: &[Stream]) -> Vec<Self> {
         let mut are_compound: Vec<Option<bool>> = vec![None; program.locations.len()];
         for stream in streams.iter().filter(|stream| stream.shape == Shape::Keyed) {
-            *are_compound[program.family(stream.at).index()].get_or_insert(true) &= has_compound_key(&stream.element);
+            *are_compound[program.root_of(stream.at).index()].get_or_insert(true) &= has_compound_key(&stream.element);
         }
         let spreads = program.location_ids().zip(Self::by_location(program));
         spreads
-            .map(|(at, it)| Self { is_compound: are_compound[program.family(at).index()] == Some(true), ..it })
+            .map(|(at, it)| Self { is_compound: are_compound[program.root_of(at).index()] == Some(true), ..it })
             .collect()
     }
 
@@ -183,7 +183,7 @@ fn distinguish_keys(program: &Program, by_domain: &mut [KeySpread]) {
             && let Some(name) = key_name(key.text())
             && let Some(at) = location_of(program, id)
         {
-            names[program.family(at).index()].insert(name);
+            names[program.root_of(at).index()].insert(name);
         }
     }
     let keys = by_domain.iter().zip(&names).map(|(it, names)| it.count.zip(names.first().filter(|_| names.len() == 1)));

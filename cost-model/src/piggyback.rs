@@ -43,9 +43,9 @@ pub fn piggyback(program: &Program, streams: &[Stream], rates: &Rates) -> Vec<Op
         let (from, to) = (streams[operator.inputs.first()?.index()].at, operator.op.target()?);
         let (reach, ends) = ((program.members(from), program.members(to)), (roles.role(from)?, roles.role(to)?));
         let rate = rates.of(id).total / f64::from(reach.0) / f64::from(reach.1);
-        let is_home = |at: LocationId| program.family(at) == at;
+        let is_root = |at: LocationId| program.root_of(at) == at;
         let is_fused = [ends.0, ends.1].into_iter().any(|role| roles.roles[role].locations.len() > 1);
-        let shares = operator.op.kind() == Kind::Hop && is_fused && is_home(from) && is_home(to);
+        let shares = operator.op.kind() == Kind::Hop && is_fused && is_root(from) && is_root(to);
         shares.then_some(Traffic { id, ends, reach, rate })
     };
     let all: Vec<Traffic> = program.operator_ids().filter_map(traffic).collect();

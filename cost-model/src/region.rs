@@ -102,7 +102,7 @@ impl<'a> Route<'a> {
             ref op => op.target().filter(|_| op.kind() == Kind::Hop)?,
         };
         let end = |at: LocationId, rate: Rate| {
-            let request = &program.location(program.family(at)).wishes;
+            let request = &program.location(program.root_of(at)).wishes;
             let is_spread = request.regions().count() > 1 && rate.members().round() > 1.0;
             let members = if is_spread { program.members(at).max(1) } else { 1 };
             (0..members).map(|member| request.region_of(member)).collect::<Option<Vec<_>>>()

@@ -61,7 +61,7 @@ impl Roles {
         }
         for helper in program.location_ids().filter(|id| program.location(*id).wishes.with_root) {
             // The root process may run only locations that are fused with the helper's own.
-            let domain = program.family(helper);
+            let domain = program.root_of(helper);
             let mut fused = groups.iter().filter(|group| group.contains(&domain)).flatten();
             if let Some(root) = roles.role(domain).or_else(|| fused.find_map(|id| roles.role(*id))) {
                 roles.roles[root].host = roles.role(helper).filter(|host| *host != root);

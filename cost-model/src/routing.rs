@@ -34,7 +34,7 @@ impl Routing {
             let (op, element) = (&plan.operator(id).op, &streams[id.index()].element);
             let (to, key) = (op.target()?, *op.closures().first()?);
             let scatters =
-                plan.parts(to) > 1 && block_field(key).is_none() && positions.occur_in(plan.family(to), element);
+                plan.parts(to) > 1 && block_field(key).is_none() && positions.occur_in(plan.root_of(to), element);
             Some(Self::new(key.cloned_field().as_deref(), element, scatters))
         };
         plan.operator_ids().map(|id| of(id).unwrap_or_default()).collect()

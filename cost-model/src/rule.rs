@@ -282,7 +282,7 @@ impl<'a> Rules<'a> {
             let operator = self.program.operator(at);
             let input = *operator.inputs.first()?;
             if operator.op.kind() == Kind::Hop {
-                let from = self.program.family(self.streams[input.index()].at);
+                let from = self.program.root_of(self.streams[input.index()].at);
                 let cluster = matches!(self.program.location(from).kind, LocationKind::Cluster { .. });
                 return cluster.then(|| self.program.members(from));
             }

@@ -71,7 +71,7 @@ fn syncs_ns(program: &Program, streams: &[Stream], target: &Target, flush: Flush
     let mut by_domain = Vec::from_iter(program.location_ids().map(|at| sync_ns(LogCost::at(program, target, at))));
     for (operator, stream) in program.operators.iter().zip(streams) {
         let log = LogCost::of_operator(program, target, flush, &operator.op, stream.at);
-        by_domain[program.family(stream.at).index()] += sync_ns(log);
+        by_domain[program.root_of(stream.at).index()] += sync_ns(log);
     }
     by_domain.into_iter().fold(0.0, f64::max)
 }

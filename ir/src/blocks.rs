@@ -68,13 +68,13 @@ impl Positions {
             if seen.insert(id) {
                 let stream = &streams[id.index()];
                 let owner = found.owner(&stream.element, &path);
-                let owners = found.owners.entry(program.family(stream.at)).or_default();
+                let owners = found.owners.entry(program.root_of(stream.at)).or_default();
                 owners.extend(owner.filter(|owner| !owners.contains(owner)));
                 open.extend(upstream(program, streams, (id, &path), copied).into_iter().flatten());
             }
         }
         for (id, stream) in program.operator_ids().zip(streams) {
-            let Some(owners) = found.owners.get_mut(&program.family(stream.at)) else { continue };
+            let Some(owners) = found.owners.get_mut(&program.root_of(stream.at)) else { continue };
             let (op, facts) = (&program.operator(id).op, &program.operator(id).facts);
             let is_slow = calls_program(op) || op.closures().iter().any(|it| it.cost_ns() > Some(CLOSURE_NS_MAX));
             if is_slow || facts.iter().any(|fact| matches!(fact, Fact::Keys(_) | Fact::HotKey(_))) {
@@ -173,7 +173,7 @@ fn upstream(
             (1, within("1", &copied(&Op::KeyBy(key.clone()), component(&input.element, 1)?, &within("0", path))?))
         }
         op if op.kind() == Kind::Hop => {
-            let has_sender = program.location(program.family(input.at)).kind != LocationKind::Process;
+            let has_sender = program.location(program.root_of(input.at)).kind != LocationKind::Process;
             let payload = if has_sender { path.strip_prefix(&["1".to_string()])? } else { path };
             (1, if matches!(op, Op::Demux { .. }) { within("1", payload) } else { payload.to_vec() })
         }

@@ -165,7 +165,7 @@ impl<'a> Context<'a> {
 }
 
 fn type_name(ty: &syn::Type) -> String {
-    let syn::Type::Path(syn::TypePath { qself: None, path }) = ty else { return String::new() };
+    let syn::Type::Path(syn::TypePath { qself: None, path, .. }) = ty else { return String::new() };
     match Vec::from_iter(path.segments.iter().map(|segment| &segment.ident))[..] {
         [name] => name.to_string(),
         [_, module, name] if module == "primitive" => name.to_string(),

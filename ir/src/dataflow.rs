@@ -88,7 +88,7 @@ fn sorted(program: &Program, order: impl Iterator<Item = OperatorId>, wanted: im
 /// Whether a location can restart after a crash, since it recovers its state from disk.
 pub fn is_restartable(program: &Program, mut order: impl Iterator<Item = OperatorId>, at: LocationId) -> bool {
     order.any(|id| {
-        program.operator(id).op.recovers().is_some_and(|(_, here)| program.family(here) == program.family(at))
+        program.operator(id).op.recovers().is_some_and(|(_, here)| program.root_of(here) == program.root_of(at))
     })
 }
 

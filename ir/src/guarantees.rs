@@ -102,7 +102,7 @@ pub fn restarting(program: &Program) -> BTreeSet<LocationId> {
     recovering
         .chain(forgetting)
         .filter(|at| at.index() < program.locations.len())
-        .map(|at| program.family(at))
+        .map(|at| program.root_of(at))
         .collect()
 }
 
@@ -188,7 +188,7 @@ impl Pass<'_> {
     /// Returns whether `id` is a network operator with an end that restarts, whose log could contradict another order.
     fn outlasts_crash(&self, id: OperatorId) -> bool {
         let operator = self.program.operator(id);
-        let restarts = |end: &OperatorId| self.restarting.contains(&self.program.family(self.streams[end.index()].at));
+        let restarts = |end: &OperatorId| self.restarting.contains(&self.program.root_of(self.streams[end.index()].at));
         operator.op.kind() == Kind::Hop && operator.inputs.iter().chain([&id]).any(restarts)
     }
 
@@ -197,7 +197,7 @@ impl Pass<'_> {
         let Self { program, streams, .. } = *self;
         let is_sequence_of_member = |input: &OperatorId| {
             let Stream { at, order, shape, .. } = streams[input.index()];
-            let is_member = matches!(program.location(program.family(at)).kind, LocationKind::Cluster { .. });
+            let is_member = matches!(program.location(program.root_of(at)).kind, LocationKind::Cluster { .. });
             is_member && order != Order::None && !shape.is_running()
         };
         let (operator, is_bag) = (program.operator(id), streams[id.index()].order == Order::None);

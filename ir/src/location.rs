@@ -90,9 +90,9 @@ pub enum LocationKind {
     },
     /// Clients outside the system; their elements arrive as `(ClientId, T)`.
     External,
-    /// Instances that a plan adds to the family of `of`: `parts` for every member of it.
+    /// Instances that a plan adds to the fault domain of `of`: `parts` for every member of it.
     Helper {
-        /// The source location whose family and fault domain this is.
+        /// The source location whose fault domain this is.
         of: LocationId,
         /// Instances for each member of `of`.
         parts: u32,

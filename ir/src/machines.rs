@@ -44,7 +44,7 @@ impl Machine {
 
 /// Returns the first location of the fault domain that contains `at`.
 pub fn domain_of(program: &Program, at: LocationId) -> LocationId {
-    let root = program.family(at);
+    let root = program.root_of(at);
     let fused = program.groups(AffinityKind::Fuse).into_iter().find(|group| group.contains(&root));
     fused.into_iter().flatten().min().unwrap_or(root)
 }
@@ -53,7 +53,7 @@ pub fn domain_of(program: &Program, at: LocationId) -> LocationId {
 pub fn busy_locations(program: &Program, streams: &[Stream]) -> Vec<bool> {
     let mut is_busy = vec![false; program.locations.len()];
     for (operator, stream) in program.operators.iter().zip(streams) {
-        let reader = if let Op::Read { at, .. } = operator.op { Some(program.family(at)) } else { None };
+        let reader = if let Op::Read { at, .. } = operator.op { Some(program.root_of(at)) } else { None };
         [stream.at].into_iter().chain(reader).chain(operator.op.target()).for_each(|at| is_busy[at.index()] = true);
     }
     is_busy
@@ -67,7 +67,7 @@ fn allowed_cores(plan: &Program, domain: LocationId) -> u32 {
 
 /// Replaces the assignment of `plan`. `cores` returns the number of cores that a fault domain may use on each machine.
 pub fn assign(plan: &mut Program, cores: impl Fn(&Program, LocationId) -> u32) {
-    let helpers = plan.location_ids().filter(|at| plan.family(*at) != *at);
+    let helpers = plan.location_ids().filter(|at| plan.root_of(*at) != *at);
     let domains = BTreeSet::from_iter(helpers.map(|at| domain_of(plan, at)));
     let all =
         domains.into_iter().map(|at| SharedCores { domain: plan.location(at).name.clone(), cores: cores(plan, at) });
@@ -81,7 +81,7 @@ pub fn machines(plan: &Program, streams: &[Stream], cores_max: impl Fn(LocationI
         domain: domain_of(plan, locations[0]),
         members: locations.iter().map(|at| plan.members(*at)).max().unwrap_or(0),
         parts: locations.iter().map(|at| plan.parts(*at)).max().unwrap_or(1),
-        is_root: plan.family(locations[0]) == locations[0],
+        is_root: plan.root_of(locations[0]) == locations[0],
         is_busy: locations.iter().any(|at| is_busy[at.index()]),
         hosts_root: locations.iter().any(|at| plan.location(*at).wishes.with_root),
         locations,

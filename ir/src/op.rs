@@ -200,21 +200,21 @@ pub enum Op {
     FilterIfSome,
     /// In a tick, `x.filter_if_none(s)`: `x` when `s` is none.
     FilterIfNone,
-    /// In a plan, `x.exchange(helper, key)`: to the part that the key's hash names, within one family.
+    /// In a plan, `x.exchange(helper, key)`: to the part that the key's hash names, within one fault domain.
     Exchange {
-        /// A helper of the family that `x` lives in.
+        /// A helper of the fault domain that `x` lives in.
         to: LocationId,
         /// The key of an element.
         key: Closure,
     },
-    /// In a plan, `x.gather(loc)`: from all parts to one instance of the family, the home or a helper of one part.
+    /// In a plan, `x.gather(loc)`: from all parts to one instance of the fault domain, the root process or a helper of one part.
     Gather {
-        /// The family's source location, or a helper with one part.
+        /// The root location, or a helper with one part.
         to: LocationId,
     },
-    /// In a plan, `x.replicate(helper)`: to every part, within one family.
+    /// In a plan, `x.replicate(helper)`: to every part, within one fault domain.
     Replicate {
-        /// A helper of the family that `x` lives in.
+        /// A helper of the fault domain that `x` lives in.
         to: LocationId,
     },
     /// In a plan, `helper.recover_part::<T>("log", key)`: at start, the elements of the log whose key names this part. No inputs.

@@ -11,7 +11,7 @@ impl Program {
             || crate::barrier::has_barrier(self)
     }
 
-    /// The program that this is a plan for: helpers are their families again, moves are gone, and locations that were
+    /// The program that this is a plan for: helpers are their root locations again, moves are gone, and locations that were
     /// fused may be fused.
     ///
     /// ```
@@ -36,7 +36,7 @@ fn without_placement(plan: &Program) -> Program {
     let renumbered = Renumbered::of(plan);
     let kept = plan.operators.iter().filter(|operator| operator.op.kind() != Kind::Move);
     // Helpers are fused only if their locations are, so they add no permission.
-    let is_of_helpers = |affinity: &Affinity| affinity.locations.iter().all(|id| plan.family(*id) != *id);
+    let is_of_helpers = |affinity: &Affinity| affinity.locations.iter().all(|id| plan.root_of(*id) != *id);
     let affinities = plan.affinities.iter().filter(|affinity| !is_of_helpers(affinity)).map(|affinity| Affinity {
         kind: if affinity.kind == AffinityKind::Fuse { AffinityKind::Colocate } else { affinity.kind },
         locations: affinity.locations.iter().map(|id| renumbered.location(*id)).collect(),
@@ -67,7 +67,7 @@ fn is_helper(kind: &LocationKind) -> bool {
 
 /// Where everything of a plan is in its logic.
 struct Renumbered {
-    /// By location of the plan, its family.
+    /// By location of the plan, its fault domain.
     locations: Vec<LocationId>,
     /// By operator of the plan; a move is what it moves.
     operators: Vec<OperatorId>,
@@ -75,9 +75,9 @@ struct Renumbered {
 
 impl Renumbered {
     fn of(plan: &Program) -> Self {
-        let families = plan.location_ids().filter(|id| !is_helper(&plan.location(*id).kind));
-        let families: Vec<LocationId> = families.collect();
-        let place = |id: LocationId| families.iter().position(|family| *family == plan.family(id)).unwrap_or(0);
+        let domains = plan.location_ids().filter(|id| !is_helper(&plan.location(*id).kind));
+        let domains: Vec<LocationId> = domains.collect();
+        let place = |id: LocationId| domains.iter().position(|domain| *domain == plan.root_of(id)).unwrap_or(0);
         let mut kept = 0;
         let position: Vec<usize> = plan
             .operators

@@ -207,8 +207,8 @@ impl Program {
         self.locations.iter().position(|location| location.name == name).map(LocationId::new)
     }
 
-    /// The source location whose family `id` belongs to: itself unless it is a helper.
-    pub fn family(&self, id: LocationId) -> LocationId {
+    /// The source location whose fault domain `id` belongs to: itself unless it is a helper.
+    pub fn root_of(&self, id: LocationId) -> LocationId {
         match self.location(id).kind {
             LocationKind::Helper { of, .. } => of,
             _ => id,
@@ -233,27 +233,27 @@ impl Program {
 
     /// Returns whether each process and cluster is declared `#[durable]`.
     pub fn declares_all_durable(&self) -> bool {
-        self.location_ids().all(|id| self.members(id) == 0 || self.location(self.family(id)).wishes.durable)
+        self.location_ids().all(|id| self.members(id) == 0 || self.location(self.root_of(id)).wishes.durable)
     }
 
     /// Whether `id` is durable where a program is started with a folder for its state: all locations are, unless the program
     /// names some. A `#[rejoin]` cluster is durable only if declared so. A fault domain is durable as a whole.
     pub fn is_durable(&self, id: LocationId) -> bool {
-        let wishes = &self.location(self.family(id)).wishes;
+        let wishes = &self.location(self.root_of(id)).wishes;
         wishes.durable || !(wishes.rejoin || self.names_durable())
     }
 
     /// Members of the source location of `id`: 1 for a process, the founders of a cluster, 0 for externals. See also [`Self::slots`].
     pub fn members(&self, id: LocationId) -> u32 {
-        match self.location(self.family(id)).kind {
+        match self.location(self.root_of(id)).kind {
             LocationKind::Process => 1,
             LocationKind::Cluster { members, .. } => members,
             LocationKind::External => 0,
-            LocationKind::Helper { .. } => unreachable!("a family is never a helper"),
+            LocationKind::Helper { .. } => unreachable!("a root location is never a helper"),
         }
     }
 
-    /// Instances of `id` for each member of its family.
+    /// Instances of `id` for each member of its fault domain.
     pub fn parts(&self, id: LocationId) -> u32 {
         match self.location(id).kind {
             LocationKind::Helper { parts, .. } => parts,

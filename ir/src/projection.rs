@@ -152,7 +152,7 @@ fn read(expr: &Expr, scope: &Scope) -> Option<Projection> {
             }
             read(last, &scope)
         }
-        Expr::Match(choice) if choice.arms.iter().all(|arm| arm.guard.is_none()) => {
+        Expr::Match(choice) if choice.arms.iter().all(|arm| !matches!(arm.pat, syn::Pat::Guard(_))) => {
             let subject = part(&choice.expr, scope)?;
             let case = |arm: &syn::Arm| {
                 let mut scope = scope.clone();

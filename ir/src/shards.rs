@@ -33,7 +33,7 @@ pub(crate) const REMAINDER: &str = "remainder";
 /// The function that maps a key to its shard. State cannot move between shards, so its data keeps the function that it began with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Function {
-    /// The remainder of an integer, or of a linear combination of fields and bytes. Release 0.1.7 had only this function.
+    /// The remainder of an integer, or of a linear combination of fields and bytes. Stored data keeps the function that wrote it.
     Remainder,
     /// The remainder of a hash, in which each bit depends on all bits of the key.
     Mixed,

@@ -5,6 +5,24 @@ use syn::punctuated::Punctuated;
 use syn::visit::{self, Visit};
 use syn::{BinOp, GenericArgument, Member, Meta, Pat, PathArguments, PathSegment, Token, Type};
 
+/// Returns the pattern of a `match` arm, and its guard.
+pub fn pattern_and_guard(arm: &syn::Arm) -> (&Pat, Option<&syn::Expr>) {
+    match &arm.pat {
+        Pat::Guard(guarded) => (&guarded.pat, Some(&guarded.guard)),
+        pattern => (pattern, None),
+    }
+}
+
+/// Returns the type of a receiver, such as `&mut Self`. A kind that is not known counts as `&mut self`.
+pub fn receiver_type(receiver: &syn::Receiver) -> Type {
+    match &receiver.kind {
+        syn::ReceiverKind::Value => syn::parse_quote!(Self),
+        syn::ReceiverKind::Reference(_, lifetime, mutability) => syn::parse_quote!(&#lifetime #mutability Self),
+        syn::ReceiverKind::Typed(_, ty) => (**ty).clone(),
+        _ => syn::parse_quote!(&mut Self),
+    }
+}
+
 /// Returns the name or the position of a field.
 pub fn member_name(member: &Member) -> String {
     match member {

@@ -42,7 +42,7 @@ pub fn replaying(program: &Program, recovers: &[OperatorId]) -> BTreeSet<Operato
     let known = |at: LocationId| (at.index() < program.locations.len()).then_some(at);
     let rebuilds = |id: &OperatorId| {
         let op = &program.operator(*id).op;
-        let receiver = op.target().and_then(known).and_then(|to| known(program.family(to)));
+        let receiver = op.target().and_then(known).and_then(|to| known(program.root_of(to)));
         op.kind() != Kind::Hop || receiver.is_some_and(|at| !program.location(at).wishes.durable)
     };
     reached(recovers.iter().copied(), |id| readers[id.index()].iter().copied().filter(rebuilds))

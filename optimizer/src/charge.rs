@@ -146,7 +146,7 @@ impl Charges {
         let spreads = KeySpread::by_location(program);
         let keys = roles.iter().map(|role| spreads[role.domain().index()]).collect();
         let logs_for = roles.iter().map(|role| {
-            let groups = if matches!(role, Role::Home(_)) { fused } else { helpers };
+            let groups = if matches!(role, Role::Root(_)) { fused } else { helpers };
             let mut together = groups.iter().filter(|group| group.contains(&role.domain())).flatten().copied();
             together.find(|at| program.is_durable(*at)).unwrap_or(role.domain())
         });
@@ -301,15 +301,15 @@ fn is_outside(program: &Program, role: Role) -> bool {
 /// Returns the role that stands for `role` and the helpers that are fused with it.
 fn merged(leaders: &[LocationId], role: Role) -> Role {
     match role {
-        Role::Home(_) => role,
+        Role::Root(_) => role,
         Role::Solo(domain, number) => Role::Solo(leaders[domain.index()], number),
         Role::Split(domain, number) => Role::Split(leaders[domain.index()], number),
     }
 }
 
 fn process_of(roles: &[Role], role: usize, fused: &[Vec<LocationId>]) -> usize {
-    let Role::Home(domain) = roles[role] else { return role };
+    let Role::Root(domain) = roles[role] else { return role };
     let Some(group) = fused.iter().find(|group| group.contains(&domain)) else { return role };
-    let together = |other: &Role| matches!(other, Role::Home(domain) if group.contains(domain));
+    let together = |other: &Role| matches!(other, Role::Root(domain) if group.contains(domain));
     roles.iter().position(together).unwrap_or(role)
 }

@@ -36,8 +36,8 @@ pub(crate) fn sends_copies(encoded: &Encoded, space: &Space, selection: &Selecti
     let mut left: FxHashMap<(LocationId, LocationId), usize> = FxHashMap::default();
     for operator in program.operators.iter().filter(|operator| HopKind::of(&operator.op).is_some()) {
         let (Some(from), Some(to)) = (operator.inputs.first(), operator.op.target()) else { continue };
-        let from = program.family(encoded.streams()[from.index()].at);
-        *left.entry((from, program.family(to))).or_default() += 1;
+        let from = program.root_of(encoded.streams()[from.index()].at);
+        *left.entry((from, program.root_of(to))).or_default() += 1;
     }
     let mut sent = FxHashSet::default();
     // An epoch closes only when all of its channels have delivered.

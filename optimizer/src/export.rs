@@ -115,7 +115,7 @@ fn label(program: &Program, logical: &Logical) -> String {
 fn place(program: &Program, place: &Place) -> String {
     let name = |at: LocationId| &program.location(at).name;
     let role = match place.role {
-        Role::Home(at) => name(at).clone(),
+        Role::Root(at) => name(at).clone(),
         Role::Solo(at, number) => format!("helper {number} of {}", name(at)),
         Role::Split(at, number) => format!("partitioned helper {number} of {}", name(at)),
     };

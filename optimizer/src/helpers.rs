@@ -9,7 +9,7 @@ use suki_ir::{Affinity, AffinityKind, LocationId, Program, Span};
 pub fn configure_helpers(plan: &mut Program, problem: &Problem, score: &Score) {
     let helpers = problem.hosts.entries().filter(|(id, _)| score.parts[*id] > 1).filter_map(|(id, host)| {
         // A fault domain has one partitioned helper, and the gateway has no location.
-        Some((id, plan.location_ids().find(|at| plan.family(*at).0 == host.family && plan.parts(*at) > 1)?))
+        Some((id, plan.location_ids().find(|at| plan.root_of(*at).0 == host.domain && plan.parts(*at) > 1)?))
     });
     let helpers: Vec<(HostId, LocationId)> = helpers.collect();
     configure_hosts(plan, problem, score, &helpers);

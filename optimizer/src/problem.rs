@@ -111,9 +111,9 @@ pub struct Host {
     /// The host whose processes it shares: itself, unless locations are fused.
     pub process: HostId,
     /// The location whose fault domain contains this host.
-    pub family: u32,
+    pub domain: u32,
     /// True for the root process of that location, and false for a helper.
-    pub is_home: bool,
+    pub is_root: bool,
     /// The number of members of that location.
     pub members: u32,
     /// True if the host may have several partitions.

@@ -123,7 +123,7 @@ impl Driver<'_> {
         let mut found = vec![(0, 0); self.encoded.program().locations.len()];
         for class in graph.classes() {
             let Facts::Logical(facts) = &class.data else { continue };
-            let (streams, explored) = &mut found[facts.family.index()];
+            let (streams, explored) = &mut found[facts.domain.index()];
             *streams += 1;
             *explored += usize::from(!cut_short.contains(&class.id));
         }

@@ -55,7 +55,7 @@ fn gauges(net: &Net) -> [(&'static str, &'static str, u64); 4] {
         (
             "family_stands",
             "whether all sessions in the fault domain are established",
-            u64::from(net.peers.family_stands()),
+            u64::from(net.peers.domain_stands()),
         ),
     ]
 }

@@ -63,7 +63,7 @@ pub trait Node {
         false
     }
 
-    /// In a home: the part that gets an element which `from` has sent on a hop to this family.
+    /// In a root process: the part that gets an element which `from` has sent on a hop to this fault domain.
     ///
     /// # Errors
     /// [`WireError::Message`] if a client has sent a payload that is no message of the channel.
@@ -71,7 +71,7 @@ pub trait Node {
         Ok(0)
     }
 
-    /// In a home: takes an element of a hop that another plan sends before some stateless operators, and this one after them. Appends
+    /// In a root process: takes an element of a hop that another plan sends before some stateless operators, and this one after them. Appends
     /// what these make of it to `out`, and returns the channel; none if they drop it.
     ///
     /// # Errors

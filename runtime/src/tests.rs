@@ -8,8 +8,8 @@ pub const fn process(name: &'static str) -> Process {
 }
 
 /// Returns a role with one member and one partition, which may not restart.
-pub const fn role(name: &'static str, process: Option<u16>, family: u16) -> Role {
-    Role { name, process, members: 1, parts: 1, family, restartable: false }
+pub const fn role(name: &'static str, process: Option<u16>, domain: u16) -> Role {
+    Role { name, process, members: 1, parts: 1, domain, restartable: false }
 }
 
 /// Returns a channel to all members that loses nothing.

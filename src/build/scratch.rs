@@ -69,7 +69,7 @@ fn is_abandoned(path: &Path, purpose: &str) -> bool {
         path.file_name().and_then(|name| name.to_str()?.strip_prefix(purpose)?.strip_prefix('-')?.parse::<u32>().ok());
     number.is_some_and(|number| match File::options().append(true).open(path.join(LOCK)) {
         Ok(file) => FileLock::new(file).is_ok(),
-        // Earlier releases take no lock, so only their process ID shows whether they still run.
+        // Without a lock file, only the process ID shows whether the command still runs.
         Err(error) => error.kind() == io::ErrorKind::NotFound && !Path::new(&format!("/proc/{number}")).exists(),
     })
 }

@@ -18,7 +18,7 @@ pub const LOCK: &str = include_str!("workspace/tested.lock");
 const MANIFEST: &str = "manifest.json";
 const LOCK_FILE: &str = "Cargo.lock";
 
-/// Checks that `folder` is missing, is empty, or holds a generated workspace. One of 0.1.6 or earlier is recognized by its manifest.
+/// Checks that `folder` is missing, is empty, or holds a generated workspace. One without a record of its files is recognized by its manifest.
 pub fn check(folder: &Path) -> Result<(), Problem> {
     if Output::WORKSPACE.is_available(folder)? || manifest(folder).is_ok() {
         return Ok(());

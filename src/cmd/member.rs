@@ -153,7 +153,7 @@ fn show(status: &Status, advice: impl Fn(&Member) -> String, ui: &Ui) -> Result<
 fn unsupervised(target: &Target, hosts: &Hosts, ui: &Ui) -> Result<Option<HostReport>, Problem> {
     let hosts = hosts.of(target);
     if hosts.is_empty() {
-        let has_record = target.deployed || target.service.join(folders::MEMBERS).exists();
+        let has_record = target.deployed || target.service.join(suki_runtime_base::data_directory::MEMBERS).exists();
         return Ok(if has_record { None } else { HostReport::collect(&target.service).ok() });
     }
     let mut errors = Vec::new();

@@ -7,7 +7,8 @@ use crate::service::target::Target;
 use crate::text::did_you_mean;
 use crate::ui::{Paint, Render, Ui};
 use serde_json::{Value, json};
-use suki_supervisor::quarantine::{self, Message, Record};
+use suki_runtime_base::control::quarantine::Record;
+use suki_supervisor::quarantine::{self, Message};
 
 /// List or skip messages that crashed durable processes
 #[derive(Debug, clap::Args)]

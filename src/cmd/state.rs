@@ -8,7 +8,8 @@ use serde_json::json;
 use std::collections::BTreeMap;
 use std::io::{self, BufWriter, ErrorKind, Write};
 use std::path::PathBuf;
-use suki_supervisor::backup::{Backup, DataDirectory, Snapshot, current_snapshots};
+use suki_runtime_base::control::offline::Snapshot;
+use suki_supervisor::backup::{Backup, DataDirectory, current_snapshots};
 use suki_supervisor::{Error, StopSignal};
 
 const STREAM_HELP: &str = "a stream is named after its `let`, also within a flow. `std::replicated` and `std::store` keep your data in \

@@ -51,9 +51,10 @@ fn threads_on(target: Target, plan: &Program, is_durable: bool) -> u32 {
 /// Estimates a program whose gateway may have a thread on every core but one.
 fn predict(program: &Program, profile: &Profile, target: &Target, flush: Flush) -> Estimate {
     let streams = suki_ir::infer(program).0;
-    let with_one_thread = estimate(program, &streams, &Vocabulary::of(program), profile, target, flush).machines as u32;
+    let vocabulary = Vocabulary::of(program);
+    let with_one_thread = estimate(program, &streams, &vocabulary, profile, target, flush).machines as u32;
     let budget = with_one_thread + (target.machine.cores as u32).saturating_sub(2);
-    estimate_within(program, &streams, &Vocabulary::of(program), profile, target, flush, budget)
+    estimate_within(program, &streams, &vocabulary, profile, target, flush, budget)
 }
 
 #[cfg(test)]

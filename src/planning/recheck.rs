@@ -75,7 +75,7 @@ fn endangered_requests(stored: &Program) -> Option<String> {
 fn endangered_watermark(source: &Program, stored: &Program) -> Option<String> {
     let restricted = unpartitioned_locations(source, &suki_ir::infer(source).0);
     let partitioned = stored.location_ids().filter(|at| stored.parts(*at) > 1);
-    let mut names = partitioned.map(|at| &stored.location(stored.family(at)).name);
+    let mut names = partitioned.map(|at| &stored.location(stored.root_of(at)).name);
     let name = names.find(|name| source.location_named(name).is_some_and(|at| restricted.contains(&at)))?;
     Some(format!("it partitions `{name}`, so a watermark may drop unfinished keys"))
 }
@@ -154,8 +154,8 @@ fn options_of(source: &Program, stored: &Program) -> Options {
             .filter(|fact| **fact == Fact::FixedAddress)
             .count()
     };
-    let families = |group: Vec<_>| -> Vec<String> {
-        let names: BTreeSet<&String> = group.into_iter().map(|at| &stored.location(stored.family(at)).name).collect();
+    let domains = |group: Vec<_>| -> Vec<String> {
+        let names: BTreeSet<&String> = group.into_iter().map(|at| &stored.location(stored.root_of(at)).name).collect();
         names.into_iter().cloned().collect()
     };
     let is_allowed = |names: &Vec<String>| {
@@ -163,7 +163,7 @@ fn options_of(source: &Program, stored: &Program) -> Options {
         source.groups(AffinityKind::Colocate).iter().any(|group| names.iter().all(|name| has(group, name)))
     };
     let fused =
-        stored.groups(AffinityKind::Fuse).into_iter().filter(|group| stored.family(group[0]) == group[0]).map(families);
+        stored.groups(AffinityKind::Fuse).into_iter().filter(|group| stored.root_of(group[0]) == group[0]).map(domains);
     options.goal.colocate = fused.filter(|names| names.len() > 1 && !is_allowed(names)).collect();
     options.goal.fixed_addresses = fixed(stored) > fixed(source);
     options.goal.keeps_closures = true;

@@ -110,7 +110,7 @@ impl<'a> Writer<'a> {
     /// Returns whether the location of an operator leads to a watermark that is fed back without `in_order`.
     fn shares_location_with_watermark(&self, id: OperatorId) -> bool {
         let (source, streams) = (self.plan.source(), suki_ir::infer(self.plan.source()).0);
-        unpartitioned_locations(source, &streams).contains(&source.family(streams[id.index()].at))
+        unpartitioned_locations(source, &streams).contains(&source.root_of(streams[id.index()].at))
     }
 
     fn at(&self, id: Option<OperatorId>, cause: String, fix: impl Into<String>) -> Limit {

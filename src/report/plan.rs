@@ -259,12 +259,12 @@ fn locations(planned: &CostedProgram<'_>, certificate: &Certificate) -> Vec<Loca
         }
         _ => in_short(key, &|path| key_names::key_name(plan, &planned.streams, operator, path)),
     };
-    let alive = |family: LocationId| {
-        let name = &plan.location(family).name;
+    let alive = |domain: LocationId| {
+        let name = &plan.location(domain).name;
         after.roles.iter().any(|role| role_includes(&role.name, name))
     };
     let location = |role: &RoleEstimate| {
-        let family = plan.family(role.location);
+        let domain = plan.root_of(role.location);
         let kind = match plan.location(role.location).kind {
             LocationKind::Helper { of, .. } if alive(of) => Kind::Helper,
             LocationKind::Helper { .. } => Kind::Partition,
@@ -272,7 +272,7 @@ fn locations(planned: &CostedProgram<'_>, certificate: &Certificate) -> Vec<Loca
         };
         Location {
             name: role.name.clone(),
-            source: plan.location(family).name.clone(),
+            source: plan.location(domain).name.clone(),
             kind,
             members: role.members,
             count: role.parts,

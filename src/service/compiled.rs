@@ -36,7 +36,7 @@ pub struct Described {
     pub tls: bool,
     /// Whether it was built for speed.
     pub optimised: bool,
-    /// The version of its `suki` crate; the first releases do not report it. A service adds `+` and the hash of its executable.
+    /// The version of its `suki` crate, if it reports one. A service adds `+` and the hash of its executable.
     #[serde(default)]
     pub runtime: Option<String>,
     /// Whether it runs as its plan says.
@@ -93,7 +93,7 @@ impl Compiled {
         Self::ask_for(path, as_written, None, ui)
     }
 
-    /// Asks like [`Compiled::ask`]. A job that an earlier release has begun in `data` has the form that it had then.
+    /// Asks like [`Compiled::ask`]. A job that has begun in `data` has the form that it had then.
     pub fn ask_for(path: &Path, as_written: bool, data: Option<&Path>, ui: &Ui) -> Result<Option<Self>, Problem> {
         if !Self::is_at(path) {
             return Ok(None);

@@ -244,7 +244,7 @@ fn locations(planned: &CheckedPlan, report: &Report) -> Table {
         table.add_row([Gateway::NAME.to_string()].into_iter().chain(before).chain([String::new()]).chain(after));
     }
     for before in &planned.before().roles {
-        let family: Vec<&Location> = report.locations.iter().filter(|after| after.source == before.name).collect();
+        let domain: Vec<&Location> = report.locations.iter().filter(|after| after.source == before.name).collect();
         let own = report.locations.iter().find(|after| role_includes(&after.name, &before.name));
         let mut row = vec![before.name.clone(), instances(before.members, before.parts), percent(before.load)];
         match own {
@@ -255,7 +255,7 @@ fn locations(planned: &CheckedPlan, report: &Report) -> Table {
             None => row.extend(["".into(), "-".into(), "".into(), "all of its work moved".into()]),
         }
         table.add_row(row);
-        for helper in family.into_iter().filter(|after| after.kind != Kind::Source) {
+        for helper in domain.into_iter().filter(|after| after.kind != Kind::Source) {
             let mut row = vec![format!("+ {}", helper.name), "-".into(), String::new()];
             row.extend(after(helper, is_shared));
             table.add_row(row);

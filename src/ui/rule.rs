@@ -23,6 +23,8 @@ pub fn page(rule: &Rule, paint: Paint) -> String {
         ("otherwise", rule.counter_example),
         ("conditions", needs.as_str()),
         ("theorem", rule.theorem),
+        ("check", suki_verification::source_of_check(rule.name)),
+        ("cases", &format!("rewrites/cases/{}.toml", rule.name)),
     ];
     for (label, words) in rows {
         text.push_str(&format!("  {label:<10}  {words}\n"));
@@ -46,4 +48,21 @@ fn kind(rule: &Rule) -> &'static str {
 fn condition_names(rule: &Rule) -> Vec<String> {
     let names = serde_json::to_value(rule.conditions).and_then(serde_json::from_value);
     names.unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_page_of_each_rule_names_its_check_and_its_cases() {
+        let root = std::path::Path::new(env!("CARGO_MANIFEST_DIR"));
+        for rule in suki_rewrites::rules() {
+            let page = page(rule, Paint { is_on: false });
+            for label in ["  check ", "  cases "] {
+                let path = page.lines().find_map(|line| line.strip_prefix(label));
+                assert!(path.is_some_and(|path| root.join(path.trim()).exists()), "{page}");
+            }
+        }
+    }
 }

@@ -97,5 +97,5 @@ fn a_file_is_read_at_the_root_process() {
     let (program, streams) = (plan.program(), suki_ir::infer(plan.program()).0);
     let reader = program.operator_ids().find(|id| suki_ir::scope::polled_source(&program.operator(*id).op).is_some());
     let at = streams[reader.expect("it has a reader").index()].at;
-    assert!(program.family(at) == at && plan.gain() > 1.5, "{program}");
+    assert!(program.root_of(at) == at && plan.gain() > 1.5, "{program}");
 }

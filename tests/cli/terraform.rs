@@ -84,7 +84,7 @@ fn eks_gets_an_arm_image_for_graviton_and_a_storage_driver() {
 #[test]
 #[ignore = "slow: needs Terraform"]
 fn terraform_accepts_the_node_count_for_zonal_and_regional_clusters() {
-    let home = PathBuf::from(std::env::var_os("TERRAFORM").expect("TERRAFORM names the folder that it is in"));
+    let root = PathBuf::from(std::env::var_os("TERRAFORM").expect("TERRAFORM names the folder that it is in"));
     let made =
         suki_opt(&["examples/kvs.ir", "--target", "gcp-n2-standard-4", "--max-machines", "8", "--emit", "terraform"]);
     let file: Value = serde_json::from_str(&made.stdout).expect("it is JSON");
@@ -98,7 +98,7 @@ fn terraform_accepts_the_node_count_for_zonal_and_regional_clusters() {
             .replace("var.location", &format!("{location:?}"))
             .replace("data.google_container_cluster.cluster.node_locations", &format!("toset({zones})"));
         let input = scratch("node-count", expression);
-        let mut terraform = Command::new(home.join("bin/terraform"));
+        let mut terraform = Command::new(root.join("bin/terraform"));
         terraform.arg("console").current_dir(input.parent().expect("it is in a folder")).env("CHECKPOINT_DISABLE", "1");
         let ended = terraform.stdin(std::fs::File::open(&input).expect("it was written")).output().expect("it starts");
         assert_eq!(String::from_utf8_lossy(&ended.stdout).trim(), expected, "{location} {zones}: {ended:?}");
@@ -163,7 +163,7 @@ fn what_no_cloud_has_is_refused() {
 #[test]
 #[ignore = "slow: needs Terraform"]
 fn terraform_accepts_the_files() {
-    let home = PathBuf::from(std::env::var_os("TERRAFORM").expect("TERRAFORM names the folder that it is in"));
+    let root = PathBuf::from(std::env::var_os("TERRAFORM").expect("TERRAFORM names the folder that it is in"));
     let far = std::fs::read_to_string(voting("valid", "#[region(\"eu-central-1\")]")).expect("it is there");
     let far = far.replacen("cluster participants", "#[region(\"us-east-1\")] cluster participants", 1);
     let [open, far] = [voting("valid-open", ""), scratch("valid-far.ir", far)];
@@ -176,9 +176,9 @@ fn terraform_accepts_the_files() {
     for (file, target) in cases {
         let folder = empty_folder("terraform.d");
         std::fs::write(folder.join("nodes.tf.json"), emit(file, target).stdout).expect("a file");
-        let plugins = format!("-plugin-dir={}", home.join("plugins").display());
+        let plugins = format!("-plugin-dir={}", root.join("plugins").display());
         for words in [&["init", "-backend=false", &plugins][..], &["validate"]] {
-            let mut terraform = Command::new(home.join("bin/terraform"));
+            let mut terraform = Command::new(root.join("bin/terraform"));
             // Otherwise it asks for newer versions of itself.
             run(terraform.args(words).current_dir(&folder).env("CHECKPOINT_DISABLE", "1")).succeeds();
         }

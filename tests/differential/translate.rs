@@ -63,10 +63,10 @@ fn code(closure: &Closure) -> String {
 /// Returns a block that builds the graph of a program.
 fn graph(program: &Program) -> String {
     let locations = program.location_ids().map(|id| {
-        let family = program.location(program.family(id));
+        let domain = program.location(program.root_of(id));
         let members =
-            if family.kind == LocationKind::External { "CLIENTS".into() } else { program.members(id).to_string() };
-        format!("Location({:?}, {members}, {})", family.name, program.parts(id))
+            if domain.kind == LocationKind::External { "CLIENTS".into() } else { program.members(id).to_string() };
+        format!("Location({:?}, {members}, {})", domain.name, program.parts(id))
     });
     let mut text = format!("{{ let graph = Graph::new(&[{}]);\n", locations.collect::<Vec<_>>().join(", "));
     let (streams, _) = suki_ir::infer(program);
@@ -99,7 +99,7 @@ fn stream(program: &Program, streams: &[suki_ir::Stream], id: OperatorId, frees:
         Op::Input { at, port, .. } => return format!("input(&graph, {}, {port:?}, &requests)", at.index()),
         Op::SourceIter { items, at } => return format!("source_iter(&graph, {}, {})", at.index(), code(items)),
         Op::Send { to, key } | Op::Broadcast { to, key } => {
-            let sender = program.location(program.family(received().at));
+            let sender = program.location(program.root_of(received().at));
             let tag = match sender.kind {
                 LocationKind::External => ".from_client()".into(),
                 LocationKind::Cluster { .. } => format!(".from_member::<{}>()", sender.name),

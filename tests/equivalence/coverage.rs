@@ -45,7 +45,7 @@ const SHAPES: [(&str, Shape); 6] = [
     }),
     ("rule decouple with three helpers", |plan| {
         let singles =
-            |at| plan.location_ids().filter(|it| *it != at && plan.family(*it) == at && plan.parts(*it) == 1).count();
+            |at| plan.location_ids().filter(|it| *it != at && plan.root_of(*it) == at && plan.parts(*it) == 1).count();
         plan.location_ids().any(|at| singles(at) >= 3)
     }),
     ("rule combine-before-send before a union", |plan| {

@@ -1,8 +1,8 @@
 //! Durable processes are replaced by another version of their program, or by another plan of it, and go on with their state.
 
 mod compiled;
+mod domains;
 mod examples;
-mod families;
 mod keys;
 pub mod poison;
 mod tables;

@@ -1,6 +1,7 @@
 //! Finds where code decides by the operator and has an answer for operators that it does not name.
 
 use std::collections::BTreeMap;
+use suki_ir::syntax::pattern_and_guard;
 use syn::spanned::Spanned;
 use syn::visit::{self, Visit};
 use syn::{Arm, BinOp, Expr, Pat};
@@ -47,13 +48,14 @@ impl<'ast> Visit<'ast> for Finder {
     }
 
     fn visit_expr_match(&mut self, found: &'ast syn::ExprMatch) {
-        let positions = found.arms.iter().map(|arm| parts(&arm.pat).len()).max().unwrap_or(0);
+        let positions = found.arms.iter().map(|arm| parts(pattern_and_guard(arm).0).len()).max().unwrap_or(0);
         for position in 0..positions {
-            let arms: Vec<(&Pat, &Arm)> = found.arms.iter().map(|arm| (part(&arm.pat, position), arm)).collect();
+            let arms: Vec<(&Pat, &Arm)> =
+                found.arms.iter().map(|arm| (part(pattern_and_guard(arm).0, position), arm)).collect();
             let decides = arms.iter().any(|(pattern, _)| names_operator(pattern));
-            let default = arms
-                .iter()
-                .find(|(pattern, arm)| decides && arm.guard.is_none() && takes_all(pattern) && !refuses(&arm.body));
+            let default = arms.iter().find(|(pattern, arm)| {
+                decides && pattern_and_guard(arm).1.is_none() && takes_all(pattern) && !refuses(&arm.body)
+            });
             if let Some((pattern, _)) = default {
                 self.report(pattern.span());
                 break;

@@ -70,7 +70,7 @@ const ARROWS: [(&str, &[&str]); 27] = [
     ("suki/macros", &["suki-names"]),
     ("suki/examples", &[]),
     ("runtime/supervisor", &["suki-physical", "suki-runtime-base"]),
-    ("runtime/deploy", &["suki-supervisor", "suki-codegen", "suki-ir", "suki-cost-model"]),
+    ("runtime/deploy", &["suki-supervisor", "suki-runtime-base", "suki-codegen", "suki-ir", "suki-cost-model"]),
     ("benches", &["suki-physical", "suki-runtime-base", "suki-supervisor"]),
     ("benches/baselines", &["suki-benches"]),
 ];

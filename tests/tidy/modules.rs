@@ -34,7 +34,10 @@ fn modules_use_one_another_in_one_direction() {
         let (Some(upper), Some(lower)) = (user.first(), used.first()) else { continue };
         let allowed =
             |module: &str| MODULES_OF_IR.iter().find(|(name, _)| *name == module).map(|(_, allowed)| *allowed);
-        let is_allowed = upper == lower || allowed(upper).unwrap_or_default().contains(&lower.as_str());
+        // `parse` returns a program with its shards expanded, which needs the checks.
+        let expands_shards = user == ["text"] && used == ["reading"];
+        let is_allowed =
+            upper == lower || expands_shards || allowed(upper).unwrap_or_default().contains(&lower.as_str());
         if allowed(lower).is_some() && !is_allowed {
             found.push(format!("{} uses {}", user.join("::"), used.join("::")));
         }

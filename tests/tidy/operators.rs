@@ -68,7 +68,7 @@ const SOUND_DEFAULTS: [(&str, &[&str]); 3] = [
             "ir/src/check/scope.rs::entry",
             "ir/src/check/scope.rs::late",
             "ir/src/check/scope/whole.rs::check",
-            "ir/src/check/timer.rs::away_from_home",
+            "ir/src/check/timer.rs::away_from_root",
             "ir/src/check/timer.rs::check",
             "ir/src/check/timer.rs::guards",
             "ir/src/check/type_error.rs::quorum_too_large",

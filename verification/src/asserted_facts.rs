@@ -1,6 +1,5 @@
 //! What a plan may say of its streams, and what it may not do twice although no oracle names it.
 
-use crate::conditions::reached;
 use crate::encode::{Encoding, View};
 use crate::kernel::congruence::Congruence;
 use crate::kernel::terms::{TermId, Terms};
@@ -8,6 +7,7 @@ use crate::operators::{Copies, properties};
 use crate::refusal::{Refusal, Side, Site};
 use std::collections::BTreeMap;
 use suki_certificate::Logical;
+use suki_ir::reach::reached;
 use suki_ir::{ElementType, Fact, Kind, LocationId, LocationKind, Op, OperatorId};
 use suki_subset::Subset;
 
@@ -174,8 +174,8 @@ fn are_independent(plan: &View<'_>, subset: &Subset, copies: &[OperatorId]) -> b
 /// Returns the source's locations that a hop leads from and to, if they can fail separately.
 fn ends(view: &View<'_>, id: OperatorId) -> Option<(LocationId, LocationId)> {
     let operator = view.program.operator(id);
-    let family = |id: OperatorId| view.families[view.streams[id.index()].at.index()];
-    let (from, to) = (family(*operator.inputs.first()?), family(id));
+    let domain = |id: OperatorId| view.domains[view.streams[id.index()].at.index()];
+    let (from, to) = (domain(*operator.inputs.first()?), domain(id));
     (operator.op.kind() == Kind::Hop && from != to).then_some((from, to))
 }
 

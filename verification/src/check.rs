@@ -232,7 +232,7 @@ fn verdict_with(
     else {
         return Err(limited(refusals));
     };
-    let Correspondence { families, ticks, origins, variables } = correspondence;
+    let Correspondence { domains, ticks, origins, variables } = correspondence;
     let own: Vec<Option<OperatorId>> = source.operator_ids().map(Some).collect();
     let own_locations: Vec<LocationId> = source.location_ids().collect();
     let own_ticks: Vec<TickId> = (0..source.ticks.len()).map(TickId::new).collect();
@@ -243,7 +243,7 @@ fn verdict_with(
         program: source,
         vocabulary: &vocabulary,
         streams: &source_streams,
-        families: &own_locations,
+        domains: &own_locations,
         ticks: &own_ticks,
         origins: &own,
         variables: &variables,
@@ -255,7 +255,7 @@ fn verdict_with(
         program: plan,
         vocabulary: &vocabulary,
         streams: &plan_streams,
-        families: &families,
+        domains: &domains,
         ticks: &ticks,
         origins: &origins,
         variables: &variables,

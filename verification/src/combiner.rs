@@ -17,8 +17,9 @@ use crate::well_formed;
 use std::collections::{BTreeMap, BTreeSet};
 use suki_certificate::{Certificate, Logical};
 use suki_ir::check::{Closedness, Memo, Vocabulary, closedness};
+use suki_ir::combiner::{Combine, FieldPath};
 use suki_ir::{Closure, Kind, LocationKind, Op, OperatorId, Order, Program, Shape, Stream, Ty};
-use suki_subset::{Combine, FieldPath, Subset, Value};
+use suki_subset::{Subset, Value};
 
 const RULE: &str = "combine-before-send";
 
@@ -110,7 +111,7 @@ pub fn apply(
         program: source,
         vocabulary: &vocabulary,
         streams: &streams,
-        families: &[],
+        domains: &[],
         ticks: &[],
         origins: &[],
         variables: &[],

@@ -113,6 +113,6 @@ fn recognize(
     let fits = chain.iter().zip(ops).all(|(id, op)| plan.operator(*id).op == op)
         && (can_bind && subset.has_standard_vec() && subset.clones_exactly())
         && (sent.shape == Shape::Collection && sent.group().is_none() && sent.element == received.element)
-        && !(plan.has_scopes() || plan.is_lazy(plan.family(received.at)));
+        && !(plan.has_scopes() || plan.is_lazy(plan.root_of(received.at)));
     fits.then_some((channel, chain, tick))
 }

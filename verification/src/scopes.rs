@@ -161,16 +161,16 @@ impl Claims<'_> {
         &self.plan.operator(id).inputs
     }
 
-    fn family(&self, id: OperatorId) -> LocationId {
-        self.plan.family(self.streams[id.index()].at)
+    fn root_of(&self, id: OperatorId) -> LocationId {
+        self.plan.root_of(self.streams[id.index()].at)
     }
 
     fn is_split(&self, id: OperatorId) -> bool {
-        self.streams[id.index()].at != self.family(id)
+        self.streams[id.index()].at != self.root_of(id)
     }
 
     fn is_early(&self, id: OperatorId) -> bool {
-        self.family(id) != self.written[self.origin(id).index()].at
+        self.root_of(id) != self.written[self.origin(id).index()].at
     }
 
     /// Returns whether an operator claims the origin of its input.
@@ -196,7 +196,7 @@ impl Claims<'_> {
         if is_channel {
             self.channel(id)?;
         } else if !is_partial && !self.is_merge(id) {
-            let unplaced = split::relocated(split::with_mark(self.op(id), false), self.family(id));
+            let unplaced = split::relocated(split::with_mark(self.op(id), false), self.root_of(id));
             require(unplaced == written.op, "the operator differs from its origin")?;
             self.reads_as_written(id)?;
             if self.is_early(id) {
@@ -268,7 +268,7 @@ impl Claims<'_> {
         require(stream.scope.is_some() || self.follows_file(input), "the stream is not in an epoch")?;
         match self.op(id) {
             Op::Exchange { .. } | Op::Gather { .. } => {
-                require(self.family(id) == self.family(input), "an exchange must stay within its fault domain")?;
+                require(self.root_of(id) == self.root_of(input), "an exchange must stay within its fault domain")?;
                 require(self.continues(id), "it claims another stream than its input")
             }
             Op::Send { .. } => {

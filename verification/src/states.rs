@@ -71,7 +71,7 @@ impl<'a> States<'a> {
     fn kind(&self, id: OperatorId) -> [&str; 2] {
         let Self { program, streams, .. } = self;
         let written = partial_of(program, streams, id).unwrap_or(id);
-        [program.operator(written).op.name(), &program.location(program.family(streams[id.index()].at)).name]
+        [program.operator(written).op.name(), &program.location(program.root_of(streams[id.index()].at)).name]
     }
 
     /// Returns whether an operator is the `persist` of a combiner's partial results. Only the aggregate behind it stores them.

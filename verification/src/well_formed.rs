@@ -66,8 +66,8 @@ fn tables(program: &Program) -> Result<(), String> {
     let known = |at: LocationId| at.index() < program.locations.len();
     for location in &program.locations {
         if let LocationKind::Helper { of, parts } = location.kind {
-            let home = program.locations.get(of.index()).map(|home| &home.kind);
-            if !matches!(home, Some(LocationKind::Process | LocationKind::Cluster { .. })) || parts == 0 {
+            let root = program.locations.get(of.index()).map(|root| &root.kind);
+            if !matches!(root, Some(LocationKind::Process | LocationKind::Cluster { .. })) || parts == 0 {
                 return Err(format!("helper {} has no partitions, or no process or cluster", location.name));
             }
         }
@@ -96,7 +96,7 @@ fn shape(program: &Program, id: OperatorId) -> Result<(), &'static str> {
     if at.is_some_and(|at| at.index() >= program.locations.len()) {
         return Err("unknown location");
     }
-    let home = |at: LocationId| kind(program.family(at));
+    let root = |at: LocationId| kind(program.root_of(at));
     let fits = match op {
         Op::Input { at, .. } | Op::Output { to: at, .. } => kind(*at) == Some(&LocationKind::External),
         Op::Interval { at, .. } | Op::SourceIter { at, .. } | Op::Random { at, .. } | Op::Recover { at, .. } => {
@@ -106,9 +106,9 @@ fn shape(program: &Program, id: OperatorId) -> Result<(), &'static str> {
         Op::Members { at, of } => {
             kind(*at) != Some(&LocationKind::External) && matches!(kind(*of), Some(LocationKind::Cluster { .. }))
         }
-        Op::Send { to, key } => home(*to) == Some(&LocationKind::Process) && key.is_some() == is_helper(*to),
+        Op::Send { to, key } => root(*to) == Some(&LocationKind::Process) && key.is_some() == is_helper(*to),
         Op::Broadcast { to, key } | Op::Demux { to, key } => {
-            matches!(home(*to), Some(LocationKind::Cluster { .. })) && key.is_some() == is_helper(*to)
+            matches!(root(*to), Some(LocationKind::Cluster { .. })) && key.is_some() == is_helper(*to)
         }
         Op::Exchange { to, .. } | Op::Replicate { to } | Op::RecoverPart { at: to, .. } => is_helper(*to),
         Op::Gather { .. } | Op::Deal { .. } => true,

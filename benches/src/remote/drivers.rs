@@ -55,7 +55,7 @@ enum Event {
 #[derive(Clone, Default)]
 pub(super) struct Driver {
     pub stage: Stage,
-    /// Whether several drivers can share its workload. Those of releases before 0.1.7 cannot.
+    /// Whether several drivers can share its workload. A kept driver that does not say so cannot.
     pub is_divisible: bool,
     latencies_ns: Vec<(u64, u64)>,
     cpu_ns: u64,

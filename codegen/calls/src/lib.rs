@@ -27,7 +27,7 @@ pub use shape::Shapes;
 
 use syn::Pat;
 
-pub use suki_ir::state::items;
+use suki_ir::state::items;
 
 /// The pattern without its type annotation.
 pub fn untyped(pattern: &Pat) -> &Pat {

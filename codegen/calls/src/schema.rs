@@ -166,7 +166,7 @@ impl Schemas {
     fn of_definition(&mut self, mut item: Item, arguments: &[&Type], is_standard: bool) -> Value {
         let Some((ident, generics)) = header(&item) else { return json!({}) };
         let given = |(at, parameter): (usize, &syn::TypeParam)| {
-            let argument = arguments.get(at).copied().or(parameter.default.as_ref())?;
+            let argument = arguments.get(at).copied().or(parameter.default.as_ref().map(|(_, ty)| ty))?;
             Some((parameter.ident.to_string(), argument.clone()))
         };
         let bound: Vec<(String, Type)> = generics.type_params().enumerate().filter_map(given).collect();

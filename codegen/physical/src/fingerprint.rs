@@ -184,7 +184,7 @@ fn locks(plan: &PhysicalPlan, channel: &Channel) -> Option<TokenStream> {
 /// Returns the name of a channel's operator, with the way in which the receiver assigns keys to partitions, and fields to the parts of
 /// its handlers. A process can replace another one without a migration only if these are the same.
 fn operator(plan: &PhysicalPlan, channel: &Channel) -> String {
-    let there = plan.order().filter(|id| plan.program.family(plan.at(*id)) == plan.program.family(channel.to));
+    let there = plan.order().filter(|id| plan.program.root_of(plan.at(*id)) == plan.program.root_of(channel.to));
     let shares = String::from_iter(there.filter_map(|id| Some(HandlerPart::of(plan.op(id))?.share())));
     format!("{}{}{shares}", plan.op(channel.id).name(), plan.topology.partitions(channel.to).marker())
 }

@@ -55,7 +55,7 @@ pub(crate) struct Identity {
     is_library: bool,
     /// Whether the written program is itself a plan, whose closures may be those of a rewrite.
     is_plan: bool,
-    /// Whether its meaning depends on code that the [hashes of 0.1.7](crate::state_hashes) omit.
+    /// Whether its meaning depends on code that the [hashes without an identity](crate::state_hashes) omit.
     has_unlisted_code: bool,
 }
 
@@ -247,7 +247,7 @@ impl<'a> Identities<'a> {
     fn among(&self, id: OperatorId) -> Option<(u64, usize, usize)> {
         let Self { record, streams, code, .. } = self;
         let (program, own) = (&record.program, record.statement(id));
-        let kind = |id: OperatorId| (program.operator(id).op.name(), program.family(streams[id.index()].at));
+        let kind = |id: OperatorId| (program.operator(id).op.name(), program.root_of(streams[id.index()].at));
         let is_alike = |it: &OperatorId| record.statement(*it).path == own.path && kind(*it) == kind(id);
         let alike = Vec::from_iter(self.states.iter().copied().filter(is_alike));
         let position = alike.iter().position(|it| *it == id).filter(|_| alike.len() > 1)?;

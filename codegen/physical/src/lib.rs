@@ -46,7 +46,7 @@ pub use skipped::skipped_member;
 pub use stages::{ControlChannel, ControlTimer, Ending, Schedule, Stages};
 pub use state::{Partitioning, REFUSED_KEY, State, StateLayout, WAITING, WATERMARK};
 pub use state_hashes::record_source_hashes;
-pub use suki_ir::dataflow::Edge;
+use suki_ir::dataflow::Edge;
 pub use ticks::{BuildSideRule, TickOperator, TickPlan};
 pub use topology::{Log, Partitions, Process, Role, Timer, Topology, role};
 pub use unmarked::unmarked_peers;

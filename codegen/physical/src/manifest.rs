@@ -135,7 +135,8 @@ pub struct RoleEntry {
     /// The crate of its transducer; none for clients outside.
     pub crate_name: Option<String>,
     /// The source location that it helps; its own name if it is no helper.
-    pub family: String,
+    #[serde(rename = "family")]
+    pub domain: String,
     /// Whether its source location is a cluster: elements then arrive with the id of the sending member.
     pub is_cluster: bool,
     /// Members of the source program, including vacant slots; 0 for clients.

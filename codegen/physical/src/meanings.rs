@@ -58,7 +58,7 @@ fn before(program: &Program, id: OperatorId, steps: usize) -> Option<OperatorId>
 /// Returns the `send` before `id`, if `id` is the `arrival_order` that restores the sequence which partitions of a process send.
 fn interleaved_channel(program: &Program, streams: &[Stream], id: OperatorId) -> Option<OperatorId> {
     let channel = before(program, id, 1).filter(|_| program.operator(id).op == Op::ArrivalOrder)?;
-    let sender = program.location(program.family(streams[before(program, channel, 1)?.index()].at));
+    let sender = program.location(program.root_of(streams[before(program, channel, 1)?.index()].at));
     let is_send = matches!(program.operator(channel).op, Op::Send { .. }) && sender.kind == LocationKind::Process;
     (is_send && collects_sequences(program, streams, channel)).then_some(channel)
 }

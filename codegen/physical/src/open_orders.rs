@@ -130,7 +130,7 @@ impl Analysis<'_> {
     /// Returns whether one element or tick can have several results at an operator.
     fn multiplies(&self, id: OperatorId) -> bool {
         let plan = self.plan;
-        let is_helper = |at| plan.program.family(at) != at;
+        let is_helper = |at| plan.program.root_of(at) != at;
         match plan.op(id) {
             Op::FlatMap(_) | Op::Scan { .. } | Op::Join { .. } | Op::CrossProduct | Op::Barrier(_) => true,
             Op::Batch(_) | Op::Snapshot(_) => true,

@@ -188,7 +188,7 @@ impl PhysicalPlan {
 
     /// Returns whether a location is a cluster, or a helper of one.
     pub fn is_cluster(&self, at: LocationId) -> bool {
-        matches!(self.program.location(self.program.family(at)).kind, LocationKind::Cluster { .. })
+        matches!(self.program.location(self.program.root_of(at)).kind, LocationKind::Cluster { .. })
     }
 
     /// Returns the name of a location.

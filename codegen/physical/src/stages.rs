@@ -123,7 +123,7 @@ impl PhysicalPlan {
 
     /// Returns the split windows whose watermarks are at a location.
     pub fn split_windows_of(&self, clock: LocationId) -> impl Iterator<Item = OperatorId> + '_ {
-        self.order().filter(move |id| self.is_split_window(*id) && self.program.family(self.at(*id)) == clock)
+        self.order().filter(move |id| self.is_split_window(*id) && self.program.root_of(self.at(*id)) == clock)
     }
 
     /// Returns whether an operator is a `read_from` at partitions. It has no state, because the root process has its position.

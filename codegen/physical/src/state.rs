@@ -59,7 +59,7 @@ impl StateLayout {
             WAITING => (WAITING, String::new()),
             _ => (plan.op(written).name(), key_text(program, streams, written)),
         };
-        let location = plan.location_name(program.family(plan.at(id)));
+        let location = plan.location_name(program.root_of(plan.at(id)));
         // Behind a barrier, every partition has the whole state of an operator that reads only rare events.
         let is_copy = || plan.scope(id).is_none() && program.parts(plan.at(id)) > 1 && !is_spread(program, streams, id);
         let copied = copied_state(program, streams, id).or_else(|| (section != WAITING && is_copy()).then_some(0));

@@ -117,7 +117,7 @@ impl<'a> Written<'a> {
 
     /// Returns the name of the cluster that a location belongs to.
     fn cluster(&self, at: LocationId) -> Option<&str> {
-        let root = self.program.location(self.program.family(at));
+        let root = self.program.location(self.program.root_of(at));
         matches!(root.kind, LocationKind::Cluster { .. }).then_some(&root.name)
     }
 

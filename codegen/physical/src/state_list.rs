@@ -93,7 +93,7 @@ impl StateLayout {
         let list = |process: &Process| {
             // A moved state also concerns the fault domain that has its entries.
             let is_here = |state: &&Value| {
-                let mut roots = process.locations.iter().map(|at| plan.location_name(plan.program.family(*at)));
+                let mut roots = process.locations.iter().map(|at| plan.location_name(plan.program.root_of(*at)));
                 roots.any(|root| state["location"] == root || state["stored_at"] == root)
             };
             json!(Vec::from_iter(all.iter().filter(is_here))).to_string()

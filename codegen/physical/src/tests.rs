@@ -86,7 +86,7 @@ fn processes_and_logs_are_numbered() {
     let topology = &plan.topology;
     let processes: Vec<_> = topology.processes.iter().map(|it| (it.name.as_str(), it.members, it.parts)).collect();
     assert_eq!(processes, [("p", 1, 1), ("c", 3, 1), ("h", 3, 4)]);
-    let roles: Vec<_> = topology.roles.iter().map(|role| (role.process, role.family, role.is_restartable)).collect();
+    let roles: Vec<_> = topology.roles.iter().map(|role| (role.process, role.domain, role.is_restartable)).collect();
     assert_eq!(roles, [(Some(0), 0, true), (Some(1), 1, false), (None, 2, false), (Some(2), 1, false)]);
     let [reader] = topology.logs[0].readers[..] else { panic!("{:?}", topology.logs) };
     let logs = [reader, named(&plan, "stored"), named(&plan, "sent")].map(|id| topology.log(id));

@@ -45,7 +45,7 @@ pub struct Role {
     /// The number of its process; none for an external location.
     pub process: Option<u16>,
     /// The role of the root of its fault domain.
-    pub family: u16,
+    pub domain: u16,
     /// Whether it can restart after a crash, because it recovers its state from logs.
     pub is_restartable: bool,
     members: u32,
@@ -122,7 +122,7 @@ impl Topology {
         let all = dataflow::processes(program);
         // A fault domain is durable as a whole, even if its root process is so only because of another location.
         let is_durable = |at: &LocationId| {
-            all.iter().filter(|root| root.contains(&program.family(*at))).flatten().any(|it| program.is_durable(*it))
+            all.iter().filter(|root| root.contains(&program.root_of(*at))).flatten().any(|it| program.is_durable(*it))
         };
         let process = |locations: Vec<LocationId>| Process {
             name: locations.iter().map(|at| plan.location_name(*at)).collect::<Vec<_>>().join("_"),
@@ -139,7 +139,7 @@ impl Topology {
         let processes: Vec<Process> = all.iter().cloned().map(process).collect();
         let roles = program.location_ids().map(|at| Role {
             process: processes.iter().position(|process| process.locations.contains(&at)).map(number),
-            family: role(program.family(at)),
+            domain: role(program.root_of(at)),
             is_restartable: dataflow::is_restartable(program, plan.order(), at),
             members: program.slots(at),
             partitions: Partitions { count: program.parts(at), is_striped: program.location(at).wishes.striped },

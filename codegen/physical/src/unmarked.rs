@@ -20,7 +20,7 @@ pub fn unmarked_peers(program: &Program) -> Vec<String> {
     let mut names = BTreeSet::new();
     for id in program.operator_ids().filter(|id| program.operator(*id).op.kind() == Kind::Hop) {
         let Some(input) = program.operator(id).inputs.first() else { continue };
-        let ends = [*input, id].map(|end| program.family(streams[end.index()].at));
+        let ends = [*input, id].map(|end| program.root_of(streams[end.index()].at));
         if ends.iter().any(|at| program.is_durable(*at) && !program.location(*at).wishes.rejoin) {
             names.extend(ends.into_iter().filter(|at| is_refused(*at)).map(|at| program.location(at).name.clone()));
         }

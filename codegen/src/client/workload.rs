@@ -323,7 +323,7 @@ pub(super) fn spec(plan: &Plan, ports: &Ports) -> TokenStream {
 /// The cluster of which a client selects a member for elements of `port`.
 fn cluster_of(plan: &Plan, port: &Port) -> Option<syn::Type> {
     let cluster = plan.edges(port.id).iter().find_map(|edge| match plan.op(edge.reader) {
-        Op::Demux { to, .. } => Some(plan.program.family(*to)),
+        Op::Demux { to, .. } => Some(plan.program.root_of(*to)),
         _ => None,
     })?;
     Some(plan.marker(cluster))
@@ -333,7 +333,7 @@ fn cluster_of(plan: &Plan, port: &Port) -> Option<syn::Type> {
 fn targets(plan: &Plan, ports: &Ports) -> u32 {
     let clusters =
         ports.inputs.iter().flat_map(|port| plan.edges(port.id)).filter_map(|edge| match plan.op(edge.reader) {
-            Op::Demux { to, .. } => Some(plan.program.family(*to)),
+            Op::Demux { to, .. } => Some(plan.program.root_of(*to)),
             _ => None,
         });
     clusters.map(|cluster| plan.topology.members(cluster)).max().unwrap_or(1)

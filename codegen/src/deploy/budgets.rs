@@ -8,7 +8,7 @@
 
 use super::kubernetes::{COMPONENT, Deployment};
 use super::names::{LABEL_MAX, SET_MAX, host_name};
-use super::place::{HOME_LABEL, home};
+use super::place::{ROOT_LABEL, root_kind};
 use crate::manifest::{Instance, Manifest};
 use serde_json::{Value, json};
 
@@ -16,15 +16,15 @@ impl Deployment {
     /// Returns the budgets of all clusters and of the gateways.
     pub fn budgets(&self, manifest: &Manifest) -> Vec<Value> {
         let mut budgets = Vec::new();
-        for root in manifest.processes.iter().map(|kind| &kind.name).filter(|name| home(manifest, name) == *name) {
-            let is_own = |it: &Instance| home(manifest, &it.kind.name) == root;
+        for root in manifest.processes.iter().map(|kind| &kind.name).filter(|name| root_kind(manifest, name) == *name) {
+            let is_own = |it: &Instance| root_kind(manifest, &it.kind.name) == root;
             if manifest.instances().filter(is_own).any(|it| it.member > 0) {
                 let pods = self.instances(manifest).filter(is_own).count();
                 // `maxUnavailable` counts the StatefulSets of existing pods, so it would miss a pod that was not recreated yet.
                 let spec = json!({ "minAvailable": pods.saturating_sub(1) });
-                // The name differs from that in earlier releases, because server-side apply cannot replace their `maxUnavailable`.
+                // Without the suffix, a budget with `maxUnavailable` may exist already, and server-side apply cannot replace that field.
                 let name = host_name(&format!("{}_{root}_members", self.name), SET_MAX);
-                budgets.push(self.budget(&name, &json!({ HOME_LABEL: host_name(root, LABEL_MAX) }), spec));
+                budgets.push(self.budget(&name, &json!({ ROOT_LABEL: host_name(root, LABEL_MAX) }), spec));
             }
         }
         if self.gateway.is_some() {

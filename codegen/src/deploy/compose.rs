@@ -12,11 +12,11 @@ pub(super) fn host(it: &Instance) -> String {
     names::host_name(&format!("{}_{}_{}", it.kind.name, it.member, it.part), names::LABEL_MAX)
 }
 
-/// The name of an instance's volume. Parts that recover logs have that of their home, where every plan looks for these.
+/// The name of an instance's volume. Parts that recover logs have that of their root process, where every plan looks for these.
 fn volume(manifest: &Manifest, it: &Instance) -> String {
     let role = manifest.roles.iter().find(|role| role.restartable && it.kind.roles.contains(&role.name));
-    let home = role.and_then(|role| manifest.processes.iter().find(|kind| kind.roles.contains(&role.family)));
-    match home.filter(|_| it.kind.has_logs(manifest)) {
+    let root = role.and_then(|role| manifest.processes.iter().find(|kind| kind.roles.contains(&role.domain)));
+    match root.filter(|_| it.kind.has_logs(manifest)) {
         Some(kind) => host(&Instance { kind, member: it.member, part: 0 }),
         None => host(it),
     }

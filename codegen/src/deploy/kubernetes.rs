@@ -376,7 +376,7 @@ impl Deployment {
             "securityContext": confined(),
             "volumeMounts": [],
         });
-        // A variable, because Rust programs of earlier releases would refuse the flag.
+        // This is a variable, because a Rust program refuses a flag that its version of `suki` lacks.
         let successor = json!({ "name": "SUKI_SUCCESSOR", "value": format!("{name}:80") });
         let own = self.one.as_ref().map(|one| one.variables(None)).unwrap_or_default();
         container["env"] = own.as_array().into_iter().flatten().cloned().chain([successor]).collect();

@@ -26,7 +26,7 @@ pub(super) fn storage_text(id: u64) -> String {
 
 /// Returns the location that a process runs or helps.
 fn location<'a>(manifest: &'a Manifest, it: &Instance) -> &'a str {
-    manifest.roles.iter().find(|role| it.kind.roles.contains(&role.name)).map_or("", |role| &role.family)
+    manifest.roles.iter().find(|role| it.kind.roles.contains(&role.name)).map_or("", |role| &role.domain)
 }
 
 impl Deployment {

@@ -15,9 +15,9 @@ use suki_physical::assignment::Assignment;
 /// The label that identifies the process of a pod.
 pub(super) const INSTANCE_LABEL: &str = "suki-opt/instance";
 /// The label that all members of a cluster and their helpers share.
-pub const HOME_LABEL: &str = "suki-opt/home";
+pub const ROOT_LABEL: &str = "suki-opt/home";
 /// The label that one member and its helpers share: their fault domain.
-pub const FAMILY_LABEL: &str = "suki-opt/family";
+pub const DOMAIN_LABEL: &str = "suki-opt/family";
 /// The label that processes share if they are meant to share a node.
 const MACHINE_LABEL: &str = "suki-opt/machine";
 
@@ -73,21 +73,21 @@ pub fn place_label(name: &str) -> &'static str {
     if region_of_zone(name).is_some() { FaultDomain::Zone.topology_key() } else { "topology.kubernetes.io/region" }
 }
 
-/// The kind of process that a family is named after: the first that shares a location's family with `kind`, itself or through
+/// The kind of process that a fault domain is named after: the first that shares a location's fault domain with `kind`, itself or through
 /// others.
-pub(super) fn home<'a>(manifest: &'a Manifest, kind: &'a str) -> &'a str {
-    let families = |name: &str| -> Vec<&str> {
+pub(super) fn root_kind<'a>(manifest: &'a Manifest, kind: &'a str) -> &'a str {
+    let domains = |name: &str| -> Vec<&str> {
         let roles = manifest.processes.iter().filter(|one| one.name == name).flat_map(|one| &one.roles);
-        let of = |role: &String| manifest.roles.iter().find(|one| one.name == *role).map(|one| one.family.as_str());
+        let of = |role: &String| manifest.roles.iter().find(|one| one.name == *role).map(|one| one.domain.as_str());
         roles.filter_map(of).collect()
     };
-    let mut found = families(kind);
+    let mut found = domains(kind);
     loop {
-        let related = |name: &str| families(name).iter().any(|family| found.contains(family));
+        let related = |name: &str| domains(name).iter().any(|domain| found.contains(domain));
         let all: Vec<&str> =
             manifest.processes.iter().map(|one| one.name.as_str()).filter(|name| related(name)).collect();
         let more: Vec<&str> =
-            all.iter().flat_map(|name| families(name)).filter(|family| !found.contains(family)).collect();
+            all.iter().flat_map(|name| domains(name)).filter(|domain| !found.contains(domain)).collect();
         if more.is_empty() {
             return all.first().copied().unwrap_or(kind);
         }
@@ -109,9 +109,9 @@ pub fn machine_owner<'a>(manifest: &'a Manifest, it: &Instance<'a>) -> Instance<
     if is_busy(it.kind) {
         return *it;
     }
-    let root = home(manifest, &it.kind.name);
+    let root = root_kind(manifest, &it.kind.name);
     let is_helper =
-        |kind: &&ProcessEntry| is_busy(kind) && it.member < kind.members && home(manifest, &kind.name) == root;
+        |kind: &&ProcessEntry| is_busy(kind) && it.member < kind.members && root_kind(manifest, &kind.name) == root;
     manifest.processes.iter().find(is_helper).map_or(*it, |kind| Instance { kind, member: it.member, part: 0 })
 }
 
@@ -159,11 +159,11 @@ impl Deployment {
 
     /// Returns the labels that the scheduling rules and the disruption budgets select.
     pub(super) fn placement_labels(&self, manifest: &Manifest, it: &Instance) -> [(&'static str, String); 4] {
-        let home = home(manifest, &it.kind.name);
+        let root = root_kind(manifest, &it.kind.name);
         [
             (INSTANCE_LABEL, instance_label(&it.name())),
-            (HOME_LABEL, host_name(home, LABEL_MAX)),
-            (FAMILY_LABEL, host_name(&format!("{home}_{}", it.member), LABEL_MAX)),
+            (ROOT_LABEL, host_name(root, LABEL_MAX)),
+            (DOMAIN_LABEL, host_name(&format!("{root}_{}", it.member), LABEL_MAX)),
             (MACHINE_LABEL, self.machine_label(manifest, it)),
         ]
     }
@@ -181,9 +181,9 @@ impl Deployment {
 
     /// Returns the scheduling rules of a process.
     pub(super) fn affinity(&self, manifest: &Manifest, it: &Instance) -> Value {
-        let [(_, own), (_, cluster), (_, family), (_, machine)] = self.placement_labels(manifest, it);
-        let root = home(manifest, &it.kind.name);
-        let related = || manifest.processes.iter().filter(|kind| home(manifest, &kind.name) == root);
+        let [(_, own), (_, cluster), (_, domain), (_, machine)] = self.placement_labels(manifest, it);
+        let root = root_kind(manifest, &it.kind.name);
+        let related = || manifest.processes.iter().filter(|kind| root_kind(manifest, &kind.name) == root);
         let members = related().map(|kind| kind.members).max().unwrap_or(1);
         let (mut near, mut far) = (Vec::new(), Vec::new());
 
@@ -194,7 +194,7 @@ impl Deployment {
             near.push((weight, self.term(FaultDomain::Node, &[expression(MACHINE_LABEL, "In", &[&machine])])));
         }
 
-        let other_members = [expression(HOME_LABEL, "In", &[&cluster]), expression(FAMILY_LABEL, "NotIn", &[&family])];
+        let other_members = [expression(ROOT_LABEL, "In", &[&cluster]), expression(DOMAIN_LABEL, "NotIn", &[&domain])];
         if members > 1 {
             let weight = (self.apart == Apart::Preferred).then_some(MEMBER_WEIGHT);
             far.push((weight, self.term(self.domain, &other_members)));
@@ -202,7 +202,7 @@ impl Deployment {
         match self.domain {
             FaultDomain::Zone => {
                 if related().map(|kind| kind.parts).sum::<u32>() > 1 {
-                    near.push((None, self.term(FaultDomain::Zone, &[expression(FAMILY_LABEL, "In", &[&family])])));
+                    near.push((None, self.term(FaultDomain::Zone, &[expression(DOMAIN_LABEL, "In", &[&domain])])));
                 }
                 if members > 1 {
                     far.push((Some(MEMBER_WEIGHT), self.term(FaultDomain::Node, &other_members)));

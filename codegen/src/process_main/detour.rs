@@ -12,7 +12,7 @@ use suki_physical::{Channel, Tag};
 impl Glue<'_> {
     /// Returns `Node::translate`, if this is a root process that needs it.
     pub(super) fn detour(&self) -> Option<TokenStream> {
-        let is_here = |channel: &Channel| self.process.locations.contains(&self.plan.program.family(channel.to));
+        let is_here = |channel: &Channel| self.process.locations.contains(&self.plan.program.root_of(channel.to));
         let known = self.plan.topology.channels.iter().zip(self.plan.hops());
         let known: Vec<_> = known.filter(|(channel, hop)| hop.signature.is_some() && is_here(channel)).collect();
         let variants = known.iter().flat_map(|(channel, hop)| hop.variants.iter().map(|it| self.variant(channel, it)));
@@ -35,7 +35,7 @@ impl Glue<'_> {
         let is_routed = |(channel, hop): &(&Channel, &Hop)| {
             let is_keyed_input = channel.tag == Some(Tag::Client) && channel.key().is_some();
             (hop.signature.is_some() || is_keyed_input)
-                && self.process.locations.contains(&plan.program.family(channel.to))
+                && self.process.locations.contains(&plan.program.root_of(channel.to))
         };
         let routed = plan.topology.channels.iter().zip(plan.hops()).filter(is_routed);
         let is_durable_only = |channel: &Channel| channel.tag != Some(Tag::Client) || channel.key().is_none();
@@ -78,7 +78,7 @@ impl Glue<'_> {
         })
     }
 
-    /// The arm for a hop to a family whose home is here; none if there is nothing to choose or to check.
+    /// The arm for a hop to a fault domain whose root process is here; none if there is nothing to choose or to check.
     fn part(&self, channel: &Channel) -> Option<TokenStream> {
         let plan = self.plan;
         if channel.key().is_none() {

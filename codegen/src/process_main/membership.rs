@@ -19,9 +19,9 @@ impl Glue<'_> {
     fn renew(&self) -> Option<TokenStream> {
         self.process.rejoin?;
         let states = self.process.locations.iter().map(|at| {
-            let Role { krate, state, family, .. } = self.role(*at);
+            let Role { krate, state, domain, .. } = self.role(*at);
             let guarded = self.plan.needs_part(*at).then(|| quote!(.guarded_as_part(self.me.part)));
-            quote!(self.#state = ::#krate::State::new(MemberId::<#family>::new(self.me.member)) #guarded;)
+            quote!(self.#state = ::#krate::State::new(MemberId::<#domain>::new(self.me.member)) #guarded;)
         });
         Some(quote!(fn renew(&mut self) { #(#states)* }))
     }
@@ -46,8 +46,8 @@ impl Glue<'_> {
     fn reset_volatile(&self) -> Option<TokenStream> {
         self.process.rejoin.filter(|rejoin| rejoin.lazy)?;
         let resets = self.process.locations.iter().map(|at| {
-            let Role { krate, state, family, .. } = self.role(*at);
-            quote!(self.#state.reset_volatile(::#krate::State::new(MemberId::<#family>::new(self.me.member)));)
+            let Role { krate, state, domain, .. } = self.role(*at);
+            quote!(self.#state.reset_volatile(::#krate::State::new(MemberId::<#domain>::new(self.me.member)));)
         });
         Some(quote!(fn reset_volatile(&mut self) { #(#resets)* }))
     }

@@ -45,20 +45,20 @@ pub(crate) fn hops(plan: &Plan) -> Vec<Hop> {
             .collect();
     }
     let (types, histories) = (Items::types(plan.program), suki_physical::histories(plan.program, &plan.streams));
-    // Elements travel through homes, so each process must have one.
-    let is_helper = |at: &_| plan.program.family(*at) != *at;
-    let has_homes =
+    // Elements travel through root processes, so each process must have one.
+    let is_helper = |at: &_| plan.program.root_of(*at) != *at;
+    let has_roots =
         plan.topology.processes.iter().all(|one| one.locations.len() == 1 || !one.locations.iter().any(is_helper));
     // That of the channel `id` if it carried the stream `sent`.
     let signature = |id: OperatorId, sent: OperatorId| {
         let op = plan.op(id);
         let what = match op {
-            _ if !has_homes || op.kind() == Kind::Move || op.closures().into_iter().any(uses_self_id) => return None,
+            _ if !has_roots || op.kind() == Kind::Move || op.closures().into_iter().any(uses_self_id) => return None,
             Op::Output { port, .. } => port.clone(),
             _ => Some(histories[sent.index()]).filter(|history| *history != 0)?.to_string(),
         };
         let [from, to] =
-            [plan.from(id), plan.topology.channel(id).to].map(|at| plan.location_name(plan.program.family(at)));
+            [plan.from(id), plan.topology.channel(id).to].map(|at| plan.location_name(plan.program.root_of(at)));
         let hash = hash_text(HASH_START, &format!("{} {from} {to} {what}", op.name()));
         let element = if matches!(op, Op::Demux { .. }) { &payload(plan, id) } else { plan.types.element(sent) };
         Some(types.hash(stored(element), hash).max(1))

@@ -9,10 +9,11 @@ use crate::plan::Plan;
 use suki_ir::barrier::is_behind_barrier;
 use suki_ir::locks::is_locked;
 use suki_ir::state::{copied_side, is_spread};
+use suki_ir::syntax::spelled;
 use suki_ir::{Closure, Op, OperatorId, Ty};
 use suki_physical::Partitions;
 use suki_rewrites::analyses::barrier::may_copy_tables;
-use suki_rewrites::analyses::layout::{Route, Tracer, spelled};
+use suki_rewrites::analyses::layout::{Route, Tracer};
 use suki_rewrites::analyses::lineage::{Memo, prefixed};
 use suki_rewrites::{Key, Layout};
 

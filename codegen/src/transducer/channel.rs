@@ -17,7 +17,7 @@ impl Transducer<'_> {
         let Some(channel) = self.plan.is_channel(id).then(|| self.plan.topology.channel(id)) else {
             return quote!(#sent);
         };
-        let to = self.plan.marker(self.plan.program.family(channel.to));
+        let to = self.plan.marker(self.plan.program.root_of(channel.to));
         let member = (channel.route.members == Members::Addressed).then(|| quote!(MemberId<#to>,));
         let part = channel.key().map(|_| quote!(u32,));
         if member.is_some() || part.is_some() { quote!((#member #part #sent)) } else { quote!(#sent) }

@@ -10,8 +10,9 @@ use crate::plan::Plan;
 use proc_macro2::TokenStream;
 use quote::quote;
 use std::collections::{BTreeMap, BTreeSet};
+use suki_ir::dataflow::Edge;
 use suki_ir::{Kind, Op, OperatorId};
-use suki_physical::{Edge, Evaluation};
+use suki_physical::Evaluation;
 
 /// Readers in a tick whose elements are not pushed.
 #[derive(Default)]

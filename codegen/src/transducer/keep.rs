@@ -106,7 +106,7 @@ impl Transducer<'_> {
         names.collect()
     }
 
-    /// Returns the code for a field of [`Self::staged_owners`]. Earlier releases saved these without a stream.
+    /// Returns the code for a field of [`Self::staged_owners`]. A snapshot may have it without a stream.
     fn keep_staged(&self, field: &Field, id: OperatorId) -> TokenStream {
         let (name, is_split) = (&field.name, self.plan.is_split_window(id));
         let kept = match self.plan.op(id) {

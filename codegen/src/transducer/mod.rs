@@ -56,7 +56,7 @@ pub(crate) struct Transducer<'a> {
     /// Streams that leave the current tick through a buffer.
     leaving: RefCell<Vec<OperatorId>>,
     /// The only readers that get elements while a value is computed on demand.
-    demand_path: RefCell<Option<Vec<suki_physical::Edge>>>,
+    demand_path: RefCell<Option<Vec<suki_ir::dataflow::Edge>>>,
     /// Variables of the singletons and optionals of the current tick.
     values: RefCell<BTreeMap<OperatorId, value::Value>>,
     /// Whether a closure uses `self_id()` in the initial state, and in steps.
@@ -119,15 +119,15 @@ impl<'a> Transducer<'a> {
         let (inputs, outputs, keep) = (self.inputs(), self.outputs(), self.keep());
         let membership = self.membership();
         let [guards, guards_made, guarded] = self.guards();
-        let home = self.plan.program.family(self.at);
-        let (family, imports) = (self.plan.marker(home), crate::program_scope::imports());
+        let root = self.plan.program.root_of(self.at);
+        let (domain, imports) = (self.plan.marker(root), crate::program_scope::imports());
         let fields = self.fields.borrow();
         let declared = fields.iter().map(|Field { name, declared: [ty, _], .. }| quote!(#name: #ty));
         let made = fields.iter().map(|Field { name, declared: [_, init], .. }| quote!(#name: #init));
         let (me, me_name) = (self.uses_self_id_in_step.get().then(|| self.own_field("me")), &self.member);
-        let (me_field, me_made) = me.map(|me| (quote!(#me: MemberId<#family>,), quote!(#me: #me_name,))).unzip();
+        let (me_field, me_made) = me.map(|me| (quote!(#me: MemberId<#domain>,), quote!(#me: #me_name,))).unzip();
         let docs = format!(" The transducer of `{}`.", self.plan.location_name(self.at));
-        let member = format!(" The initial state of a member of `{}`.", self.plan.location_name(home));
+        let member = format!(" The initial state of a member of `{}`.", self.plan.location_name(root));
         quote! {
             #![doc = #docs]
             #![allow(clippy::type_complexity, clippy::explicit_counter_loop, clippy::let_unit_value, non_snake_case, unused_variables, reason = "types, loops and names are those of the operators")]
@@ -144,7 +144,7 @@ impl<'a> Transducer<'a> {
             impl State {
                 #[doc = #member]
                 #[allow(clippy::new_without_default)]
-                pub fn new(#me_name: MemberId<#family>) -> Self {
+                pub fn new(#me_name: MemberId<#domain>) -> Self {
                     State { #me_made #(#made,)* #guards_made #shuffles_made }
                 }
 

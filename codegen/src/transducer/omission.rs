@@ -48,7 +48,7 @@ fn parts_of<'a>(item: &'a Item, name: &syn::Ident) -> Option<Vec<&'a Type>> {
         Item::Type(it) => (&it.ident, &it.attrs, &it.generics, vec![&*it.ty]),
         _ => return None,
     };
-    parts.extend(generics.type_params().filter_map(|parameter| parameter.default.as_ref()));
+    parts.extend(generics.type_params().filter_map(|parameter| parameter.default.as_ref().map(|(_, ty)| ty)));
     (ident == name && !attributes.iter().any(|attribute| attribute.path().is_ident(ATTRIBUTE))).then_some(parts)
 }
 

@@ -7,8 +7,9 @@ use super::element::Element;
 use super::variables::Variable;
 use proc_macro2::{Ident, Literal, TokenStream};
 use quote::quote;
+use suki_ir::dataflow::Edge;
 use suki_ir::{Op, OperatorId};
-use suki_physical::{Edge, Siblings};
+use suki_physical::Siblings;
 
 impl Transducer<'_> {
     /// Returns the operators outside ticks that have a shuffle here, upstream ones first.

@@ -9,9 +9,9 @@ use crate::plan::is_union_like;
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 use suki_ir::barrier::Step;
+use suki_ir::dataflow::Edge;
 use suki_ir::op::builtin_aggregate;
 use suki_ir::{Closure, Kind, Op, OperatorId};
-use suki_physical::Edge;
 use suki_subset::Subset;
 use syn::Type;
 

@@ -10,8 +10,9 @@ use super::demand::Demand;
 use super::pipeline::leaves_tick;
 use crate::plan::Plan;
 use std::collections::{BTreeMap, BTreeSet};
+use suki_ir::dataflow::Edge;
 use suki_ir::{Kind, LocationId, Op, OperatorId, TickId};
-use suki_physical::{Edge, Evaluation};
+use suki_physical::Evaluation;
 
 /// The schedule of one tick.
 pub(super) struct Schedule {

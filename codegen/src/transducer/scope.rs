@@ -8,8 +8,8 @@ use crate::limits::BATCH_CAPACITY_RETAINED;
 use proc_macro2::{Ident, Literal, TokenStream};
 use quote::quote;
 use std::collections::BTreeMap;
+use suki_ir::dataflow::Edge;
 use suki_ir::{Op, OperatorId, Order, TickId, TickKind};
-use suki_physical::Edge;
 use syn::Type;
 use syn::ext::IdentExt;
 

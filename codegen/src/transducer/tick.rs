@@ -6,8 +6,9 @@ use super::schedule::{Schedule, is_group, joins_new_pairs};
 use crate::types::borrows;
 use proc_macro2::{Ident, TokenStream};
 use quote::{ToTokens, quote};
+use suki_ir::dataflow::Edge;
 use suki_ir::{Op, OperatorId, TickId};
-use suki_physical::{Edge, Evaluation};
+use suki_physical::Evaluation;
 use syn::Type;
 
 /// The code of one tick.

@@ -5,8 +5,8 @@ use super::element::{Element, Hold};
 use proc_macro2::TokenStream;
 use quote::quote;
 use std::collections::BTreeSet;
+use suki_ir::dataflow::Edge;
 use suki_ir::{Op, OperatorId};
-use suki_physical::Edge;
 use syn::parse::ParseStream;
 use syn::{Expr, Fields, Ident, ItemEnum, Pat, Stmt, Token, Type};
 
@@ -62,8 +62,11 @@ fn selected_variants(op: &Op, definition: &ItemEnum) -> Option<BTreeSet<usize>> 
             _ => return None,
         },
         Expr::Match(test) => match test.arms.as_slice() {
-            [arm, last] if matches!(last.pat, Pat::Wild(_)) && is_named(unbraced(&last.body), "None") => {
-                ((*test.expr).clone(), arm.pat.clone())
+            [arm, last]
+                if matches!(suki_ir::syntax::pattern_and_guard(last).0, Pat::Wild(_))
+                    && is_named(unbraced(&last.body), "None") =>
+            {
+                ((*test.expr).clone(), suki_ir::syntax::pattern_and_guard(arm).0.clone())
             }
             _ => return None,
         },

@@ -172,7 +172,7 @@ impl VisitMut for Renamed<'_> {
         if names.len() < 2 {
             return;
         }
-        let Some(last) = path.segments.pop().map(syn::punctuated::Pair::into_value) else { return };
+        let Some(last) = path.segments.pop() else { return };
         let public = match names[0].as_str() {
             // These are `MemberId` and `ClientId`, which generated code imports.
             TypeProbe::CRATE_NAME if names[1] == "rt" => last.ident.to_string(),

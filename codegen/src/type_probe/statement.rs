@@ -46,8 +46,8 @@ impl<'a> Statements<'a> {
         // Beside the closures, not around them: rustc infers the parameters only of closures that are arguments.
         let asks = operator.op.closures().into_iter().find(|closure| closure.mentions("self_id"));
         if let Some(closure) = asks {
-            let family = self.program.family(self.streams[at].at);
-            let member = &self.program.location(family).name;
+            let domain = self.program.root_of(self.streams[at].at);
+            let member = &self.program.location(domain).name;
             let own = format!("{{ fn self_id() -> MemberId<{member}> {{ crate::rt::self_id() }}");
             text.push(closure.span(), &own);
         }
@@ -103,8 +103,8 @@ impl<'a> Statements<'a> {
                 self.route(id, key.as_ref(), text);
             }
             Op::Demux { to, key } => {
-                let family = &self.program.location(self.program.family(*to)).name;
-                text.push(span, &format!("crate::rt::to_member::<{family}, _>({own}){}", self.sender(id)));
+                let domain = &self.program.location(self.program.root_of(*to)).name;
+                text.push(span, &format!("crate::rt::to_member::<{domain}, _>({own}){}", self.sender(id)));
                 self.route(id, key.as_ref(), text);
             }
             Op::Exchange { key, .. } => {
@@ -162,9 +162,9 @@ impl<'a> Statements<'a> {
     /// The type that a hop adds to elements: the id of the sender.
     fn sender(&self, id: OperatorId) -> String {
         let from = self.streams[self.program.operator(id).inputs[0].index()].at;
-        let family = self.program.location(self.program.family(from));
-        match family.kind {
-            LocationKind::Cluster { .. } => format!(".from_member::<{}>()", family.name),
+        let domain = self.program.location(self.program.root_of(from));
+        match domain.kind {
+            LocationKind::Cluster { .. } => format!(".from_member::<{}>()", domain.name),
             LocationKind::External => String::from(".from_client()"),
             LocationKind::Process | LocationKind::Helper { .. } => String::new(),
         }

@@ -66,7 +66,7 @@ impl CaseGraph {
         let mut next = 0;
         while let Some(Case { stream, value, .. }) = graph.cases.get(next) {
             let (stream, value) = (*stream, value.clone());
-            let from = &program.location(program.family(streams[stream.index()].at)).kind;
+            let from = &program.location(program.root_of(streams[stream.index()].at)).kind;
             for &reader in &readers[stream.index()] {
                 let op = &program.operator(reader).op;
                 // The defaults of epochs presuppose one output per input. For example, their `unique` removes nothing.

@@ -107,7 +107,7 @@ impl<'a> Traffic<'a> {
         let (program, mut is_sent_within) = (rules.program, vec![false; rules.program.operators.len()]);
         for operator in &program.operators {
             if let (Op::Demux { to, .. }, [sent]) = (&operator.op, &operator.inputs[..]) {
-                is_sent_within[sent.index()] |= program.family(*to) == program.family(rules.streams[sent.index()].at);
+                is_sent_within[sent.index()] |= program.root_of(*to) == program.root_of(rules.streams[sent.index()].at);
             }
         }
         Traffic { rules, steady, reply_share, is_sent_within, flows, rates: vec![Rate::ZERO; program.operators.len()] }

@@ -13,7 +13,7 @@ use suki_ir::{Kind, LocationId, Op, OperatorId, Program};
 
 /// Returns the median delay of a message from `from` to `to`, between their nearest members.
 pub fn link_delay_ns(program: &Program, target: &Target, from: LocationId, to: LocationId) -> f64 {
-    let regions = |at| program.location(program.family(at)).wishes.regions();
+    let regions = |at| program.location(program.root_of(at)).wishes.regions();
     let delays = regions(from).flat_map(|from| regions(to).map(move |to| between_ns(target, from, to)));
     delays.reduce(f64::min).unwrap_or(target.link.delay_ns_p50)
 }
@@ -96,7 +96,7 @@ fn is_answered_by_leader(costs: &Costs, output: OperatorId) -> bool {
     let program = costs.program;
     let is_cause = |id: OperatorId| match program.operator(id).op {
         Op::Broadcast { to, .. } => {
-            program.family(to) == sender(costs, id)
+            program.root_of(to) == sender(costs, id)
                 && costs.rates.of(program.operator(id).inputs[0]).members().round() <= 1.0
                 && downstream(costs, id).contains(&output)
         }
@@ -119,7 +119,7 @@ fn leaves(costs: &Costs, id: OperatorId) -> bool {
 }
 
 fn sender(costs: &Costs, id: OperatorId) -> LocationId {
-    costs.program.family(costs.streams[costs.program.operator(id).inputs[0].index()].at)
+    costs.program.root_of(costs.streams[costs.program.operator(id).inputs[0].index()].at)
 }
 
 fn majority(costs: &Costs, at: LocationId) -> usize {

@@ -6,7 +6,7 @@ use suki_ir::OperatorId;
 
 /// The version of the format.
 ///
-/// Version 1 has the same fields. The checker accepts it too, and grants it the exemptions that the plans of earlier releases need.
+/// Version 1 has the same fields, and the checker accepts it too.
 pub const FORMAT_VERSION: u32 = 2;
 
 /// A certificate for one source program and one plan.

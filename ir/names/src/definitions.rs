@@ -291,6 +291,7 @@ impl Collector<'_> {
         let function = syn::ItemFn {
             attrs: Vec::new(),
             vis: syn::Visibility::Inherited,
+            modifiers: Default::default(),
             sig: sig.clone(),
             block: Box::new(block.clone()),
         };
@@ -353,7 +354,7 @@ impl Collector<'_> {
     fn implementation(&mut self, block: &syn::ItemImpl) {
         let last = |path: &syn::Path| path.segments.last().map(|it| it.ident.to_string()).unwrap_or_default();
         let owner = if let syn::Type::Path(ty) = &*block.self_ty { last(&ty.path) } else { String::new() };
-        let implemented = block.trait_.as_ref().map(|(_, path, _)| path);
+        let implemented = block.trait_.as_ref().map(|(path, _)| path);
         let kind = match implemented.map(last) {
             Some(name) if COMPARISONS.contains(&name.as_str()) => DefinitionKind::Comparison,
             Some(name) if !EXPLICIT_TRAITS.contains(&name.as_str()) => DefinitionKind::Conversion,

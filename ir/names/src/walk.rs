@@ -90,7 +90,7 @@ impl Walker<'_> {
     }
 
     fn generic_argument(&mut self, of: &Ident, argument: &GenericArgument) {
-        if let GenericArgument::Type(Type::Path(syn::TypePath { qself: None, path })) = argument
+        if let GenericArgument::Type(Type::Path(syn::TypePath { qself: None, path, .. })) = argument
             && let Some(ident) = path.get_ident()
         {
             let declared = |namespace| self.scope.get(&ident.to_string(), namespace);
@@ -250,8 +250,12 @@ impl Visit<'_> for Walker<'_> {
 
     fn visit_arm(&mut self, arm: &syn::Arm) {
         self.scoped(|walker| {
-            walker.bind(&arm.pat, Kind::Variable, true);
-            arm.guard.iter().for_each(|(_, guard)| walker.visit_expr(guard));
+            if let syn::Pat::Guard(guarded) = &arm.pat {
+                walker.bind(&guarded.pat, Kind::Variable, true);
+                walker.visit_expr(&guarded.guard);
+            } else {
+                walker.bind(&arm.pat, Kind::Variable, true);
+            }
             walker.visit_expr(&arm.body);
         });
     }
@@ -361,7 +365,9 @@ impl Visit<'_> for Walker<'_> {
         match parameter {
             syn::FnArg::Receiver(receiver) => {
                 self.scope.declare("self", Namespace::Value, Kind::Parameter);
-                receiver.colon_token.iter().for_each(|_| self.visit_type(&receiver.ty));
+                if let syn::ReceiverKind::Typed(_, ty) = &receiver.kind {
+                    self.visit_type(ty);
+                }
             }
             syn::FnArg::Typed(typed) => {
                 self.visit_type(&typed.ty);

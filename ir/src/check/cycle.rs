@@ -154,7 +154,7 @@ fn report(graph: &Graph, places: &[Place], cycle: &[OperatorId]) -> Diagnostic {
     let first = shown.first().copied().unwrap_or(cycle[0]);
     let in_tick = cycle.iter().all(|id| matches!(places[id.index()].clock, Clock::Inside(_)));
     let at = places[first.index()].at;
-    let suggestion = match (in_tick, at.map(|at| (graph.location_name(at), graph.family(at)))) {
+    let suggestion = match (in_tick, at.map(|at| (graph.location_name(at), graph.root_of(at)))) {
         (true, _) => String::from("use the previous tick's value: `.defer_tick(..)`"),
         (false, Some((name, Some((_, LocationKind::Process))))) => {
             format!("feed it back as a message, even to the same location: `.send({name})`")

@@ -8,9 +8,9 @@ pub(super) fn check(program: &Program) -> Vec<Diagnostic> {
     let durable = program.locations.iter().filter(|location| location.wishes.durable);
     let found = durable.filter_map(|location| match location.kind {
         LocationKind::Helper { of, .. } => {
-            let home = &program.location(of).name;
-            let message = format!("helper `{}` inherits its durability from `{home}`", location.name);
-            Some(wrong(message, format!("write `#[durable]` before `{home}`"), location.span))
+            let root = &program.location(of).name;
+            let message = format!("helper `{}` inherits its durability from `{root}`", location.name);
+            Some(wrong(message, format!("write `#[durable]` before `{root}`"), location.span))
         }
         LocationKind::External => {
             let message = format!("`{}` is external, so it cannot be durable", location.name);

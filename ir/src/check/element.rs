@@ -73,7 +73,7 @@ fn told_by_readers(graph: &Graph, places: &[Place], types: &mut [Ty]) {
     for id in graph.order.iter().rev() {
         let from_process = || {
             let from = graph.input(*id, 0).and_then(|input| places[input.index()].at);
-            matches!(from.and_then(|from| graph.family(from)), Some((_, LocationKind::Process)))
+            matches!(from.and_then(|from| graph.root_of(from)), Some((_, LocationKind::Process)))
         };
         let passes_on = match graph.op(*id).op {
             Op::Union | Op::Filter(_) | Op::Inspect(_) | Op::Unordered | Op::ArrivalOrder | Op::PersistTo { .. } => {

@@ -53,7 +53,7 @@ impl Context<'_> {
             return Some(self.at_clients(input));
         }
         if kind == Kind::Move {
-            return self.other_family();
+            return self.other_domain();
         }
         if let Op::Batch(tick) | Op::Snapshot(tick) = self.op()
             && !scope::applies(self.graph, self.places, self.id)
@@ -80,11 +80,11 @@ impl Context<'_> {
             .help("add `.send(..)` or `.demux(..)` before it")
     }
 
-    fn other_family(&self) -> Option<Diagnostic> {
+    fn other_domain(&self) -> Option<Diagnostic> {
         let (input, place) = self.arguments().next()?;
         let (from, to) = (place.at?, self.op().target()?);
-        let (family, _) = self.graph.family(from)?;
-        if self.graph.family(to)?.0 == family {
+        let (domain, _) = self.graph.root_of(from)?;
+        if self.graph.root_of(to)?.0 == domain {
             return None;
         }
         let (name, from, to) = (self.op().name(), self.graph.location_name(from), self.graph.location_name(to));
@@ -94,7 +94,7 @@ impl Context<'_> {
                 Code::MissingSend,
                 format!("`{name}` cannot cross fault domains: {stream} is at `{from}`, outside that of `{to}`"),
             )
-            .label(format!("expected a location in the fault domain of `{}`", self.graph.location_name(family)))
+            .label(format!("expected a location in the fault domain of `{}`", self.graph.location_name(domain)))
             .note(self.graph.span(input), format!("{stream} is at `{from}`"))
             .help(format!("use {} instead", self.hop(self.op().target()?))),
         )
@@ -117,8 +117,8 @@ impl Context<'_> {
     fn missing_send(&self, first: (OperatorId, LocationId), second: (OperatorId, LocationId)) -> Diagnostic {
         let (x, y) = (self.graph.describe(first.0), self.graph.describe(second.0));
         let (here, there) = (self.graph.location_name(first.1), self.graph.location_name(second.1));
-        let family = |at| self.graph.family(at).map(|(family, _)| family);
-        let suggestion = if family(first.1) == family(second.1) && first.1 != second.1 {
+        let domain = |at| self.graph.root_of(at).map(|(domain, _)| domain);
+        let suggestion = if domain(first.1) == domain(second.1) && first.1 != second.1 {
             match self.graph.parts(first.1) {
                 1 => format!("`.gather({here})`"),
                 _ => format!("`.exchange({here}, |x| ..)`"),
@@ -137,7 +137,7 @@ impl Context<'_> {
     fn hop(&self, to: LocationId) -> String {
         let name = self.graph.location_name(to);
         let key = if self.graph.is_helper(to) { ", |x| .." } else { "" };
-        match self.graph.family(to) {
+        match self.graph.root_of(to) {
             Some((_, LocationKind::Cluster { .. })) => format!("`.broadcast({name}{key})` or `.demux({name}{key})`"),
             _ => format!("`.send({name}{key})`"),
         }
@@ -308,13 +308,13 @@ impl Context<'_> {
     /// Elements of a cluster arrive with their sender in front, where a keyed stream has its key.
     fn keys_of_members(&self) -> Option<Diagnostic> {
         let (input, place) = self.arguments().next()?;
-        let (family, kind) = self.graph.family(place.at?)?;
+        let (domain, kind) = self.graph.root_of(place.at?)?;
         let keyed = self.op().kind() == Kind::Hop && place.shape == Some(Shape::Keyed);
         if !keyed || !matches!(kind, LocationKind::Cluster { .. }) {
             return None;
         }
         let (name, stream) = (self.op().name(), self.graph.describe(input));
-        let members = self.graph.location_name(family);
+        let members = self.graph.location_name(domain);
         Some(
             self.error(Code::WrongShape, format!("`{name}` cannot take {stream}, which is a keyed stream at a cluster"))
                 .label("expected a collection")

@@ -59,8 +59,8 @@ impl<'a> Graph<'a> {
         &self.consumers[id.index()]
     }
 
-    /// The kind of the source location whose family `id` belongs to, and that location.
-    pub fn family(&self, id: LocationId) -> Option<(LocationId, &'a LocationKind)> {
+    /// The kind of the source location whose fault domain `id` belongs to, and that location.
+    pub fn root_of(&self, id: LocationId) -> Option<(LocationId, &'a LocationKind)> {
         let location = self.program.locations.get(id.index())?;
         match &location.kind {
             LocationKind::Helper { of, .. } => match &self.program.locations.get(of.index())?.kind {
@@ -71,7 +71,7 @@ impl<'a> Graph<'a> {
         }
     }
 
-    /// Instances of `id` for each member of its family.
+    /// Instances of `id` for each member of its fault domain.
     pub fn parts(&self, id: LocationId) -> u32 {
         match self.program.locations.get(id.index()).map(|location| &location.kind) {
             Some(LocationKind::Helper { parts, .. }) => *parts,

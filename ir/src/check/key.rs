@@ -218,8 +218,8 @@ impl Pass<'_> {
     }
 
     fn is_durable(&self, id: OperatorId) -> bool {
-        let family = self.places[id.index()].at.and_then(|at| self.graph.family(at));
-        family.is_some_and(|(at, _)| self.graph.program.is_durable(at))
+        let domain = self.places[id.index()].at.and_then(|at| self.graph.root_of(at));
+        domain.is_some_and(|(at, _)| self.graph.program.is_durable(at))
     }
 
     fn derived(&self, known: &[StreamKeys], id: OperatorId, input: OperatorId) -> StreamKeys {
@@ -277,7 +277,7 @@ impl Pass<'_> {
 
     /// Returns the keys behind the network operator `hop`. The ID of a member becomes part of them, but that of a client does not.
     fn arrived(&self, hop: OperatorId, input: OperatorId, sent: StreamKeys) -> StreamKeys {
-        let sender = self.places[input.index()].at.and_then(|from| self.graph.family(from));
+        let sender = self.places[input.index()].at.and_then(|from| self.graph.root_of(from));
         // The next incarnation of a member may be sent the same input again.
         let Some((from, kind)) = sender.filter(|(from, _)| !self.graph.program.rejoins(*from)) else {
             return StreamKeys::default();

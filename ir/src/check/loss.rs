@@ -29,7 +29,7 @@ fn rejoining_ends<'a>(
     let from = graph.input(id, 0).filter(|_| op.kind() == Kind::Hop).and_then(|input| places[input.index()].at);
     let ends = from.zip(op.target()).filter(|(from, to)| program.ends_with_member(*from, *to));
     let ends = ends.into_iter().flat_map(<[LocationId; 2]>::from).filter(|at| program.rejoins(*at));
-    ends.map(|at| program.family(at))
+    ends.map(|at| program.root_of(at))
 }
 
 /// Returns the position of the hop if `found` predicts a loss that only `#[rejoin]` causes.

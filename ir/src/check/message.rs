@@ -31,7 +31,7 @@ pub(super) fn message<'t>(graph: &Graph, types: &'t [Ty], id: OperatorId) -> Opt
     match graph.op(id).op.kind() {
         Kind::Hop | Kind::Sink => graph.input(id, 0).map(|input| &types[input.index()]),
         Kind::Source => {
-            let (_, at) = graph.family(graph.op(id).op.stands_at()?)?;
+            let (_, at) = graph.root_of(graph.op(id).op.stands_at()?)?;
             (*at == LocationKind::External).then(|| &types[id.index()])
         }
         Kind::Stateless | Kind::Effect | Kind::Keyed | Kind::Ordered | Kind::Aggregate => None,

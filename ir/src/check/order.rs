@@ -78,21 +78,21 @@ fn keyed_hop(graph: &Graph, places: &[Place], id: OperatorId) -> Order {
     if matches!(op, Op::Demux { .. }) {
         return kept(Order::Total, one_to_one(graph, places, id, true));
     }
-    let from = graph.input(id, 0).and_then(|input| places[input.index()].at).and_then(|from| graph.family(from));
+    let from = graph.input(id, 0).and_then(|input| places[input.index()].at).and_then(|from| graph.root_of(from));
     let from_process = from.is_none_or(|(_, kind)| matches!(kind, LocationKind::Process));
     let by_key = |key: &Closure| key.parsed().is_some_and(|key| lineage::reads_only(&key, "0"));
     let to_one = op.target().is_none_or(|to| graph.parts(to) == 1) || op.closures().into_iter().all(by_key);
     kept(Order::PerKey, from_process && to_one)
 }
 
-/// Whether one instance sends to one instance (of each member). Across families the sender must be a process.
+/// Whether one instance sends to one instance (of each member). Across fault domains the sender must be a process.
 fn one_to_one(graph: &Graph, places: &[Place], id: OperatorId, hop: bool) -> bool {
     one_source(graph, places, id, hop) && graph.op(id).op.target().is_none_or(|to| graph.parts(to) == 1)
 }
 
 fn one_source(graph: &Graph, places: &[Place], id: OperatorId, hop: bool) -> bool {
     let Some(from) = graph.input(id, 0).and_then(|input| places[input.index()].at) else { return true };
-    let process = matches!(graph.family(from), Some((_, LocationKind::Process)));
+    let process = matches!(graph.root_of(from), Some((_, LocationKind::Process)));
     graph.parts(from) == 1 && (process || !hop)
 }
 

@@ -57,7 +57,7 @@ fn at_root(graph: &Graph, places: &[Place], id: OperatorId) -> Option<Diagnostic
 fn versions(graph: &Graph, places: &[Place], types: &[Ty], id: OperatorId) -> Option<Diagnostic> {
     let input = graph.input(id, 0).filter(|_| graph.op(id).op == Op::Ready)?;
     let (stream, found) = (graph.describe(input), &types[input.index()]);
-    if let Some((_, LocationKind::External)) = places[id.index()].at.and_then(|at| graph.family(at)) {
+    if let Some((_, LocationKind::External)) = places[id.index()].at.and_then(|at| graph.root_of(at)) {
         let message = format!("`ready` is for processes and clusters, but {stream} is at the clients");
         return Some(Diagnostic::new(Code::WrongLocation, graph.span(id), message).help("send it to a location first"));
     }
@@ -109,7 +109,7 @@ fn retries(graph: &Graph, places: &[Place]) -> Option<Diagnostic> {
     }
     graph.program.operator_ids().find_map(|id| {
         let to = graph.op(id).op.target().filter(|to| graph.program.rejoins(*to))?;
-        let (_, from) = graph.family(places[graph.input(id, 0)?.index()].at?)?;
+        let (_, from) = graph.root_of(places[graph.input(id, 0)?.index()].at?)?;
         let message = format!("clients of `{}` never retry, but its members come and go", graph.location_name(to));
         (*from == LocationKind::External).then(|| {
             Diagnostic::new(Code::NoRetries, graph.span(id), message)
@@ -138,7 +138,7 @@ pub(super) fn lazy_state(graph: &Graph, streams: &[Stream]) -> Vec<Diagnostic> {
             ),
             _ => return None,
         };
-        let at = graph.location_name(program.family(stream.at));
+        let at = graph.location_name(program.root_of(stream.at));
         let message = format!("`{}` cannot be restored at `{at}`, which is `#[durable(lazy)]`", op.name());
         Some(Diagnostic::new(Code::LazyState, graph.span(id), message).label(label).help(help))
     });

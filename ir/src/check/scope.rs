@@ -118,7 +118,7 @@ impl Rules<'_> {
             return Some(self.error(Code::TwoScopes, message).note(graph.span(input), note).help(help));
         }
         let (at, clock) = (self.places[input.index()].at?, graph.tick_at(tick)?);
-        let at = if split::source(graph.program, self.id).is_some() { graph.family(at)?.0 } else { at };
+        let at = if split::source(graph.program, self.id).is_some() { graph.root_of(at)?.0 } else { at };
         (at != clock && matches!(kind, TickKind::Windows { .. } | TickKind::Batches { .. })).then(|| {
             let (at, clock) = (graph.location_name(at), graph.location_name(clock));
             self.error(Code::AwayFromClock, format!("`{name}` is cut at `{clock}`, but {stream} is at `{at}`"))
@@ -177,7 +177,7 @@ impl Rules<'_> {
             return Some(self.error(Code::WrongWriter, message).help(help));
         }
         let at = self.places[input.index()].at?;
-        (graph.parts(at) > 1 || matches!(graph.family(at)?.1, LocationKind::Cluster { .. })).then(|| {
+        (graph.parts(at) > 1 || matches!(graph.root_of(at)?.1, LocationKind::Cluster { .. })).then(|| {
             let message =
                 format!("`write_to` needs one writer, but `{}` has several instances", graph.location_name(at));
             self.error(Code::WrongWriter, message).help(format!("send {stream} to a process first"))

@@ -23,11 +23,7 @@ pub(super) fn read_functions(vocabulary: &mut Vocabulary, item: &syn::Item) {
         syn::Item::Impl(block) => {
             let this = vocabulary.ty(&block.self_ty);
             let Ty::Path(name, _) = &this else { return };
-            if block
-                .trait_
-                .as_ref()
-                .is_some_and(|(_, path, _)| path.segments.last().is_some_and(|s| s.ident == "Deref"))
-            {
+            if block.trait_.as_ref().is_some_and(|(path, _)| path.segments.last().is_some_and(|s| s.ident == "Deref")) {
                 vocabulary.transparent.insert(name.clone());
             }
             let outer = generics(&block.generics);

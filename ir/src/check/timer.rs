@@ -10,7 +10,7 @@ use std::collections::{BTreeSet, HashSet};
 /// Reports timers in helpers, and warns of timers that decide what clients are told.
 pub(super) fn check(graph: &Graph, places: &[Place]) -> Vec<Diagnostic> {
     let mut diagnostics: Vec<Diagnostic> =
-        graph.program.operator_ids().filter_map(|id| away_from_home(graph, id)).collect();
+        graph.program.operator_ids().filter_map(|id| away_from_root(graph, id)).collect();
     let timers: Vec<OperatorId> =
         graph.program.operator_ids().filter(|id| matches!(graph.op(*id).op, Op::Interval { .. })).collect();
     if !timers.is_empty() {
@@ -20,14 +20,14 @@ pub(super) fn check(graph: &Graph, places: &[Place]) -> Vec<Diagnostic> {
 }
 
 /// Sources are at a location of the program, never at a part that a plan adds. Only logs and split files have parts.
-fn away_from_home(graph: &Graph, id: OperatorId) -> Option<Diagnostic> {
+fn away_from_root(graph: &Graph, id: OperatorId) -> Option<Diagnostic> {
     let op = &graph.op(id).op;
     if op.kind() != Kind::Source || matches!(op, Op::RecoverPart { .. }) || crate::scope::split::is_marked(op) {
         return None;
     }
     let at = op.stands_at().filter(|at| graph.is_helper(*at))?;
-    let (family, _) = graph.family(at)?;
-    let (name, home, at) = (op.name(), graph.location_name(family), graph.location_name(at));
+    let (domain, _) = graph.root_of(at)?;
+    let (name, root, at) = (op.name(), graph.location_name(domain), graph.location_name(at));
     Some(
         Diagnostic::new(
             Code::PartitionedTimer,
@@ -35,7 +35,7 @@ fn away_from_home(graph: &Graph, id: OperatorId) -> Option<Diagnostic> {
             format!("`{name}` cannot run at the helper `{at}`, which may have several partitions"),
         )
         .label("expected a process or cluster")
-        .help(format!("write `{home}.{name}(..)`: sources run at the root process")),
+        .help(format!("write `{root}.{name}(..)`: sources run at the root process")),
     )
 }
 

@@ -7,17 +7,17 @@ use super::type_error as error;
 use crate::{Closure, LocationId, LocationKind, OperatorId, Ty};
 
 impl<'a> Pass<'a> {
-    /// `MemberId<..>` of the family of a location.
+    /// `MemberId<..>` of the fault domain of a location.
     pub(super) fn member_id(&self, at: Option<LocationId>) -> Ty {
-        let family = at.and_then(|at| self.graph.family(at));
-        let name = family.map_or(Ty::Unknown, |(family, _)| Ty::path(self.graph.location_name(family)));
+        let domain = at.and_then(|at| self.graph.root_of(at));
+        let name = domain.map_or(Ty::Unknown, |(domain, _)| Ty::path(self.graph.location_name(domain)));
         Ty::Path("MemberId".into(), vec![name])
     }
 
     /// An element as it arrives after a hop: with its sender, unless that is a process.
     pub(super) fn arrived(&mut self, id: OperatorId, key: Option<&'a Closure>, sent: Ty) -> Ty {
         let from = self.graph.input(id, 0).and_then(|input| self.places[input.index()].at);
-        let arrived = match from.and_then(|from| self.graph.family(from)) {
+        let arrived = match from.and_then(|from| self.graph.root_of(from)) {
             None => Ty::Unknown,
             Some((_, LocationKind::Cluster { .. })) => Ty::Tuple(vec![self.member_id(from), sent]),
             Some((_, LocationKind::External)) => Ty::Tuple(vec![Ty::path("ClientId"), sent]),

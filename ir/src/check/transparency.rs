@@ -278,7 +278,7 @@ impl Transparency {
             }
             syn::Item::Use(item) => self.read_use(&item.tree, &mut Vec::new(), is_declaration(&item.attrs)),
             syn::Item::Impl(item) => {
-                let name = item.trait_.as_ref().and_then(|(_, path, _)| path.segments.last());
+                let name = item.trait_.as_ref().and_then(|(path, _)| path.segments.last());
                 let is_codec = name.is_some_and(|name| name.ident == "Serialize" || name.ident == "Deserialize");
                 if let (true, Ty::Path(name, _)) = (is_codec, vocabulary::ty(&item.self_ty)) {
                     self.names.entry(name).or_default().flaw = Some(Cause::OwnCodec);
@@ -304,7 +304,7 @@ impl Transparency {
             named.flaw = Some(Cause::Attribute(crate::text::tokens(attribute.to_token_stream())));
         }
         // Arguments are checked where the type is used; defaults are not written there.
-        let defaults = parameters.type_params().filter_map(|parameter| parameter.default.as_ref());
+        let defaults = parameters.type_params().filter_map(|parameter| parameter.default.as_ref().map(|(_, ty)| ty));
         let types: Vec<Ty> = types.map(vocabulary::ty).chain(defaults.map(vocabulary::ty)).collect();
         let parameters = generics(parameters);
         let is_parameter = |name: &str| parameters.contains(name).then(|| Ty::path("u8"));

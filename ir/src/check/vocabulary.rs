@@ -279,7 +279,7 @@ impl Vocabulary {
 
     fn read_traits(&mut self, item: &syn::Item) {
         let syn::Item::Impl(block) = item else { return };
-        let Some(name) = block.trait_.as_ref().and_then(|(_, path, _)| path.segments.last()) else { return };
+        let Some(name) = block.trait_.as_ref().and_then(|(path, _)| path.segments.last()) else { return };
         self.own_arithmetic |= is_arithmetic(&name.ident.to_string());
         let Ty::Path(this, _) = self.ty(&block.self_ty) else { return };
         match name.ident.to_string().as_str() {

@@ -25,7 +25,7 @@ pub fn unordered_watermarks(program: &Program) -> Vec<OperatorId> {
 
 /// Returns the locations of the [`unordered_watermarks`], with each helper counted as its root. `streams` describes the program.
 pub fn unpartitioned_locations(program: &Program, streams: &[Stream]) -> HashSet<LocationId> {
-    unordered_watermarks(program).iter().map(|id| program.family(streams[id.index()].at)).collect()
+    unordered_watermarks(program).iter().map(|id| program.root_of(streams[id.index()].at)).collect()
 }
 
 /// Lists the operators whose results reach their own watermark on some path without `in_order`. The path may lead through
@@ -89,7 +89,7 @@ fn copied_from(graph: &Graph, places: &[Place], id: OperatorId, path: Path) -> O
         Op::Filter(_) | Op::Inspect(_) | Op::Union | Op::Unique | Op::Unordered | Op::ArrivalOrder => Some(path),
         Op::Max | Op::Batch(_) | Op::Snapshot(_) | Op::AllTicks => Some(path),
         op if op.kind() == Kind::Hop => {
-            let (_, sender) = graph.family(places[graph.input(id, 0)?.index()].at?)?;
+            let (_, sender) = graph.root_of(places[graph.input(id, 0)?.index()].at?)?;
             let payload = |is_pair: bool| Vec::from_iter(is_pair.then(|| String::from("1")));
             let sent = path.strip_prefix(&payload(*sender != LocationKind::Process)[..])?;
             Some([&payload(matches!(op, Op::Demux { .. }))[..], sent].concat())
@@ -116,7 +116,7 @@ pub(super) const SLOTS: &str = "`in_order` needs the slots 0, 1, 2 and so on, wh
 /// Returns the operators that make a watermark of the results of `id`, whose type is `key`, and send it back.
 pub(super) fn feedback(graph: &Graph, places: &[Place], id: OperatorId, key: &Ty) -> String {
     let (position, next) = (position(key), if is_slot(key) { "|slot| slot + 1" } else { "|key| slot_of(&key) + 1" });
-    let back = match places[id.index()].at.and_then(|at| graph.family(at)) {
+    let back = match places[id.index()].at.and_then(|at| graph.root_of(at)) {
         Some((at, LocationKind::Cluster { .. })) => {
             format!("map(|next| (self_id(), next)).demux({}).map(|(_, next)| next)", graph.location_name(at))
         }

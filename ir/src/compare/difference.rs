@@ -147,18 +147,18 @@ fn operators(a: (&Program, &[Stream]), b: (&Program, &[Stream]), twins: &Twins, 
         let call = &picture.calls[id.index()];
         if title.is_empty() { format!("operator `{call}`") } else { format!("operator `{call}` in `{title}`") }
     };
-    let home = |picture: &Picture, id: OperatorId| {
+    let root = |picture: &Picture, id: OperatorId| {
         let lane = picture.cards[picture.card_of[id.index()]].lane;
         picture.lanes[lane].name.clone()
     };
     for id in a.0.operator_ids() {
         let (own, Some(twin)) = (subject(&left, id), twins.forth[id.index()]) else {
-            let before = Some(format!("at `{}`", home(&left, id)));
+            let before = Some(format!("at `{}`", root(&left, id)));
             let subject = subject(&left, id);
             found.push(Difference { change: Change::Removed, subject, before, after: None });
             continue;
         };
-        let (from, to) = (home(&left, id), home(&right, twin));
+        let (from, to) = (root(&left, id), root(&right, twin));
         let mut say = |change: Change, before: String, after: String| {
             found.push(Difference { change, subject: own.clone(), before: Some(before), after: Some(after) });
         };
@@ -178,7 +178,7 @@ fn operators(a: (&Program, &[Stream]), b: (&Program, &[Stream]), twins: &Twins, 
         }
     }
     for id in b.0.operator_ids().filter(|id| twins.back[id.index()].is_none()) {
-        let (subject, after) = (subject(&right, id), Some(format!("at `{}`", home(&right, id))));
+        let (subject, after) = (subject(&right, id), Some(format!("at `{}`", root(&right, id))));
         found.push(Difference { change: Change::Added, subject, before: None, after });
     }
 }

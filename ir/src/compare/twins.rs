@@ -12,7 +12,7 @@ pub struct Twins {
     pub back: Vec<Option<OperatorId>>,
 }
 
-/// The correspondence between `a` and `b`. Operators that only move a stream within a family are looked through: they
+/// The correspondence between `a` and `b`. Operators that only move a stream within a fault domain are looked through: they
 /// have no twin but another move, and what is behind them is compared with what is before them.
 ///
 /// ```
@@ -41,7 +41,7 @@ pub(super) fn shape(program: &Program, id: OperatorId) -> String {
     let op = &program.operator(id).op;
     let keyed = matches!(op, Op::Send { .. } | Op::Broadcast { .. } | Op::Demux { .. });
     let closures = op.closures().into_iter().filter(|_| !keyed).map(|closure| closure.text());
-    let target = op.target().map(|to| program.location(program.family(to)).name.as_str());
+    let target = op.target().map(|to| program.location(program.root_of(to)).name.as_str());
     let tick = op.tick().map(|tick| program.tick(tick).name.as_str());
     let parameter = match op {
         Op::Interval { period_ms, .. } | Op::Random { period_ms, .. } => Some(period_ms.to_string()),

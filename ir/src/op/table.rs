@@ -53,7 +53,7 @@ pub enum Kind {
     Boundary,
     /// Exists only within a tick.
     InTick,
-    /// Changes only the place within a family; exists only in plans.
+    /// Changes only the place within a fault domain; exists only in plans.
     Move,
 }
 

@@ -16,7 +16,7 @@ pub fn is_pinned(program: &Program, streams: &[Stream], id: OperatorId) -> bool 
 pub fn interior(program: &Program, streams: &[Stream]) -> Vec<bool> {
     let is_late_at_helper = |id: &OperatorId| {
         let at = streams[id.index()].at;
-        program.operator(*id).op == Op::Late && program.family(at) != at
+        program.operator(*id).op == Op::Late && program.root_of(at) != at
     };
     let is_inside = |id| is_pinned(program, streams, id) || program.operator(id).inputs.iter().any(is_late_at_helper);
     let (mut found, readers) = (Vec::from_iter(program.operator_ids().map(is_inside)), program.consumers());

@@ -48,7 +48,7 @@ pub fn relocated(mut op: Op, to: LocationId) -> Op {
 /// `windows` through stateless operators with one input. Late elements must enter no epoch, because that could not pace the file.
 pub fn feed(program: &Program, readers: &[Vec<OperatorId>], read: OperatorId) -> Option<Vec<OperatorId>> {
     let op @ Op::Read { at, .. } = &program.operator(read).op else { return None };
-    let root = program.location(program.family(*at));
+    let root = program.location(program.root_of(*at));
     let is_text = matches!(constructor(op), Some("csv" | "json_lines" | LINES));
     let (mut found, mut open, mut late) = (vec![read], readers[read.index()].clone(), Vec::new());
     while let Some(id) = open.pop() {
@@ -98,8 +98,8 @@ pub fn ordering_exchange(program: &Program, streams: &[Stream], write: OperatorI
 pub(crate) fn is_valid(program: &Program, readers: &[Vec<OperatorId>], id: OperatorId) -> bool {
     let op = |id: &OperatorId| &program.operator(*id).op;
     match (op(&id), &program.operator(id).inputs[..]) {
-        (Op::Read { at, .. }, _) if at.index() < program.locations.len() && program.family(*at) != *at => {
-            let gather = Op::Gather { to: program.family(*at) };
+        (Op::Read { at, .. }, _) if at.index() < program.locations.len() && program.root_of(*at) != *at => {
+            let gather = Op::Gather { to: program.root_of(*at) };
             let is_gathered = |id: &OperatorId| readers[id.index()].iter().all(|reader| *op(reader) == gather);
             feed(program, readers, id).is_some_and(|all| all.iter().filter(|id| *op(id) == Op::Late).all(is_gathered))
         }

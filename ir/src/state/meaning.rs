@@ -56,8 +56,8 @@ pub fn own_meaning(program: &Program, streams: &[Stream], items: &Items, id: Ope
         op @ (Op::Read { .. } | Op::Write(_)) => &crate::scope::split::with_mark(op, false),
         op => op,
     };
-    let family = &program.location(program.family(streams[id.index()].at)).name;
-    let start = hash_text(hash_text(HASH_START, op.name()), family);
+    let domain = &program.location(program.root_of(streams[id.index()].at)).name;
+    let start = hash_text(hash_text(HASH_START, op.name()), domain);
     let port = match op {
         Op::Input { port, .. } | Op::Output { port, .. } => port,
         Op::PersistTo { log } | Op::Recover { log, .. } => log,
@@ -80,7 +80,7 @@ pub fn own_meaning(program: &Program, streams: &[Stream], items: &Items, id: Ope
 
 /// Returns the closure that computes the keys of a state, or an empty text if no operator directly before the state has one.
 ///
-/// The text begins with `exchanged ` if the elements change their process in between. Releases up to 0.1.5 stored no text then.
+/// The text begins with `exchanged ` if the elements change their process in between. A snapshot may have no text in that case.
 pub fn key_text(program: &Program, streams: &[Stream], id: OperatorId) -> String {
     let operator = program.operator(id);
     let is_keyed = matches!(streams[id.index()].shape, Shape::Keyed | Shape::RunningKeyed);

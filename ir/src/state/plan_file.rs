@@ -1,7 +1,7 @@
 //! The `.plan` file of a program in Rust: the program, its plan, and the plan's metadata ([`Annex`](super::Annex)).
 //!
 //! The metadata has a [`Stamp`], which records that a version of the checker accepted the plan, and with which certificate. The
-//! metadata is a comment, so it is no part of the plan hash, and earlier releases read the file as before.
+//! metadata is a comment, so it is no part of the plan hash.
 
 use crate::{HASH_START, Program, hash_text};
 use serde::{Deserialize, Serialize};
@@ -40,7 +40,7 @@ impl Stamp {
     }
 }
 
-/// Returns the text of the plan file of the program called `name`. It omits `#[agree]` and `#[accept]`, which earlier releases cannot read.
+/// Returns the text of the plan file of the program called `name`. It omits `#[agree]` and `#[accept]`, on which no plan depends.
 pub fn plan_file(name: &str, source: &Program, plan: &str) -> String {
     let source = source.without_inert_facts();
     let about = format!("// How `{name}` is spread over machines. `cargo run -- plan` has written this.");

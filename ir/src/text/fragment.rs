@@ -190,7 +190,7 @@ fn single(cursor: &Cursor) -> Option<syn::Expr> {
     let here = proc_macro2::Span::call_site();
     match kind {
         Lexical::Literal if text.bytes().all(|byte| byte.is_ascii_digit()) => {
-            Some(syn::Expr::Lit(syn::ExprLit { attrs: Vec::new(), lit: syn::LitInt::new(text, here).into() }))
+            Some(syn::Expr::Lit(syn::ExprLit { attrs: Vec::new(), lit: syn::Lit::Int(syn::LitInt::new(text, here)) }))
         }
         Lexical::Word if is_name(text) && !text.starts_with("r#") => {
             let path = syn::Path::from(syn::Ident::new(text, here));
@@ -222,8 +222,8 @@ pub(super) fn as_closure(expression: Expression, parameters: Parameters) -> Resu
             _ => error,
         });
     };
-    if let Some(word) = closure.asyncness.map(|word| word.span).or(closure.movability.map(|word| word.span)) {
-        return Err(Diagnostic::new(Code::WrongArguments, place(word), "closures cannot be async or static"));
+    if let Some(word) = closure.asyncness.map(|word| word.span) {
+        return Err(Diagnostic::new(Code::WrongArguments, place(word), "closures cannot be async"));
     }
     let found = closure.inputs.len();
     if !parameters.admits(found) {

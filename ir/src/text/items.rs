@@ -164,7 +164,7 @@ pub(super) fn declared(item: &syn::Item) -> Option<(&syn::Ident, bool)> {
 
 /// An item as formatted source; `None` when the formatter does not know its syntax.
 pub(crate) fn format(item: syn::Item) -> Option<String> {
-    let mut file = syn::File { shebang: None, attrs: Vec::new(), items: vec![item] };
+    let mut file = syn::File { shebang: None, frontmatter: None, attrs: Vec::new(), items: vec![item] };
     let mut text = String::new();
     for _ in 0..FORMAT_ROUNDS_MAX {
         if HasVerbatim::find(&file) {

@@ -42,6 +42,7 @@ mod trees;
 mod workload;
 
 use crate::positions::written_out;
+use crate::reading::{Reading, read};
 use crate::source::Sources;
 use crate::{Diagnostic, Program};
 pub use canonicalize::canonicalize;

@@ -28,7 +28,7 @@ impl Reader {
                 (false, true) => {
                     Err(wrong(format!("`{}` is for processes and clusters, but `{name}` is external", op.name())))
                 }
-                _ if matches!(op, Op::RecoverPart { .. }) && self.program.family(at) == at => {
+                _ if matches!(op, Op::RecoverPart { .. }) && self.program.root_of(at) == at => {
                     Err(wrong(format!("`recover_part` is for helpers, but `{name}` is {noun}"))
                         .help("use `recover`, without a key"))
                 }
@@ -83,12 +83,12 @@ impl Reader {
         let wrong = |message: String| Diagnostic::new(Code::WrongLocation, place.span, message);
         let location = self.program.location(to);
         let helper = matches!(location.kind, LocationKind::Helper { .. });
-        let family = self.program.location(self.program.family(to));
+        let domain = self.program.location(self.program.root_of(to));
         let (name, op) = (&place.text, op.name());
-        let is_cluster = matches!(family.kind, LocationKind::Cluster { .. });
-        if is_cluster != clusters && family.kind != LocationKind::External {
+        let is_cluster = matches!(domain.kind, LocationKind::Cluster { .. });
+        if is_cluster != clusters && domain.kind != LocationKind::External {
             let noun = if is_cluster { "a cluster" } else { "a process" };
-            let whose = if helper { format!("a helper of `{}`, {noun}", family.name) } else { noun.to_string() };
+            let whose = if helper { format!("a helper of `{}`, {noun}", domain.name) } else { noun.to_string() };
             let expected = if clusters { "a cluster" } else { "a process" };
             return Err(wrong(format!("`{op}` must send to {expected}, but `{name}` is {whose}")).help(instead));
         }

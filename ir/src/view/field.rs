@@ -18,7 +18,7 @@ pub fn field_name(program: &Program, streams: &[Stream], operator: OperatorId, p
         let Some(input) = at.inputs.first() else { break };
         match &at.op {
             Op::Send { .. } | Op::Broadcast { .. } | Op::Demux { .. } => {
-                let sender = &program.location(program.family(streams[input.index()].at)).kind;
+                let sender = &program.location(program.root_of(streams[input.index()].at)).kind;
                 match (sender, path.first()) {
                     (LocationKind::Process, _) => {}
                     (_, Some(&"1")) => path = path.split_off(1),

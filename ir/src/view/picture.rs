@@ -69,9 +69,9 @@ pub struct Edge {
 impl Picture {
     /// The picture of `program`; `streams` is what [`infer`](crate::infer) says of it.
     pub fn of(program: &Program, streams: &[Stream]) -> Picture {
-        let homes: Vec<LocationId> = program.operator_ids().map(|id| drawn_at(program, streams, id)).collect();
-        let lanes = lanes(program, &homes);
-        let (cards, card_of) = cards(program, &homes, &lanes);
+        let roots: Vec<LocationId> = program.operator_ids().map(|id| drawn_at(program, streams, id)).collect();
+        let lanes = lanes(program, &roots);
+        let (cards, card_of) = cards(program, &roots, &lanes);
         let edges = program.operator_ids().flat_map(|to| {
             let inputs = program.operator(to).inputs.iter().enumerate();
             inputs.map(move |(argument, from)| Edge { from: *from, to, argument, rate: None })
@@ -104,10 +104,10 @@ fn drawn_at(program: &Program, streams: &[Stream], id: OperatorId) -> LocationId
     }
 }
 
-fn lanes(program: &Program, homes: &[LocationId]) -> Vec<Lane> {
-    let mut ids: Vec<LocationId> = program.location_ids().filter(|id| homes.contains(id)).collect();
+fn lanes(program: &Program, roots: &[LocationId]) -> Vec<Lane> {
+    let mut ids: Vec<LocationId> = program.location_ids().filter(|id| roots.contains(id)).collect();
     let outside = |id: LocationId| program.location(id).kind == LocationKind::External;
-    ids.sort_by_key(|id| (!outside(*id), program.family(*id), *id));
+    ids.sort_by_key(|id| (!outside(*id), program.root_of(*id), *id));
     ids.into_iter()
         .map(|id| Lane { location: id, name: program.location(id).name.clone(), what: what(program, id) })
         .collect()
@@ -130,22 +130,22 @@ fn what(program: &Program, id: LocationId) -> String {
 }
 
 /// The cards, and the card of each operator.
-fn cards(program: &Program, homes: &[LocationId], lanes: &[Lane]) -> (Vec<Card>, Vec<usize>) {
+fn cards(program: &Program, roots: &[LocationId], lanes: &[Lane]) -> (Vec<Card>, Vec<usize>) {
     let consumers = program.consumers();
     // Who an operator continues: the one before it when nobody else reads that, here and in the same statement.
     let continues = |id: OperatorId| {
         let before = *program.operator(id).inputs.first()?;
         let alone = consumers[before.index()].len() == 1 && program.operator(before).name.is_none();
-        (alone && homes[before.index()] == homes[id.index()]).then_some(before)
+        (alone && roots[before.index()] == roots[id.index()]).then_some(before)
     };
     let starts = program.operator_ids().filter(|id| continues(*id).is_none());
-    let mut next = vec![None; homes.len()];
+    let mut next = vec![None; roots.len()];
     for id in program.operator_ids() {
         if let Some(before) = continues(id) {
             next[before.index()] = Some(id);
         }
     }
-    let (mut cards, mut card_of) = (Vec::new(), vec![usize::MAX; homes.len()]);
+    let (mut cards, mut card_of) = (Vec::new(), vec![usize::MAX; roots.len()]);
     let mut add = |first: OperatorId, cards: &mut Vec<Card>| {
         let mut at = Some(first);
         while let Some(id) = at.filter(|id| card_of[id.index()] == usize::MAX) {
@@ -153,7 +153,7 @@ fn cards(program: &Program, homes: &[LocationId], lanes: &[Lane]) -> (Vec<Card>,
                 card.operators.len() == CARD_OPERATORS_MAX || card.operators.last().copied() != continues(id)
             });
             if is_new {
-                let lane = lanes.iter().position(|lane| lane.location == homes[id.index()]).unwrap_or(0);
+                let lane = lanes.iter().position(|lane| lane.location == roots[id.index()]).unwrap_or(0);
                 cards.push(Card { lane, title: title(program, &consumers, id), operators: Vec::new() });
             }
             card_of[id.index()] = cards.len() - 1;

@@ -44,7 +44,7 @@ impl Subset {
             let operator = plan.operator(id);
             let from = operator.inputs.first().map(|input| &streams[input.index()]);
             let is_untagged =
-                from.is_some_and(|from| plan.location(plan.family(from.at)).kind == LocationKind::Process);
+                from.is_some_and(|from| plan.location(plan.root_of(from.at)).kind == LocationKind::Process);
             let is_unkeyed = from.is_some_and(|from| from.shape == Shape::Collection);
             let inputs = |tag: Tag| operator.inputs.iter().map(move |input| (*input, tag));
             match &operator.op {
@@ -101,7 +101,7 @@ impl Subset {
             }
             id = plan.operator(id).inputs[0];
             let Some(from) = plan.operator(id).inputs.first().map(|input| &streams[input.index()]) else { break };
-            let is_untagged = plan.location(plan.family(from.at)).kind == LocationKind::Process;
+            let is_untagged = plan.location(plan.root_of(from.at)).kind == LocationKind::Process;
             let earlier = match &plan.operator(id).op {
                 _ if from.shape != Shape::Collection || streams[id.index()].shape != Shape::Collection => None,
                 op @ (Op::Map(_) | Op::FilterMap(_) | Op::FlatMap(_) | Op::Filter(_) | Op::Unordered) => {

@@ -166,7 +166,7 @@ impl Items {
             Resolved::Std(known) => known.rsplit("::").next().map(str::to_string),
             _ => None,
         };
-        let implemented = block.trait_.as_ref().map(|(_, path, _)| last(path).unwrap_or_default());
+        let implemented = block.trait_.as_ref().map(|(path, _)| last(path).unwrap_or_default());
         let functions = block.items.iter().filter_map(|item| match item {
             syn::ImplItem::Fn(function) => Some(function),
             _ => None,
@@ -176,7 +176,7 @@ impl Items {
         self.methods.extend(methods.clone());
         self.trait_methods.extend(methods.clone().filter(|_| implemented.is_some()));
         // A program in Rust marks a type with a custom encoding by an `impl` without functions.
-        let written_trait = block.trait_.as_ref().and_then(|(_, path, _)| path.segments.last());
+        let written_trait = block.trait_.as_ref().and_then(|(path, _)| path.segments.last());
         let is_codec = written_trait.is_some_and(|it| is_listed("Serialize Deserialize", &name(&it.ident)));
         self.trait_methods.extend(is_codec.then(|| "serialize".into()));
         let Type::Own(of) = written.peeled() else {
@@ -322,7 +322,10 @@ impl Items {
     pub fn only_reads(&self, path: &str, index: usize) -> bool {
         let function = self.functions.get(path).filter(|function| function.is_certain);
         let ty = match function.and_then(|function| function.signature.inputs.iter().nth(index)) {
-            Some(syn::FnArg::Receiver(it)) => return it.colon_token.is_none() && it.mutability.is_none(),
+            Some(syn::FnArg::Receiver(it)) => {
+                let is_shared = matches!(it.kind, syn::ReceiverKind::Value | syn::ReceiverKind::Reference(_, _, None));
+                return is_shared && it.mutability.is_none();
+            }
             Some(syn::FnArg::Typed(parameter)) => &*parameter.ty,
             None => return false,
         };

@@ -53,7 +53,6 @@ pub use fields::FieldKind;
 pub use gather::Gathering;
 pub use locks::{LockCases, Locking};
 pub use lower::has_plain_names;
-pub use merge::{Combine, FieldPath, field_access};
 pub use monoid::Monoid;
 pub use sharing::{Accumulator, Emits, Sharing};
 pub use split::Accesses;

@@ -14,7 +14,7 @@ use crate::{Container, Passed, Subset, Type, Value};
 use std::collections::BTreeMap;
 use store::{Store, is_signed, overlap};
 use suki_ir::combiner::{CONTENT, ITEMS, VALUES};
-pub use suki_ir::combiner::{Combine, FieldPath, field_access};
+use suki_ir::combiner::{Combine, FieldPath};
 use suki_ir::{Op, Program, Quoted, Span, Stream, Ty};
 
 /// The methods by which a program could give the accepted operators another meaning for integers.

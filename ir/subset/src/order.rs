@@ -19,7 +19,7 @@ impl Subset {
                 let payload =
                     if matches!(operator.op, Op::Demux { .. }) { Value::Element.field("1") } else { Value::Element };
                 let sender = Value::from(unknown::VARIES.at("the sender"));
-                let is_untagged = program.location(program.family(input.at)).kind == LocationKind::Process;
+                let is_untagged = program.location(program.root_of(input.at)).kind == LocationKind::Process;
                 Some(if is_untagged { payload } else { Value::Tuple(vec![sender, payload]) })
             }
             _ => None,

@@ -16,7 +16,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use stopwatch::Stopwatch;
-use suki_ir::text::{format, lexemes, on_a_stack, read};
+use suki_ir::read;
+use suki_ir::text::{format, lexemes, on_a_stack};
 use suki_ir::{Diagnostic, Program, json, parse};
 
 /// Seconds that one input may compute.

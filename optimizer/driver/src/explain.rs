@@ -114,7 +114,7 @@ fn operators_at(plan: &Program, picture: &Picture, place: Option<&str>) -> Resul
         let is_source = !matches!(plan.location(location).kind, LocationKind::Helper { .. });
         let there = |id: &OperatorId| {
             let at = picture.lanes[picture.cards[picture.card_of[id.index()]].lane].location;
-            at == location || (is_source && plan.family(at) == location)
+            at == location || (is_source && plan.root_of(at) == location)
         };
         return Ok(plan.operator_ids().filter(there).collect());
     }

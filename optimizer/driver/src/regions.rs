@@ -57,21 +57,16 @@ pub fn choose(program: &mut Program, options: &Options) -> Vec<ChosenRegion> {
         return Vec::new();
     }
     let streams = infer(program).0;
-    let (names, rates) = (&regions.names, rates(program, &streams, &Vocabulary::of(program), &options.profile));
+    let names = &regions.names;
+    let vocabulary = Vocabulary::of(program);
+    let rates = rates(program, &streams, &vocabulary, &options.profile);
     let units_per_hour = options.goal.throughput_per_s_min.unwrap_or(0.0) * 3_600.0;
     // Evaluates the program with each unassigned location in the region whose index `places` gives.
     let mut figures = |places: &[usize]| -> (Score, Figures) {
         for (at, region) in open.iter().zip(places) {
             program.locations[*at].wishes.region = Some(names[*region].clone());
         }
-        let found = estimate(
-            program,
-            &streams,
-            &Vocabulary::of(program),
-            &options.profile,
-            &options.target,
-            options.goal.flush,
-        );
+        let found = estimate(program, &streams, &vocabulary, &options.profile, &options.target, options.goal.flush);
         let traffic = regions.traffic_price(program, &streams, &rates) * units_per_hour;
         (score(&found, traffic, &options.goal), (found.latency_ns_p50, found.price_per_hour, traffic))
     };
@@ -79,7 +74,8 @@ pub fn choose(program: &mut Program, options: &Options) -> Vec<ChosenRegion> {
     let together: Vec<_> = (0..names.len()).map(|region| figures(&vec![region; open.len()])).collect();
     let first =
         (1..names.len()).fold(0, |best, at| if is_better(&together[at].0, &together[best].0) { at } else { best });
-    let (mut places, mut best) = (vec![first; open.len()], together[first]);
+    let mut places = vec![first; open.len()];
+    let mut best = together[first];
     let rounds = if open.len() * names.len() > PAIRS_MAX { 0 } else { ROUNDS_MAX };
     for _ in 0..rounds {
         let before = places.clone();

@@ -105,7 +105,8 @@ pub(crate) fn state_signal_rates(plan: &mut Program, streams: &[Stream], profile
     if !has_barrier(plan) {
         return;
     }
-    let (rates, readers) = (rates(plan, streams, &Vocabulary::of(plan), profile), plan.consumers());
+    let rates = rates(plan, streams, &Vocabulary::of(plan), profile);
+    let readers = plan.consumers();
     for id in plan.operator_ids() {
         if plan.operator(id).op != Op::Barrier(Step::Begin) {
             continue;

@@ -137,7 +137,7 @@ impl Charges {
         };
         let routing = match &site.place.distribution {
             Distribution::Hash(key) => keyed(Some(key)),
-            _ if matches!(to, Role::Home(_)) => None,
+            _ if matches!(to, Role::Root(_)) => None,
             Distribution::Any => keyed(prices.encoded.spreading_key(site.stream)),
             // A network operator has a key even if its target is a helper with one partition.
             _ => hop.and(keyed(None)),
@@ -145,9 +145,9 @@ impl Charges {
         let hash_ns = routing
             .map_or(0.0, |it| op_ns(target, prices.flush, &key_op()) + it.send_ns(target, prices.flush, sent.bytes));
         let scatter_ns = routing.map_or(0.0, |it| it.receive_ns(target));
-        let is_home = |role: Role| matches!(role, Role::Home(_));
+        let is_root = |role: Role| matches!(role, Role::Root(_));
         let is_piggybacked =
-            hop.is_some() && is_home(from) && is_home(to) && prices.piggyback.binary_search(&site.stream).is_ok();
+            hop.is_some() && is_root(from) && is_root(to) && prices.piggyback.binary_search(&site.stream).is_ok();
         // The only executed operator that sends is an output.
         let with_client = matches!(choice.means, Implementation::Execute(_)) || is_outside(program, from);
         let with = if with_client { Peer::Client } else { Peer::Process };
@@ -156,7 +156,7 @@ impl Charges {
         let calls_per_s = target.link.turn.turns_per_s * connections(target, with, sent.rate, receivers);
         let flush = prices.flush;
         // As in `dataflow::hands_over_directly`: a network operator to a helper always has a key.
-        let is_handed_over = hop.is_some() && !program.is_lazy(from.domain()) && (is_home(to) || from != to);
+        let is_handed_over = hop.is_some() && !program.is_lazy(from.domain()) && (is_root(to) || from != to);
         let cost = MessageCost { target, flush, calls, bytes: sent.bytes, copies, is_handed_over };
         let network = prices.network.ns_per_byte(target);
         let send_ns = |local| cost.send_ns(local) + cost.network_bytes(local) * network.sends + hash_ns;

@@ -34,11 +34,11 @@ impl Cuts {
         let kind = |id: HostId| {
             let host = problem.hosts[id];
             let earlier = metric.hosts.iter().filter(|other| **other < id).map(|other| problem.hosts[*other]);
-            let mut earlier = earlier.filter(|other| other.family == host.family);
-            match (host.is_home, host.is_split) {
+            let mut earlier = earlier.filter(|other| other.domain == host.domain);
+            match (host.is_root, host.is_split) {
                 (true, _) => ROOT,
                 (_, true) => SPLIT,
-                _ => 1 + usize::from(earlier.any(|other| !other.is_home && !other.is_split)),
+                _ => 1 + usize::from(earlier.any(|other| !other.is_root && !other.is_split)),
             }
         };
         let loads = |alternative: &Alternative| {

@@ -188,12 +188,12 @@ pub(super) fn is_worth(problem: &Problem, task: &Task, plain: &Score, other: &Sc
 
 /// Returns a plan without helpers that does little work.
 fn without_helpers(relaxation: &Relaxation) -> Option<Plan> {
-    cheapest(relaxation, 1.0, |host| !host.is_home)
+    cheapest(relaxation, 1.0, |host| !host.is_root)
 }
 
 /// Returns a plan with little work that runs as many operators as possible at partitioned helpers.
 pub(super) fn at_partitions(relaxation: &Relaxation) -> Option<Plan> {
-    cheapest(relaxation, 1e-3, |host| !host.is_home && !host.is_split)
+    cheapest(relaxation, 1e-3, |host| !host.is_root && !host.is_split)
 }
 
 /// Returns the plan that costs least without the avoided hosts, with each operator in one place. `pool` is the price at partitions.
@@ -352,7 +352,7 @@ impl<'a> Sweep<'a> {
     fn offer_plain(&mut self, best: &mut Best) {
         let problem = self.context.relaxation.problem;
         let Some(whole) = &mut self.whole else { return };
-        let is_plain = |site: SiteId| problem.hosts.find(problem.sites[site].host).is_none_or(|host| host.is_home);
+        let is_plain = |site: SiteId| problem.hosts.find(problem.sites[site].host).is_none_or(|host| host.is_root);
         let placements =
             whole.decomposition.frontiers.iter().flat_map(|frontier| frontier.placements.iter().enumerate());
         let plain = placements.filter(|(_, placement)| placement.fills.iter().all(|fill| is_plain(fill.site)));

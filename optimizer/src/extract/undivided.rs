@@ -28,7 +28,7 @@ pub(super) fn undivided(relaxation: &Relaxation, steps: &[Step]) -> Vec<Undivide
     let shapes = steps.iter().map(|step| (step.level.max(first.level), step.found.shape.plan.clone()));
     let has_single_helper = |plan: &Plan| {
         plan.used()
-            .any(|(site, _)| problem.hosts.find(problem.sites[site].host).is_some_and(|it| !it.is_home && !it.is_split))
+            .any(|(site, _)| problem.hosts.find(problem.sites[site].host).is_some_and(|it| !it.is_root && !it.is_split))
     };
     let mut found: Vec<Undivided> = Vec::new();
     for (level, plan) in at_partitions(relaxation).map(|plan| (first.level, plan)).into_iter().chain(shapes) {
@@ -46,7 +46,7 @@ pub(super) fn undivided(relaxation: &Relaxation, steps: &[Step]) -> Vec<Undivide
 fn needs_more_helpers(problem: &Problem, score: &Score) -> bool {
     let is_single = |host: HostId| score.parts.find(host) == Some(&1);
     let is_neighbor = |host: HostId| {
-        problem.hosts[host].family == problem.hosts[score.bottleneck].family && !problem.hosts[host].is_home
+        problem.hosts[host].domain == problem.hosts[score.bottleneck].domain && !problem.hosts[host].is_root
     };
     is_single(score.bottleneck) && problem.hosts.ids().any(|host| is_single(host) && is_neighbor(host))
 }

@@ -146,7 +146,7 @@ impl<'a> Numbering<'a> {
 
     /// Divides the root process of the location `at`.
     fn root(&self, at: LocationId, price: Price, spare: u64) -> Root {
-        let role = Role::Home(at);
+        let role = Role::Root(at);
         let sites: Vec<SiteIndex> =
             self.order.iter().copied().filter(|site| self.site(*site).place.role == role).collect();
         // The sites that must share a process form a group. Number 0 stands for those that stay at the root process.

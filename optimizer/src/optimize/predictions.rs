@@ -46,7 +46,7 @@ impl Planner<'_> {
         self.limit_price()?;
         if self.fusions.len() > REPEATED_FUSIONS_MAX {
             let of_roots =
-                known.groups(AffinityKind::Fuse).into_iter().filter(|group| known.family(group[0]) == group[0]);
+                known.groups(AffinityKind::Fuse).into_iter().filter(|group| known.root_of(group[0]) == group[0]);
             let fused = of_roots.fold(Vec::new(), |groups, group| joined(&groups, &group));
             self.fusions.retain(|groups| groups.is_empty() || *groups == fused);
         }

@@ -119,7 +119,7 @@ impl Forbidden {
     fn forbids(&self, encoded: &Encoded, site: &Site, choice: &Choice) -> bool {
         let is_of = |id: &OperatorId| class(encoded, *id) == Some(encoded.graph.find(site.stream));
         let mut placements = self.placements.iter().filter(|(rule, _)| rule == choice.certified_rule(site.place.role));
-        !matches!(site.place.role, Role::Home(_)) && placements.any(|(_, stream)| stream.as_ref().is_none_or(is_of))
+        !matches!(site.place.role, Role::Root(_)) && placements.any(|(_, stream)| stream.as_ref().is_none_or(is_of))
     }
 }
 

@@ -30,12 +30,12 @@ impl Problem {
         // For each location, its least number of members and its root process. Fused locations have the same root process.
         let mut domains: Vec<(u32, u32, HostId)> = Vec::new();
         for host in self.hosts.iter().filter(|host| !host.is_split) {
-            match domains.iter_mut().find(|(domain, ..)| *domain == host.family) {
+            match domains.iter_mut().find(|(domain, ..)| *domain == host.domain) {
                 Some((_, members, process)) => {
                     *members = host.members.min(*members);
-                    *process = if host.is_home { host.process } else { *process };
+                    *process = if host.is_root { host.process } else { *process };
                 }
-                None => domains.push((host.family, host.members, host.process)),
+                None => domains.push((host.domain, host.members, host.process)),
             }
         }
         let definitions: Vec<(StreamId, u64)> = self.definitions.iter().map(|stream| (*stream, 0)).collect();
@@ -43,7 +43,7 @@ impl Problem {
         for domains in domains.chunks(u64::BITS as usize) {
             let mark = |site: &super::Site| {
                 let host = self.hosts.find(site.host).filter(|host| !host.is_split);
-                let position = host.and_then(|host| domains.iter().position(|(domain, ..)| *domain == host.family));
+                let position = host.and_then(|host| domains.iter().position(|(domain, ..)| *domain == host.domain));
                 position.map_or(0, |position| 1 << position)
             };
             let found = self.certain(order, &self.sites.iter().map(mark).collect(), &definitions);

@@ -52,8 +52,8 @@ impl Problem {
         let low_load = Prices { target: &slow, flush: Flush::Each, network: NetworkWeights::default(), ..*prices };
         let host = |(role, process): (&Role, &usize)| Host {
             process: HostId::new(*process),
-            family: role.domain().0,
-            is_home: matches!(role, Role::Home(_)),
+            domain: role.domain().0,
+            is_root: matches!(role, Role::Root(_)),
             members: encoded.program().members(role.domain()),
             is_split: role.is_split(),
         };
@@ -76,7 +76,7 @@ impl Problem {
             problem.root_of =
                 charges.roles.iter().map(|role| movable_root(encoded.program(), charges, *role)).collect();
             let process =
-                |at| charges.role(Role::Home(at)).map(|root_process| HostId::new(charges.process[root_process]));
+                |at| charges.role(Role::Root(at)).map(|root_process| HostId::new(charges.process[root_process]));
             let idle = |root: &HostId| match *root {
                 HostId::NONE => IdleRoot::default(),
                 root => IdleRoot::of(encoded.program(), target, |at| process(at) == Some(root)),
@@ -178,7 +178,7 @@ impl Problem {
     /// Adds the gateway as the last host, in a fault domain of its own, and returns its only site. The space has no such site.
     fn gateway(&mut self, load_ns: f64) -> SiteId {
         let host = HostId::new(self.hosts.len());
-        self.hosts.push(Host { process: host, family: u32::MAX, is_home: true, members: 1, is_split: true });
+        self.hosts.push(Host { process: host, domain: u32::MAX, is_root: true, members: 1, is_split: true });
         let slot =
             self.slot(Slot { host, each_part_of: HostId::NONE, every_part: false, is_kept: false, shared: None });
         let stream = self.stream(false, false, true);
@@ -221,7 +221,7 @@ impl Problem {
 /// machines than the helper's location does.
 fn movable_root(program: &Program, charges: &Charges, helper: Role) -> HostId {
     let may_share = helper.is_split() && helper != epochs::helper(helper.domain());
-    let Some(root_process) = charges.role(Role::Home(helper.domain())).filter(|_| may_share) else {
+    let Some(root_process) = charges.role(Role::Root(helper.domain())).filter(|_| may_share) else {
         return HostId::NONE;
     };
     let (root, own) = (charges.process[root_process], &program.location(helper.domain()).wishes);
@@ -297,5 +297,5 @@ fn tie_break_cost(encoded: &Encoded, site: &Site) -> u32 {
         }
         _ => 0,
     };
-    u32::from(!matches!(site.place.role, Role::Home(_))) + of_key
+    u32::from(!matches!(site.place.role, Role::Root(_))) + of_key
 }

@@ -17,7 +17,7 @@ pub struct Domains {
 impl Domains {
     /// Computes the domains of a problem.
     pub fn of(problem: &Problem) -> Self {
-        let mut names: IdVec<HostId, u32> = problem.hosts.iter().map(|host| host.family).collect();
+        let mut names: IdVec<HostId, u32> = problem.hosts.iter().map(|host| host.domain).collect();
         // Merge the domains of hosts that share a process.
         for (host, of_host) in problem.hosts.entries() {
             let (own, other) = (names[host], names[of_host.process]);

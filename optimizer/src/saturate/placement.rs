@@ -34,7 +34,7 @@ impl Driver<'_> {
         let sinks = self.encoded.sinks.clone();
         let roots = sinks.into_iter().filter_map(|sink| {
             let stream = self.encoded.graph.find(sink);
-            let root = Role::Home(self.destination(stream));
+            let root = Role::Root(self.destination(stream));
             self.demand(self.encoded.need(root, Distribution::One, stream), None)
         });
         let roots: Vec<Id> = roots.collect();
@@ -52,7 +52,7 @@ impl Driver<'_> {
             Some(Logical::Sink { op: suki_ir::Op::Output { to, .. }, .. }) => Some(*to),
             _ => None,
         });
-        clients.unwrap_or_else(|| self.encoded.graph[stream].data.stream().family)
+        clients.unwrap_or_else(|| self.encoded.graph[stream].data.stream().domain)
     }
 
     /// Returns the located class of a demand, or `None` if the stream cannot be there.
@@ -70,7 +70,7 @@ impl Driver<'_> {
             return None;
         }
         // At the limit, streams are still placed at root processes, so that there is a plan.
-        if self.encoded.graph.nodes().len() > self.nodes_max && !matches!(demand.place.role, Role::Home(_)) {
+        if self.encoded.graph.nodes().len() > self.nodes_max && !matches!(demand.place.role, Role::Root(_)) {
             self.stop = Stop::Nodes;
             self.cut_short.insert(demand.stream);
             return None;

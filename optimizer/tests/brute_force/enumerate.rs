@@ -86,7 +86,7 @@ impl Walk<'_> {
         }
         let problem = self.relaxation.problem;
         let tally = self.relaxation.tally(&self.plan);
-        let at_root = |site: SiteId| problem.hosts.find(problem.sites[site].host).is_none_or(|h| h.is_home);
+        let at_root = |site: SiteId| problem.hosts.find(problem.sites[site].host).is_none_or(|h| h.is_root);
         let plain = self.plan.used().all(|(site, _)| at_root(site));
         let mut feasible = false;
         for (position, constraints) in self.all_constraints.iter().enumerate() {

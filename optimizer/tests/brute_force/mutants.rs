@@ -192,7 +192,7 @@ fn aside(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
 }
 
 fn apart(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
-    let Role::Home(domain) = demand.place.role else { return Vec::new() };
+    let Role::Root(domain) = demand.place.role else { return Vec::new() };
     offers(encoded, demand, |logical, children| match logical {
         Logical::Region { batches, .. } => {
             let inputs = children[..batches.len()].iter();
@@ -275,7 +275,7 @@ fn replicas_of(encoded: &Encoded, domain: LocationId, stream: egg::Id) -> Need {
 
 fn replicated_sink(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     offers(encoded, demand, |logical, children| {
-        let domain = encoded.graph[*children.first()?].data.stream().family;
+        let domain = encoded.graph[*children.first()?].data.stream().domain;
         matches!(logical, Logical::Sink { .. }).then(|| vec![replicas_of(encoded, domain, children[0])])
     })
 }
@@ -299,7 +299,7 @@ fn far_definition(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     let definition = |variable| encoded.definition(variable).expect("a definition");
     let offers = variables.map(|variable| Offer {
         means: Implementation::Refer(variable),
-        needs: smallvec![encoded.need(Role::Home(domain), Distribution::One, definition(variable))],
+        needs: smallvec![encoded.need(Role::Root(domain), Distribution::One, definition(variable))],
     });
     offers.collect()
 }
@@ -316,7 +316,7 @@ fn spread_replicas(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
 }
 
 fn gathered_replicas(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
-    let Role::Home(domain) = demand.place.role else { return Vec::new() };
+    let Role::Root(domain) = demand.place.role else { return Vec::new() };
     vec![Offer { means: Implementation::Move, needs: smallvec![replicas_of(encoded, domain, demand.stream)] }]
 }
 
@@ -376,7 +376,7 @@ fn plan_with(relaxation: &Relaxation, cheapest: &IdVec<SiteId, WayId>, way: (Sit
 fn sends_from_parts(plan: &Program) -> bool {
     let (streams, b) = (suki_ir::infer(plan).0, plan.location_named("b"));
     plan.operators.iter().any(|operator| {
-        let is_hop = matches!(operator.op, Op::Send { to, .. } if Some(plan.family(to)) == b);
+        let is_hop = matches!(operator.op, Op::Send { to, .. } if Some(plan.root_of(to)) == b);
         is_hop && plan.parts(streams[operator.inputs[0].index()].at) > 1
     })
 }

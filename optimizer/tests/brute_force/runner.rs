@@ -151,8 +151,8 @@ fn by_runner(encoded: Encoded) -> (Encoded, Space) {
                 Some(Logical::Sink { op: suki_ir::Op::Output { to, .. }, .. }) => Some(*to),
                 _ => None,
             });
-            let domain = outside.unwrap_or_else(|| encoded.graph[stream].data.stream().family);
-            let need = encoded.need(Role::Home(domain), Distribution::One, stream);
+            let domain = outside.unwrap_or_else(|| encoded.graph[stream].data.stream().domain);
+            let need = encoded.need(Role::Root(domain), Distribution::One, stream);
             ask(&mut encoded, &mut shared, need)
         })
         .collect();

@@ -185,7 +185,7 @@ fn regions_are_kept_apart() {
     let spread = optimized(&text("us"), &cluster(), &goal(20));
     assert!(!helpers(&spread.plan).is_empty(), "{}", spread.plan);
     for helper in helpers(&spread.plan) {
-        assert!(spread.plan.location(spread.plan.family(helper)).wishes.region.is_some(), "{}", spread.plan);
+        assert!(spread.plan.location(spread.plan.root_of(helper)).wishes.region.is_some(), "{}", spread.plan);
     }
 }
 

@@ -17,7 +17,7 @@ fn check(sites: &[&[(bool, &[usize])]], left: &[usize]) {
         needs: needs.iter().copied().collect(),
     };
     let site = |choices: &&[(bool, &[usize])]| Site {
-        place: Place { role: Role::Home(LocationId(0)), distribution: Distribution::One }.into(),
+        place: Place { role: Role::Root(LocationId(0)), distribution: Distribution::One }.into(),
         stream: Id::from(0),
         choices: choices.iter().map(choice).collect(),
     };

@@ -64,7 +64,7 @@ fn reaching_a_limit_is_not_reported_as_saturation() {
         assert_eq!(some.stop, Stop::Nodes, "{nodes_max}");
         assert!(some.nodes < all.nodes, "{nodes_max}");
         assert!(some.coverage.iter().any(|location| location.explored < location.streams), "{:?}", some.coverage);
-        let root_process = |site: &usize| matches!(some.space.sites[*site].place.role, Role::Home(_));
+        let root_process = |site: &usize| matches!(some.space.sites[*site].place.role, Role::Root(_));
         assert_eq!(some.space.roots.len(), all.space.roots.len());
         assert!(some.space.roots.iter().all(|root| root_process(root) && !some.space.sites[*root].choices.is_empty()));
     }

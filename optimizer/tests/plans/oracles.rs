@@ -86,13 +86,13 @@ fn state_stays_in_its_fault_domain() {
     for (name, source, streams, outcome) in plans() {
         let mut domains: BTreeMap<Op, BTreeSet<LocationId>> = BTreeMap::new();
         for id in source.operator_ids() {
-            let domain = source.family(runs_at(source, streams, id));
+            let domain = source.root_of(runs_at(source, streams, id));
             domains.entry(source.operator(id).op.clone()).or_default().insert(domain);
         }
         let (plan, streams) = (&outcome.plan, &outcome.streams);
         for id in plan.operator_ids().filter(|id| stateful(&plan.operator(*id).op)) {
             let op = &plan.operator(id).op;
-            let domain = plan.family(runs_at(plan, streams, id));
+            let domain = plan.root_of(runs_at(plan, streams, id));
             assert!(domains[op].contains(&domain), "{name}: {} at {}\n{plan}", op.name(), plan.location(domain).name);
         }
     }

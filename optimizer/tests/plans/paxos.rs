@@ -15,7 +15,7 @@ fn proxies(outcome: &Outcome) -> LocationId {
     let fans = |helper: &LocationId| {
         !operators_at(outcome, *helper, |op| matches!(op, Op::Broadcast { to, .. } if *to == acceptors)).is_empty()
     };
-    let found = helpers(plan).into_iter().filter(|helper| plan.family(*helper) == proposers).find(fans);
+    let found = helpers(plan).into_iter().filter(|helper| plan.root_of(*helper) == proposers).find(fans);
     found.unwrap_or_else(|| panic!("no helper fans out:\n{plan}"))
 }
 

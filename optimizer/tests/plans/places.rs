@@ -119,7 +119,7 @@ fn places(text: &str) -> String {
     for (site, _) in world.executions("y") {
         assert!(!matches!(world.program.location(site.place.role.domain()).kind, LocationKind::External));
         found.push(match (&site.place.role, &site.place.distribution) {
-            (Role::Home(_), _) => "1 home",
+            (Role::Root(_), _) => "1 home",
             (Role::Solo(..), _) => "2 aside",
             (_, Distribution::Hash(_)) => "3 key",
             (_, Distribution::Any | Distribution::One) => "4 any",

@@ -19,7 +19,7 @@ fn shape(outcome: &Outcome, old: impl Fn(&str) -> String) -> Shape {
             *operators.entry(plan.operator(id).op.name()).or_default() += 1;
         }
         let helper = matches!(plan.location(at).kind, LocationKind::Helper { .. });
-        (helper, old(&plan.location(plan.family(at)).name), plan.parts(at), operators)
+        (helper, old(&plan.location(plan.root_of(at)).name), plan.parts(at), operators)
     };
     let mut roles: Shape = plan.location_ids().map(role).collect();
     roles.sort();

@@ -62,7 +62,7 @@ fn with_parts(plan: &Program, process: &[LocationId], count: u32) -> Program {
     let mut plan = plan.clone();
     for at in process {
         scale_signals(&mut plan, *at, count);
-        let of = plan.family(*at);
+        let of = plan.root_of(*at);
         plan.locations[at.index()].kind = LocationKind::Helper { of, parts: count };
     }
     plan

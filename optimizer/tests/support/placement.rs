@@ -12,7 +12,7 @@ pub struct Placement {
     costs: Vec<f64>,
     inputs: Vec<Vec<usize>>,
     consumers: Vec<Vec<usize>>,
-    /// Where each may run, its home first.
+    /// Where each may run, its root process first.
     candidates: Vec<Vec<usize>>,
     root_processes: usize,
     locations: usize,
@@ -40,7 +40,7 @@ impl Random {
 
 impl Placement {
     /// `operators` operators, in equal numbers at `root_processes` root processes; each may also run at `candidates - 1` locations that
-    /// only those of its home may use. One in `1 / second` reads two streams.
+    /// only those of its root process may use. One in `1 / second` reads two streams.
     pub fn random(operators: usize, root_processes: usize, candidates: usize, second: f64, seed: u64) -> Placement {
         let mut random = Random(seed.wrapping_mul(2_654_435_761).wrapping_add(88_172_645_463_325_252));
         let mut inputs = vec![Vec::new(); operators];
@@ -87,10 +87,10 @@ impl Placement {
     pub fn problem(&self) -> Problem {
         let host = |location: usize| Host {
             process: HostId::new(location),
-            family: self.root_process(location) as u32,
+            domain: self.root_process(location) as u32,
             members: 1,
             is_split: false,
-            is_home: location < self.root_processes,
+            is_root: location < self.root_processes,
         };
         let count = self.costs.len();
         let machines = Machines { instances_max: self.locations as u32, ..Machines::default() };
@@ -98,7 +98,7 @@ impl Placement {
         (0..count).for_each(|_| {
             problem.stream(true, true, false);
         });
-        // What arrives in the fault domain of another home is a stream of its own.
+        // What arrives in the fault domain of another root process is a stream of its own.
         let mut arrivals = BTreeMap::new();
         let slot_of = |host| Slot { host, each_part_of: HostId::NONE, every_part: false, is_kept: false, shared: None };
         let slots: Vec<SlotId> =

@@ -91,9 +91,9 @@ impl World {
         }
     }
 
-    /// The family in which a site's stream arises.
+    /// The fault domain in which a site's stream arises.
     pub fn domain(&self, site: &Site) -> LocationId {
-        self.saturated.encoded.graph[site.stream].data.stream().family
+        self.saturated.encoded.graph[site.stream].data.stream().domain
     }
 }
 
@@ -102,9 +102,9 @@ pub fn split(site: &Site) -> bool {
     site.place.role.is_split()
 }
 
-/// Whether a site is at home.
+/// Whether a site is at its root process.
 pub fn root(site: &Site) -> bool {
-    matches!(site.place.role, Role::Home(_))
+    matches!(site.place.role, Role::Root(_))
 }
 
 /// A key of one field: `1.amount`.

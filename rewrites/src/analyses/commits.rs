@@ -36,7 +36,7 @@ impl Commits {
         let (program, streams) = (source.program, source.streams);
         let (durability, readers) = (Durability::of(program, streams), program.consumers());
         let op = |id: OperatorId| &program.operator(id).op;
-        let is_here = |id: OperatorId| program.family(streams[id.index()].at) == at;
+        let is_here = |id: OperatorId| program.root_of(streams[id.index()].at) == at;
         let is_hop = |id: OperatorId| op(id).kind() == Kind::Hop;
         let inputs = |id: OperatorId| if is_hop(id) { Vec::new() } else { program.operator(id).inputs.clone() };
         let lasting_inputs = |id| inputs(id).into_iter().filter(|input| !durability.is_volatile(*input)).collect();

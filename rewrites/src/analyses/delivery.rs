@@ -119,7 +119,7 @@ impl Restricted {
     /// Returns the guarantee that keeps the demanded place from computing its stream, if any. It may still receive that stream.
     pub(crate) fn promise_against_computing(&self, demand: &Demand) -> Option<Condition> {
         match demand.place.role {
-            Role::Home(_) => None,
+            Role::Root(_) => None,
             Role::Solo(..) | Role::Split(..) => self.at_root.get(&demand.stream).copied(),
         }
     }

@@ -49,7 +49,7 @@ impl Encoded {
         };
         let solo = (0..helpers).map(|helper| (Role::Solo(domain, helper), Distribution::One));
         let split = (0..helpers).map(|helper| (Role::Split(domain, helper), Distribution::Any));
-        let all = std::iter::once((Role::Home(domain), Distribution::One)).chain(solo).chain(split);
+        let all = std::iter::once((Role::Root(domain), Distribution::One)).chain(solo).chain(split);
         let place = |(role, distribution)| (role, Place { role, distribution });
         all.map(place).map(|(role, place)| (role, self.graph.analysis.payloads.intern_place(place))).collect()
     }

@@ -77,7 +77,7 @@ pub enum Facts {
 #[derive(Clone, Debug, PartialEq)]
 pub struct StreamFacts {
     /// The fault domain in which it arises.
-    pub family: LocationId,
+    pub domain: LocationId,
     /// The tick it belongs to.
     pub clock: Option<TickId>,
     /// The order of its history.
@@ -170,7 +170,7 @@ impl Analysis<Node> for Context {
 }
 
 fn merge_streams(a: &mut StreamFacts, b: StreamFacts) -> DidMerge {
-    assert_eq!((a.family, a.clock), (b.family, b.clock), "one history is in two fault domains or clocks");
+    assert_eq!((a.domain, a.clock), (b.domain, b.clock), "one history is in two fault domains or clocks");
     if *a == b {
         return DidMerge(false, false);
     }
@@ -209,7 +209,7 @@ fn logical_facts(graph: &Graph, logical: &Logical, children: &[Id]) -> StreamFac
     let program = &graph.analysis.program;
     let child = |index: usize| graph[children[index]].data.stream();
     let make = |domain, clock, order| StreamFacts {
-        family: domain,
+        domain,
         clock,
         order,
         stays: false,
@@ -232,7 +232,7 @@ fn logical_facts(graph: &Graph, logical: &Logical, children: &[Id]) -> StreamFac
                 || suki_ir::scope::is_pinned(program, &graph.analysis.streams, *origin) =>
         {
             let stream = &graph.analysis.streams[origin.index()];
-            make(program.family(stream.at), None, stream.order)
+            make(program.root_of(stream.at), None, stream.order)
         }
         Logical::Source { op, .. } => {
             let known = op.properties();
@@ -242,7 +242,7 @@ fn logical_facts(graph: &Graph, logical: &Logical, children: &[Id]) -> StreamFac
         }
         // A variable has only the facts that its network operator guarantees for any input.
         Logical::Variable { origin } => {
-            let to = program.operator(*origin).op.target().map_or(LocationId(0), |to| program.family(to));
+            let to = program.operator(*origin).op.target().map_or(LocationId(0), |to| program.root_of(to));
             make(to, None, Order::None)
         }
         Logical::Hop { kind, from, to } => {
@@ -268,11 +268,11 @@ fn logical_facts(graph: &Graph, logical: &Logical, children: &[Id]) -> StreamFac
                 has_membership: any(|child| child.has_membership),
                 arrives: any(|child| child.arrives),
                 stays: any(|child| child.stays),
-                ..make(child(0).family, None, Order::None)
+                ..make(child(0).domain, None, Order::None)
             }
         }
-        Logical::Keyed(_) | Logical::Whole(Op::CrossProduct) => make(child(0).family, None, Order::None),
-        Logical::Whole(_) => StreamFacts { stays: true, ..make(child(0).family, None, Order::None) },
+        Logical::Keyed(_) | Logical::Whole(Op::CrossProduct) => make(child(0).domain, None, Order::None),
+        Logical::Whole(_) => StreamFacts { stays: true, ..make(child(0).domain, None, Order::None) },
         Logical::Forget => StreamFacts { order: Order::None, ..child(0).clone() },
         Logical::Scan { .. } => StreamFacts {
             has_membership: false,
@@ -288,19 +288,21 @@ fn logical_facts(graph: &Graph, logical: &Logical, children: &[Id]) -> StreamFac
             StreamFacts { element: graph.analysis.unknown.clone(), dependencies: Vec::new(), ..child(0).clone() }
         }
         Logical::Effect { .. } => child(0).clone(),
-        Logical::Region { tick, .. } => make(program.family(program.tick(*tick).at), Some(*tick), Order::None),
-        Logical::Trigger { batch } => make(child(0).family, tick_of(graph, *batch), Order::None),
+        Logical::Region { tick, .. } => make(program.root_of(program.tick(*tick).at), Some(*tick), Order::None),
+        Logical::Trigger { batch } => make(child(0).domain, tick_of(graph, *batch), Order::None),
         Logical::Project { .. } => {
-            StreamFacts { element: child(0).element.clone(), ..make(child(0).family, None, child(0).order) }
+            StreamFacts { element: child(0).element.clone(), ..make(child(0).domain, None, child(0).order) }
         }
         Logical::Argument { batch: origin } | Logical::Deferred { defer: origin } => {
             let tick = tick_of(graph, *origin);
-            let at = tick.map_or(LocationId(0), |tick| program.family(program.tick(tick).at));
+            let at = tick.map_or(LocationId(0), |tick| program.root_of(program.tick(tick).at));
             make(at, tick, Order::None)
         }
-        Logical::InTick(Op::FirstTick(tick)) => make(program.family(program.tick(*tick).at), Some(*tick), Order::Total),
+        Logical::InTick(Op::FirstTick(tick)) => {
+            make(program.root_of(program.tick(*tick).at), Some(*tick), Order::Total)
+        }
         // The order inside a tick is known only for the operators of the source.
-        Logical::InTick(_) => make(child(0).family, child(0).clock, Order::None),
+        Logical::InTick(_) => make(child(0).domain, child(0).clock, Order::None),
         Logical::Sink { .. } => child(0).clone(),
     }
 }

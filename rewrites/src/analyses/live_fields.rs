@@ -209,7 +209,7 @@ impl Reader<'_> {
             }
             Op::Union => read.0.clone(),
             Op::Send { .. } | Op::Broadcast { .. } => {
-                let from = self.program.family(self.streams[operator.inputs[0].index()].at);
+                let from = self.program.root_of(self.streams[operator.inputs[0].index()].at);
                 match self.program.location(from).kind {
                     LocationKind::Process => read.0.clone(),
                     _ => read.0.iter().filter_map(|path| inside(path, &["1"])).collect(),

@@ -56,13 +56,13 @@ impl Encoded {
     /// Returns the key that keeps consecutive positions of a stream together, if each of its elements has one.
     pub(crate) fn block_key(&self, stream: Id) -> Option<Key> {
         let facts = self.graph[stream].data.stream();
-        block_of(&Key::Path(self.source_facts.positions.field(facts.family, &facts.element)?))
+        block_of(&Key::Path(self.source_facts.positions.field(facts.domain, &facts.element)?))
     }
 
     /// Returns whether routing a stream by `key` separates consecutive positions.
     pub fn scatters(&self, stream: Id, key: &Key) -> bool {
         let facts = self.graph[stream].data.stream();
-        position_of(key).is_none() && self.source_facts.positions.occur_in(facts.family, &facts.element)
+        position_of(key).is_none() && self.source_facts.positions.occur_in(facts.domain, &facts.element)
     }
 
     /// Returns the number of fields of an operator's key that `key` omits, or 0 if no operator has chosen it for `stream`.
@@ -182,7 +182,7 @@ impl Encoded {
     pub(crate) fn is_within_scope(&self, demand: &Demand) -> bool {
         self.scoped(demand.stream).is_some() && {
             let role = demand.place.role;
-            matches!(role, Role::Home(_)) || role == epochs::helper(role.domain())
+            matches!(role, Role::Root(_)) || role == epochs::helper(role.domain())
         }
     }
 

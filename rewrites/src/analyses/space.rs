@@ -108,7 +108,7 @@ impl Choice {
     pub fn certified_rule(&self, role: Role) -> &'static str {
         match role {
             _ if self.rule != FUSE => self.rule,
-            Role::Home(_) => crate::language::ENTER,
+            Role::Root(_) => crate::language::ENTER,
             Role::Solo(..) => crate::language::DECOUPLE,
             Role::Split(..) => crate::language::PARTITION,
         }

@@ -287,7 +287,7 @@ impl Writer<'_> {
 
     /// Adds a channel to `to` for an operator of the plan, which has the elements of the node `like`.
     fn add_channel(&mut self, input: OperatorId, like: &Node, to: Place, key: Option<Key>) -> OperatorId {
-        let crosses = self.draft.program.family(self.draft.streams[input.index()].at) != to.domain;
+        let crosses = self.draft.program.root_of(self.draft.streams[input.index()].at) != to.domain;
         let (at, closure) = (self.location(to), key.as_ref().map(|key| combiner::closure(&key.to_closure_text())));
         let (op, rule) = match closure {
             key if crosses => (Op::Send { to: at, key }, crate::rules::decoupling::enter::RULE.name),

@@ -15,10 +15,10 @@ impl Helpers {
         let used: BTreeSet<Role> = selection.sites().map(|site| space.sites[site].place.role).collect();
         let mut helpers = BTreeMap::new();
         for role in
-            used.iter().copied().filter(|role| !matches!(role, Role::Home(_)) && *role != epochs::helper(role.domain()))
+            used.iter().copied().filter(|role| !matches!(role, Role::Root(_)) && *role != epochs::helper(role.domain()))
         {
             let domain = role.domain();
-            let replaces = !used.contains(&Role::Home(domain));
+            let replaces = !used.contains(&Role::Root(domain));
             let name = fresh(plan, role, replaces);
             helpers.insert(role, LocationId::new(plan.locations.len()));
             let parts = parts.get(&role).copied().unwrap_or(1).max(1);
@@ -38,7 +38,7 @@ fn fresh(plan: &Program, role: Role, replaces: bool) -> String {
     let purpose = match role {
         Role::Split(..) if replaces => "part",
         Role::Split(..) => "helper",
-        Role::Solo(..) | Role::Home(_) => "aside",
+        Role::Solo(..) | Role::Root(_) => "aside",
     };
     let stem = format!("{}_{purpose}", plan.location(role.domain()).name);
     let taken = |name: &str| {
@@ -50,7 +50,7 @@ fn fresh(plan: &Program, role: Role, replaces: bool) -> String {
 /// Returns the key by which a network operator selects a helper's partition, or `None` for a root process.
 pub(super) fn hop_key(role: Role, distribution: &Distribution) -> Option<Closure> {
     match (role, distribution) {
-        (Role::Home(_), _) => None,
+        (Role::Root(_), _) => None,
         (_, Distribution::Hash(key)) => Some(closure(key)),
         // A helper with one partition receives everything, so any key will do.
         _ => Some(closure(&Key::Tuple(Vec::new()))),

@@ -391,7 +391,7 @@ impl Decoder<'_> {
         let ends = [place.role, self.space.sites[choice.needs[0]].place.role];
         let facts = &mut self.plan.operators[id.index()].facts;
         if self.piggyback.binary_search(&stream).is_ok()
-            && ends.iter().all(|role| matches!(role, Role::Home(_)))
+            && ends.iter().all(|role| matches!(role, Role::Root(_)))
             && !facts.contains(&Fact::Piggyback)
         {
             facts.push(Fact::Piggyback);

@@ -225,9 +225,9 @@ pub(super) fn preserve_key_facts(encoded: &Encoded, plan: &mut Program) {
             if plan.operators.iter().any(|operator| operator.name == source.name && operator.facts.contains(fact)) {
                 continue;
             }
-            let domain = encoded.program().family(stream.at);
+            let domain = encoded.program().root_of(stream.at);
             let is_entry = |operator: &Operator| {
-                operator.op.target().is_some_and(|to| plan.family(to) == domain && plan.parts(to) > 1)
+                operator.op.target().is_some_and(|to| plan.root_of(to) == domain && plan.parts(to) > 1)
                     && operator.facts.iter().all(|other| discriminant(other) != discriminant(fact))
             };
             if let Some(entry) = plan.operators.iter().position(is_entry) {

@@ -58,7 +58,7 @@ pub(super) fn states(decoded: &Decoded, encoded: &Encoded, names: &Names) -> Vec
             Some(holder) => Substitute::Holder(plan_names[holder.index()].clone()),
             None => Substitute::Premise(premises.hash(id)),
         };
-        let location = source.location(source.family(encoded.streams()[id.index()].at)).name.clone();
+        let location = source.location(source.root_of(encoded.streams()[id.index()].at)).name.clone();
         Some(OmittedState { op: op(id).name().into(), name: source_names[id.index()].clone(), location, substitute })
     };
     held.iter().filter_map(record).filter(|state| !plan.metadata.omitted.contains(state)).collect()

@@ -21,9 +21,9 @@ impl Decoder<'_> {
             let copy = self.push_copy(rule.unwrap_or(unchanged), operator, Vec::new(), distribution);
             self.origin(copy, origin(id));
             let at = draft.streams[id.index()].at;
-            at_root.extend((draft.program.family(at) == at).then_some((origin(id), copy)));
+            at_root.extend((draft.program.root_of(at) == at).then_some((origin(id), copy)));
         }
-        for site in self.selection.sites().filter(|site| matches!(space.sites[*site].place.role, crate::Role::Home(_)))
+        for site in self.selection.sites().filter(|site| matches!(space.sites[*site].place.role, crate::Role::Root(_)))
         {
             // Only the streams that leave a scope are read through this table, and these are at the root process.
             let copy = encoded

@@ -8,7 +8,7 @@ use suki_ir::LocationId;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Role {
     /// The root process of the location, or the clients of an external location.
-    Home(LocationId),
+    Root(LocationId),
     /// A helper that always has one partition, so it can preserve order and hold unkeyed state.
     Solo(LocationId, u8),
     /// A helper whose number of partitions is chosen at extraction.
@@ -19,7 +19,7 @@ impl Role {
     /// Returns the source location whose fault domain contains the role.
     pub fn domain(self) -> LocationId {
         match self {
-            Role::Home(domain) | Role::Solo(domain, _) | Role::Split(domain, _) => domain,
+            Role::Root(domain) | Role::Solo(domain, _) | Role::Split(domain, _) => domain,
         }
     }
 

@@ -78,10 +78,10 @@ pub fn admissible(encoded: &Encoded, demand: &Demand) -> bool {
     let facts = encoded.graph[demand.stream].data.stream();
     let Place { role, distribution } = &*demand.place;
     let is_sink = || operators(encoded, demand).any(|(_, logical, _)| matches!(logical, Logical::Sink { .. }));
-    if role.domain() != facts.family && encoded.conditions.hold(Condition::StateInFamily) && !is_sink() {
+    if role.domain() != facts.domain && encoded.conditions.hold(Condition::StateInFamily) && !is_sink() {
         return false;
     }
-    if facts.has_membership && !matches!(role, Role::Home(_)) {
+    if facts.has_membership && !matches!(role, Role::Root(_)) {
         encoded.reject(demand, Rejection::Membership);
         return false;
     }

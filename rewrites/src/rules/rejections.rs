@@ -82,7 +82,7 @@ impl Encoded {
 
     /// Demands a stream at partitions, and records a reason if no rule runs its stateful operator there.
     fn probe(&self, stream: Id) {
-        let mut roles = self.roles(self.graph[stream].data.stream().family).iter();
+        let mut roles = self.roles(self.graph[stream].data.stream().domain).iter();
         let Some((_, place)) = roles.find(|(role, _)| role.is_split()) else { return };
         let demand = self.demand(Need { place: *place, stream });
         admissible(self, &demand);

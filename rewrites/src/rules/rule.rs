@@ -22,7 +22,7 @@ pub enum Strength {
 pub struct Rule {
     /// The name that appears in plans and certificates.
     pub name: &'static str,
-    /// What uses of the rule do to a program, as summaries show it. It is `None` for a rule that only runs an operator where its
+    /// The rule's effect on a program, as summaries show it. It is `None` for a rule that only runs an operator where its
     /// inputs are.
     #[serde(skip)]
     pub effect: Option<&'static str>,

@@ -11,7 +11,7 @@ pub enum ExitReason {
     /// It was stopped, and has sent everything that was pending.
     Stopped,
     /// A process of the same location has failed, and the location fails as a whole.
-    FamilyLost(String),
+    DomainLost(String),
     /// Messages between it and this peer are lost: one of the two was declared failed, or the peer knows another incarnation of it.
     Fenced(String),
     /// An error.
@@ -22,7 +22,7 @@ impl fmt::Display for ExitReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             ExitReason::Stopped => f.write_str("asked to stop"),
-            ExitReason::FamilyLost(name) => write!(f, "lost {name}, which is in the same fault domain"),
+            ExitReason::DomainLost(name) => write!(f, "lost {name}, which is in the same fault domain"),
             ExitReason::Fenced(name) => {
                 write!(f, "{name} has lost messages of this process, or was connected to an earlier incarnation of it")
             }
@@ -37,7 +37,7 @@ impl ExitReason {
         match self {
             ExitReason::Stopped => 0,
             ExitReason::Failed(_) => 1,
-            ExitReason::FamilyLost(_) => 3,
+            ExitReason::DomainLost(_) => 3,
             ExitReason::Fenced(_) => 4,
         }
     }

@@ -108,7 +108,7 @@ impl ProcessArgs {
 
     /// Returns the command line that [`ProcessArgs::parse`] reads back.
     ///
-    /// Defaults are omitted, because migrations also start executables of earlier releases, which lack the newer flags. The default
+    /// Defaults are omitted, because migrations also start the executables that a data directory has kept, which may lack the newer flags. The default
     /// of `--durable` depends on the program, so that flag always accompanies `--data`.
     pub fn to_args(&self) -> Vec<String> {
         let path = |path: &PathBuf| path.display().to_string();

@@ -61,6 +61,6 @@ impl Access {
 
 /// Connects to a process of `plan` and introduces a client.
 pub async fn greet<A: Answer>(plan: &Plan, access: &Access, to: Place, from: From) -> io::Result<Greeted<A>> {
-    let root = if matches!(from, From::Session { .. }) { plan.home(to) } else { to };
+    let root = if matches!(from, From::Session { .. }) { plan.root_of(to) } else { to };
     access.resume(&plan.name(to), &plan.name(root), Hello { plan: plan.hash, to, from }).await
 }

@@ -344,7 +344,7 @@ pub fn read(plan: &Plan, place: Place, log: &Log, folder: &Path) -> Result<Vec<V
     let files = Names::new(plan, place.member, log)
         .found(folder)
         .map_err(|error| JournalError::Io { path: folder.into(), error })?;
-    let mut split = files.into_iter().filter(|file| file.layout != Layout::Whole && role.family != log.role);
+    let mut split = files.into_iter().filter(|file| file.layout != Layout::Whole && role.domain != log.role);
     let own = split.find(|file| (file.part, file.layout.parts()) == (place.part, role.parts));
     read_file(&own.map_or_else(|| folder.join(file_name(plan, place, log)), |file| file.path))
 }

@@ -122,7 +122,7 @@ pub const MAINTENANCE_MS: u64 = 250;
 /// Rounds without a byte from a process of the same location before the others wait for it.
 pub const SILENT_ROUNDS_MAX: u32 = 12;
 /// Rounds without a connection to a process of the same location before the others pause, or exit if it has ended.
-pub const FAMILY_AWAY_ROUNDS_MAX: u32 = 4;
+pub const DOMAIN_AWAY_ROUNDS_MAX: u32 = 4;
 /// Rounds without a connection or without a byte, after which a session with a `#[rejoin]` member ends.
 pub const SESSION_ROUNDS_MAX: u32 = 12;
 /// Rounds in one write to the disk, or without the confirmation of a leader, after which a process is not ready.

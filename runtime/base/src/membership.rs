@@ -71,7 +71,7 @@ impl Membership {
         let Membership::Fixed(fixed) = &membership else { return Ok(membership) };
         let names: Vec<String> = plan.places().map(|place| plan.name(place)).collect();
         let unknown = fixed.names().find(|name| !names.contains(name));
-        let mut roots = plan.places().filter(|place| plan.home(*place) == *place).map(|place| plan.name(place));
+        let mut roots = plan.places().filter(|place| plan.root_of(*place) == *place).map(|place| plan.name(place));
         let (Some(unknown), Some(missing)) = (unknown, roots.find(|name| fixed.address(name).is_err())) else {
             return Ok(membership);
         };

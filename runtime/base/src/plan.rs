@@ -43,9 +43,9 @@ pub struct Role {
     pub members: u32,
     /// Parts of each member.
     pub parts: u32,
-    /// The location whose member this role helps, which forms a family with all of its helpers; its own index if it is
+    /// The location whose member this role helps, which forms a fault domain with all of its helpers; its own index if it is
     /// no helper.
-    pub family: u16,
+    pub domain: u16,
     /// Whether it may restart after a crash, since it recovers its state from disk.
     pub restartable: bool,
 }
@@ -119,7 +119,7 @@ pub enum Reach {
     /// Every member of one with every member of the other.
     Everyone,
     /// A member and its helpers.
-    Family,
+    Domain,
 }
 
 /// A timer.
@@ -206,9 +206,9 @@ impl Plan {
     }
 
     /// The process that has the location which `place` runs, or helps.
-    pub fn home(&self, place: Place) -> Place {
-        let home = self.roles_at(place).find_map(|(_, role)| self.place(Instance::new(role.family, place.member, 0)));
-        home.unwrap_or(place)
+    pub fn root_of(&self, place: Place) -> Place {
+        let root = self.roles_at(place).find_map(|(_, role)| self.place(Instance::new(role.domain, place.member, 0)));
+        root.unwrap_or(place)
     }
 
     /// The role that clients connect as.

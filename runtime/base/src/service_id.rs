@@ -2,7 +2,7 @@
 //!
 //! Both have the same plan and the same sessions, so nothing else would stop their processes from connecting to each other. The id is
 //! part of the hash that peers compare in the handshake. The file is in the data directory, or else beside the membership, where all
-//! volumes of a deployment share it. Without one the id is 0, which leaves that hash as earlier releases compute it.
+//! volumes of a deployment share it. Without one the id is 0, which leaves that hash unchanged.
 
 use crate::disk;
 use crate::ids::random_id;

@@ -1,6 +1,6 @@
-//! The stages of a detour, in which all messages between families pass their homes.
+//! The stages of a detour, in which all messages between fault domains pass their root processes.
 //!
-//! What two homes say to one another does not depend on their plans. So while the families are [apart](Stage::Apart), each can be
+//! What two root processes say to one another does not depend on their plans. So while the fault domains are [apart](Stage::Apart), each can be
 //! replaced by its processes in another plan, and to the others that is a broken connection.
 //!
 //! A durable process goes to the next stage when the file [`FILE`] in its `--data` names it. Whoever writes the file waits until all
@@ -11,21 +11,21 @@ use serde::{Deserialize, Serialize};
 /// The name of the file.
 pub const FILE: &str = "stage";
 
-/// How messages travel between families.
+/// How messages travel between fault domains.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Stage {
     /// As the plan says.
     #[default]
     Direct,
-    /// The same, and homes have connected.
+    /// The same, and root processes have connected.
     Linked,
-    /// Through the homes, once a barrier has passed the direct route.
+    /// Through the root processes, once a barrier has passed the direct route.
     Diverted,
     /// The same, and the direct sessions have ended.
     Apart,
     /// The same, and new direct sessions have begun.
     Reconnected,
-    /// As the plan says, once a barrier has passed the homes.
+    /// As the plan says, once a barrier has passed the root processes.
     Returned,
 }
 
@@ -55,7 +55,7 @@ impl Stage {
         Stage::ALL[(self as usize + 1) % Stage::ALL.len()].0
     }
 
-    /// Whether messages pass the homes.
+    /// Whether messages pass the root processes.
     pub fn is_detoured(self) -> bool {
         matches!(self, Stage::Diverted | Stage::Apart | Stage::Reconnected)
     }

@@ -31,7 +31,7 @@ pub fn write(plan: &Plan, me: Place, data: &Path) -> Result<(), ServeError> {
     if disk::exists(&path) {
         return Ok(());
     }
-    let text = format!("{MARKER}{}\n", plan.name(plan.home(me)));
+    let text = format!("{MARKER}{}\n", plan.name(plan.root_of(me)));
     let written = disk::replace(&path, &path.with_added_extension("part"), text.as_bytes());
     written.map_err(|error| ServeError::State { path, why: error.to_string() })
 }

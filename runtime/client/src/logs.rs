@@ -26,13 +26,13 @@ fn read(plan: &Plan, group: &[&str], folder: &Path) -> Result<Logs, String> {
     let mut logs: BTreeMap<String, Vec<Vec<u8>>> = BTreeMap::new();
     for log in plan.logs.iter().filter(|log| group.contains(&log.name)) {
         let role = &plan.roles[log.role as usize];
-        let home = plan.roles[role.family as usize].name;
+        let root = plan.roles[role.domain as usize].name;
         for place in plan.places().filter(|place| role.process == Some(place.process)) {
             if place.member >= role.members || place.part >= role.parts {
                 continue;
             }
             let entries = journal::read(plan, place, log, folder).map_err(|error| error.to_string())?;
-            logs.entry(format!("log {} of {home} {}", log.name, place.member)).or_default().extend(entries);
+            logs.entry(format!("log {} of {root} {}", log.name, place.member)).or_default().extend(entries);
         }
     }
     Ok(logs.into_iter().collect())

@@ -72,14 +72,14 @@ impl Session {
 
     /// Queues a request to end the session. If that does not arrive, the session expires.
     pub fn close(&mut self) {
-        // Processes of earlier releases announce no terms, and would take the request for an invalid frame.
+        // A process that announces no terms would take the request for an invalid frame.
         if self.terms.is_some() {
             self.outbox.append_control(frame::CLOSE, &[]);
         }
     }
 }
 
-/// Returns the size limit of requests on a connection. Processes of earlier releases take one frame.
+/// Returns the size limit of requests on a connection. A process that announces no terms takes one frame.
 pub(super) fn message_bytes(welcome: Welcome) -> usize {
     welcome.terms.map_or(FRAME_BYTES_MAX, |terms| terms.message_bytes)
 }

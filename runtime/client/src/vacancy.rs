@@ -18,7 +18,7 @@ pub(super) fn is_vacant(membership: &Membership, plan: &Plan, place: Place) -> b
     // A directory has no address for a vacant slot, so an attempt costs nothing.
     let Membership::Fixed(_) = membership else { return false };
     let wanted = Wanted::read(&membership.shared_file(Wanted::FILE)).unwrap_or_default();
-    excludes(&wanted, plan.roles_at(plan.home(place)).map(|(_, role)| role.name), place.member)
+    excludes(&wanted, plan.roles_at(plan.root_of(place)).map(|(_, role)| role.name), place.member)
 }
 
 /// Returns whether any of the `locations` of a root process is listed, and none with this `slot`.

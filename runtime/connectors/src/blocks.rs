@@ -79,7 +79,7 @@ struct Trailer<C> {
     context: C,
     /// The number of its rows that an earlier plan has read.
     rows_taken: u64,
-    /// See [`Context::header`]. Blocks in the snapshots of earlier releases end before this field.
+    /// See [`Context::header`]. A block in a snapshot may end before this field.
     #[serde(deserialize_with = "or_empty")]
     header: Vec<String>,
 }

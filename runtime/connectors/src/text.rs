@@ -139,7 +139,7 @@ impl<R: Read> Text<R> {
 /// How files begin that are no text, and what to do about it.
 const OTHERS: [(&[u8], &str); 4] = [
     (b"PK\x03\x04", "a workbook or archive, not text: save the sheet as CSV"),
-    (&[0xd0, 0xcf, 0x11, 0xe0], "a legacy workbook, not text: save the sheet as CSV"),
+    (&[0xd0, 0xcf, 0x11, 0xe0], "an .xls workbook, not text: save the sheet as CSV"),
     (&gzip::MAGIC, "compressed twice: decompress it once"),
     (b"PAR1", "a Parquet file, not text: read it with `parquet(\"..\")`"),
 ];

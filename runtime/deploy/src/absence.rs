@@ -9,7 +9,7 @@ use crate::wait::Workloads;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
-use suki_codegen::deploy::{FAMILY_LABEL, HOME_LABEL};
+use suki_codegen::deploy::{DOMAIN_LABEL, ROOT_LABEL};
 
 /// The members that are down. Each is named by the label of its fault domain.
 #[derive(Default)]
@@ -27,7 +27,7 @@ fn clusters(all: &Workloads) -> BTreeMap<&str, BTreeMap<&str, Vec<&Value>>> {
     let mut clusters: BTreeMap<_, BTreeMap<_, Vec<_>>> = BTreeMap::new();
     for set in all.sets.iter().filter(|set| storage(set).is_some()) {
         let label = |key: &str| set["metadata"]["labels"][key].as_str().unwrap_or_default();
-        clusters.entry(label(HOME_LABEL)).or_default().entry(label(FAMILY_LABEL)).or_default().push(set);
+        clusters.entry(label(ROOT_LABEL)).or_default().entry(label(DOMAIN_LABEL)).or_default().push(set);
     }
     clusters
 }
@@ -97,7 +97,7 @@ mod tests {
     /// Returns one cluster with a letter for each member: `r` is ready, `d` is down, `c` is catching up after it was lost, and `l` is lost.
     fn cluster(members: &str, generation: u64) -> Workloads {
         let member = |(slot, letter): (usize, char)| {
-            let labels = json!({ HOME_LABEL: "nodes", FAMILY_LABEL: slot.to_string() });
+            let labels = json!({ ROOT_LABEL: "nodes", DOMAIN_LABEL: slot.to_string() });
             let annotations = json!({ STORAGE_ANNOTATION: "" });
             let metadata = json!({ "name": slot.to_string(), "labels": labels, "annotations": annotations, "generation": generation });
             let status = match letter {

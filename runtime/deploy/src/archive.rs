@@ -2,7 +2,8 @@
 
 use std::io::{self, Read, Write};
 use std::path::Path;
-use suki_supervisor::migration::files::{Entry, sync_disk};
+use suki_runtime_base::disk::sync_file_system;
+use suki_supervisor::migration::files::Entry;
 use tar::{Archive, Builder, Header};
 
 /// The last entry. Without it, a connection that breaks between two files would go unnoticed.
@@ -48,7 +49,7 @@ pub fn unpack(from: impl Read, folder: &Path) -> io::Result<()> {
     if !is_complete {
         return Err(io::Error::new(io::ErrorKind::UnexpectedEof, "the transfer is incomplete"));
     }
-    sync_disk(folder)
+    sync_file_system(folder)
 }
 
 #[cfg(test)]

@@ -11,7 +11,7 @@ use crate::{Kubectl, name_of, pod_name};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use suki_codegen::Manifest;
-use suki_codegen::deploy::{Deployment, FAMILY_LABEL, HOME_LABEL, machine_owner};
+use suki_codegen::deploy::{DOMAIN_LABEL, Deployment, ROOT_LABEL, machine_owner};
 use suki_cost_model::{Estimate, role_includes};
 
 /// The smallest CPU request, in thousandths of a core.
@@ -95,7 +95,7 @@ struct Pod {
     machine: Option<String>,
     /// The cluster and the fault domain of a process. Gateways count as the members of a cluster without a name.
     cluster: String,
-    family: String,
+    domain: String,
     member: u32,
     cores: f64,
     /// Its CPU request in cores, with that of an idle process on its machine.
@@ -109,7 +109,7 @@ impl Pod {
     }
 
     fn conflicts_with(&self, other: &Pod) -> bool {
-        self.cluster == other.cluster && self.family != other.family
+        self.cluster == other.cluster && self.domain != other.domain
     }
 }
 
@@ -129,8 +129,8 @@ fn pods(deployment: &Deployment, manifest: &Manifest, demand: &Demand) -> Vec<Po
             process: Some(it.name()),
             is_predicted: true,
             machine: planned.get(&it.name()).cloned(),
-            cluster: label(HOME_LABEL),
-            family: label(FAMILY_LABEL),
+            cluster: label(ROOT_LABEL),
+            domain: label(DOMAIN_LABEL),
             member: it.member,
             cores: demand.cores.get(&it.kind.name).copied().unwrap_or(0.0),
             request: requests[&it.name()],
@@ -143,7 +143,7 @@ fn pods(deployment: &Deployment, manifest: &Manifest, demand: &Demand) -> Vec<Po
         is_predicted: member < demand.gateways,
         machine: None,
         cluster: String::new(),
-        family: member.to_string(),
+        domain: member.to_string(),
         member,
         cores: demand.gateway_cores * f64::from(demand.gateways) / f64::from(count),
         request: f64::from(deployment.gateway_cpu_milli) / 1e3,
@@ -169,7 +169,7 @@ fn assign(pods: &[Pod], nodes: &Nodes, avoided: &[usize]) -> Assignment {
     let mut turns = BTreeMap::new();
     let mut order: Vec<_> = (order.into_iter())
         .map(|at| {
-            let turn = *turns.entry(&pods[at].family).and_modify(|turn| *turn += 1).or_insert(0_u32);
+            let turn = *turns.entry(&pods[at].domain).and_modify(|turn| *turn += 1).or_insert(0_u32);
             (pods[at].process.is_none(), candidates(&pods[at]).len(), turn, at)
         })
         .collect();
@@ -180,7 +180,7 @@ fn assign(pods: &[Pod], nodes: &Nodes, avoided: &[usize]) -> Assignment {
     for (.., at) in order {
         let cost = |node: &usize| {
             let conflicts = hosted[*node].iter().filter(|other| other.conflicts_with(&pods[at]));
-            let members = conflicts.map(|other| &other.family).collect::<BTreeSet<_>>().len();
+            let members = conflicts.map(|other| &other.domain).collect::<BTreeSet<_>>().len();
             let is_planned = hosted[*node].iter().any(|other| other.shares_machine_with(&pods[at]));
             (members, !is_planned, hosted[*node].iter().map(|other| (other.cores * 1e6) as u64 + 1).sum::<u64>())
         };

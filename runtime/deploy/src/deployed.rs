@@ -29,7 +29,7 @@ pub struct Deployed<'a> {
     pub deployment: Deployment,
     /// The manifest of its plan.
     pub manifest: Manifest,
-    /// The text of its plan, unless that is too long, or an earlier release or a Rust program was deployed.
+    /// The text of its plan, if the cluster has recorded it. That of a Rust program, or one that is too long, is never recorded.
     pub plan: Option<String>,
     /// The age and the text of the autoscaler's last status.
     pub autoscale: Option<(Duration, String)>,

@@ -18,8 +18,9 @@ use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::time::Duration;
 use suki_codegen::deploy::Deployment;
+use suki_runtime_base::rejoin::MembersStatus;
 use suki_supervisor::members::request::{Request, Status};
-use suki_supervisor::members::{Cluster, Member, MemberRecord, MembersStatus, Observation, Phase, Refusal, Slot, Step};
+use suki_supervisor::members::{Cluster, Member, MemberRecord, Observation, Phase, Refusal, Slot, Step};
 use suki_supervisor::{StopSignal, in_parallel};
 
 /// The annotation of pods whose change makes their nodes update the mounted record. Otherwise that takes a minute or more.

@@ -9,8 +9,9 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use suki_codegen::Manifest;
 use suki_codegen::deploy::{Deployment, PLAN};
-use suki_supervisor::backup::SERVICE_ID;
-use suki_supervisor::members::{Cluster, MemberRecord, Wanted, folders};
+use suki_runtime_base::control::service_id::FILE as SERVICE_ID;
+use suki_runtime_base::rejoin::Wanted;
+use suki_supervisor::members::{Cluster, MemberRecord, folders};
 
 const MANIFEST: &str = "manifest.json";
 /// The key with the [`Settings`]. Its name has the version of that format.
@@ -18,7 +19,7 @@ const SETTINGS: &str = "settings-v1.json";
 /// The key with the [`SharedVolume`]. Its name has the version of that format.
 const SHARED_VOLUME: &str = "volume-v1.json";
 pub const PROGRAM: &str = "suki-opt/program";
-/// The annotation with the version of the runtime in the executables. The first releases did not write it.
+/// The annotation with the version of the runtime in the executables. It may be missing.
 const RUNTIME: &str = "suki-opt/runtime";
 /// The annotation with the [`Upgrade`] as JSON. Its name has the version of that format.
 const UPGRADE: &str = "suki-opt/upgrade-v1";
@@ -36,7 +37,7 @@ pub struct Settings {
     /// The architecture of the image.
     pub architecture: String,
     pub pull_secrets: Vec<String>,
-    /// Earlier releases did not write them.
+    /// A record may lack them.
     #[serde(default)]
     pub patches: Patches,
 }
@@ -72,7 +73,7 @@ pub struct Upgrade {
     /// The new image. It has started in the cluster, so it can run the commands that revert the volumes.
     pub image: String,
     pub phase: Phase,
-    /// The hash of the new plan. Earlier releases did not write it.
+    /// The hash of the new plan. A record may lack it.
     #[serde(default)]
     pub plan: Option<String>,
 }
@@ -208,7 +209,7 @@ impl Record {
 
     /// Replaces the members, and the file from which processes read the wanted slots.
     pub(crate) fn set_members(&mut self, members: MemberRecord) {
-        self.object["data"][folders::MEMBERS] = json!(folders::encode(&members));
+        self.object["data"][suki_runtime_base::data_directory::MEMBERS] = json!(folders::encode(&members));
         self.object["data"][Wanted::FILE] = json!(members.wanted().text());
         self.members = members;
     }
@@ -295,7 +296,7 @@ pub(crate) fn members_of(configmap: &Value, manifest: &Manifest) -> Result<Membe
     if !manifest.has_rejoin() {
         return Ok(MemberRecord::default());
     }
-    let (data, key) = (&configmap["data"], folders::MEMBERS);
+    let (data, key) = (&configmap["data"], suki_runtime_base::data_directory::MEMBERS);
     let text = data[format!("{SAVED}{key}")].as_str().or(data[key].as_str()).unwrap_or_default();
     folders::decode(text.as_bytes()).map_err(|error| Error::InvalidMembers {
         name: name_of(configmap).into(),

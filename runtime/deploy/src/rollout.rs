@@ -53,7 +53,7 @@ pub struct RolloutOptions<'a> {
     pub loader: &'a ImageLoader,
     /// The secrets with which nodes pull the image.
     pub pull_secrets: &'a [String],
-    /// The version of the runtime in the executables; `None` for the first releases, which do not report it.
+    /// The version of the runtime in the executables; `None` if they do not report it.
     pub runtime: Option<&'a str>,
     /// The streams that the new version drops or renames.
     pub changes: &'a StreamChanges,

@@ -6,7 +6,8 @@ use serde_json::{Value, json};
 use std::io::Read;
 use std::time::Duration;
 use suki_codegen::Manifest;
-use suki_codegen::deploy::{Deployment, METRICS_SECRET, PROXY_SECRET};
+use suki_codegen::deploy::Deployment;
+use suki_runtime_base::exposure::{METRICS_SECRET, PROXY_SECRET};
 use suki_supervisor::{Context, IoContext, Progress};
 
 /// The validity of a certificate. It is long, because only the next deployment renews it.

@@ -112,7 +112,7 @@ fn check_literal(pool: &Pool) -> Result<()> {
 fn roles(program: &Program, estimate: &Estimate) -> Vec<Role> {
     let merged = program.groups(AffinityKind::Fuse);
     let role = |role: &RoleEstimate| {
-        let root = program.family(role.location);
+        let root = program.root_of(role.location);
         let group = merged.iter().find(|group| group.contains(&root)).cloned().unwrap_or_else(|| vec![root]);
         let wishes = || group.iter().map(|at| &program.location(*at).wishes);
         let (members, machines) = (role.members, u32::try_from(role.machines).unwrap_or(u32::MAX));

@@ -92,7 +92,7 @@ impl Interface {
                 (0..plan.roles[usize::from(role)].parts).filter_map(|at| plan.place(Instance::new(role, 0, at)));
             let index = |place: Place| {
                 endpoints.iter().position(|known| known.place() == place).unwrap_or_else(|| {
-                    let (name, root) = (plan.name(place), plan.name(plan.home(place)));
+                    let (name, root) = (plan.name(place), plan.name(plan.root_of(place)));
                     endpoints.push(Endpoint { name, root, process: place.process, part: place.part });
                     endpoints.len() - 1
                 })

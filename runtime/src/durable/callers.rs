@@ -1,5 +1,5 @@
 //! What becomes of the sessions of clients when another plan takes over. Those whose ports are reached as before go on with the
-//! process of the same name. Those of other plans go on with the home of that process, if the new plan has all of their ports.
+//! process of the same name. Those of other plans go on with the root process of that process, if the new plan has all of their ports.
 
 use super::fleet::Resting;
 use super::snapshot;
@@ -18,16 +18,16 @@ pub struct Callers {
 }
 
 impl Callers {
-    /// Those of the `old` processes that had the name of `net`, or its home.
+    /// Those of the `old` processes that had the name of `net`, or its root process.
     pub fn of(old: &mut [Resting], net: &Net) -> Vec<Callers> {
-        let [me, home] = [net.cx.me, net.cx.plan.home(net.cx.me)].map(|place| net.cx.plan.name(place));
-        let related = old.iter_mut().filter(|one| one.name == me || one.names.home(&one.name) == home);
+        let [me, root] = [net.cx.me, net.cx.plan.root_of(net.cx.me)].map(|place| net.cx.plan.name(place));
+        let related = old.iter_mut().filter(|one| one.name == me || one.names.root_of(&one.name) == root);
         let callers = related.map(|old| {
             let own = old.file.value(CLIENTS_FORM).ok().map(|form| EarlierPlan {
                 hashes: [snapshot::callers(&mut old.file), vec![old.head.plan()]].concat(),
                 form,
                 ports: old.file.value(snapshot::PORTS).unwrap_or_default(),
-                places: old.names.family(&old.name),
+                places: old.names.domain_of(&old.name),
             });
             let earlier = old.file.value(snapshot::EARLIER).unwrap_or_default();
             let generation = old.file.value(snapshot::GENERATION).unwrap_or_default();
@@ -55,7 +55,7 @@ impl Callers {
 /// # Errors
 /// There are too many.
 pub fn take_over(callers: &[Callers], form: Option<u64>, net: &mut Net) -> Result<(), String> {
-    let [me, home] = [net.cx.me, net.cx.plan.home(net.cx.me)].map(|place| net.cx.plan.name(place));
+    let [me, root] = [net.cx.me, net.cx.plan.root_of(net.cx.me)].map(|place| net.cx.plan.name(place));
     let (mut earlier, mut same_ports) = (Earlier::default(), Vec::new());
     for plan in callers.iter().flat_map(|one| one.earlier.0.iter().chain(&one.own)) {
         let hashes = match earlier.0.iter().position(|known| known.form == plan.form) {
@@ -72,7 +72,7 @@ pub fn take_over(callers: &[Callers], form: Option<u64>, net: &mut Net) -> Resul
     }
     net.clients.accept_callers(same_ports);
     earlier.0.drain(..earlier.0.len().saturating_sub(EARLIER_PLANS_MAX));
-    // The home keeps room for clients of its own plan. Those beyond it are told that their sessions have ended.
+    // The root process keeps room for clients of its own plan. Those beyond it are told that their sessions have ended.
     let (mut room, mut has_dropped) = (0..CLIENTS_MAX / 2, false);
     net.clients.restore_generation(callers.iter().map(|old| old.generation).max().unwrap_or(0));
     for old in callers {
@@ -81,7 +81,7 @@ pub fn take_over(callers: &[Callers], form: Option<u64>, net: &mut Net) -> Resul
             (its, name) if Some(its) == form => direct.filter(|_| name == me),
             (its, name) => {
                 let found = earlier.places().find(|(_, plan, place)| plan.form == its && place.name == name);
-                let role = found.map(|(role, ..)| role).filter(|_| me == home)?;
+                let role = found.map(|(role, ..)| role).filter(|_| me == root)?;
                 has_dropped |= room.next().is_none();
                 (!has_dropped).then_some(role)
             }

@@ -17,9 +17,9 @@ use std::path::Path;
 ///
 /// # Errors
 /// A file cannot be used.
-pub fn members(data: &Path, family: &[String]) -> Result<Vec<StoredProcess>, ServeError> {
-    let named = || family.iter().map(|name| Folder::new(data, name)).collect();
-    let folders = if family.is_empty() { Folder::all(data)? } else { named() };
+pub fn members(data: &Path, domain: &[String]) -> Result<Vec<StoredProcess>, ServeError> {
+    let named = || domain.iter().map(|name| Folder::new(data, name)).collect();
+    let folders = if domain.is_empty() { Folder::all(data)? } else { named() };
     let mut members = folders.into_iter().map(|folder| member(data, folder)).collect::<Result<Vec<_>, _>>()?;
     members.sort_by(|a, b| a.name.cmp(&b.name));
     Ok(members)
@@ -112,7 +112,7 @@ impl Resting {
     }
 }
 
-/// What is on its way between processes that are at rest, in words. `are_all`: otherwise they are one family, whose home keeps what
+/// What is on its way between processes that are at rest, in words. `are_all`: otherwise they are one fault domain, whose root process keeps what
 /// it has for others. Messages for which `may_lose` holds, given the sender and the name of the receiver, are left out.
 pub fn on_their_way(all: &[Resting], are_all: bool, may_lose: impl Fn(&Resting, &str) -> bool) -> Vec<String> {
     let mut found = Vec::new();

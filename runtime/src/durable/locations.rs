@@ -22,12 +22,12 @@ impl<'a> Locations<'a> {
         let mut old = BTreeMap::<String, StoredLocation>::new();
         for one in all {
             let exists = |name: &str| all.iter().any(|other| other.name == name);
-            for role in one.names.roles.iter().filter(|role| role.name == role.home) {
+            for role in one.names.roles.iter().filter(|role| role.name == role.root) {
                 let location = old.entry(role.name.clone()).or_default();
                 location.members = role.members;
                 let member =
                     one.member().filter(|at| *at < role.members && one.name == format!("{}/{at}/0", role.process));
-                if member.is_some() && one.names.family(&one.name).iter().all(|place| exists(&place.name)) {
+                if member.is_some() && one.names.domain_of(&one.name).iter().all(|place| exists(&place.name)) {
                     location.stored.extend(member);
                     location.can_rejoin |= disk::exists(&Folder::new(data, &one.name).path().join(Identity::FILE));
                 }
@@ -64,13 +64,13 @@ impl<'a> Locations<'a> {
     ///
     /// It may if one of them belongs to a lost member, or if the new program tolerates the loss.
     pub fn may_lose(&self, from: &Resting, to: &str) -> bool {
-        let roots = [from.name.as_str(), to].map(|name| from.names.home(name));
+        let roots = [from.name.as_str(), to].map(|name| from.names.root_of(name));
         let is_internal = roots[0] == roots[1];
         roots.iter().any(|root| {
             let mut pieces = root.split('/');
             let (kind, member) = (pieces.next(), pieces.next().and_then(|member| member.parse::<u32>().ok()));
             let mut roles =
-                from.names.roles.iter().filter(|role| role.name == role.home && Some(&*role.process) == kind);
+                from.names.roles.iter().filter(|role| role.name == role.root && Some(&*role.process) == kind);
             roles.any(|role| {
                 let stored = self.old.get(&role.name).map(|old| &old.stored).filter(|stored| !stored.is_empty());
                 let is_lost = stored.zip(member).is_some_and(|(stored, at)| at < role.members && !stored.contains(&at));

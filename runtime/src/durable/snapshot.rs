@@ -70,7 +70,8 @@ pub fn load(path: &Path, node: &mut dyn Node, net: &mut Net) -> Result<(Head, bo
         .map_err(BlockError::Refused)?;
     net.members.restore(&net.cx, &mut net.peers, saved.value(MEMBERS).ok());
     net.detour.restore_earlier(saved.value(EARLIER).unwrap_or_default());
-    let (callers, clients_form) = (callers(&mut saved), saved.value(CLIENTS_FORM).ok());
+    let callers = callers(&mut saved);
+    let clients_form = saved.value(CLIENTS_FORM).ok();
     // Where messages are the same, states may change. Other code for the same plan may also name or lay them out differently.
     let may_differ = if head.plan() == net.cx.plan.hash { !head.is_current(net.cx.plan) } else { has_same_forms };
     let mut old_log = ServiceLog::default();
@@ -95,7 +96,7 @@ pub fn load(path: &Path, node: &mut dyn Node, net: &mut Net) -> Result<(Head, bo
     }
     if clients_form.is_some() && clients_form == loading.clients_form {
         net.clients.accept_callers(callers);
-        // Clients of another version of the program go on.
+        // Clients of another version of the program keep their sessions.
         if head.plan() != net.cx.plan.hash && !net.clients.callers().contains(&head.plan()) {
             net.clients.accept_callers([head.plan()]);
         }

@@ -28,8 +28,8 @@ pub fn identity(
     if cluster.storage == Storage::None {
         return Ok(Succession::Unused(None));
     }
-    let root = plan.name(plan.home(me));
-    let is_own = |one: &&Resting| one.names.home(&one.name) == root;
+    let root = plan.name(plan.root_of(me));
+    let is_own = |one: &&Resting| one.names.root_of(&one.name) == root;
     let Some(first) = old.iter().find(is_own) else {
         let location = plan.roles[cluster.role as usize].name;
         let is_added = old.first().is_some_and(|one| one.names.members(location).is_none());
@@ -37,7 +37,7 @@ pub fn identity(
         return Ok(Succession::Unused(Identity::read(from, &root)?.or(founder)));
     };
     let mut identity = Identity::read(from, &root)?.unwrap_or_default();
-    for place in first.names.family(&first.name) {
+    for place in first.names.domain_of(&first.name) {
         let found = Identity::read(from, &place.name)?.filter(|_| old.iter().any(|one| one.name == place.name));
         let Some(found) = found.filter(|found| found.incarnation.id == identity.incarnation.id) else {
             let why =

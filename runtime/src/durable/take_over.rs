@@ -30,7 +30,7 @@ const FIRST: u64 = 1;
 /// # Errors
 /// A file cannot be used.
 pub fn inspect(plan: &Plan, layout: &Layout, is_opaque: bool, from: &Origin) -> Result<Inspection, ServeError> {
-    let processes = fleet::members(&from.folder, &from.family)?;
+    let processes = fleet::members(&from.folder, &from.domain)?;
     let places: Vec<String> = plan.places().map(|place| plan.name(place)).collect();
     // Taking over ends a change of plans that was interrupted.
     let is_changing = disk::exists(&from.folder.join(stage::FILE));
@@ -57,7 +57,7 @@ pub fn inspect(plan: &Plan, layout: &Layout, is_opaque: bool, from: &Origin) -> 
                 log.read(one.member().unwrap_or(0), &mut one.file)
                     .map_err(|error| ServeError::State { path: from.folder.clone(), why: error.to_string() })?;
             }
-            let (found, are_all) = (Locations::new(&from.folder, &all, plan, layout), from.family.is_empty());
+            let (found, are_all) = (Locations::new(&from.folder, &all, plan, layout), from.domain.is_empty());
             restless = fleet::on_their_way(&all, are_all, |from, to| are_all && found.may_lose(from, to));
             let dealers = all.iter().filter(|one| one.file.find(|title| title.name == BLOCKS_IN_FLIGHT).is_some());
             restless.extend(dealers.map(|one| format!("{} has blocks of a split file in flight", one.name)));
@@ -109,7 +109,7 @@ pub fn take_over(
     let mut streams = Vec::new();
     node.keep(&mut Parts::check(&mut streams)).map_err(|error| failed(error.into()))?;
     let mut old = Vec::new();
-    let stored = fleet::members(&from.folder, &from.family)?;
+    let stored = fleet::members(&from.folder, &from.domain)?;
     for member in &stored {
         let resting = Resting::read(member)?;
         resting.head.writer().check_codec().map_err(|why| failed(BlockError::Refused(why)))?;
@@ -142,7 +142,7 @@ pub fn take_over(
         net.members.resume_as(&mut *node, identity.incarnation);
     }
     let mut head = Head::new(plan, me, &Recovered::default());
-    if !from.family.is_empty() {
+    if !from.domain.is_empty() {
         // If the change is interrupted before this process has started, only this program can receive what others have for it.
         programs::keep_program(plan, me, &from.folder, from.text.as_deref()).map_err(|error| failed(error.into()))?;
         head = go_on_apart(&old, head, &mut net).map_err(|why| failed(BlockError::Refused(why)))?;
@@ -201,17 +201,17 @@ pub fn take_over(
     Ok(ProcessMigration { process: plan.name(me), taken: loading.into_taken(), before, clients, applied })
 }
 
-/// Lets a process begin while families are apart: a home goes on with the sessions that it had with the others. Returns its head.
+/// Lets a process begin while fault domains are apart: a root process goes on with the sessions that it had with the others. Returns its head.
 fn go_on_apart(old: &[Resting], head: Head, net: &mut Net) -> Result<Head, String> {
     if let Some(one) = old.iter().find(|one| one.detour.stage != Stage::Apart) {
         return Err(format!("{} still has direct sessions with other fault domains", one.name));
     }
-    if !net.detour.homes().is_home() {
+    if !net.detour.roots().is_root() {
         return net.detour.restore(&net.cx, &mut net.peers, SavedDetour::apart()).map(|()| head);
     }
-    let home = old.iter().find(|one| one.name == head.process()).ok_or("the old plan has a different root process")?;
-    net.detour.restore(&net.cx, &mut net.peers, home.detour.clone())?;
-    Ok(head.following(&home.head))
+    let root = old.iter().find(|one| one.name == head.process()).ok_or("the old plan has a different root process")?;
+    net.detour.restore(&net.cx, &mut net.peers, root.detour.clone())?;
+    Ok(head.following(&root.head))
 }
 
 #[cfg(test)]

@@ -173,7 +173,7 @@ impl Context {
     }
 
     pub fn is_root(&self) -> bool {
-        self.plan.home(self.me) == self.me
+        self.plan.root_of(self.me) == self.me
     }
 
     /// Checks whether clients connect to a process.

@@ -4,15 +4,15 @@
 //! that the barrier has arrived, so no element overtakes another. All of it happens in turns, and is computed again after a crash.
 
 mod earlier;
-mod homes;
 mod passing;
+mod roots;
 #[cfg(feature = "durable")]
 mod saved;
 
 pub(crate) use earlier::Earlier;
 #[cfg(feature = "durable")]
 pub(crate) use earlier::{EarlierPlan, FIRST_ROLE, Port};
-pub(crate) use homes::Homes;
+pub(crate) use roots::Roots;
 #[cfg(feature = "durable")]
 pub(crate) use saved::SavedDetour;
 
@@ -31,7 +31,7 @@ pub(crate) struct Detour {
     stage: Stage,
     /// The stage that the next turn begins with.
     next: Option<Stage>,
-    homes: Homes,
+    roots: Roots,
     /// Other plans whose clients go through the root process.
     earlier: Earlier,
     /// By peer whose barrier is open: the frames that wait for it.
@@ -50,8 +50,8 @@ impl Detour {
         self.stage
     }
 
-    pub fn homes(&self) -> &Homes {
-        &self.homes
+    pub fn roots(&self) -> &Roots {
+        &self.roots
     }
 
     #[inline]
@@ -67,7 +67,7 @@ impl Detour {
     /// Has the next turn go on to `stage`, if that is the next one. Returns whether it does.
     pub fn ask_for_stage(&mut self, cx: &mut Context, stage: Stage) -> bool {
         let detour = self;
-        let is_due = detour.homes.exist() && detour.stage.next() == stage && detour.held.is_empty();
+        let is_due = detour.roots.exist() && detour.stage.next() == stage && detour.held.is_empty();
         if is_due && detour.next.replace(stage).is_none() {
             cx.storage.note(Entry::Stage { stage }, true);
         }
@@ -86,8 +86,8 @@ impl Detour {
     }
 
     fn enter(&mut self, cx: &mut Context, peers: &mut Peers, stage: Stage) {
-        let homes = &self.homes;
-        let (outer, links): (Vec<usize>, _) = (homes.outer().collect(), homes.links());
+        let roots = &self.roots;
+        let (outer, links): (Vec<usize>, _) = (roots.outer().collect(), roots.links());
         match stage {
             Stage::Diverted | Stage::Returned => {
                 outer.into_iter().for_each(|index| self.send_barrier(cx, peers, index))
@@ -105,13 +105,13 @@ impl Detour {
 
     /// Decides which peers this process connects with, and whose messages take another route.
     fn follow_stage(&mut self, peers: &mut Peers) {
-        let Detour { stage, homes, held, .. } = self;
-        for index in homes.outer() {
+        let Detour { stage, roots, held, .. } = self;
+        for index in roots.outer() {
             let peer = &mut peers[index];
             let is_diverted = peer.is_fed && (stage.is_detoured() || held.contains_key(&index));
             peer.set_route(peer.is_known() && *stage != Stage::Apart, is_diverted);
         }
-        homes.links().for_each(|index| peers[index].set_route(*stage != Stage::Direct, false));
+        roots.links().for_each(|index| peers[index].set_route(*stage != Stage::Direct, false));
     }
 
     /// Sends a barrier on the present route to a peer, and holds all that follows.
@@ -120,7 +120,7 @@ impl Detour {
         if !peer.is_fed || peer.state() == State::Failed {
             return;
         }
-        let first = if self.stage.is_detoured() { self.homes.towards(index) } else { Some(index) };
+        let first = if self.stage.is_detoured() { self.roots.towards(index) } else { Some(index) };
         let Some(first) = first else { return };
         self.held.insert(index, Vec::new());
         peers.send_envelope(cx, first, Envelope::Barrier { from: peers.own() as u32, to: index as u32 });
@@ -130,7 +130,7 @@ impl Detour {
     fn release(&mut self, cx: &mut Context, peers: &mut Peers, index: usize) {
         let Some(frames) = self.held.remove(&index) else { return };
         if self.stage.is_detoured() {
-            frame::elements(&frames, |frame| self.send_through_homes(cx, peers, index, frame));
+            frame::elements(&frames, |frame| self.send_through_roots(cx, peers, index, frame));
         } else {
             let peer = &mut peers[index];
             peer.set_route(peer.wanted(), false);
@@ -143,7 +143,7 @@ impl Detour {
     pub fn divert(&mut self, cx: &mut Context, peers: &mut Peers, index: usize, bytes: usize) {
         let frames = peers[index].queue.outbox.take_last(bytes);
         let Some(held) = self.held.get_mut(&index) else {
-            return frame::elements(&frames, |frame| self.send_through_homes(cx, peers, index, frame));
+            return frame::elements(&frames, |frame| self.send_through_roots(cx, peers, index, frame));
         };
         held.extend_from_slice(&frames);
         if held.len() > QUEUE_BYTES_DURABLE_MAX {
@@ -152,15 +152,15 @@ impl Detour {
         }
     }
 
-    fn send_through_homes(
+    fn send_through_roots(
         &mut self,
         cx: &mut Context,
         peers: &mut Peers,
         index: usize,
         Frame { channel, payload }: Frame<'_>,
     ) {
-        let homes = &self.homes;
-        let (Some(hop), Some(first)) = (homes.signature(channel), homes.towards(index)) else {
+        let roots = &self.roots;
+        let (Some(hop), Some(first)) = (roots.signature(channel), roots.towards(index)) else {
             let name = cx.plan.channels.get(channel as usize).map_or("?", |channel| channel.name);
             return cx.fail(format!("`{name}` cannot be rerouted"));
         };

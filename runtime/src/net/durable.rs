@@ -14,7 +14,7 @@ impl Net {
             self.cx.storage = Storage::Lazy(Box::new(Lazy::new(self.cx.plan, self.members.layout())));
             return self.peers.mute(true);
         }
-        self.detour.find_homes(&self.cx, &mut self.peers);
+        self.detour.find_roots(&self.cx, &mut self.peers);
         self.cx.storage = Storage::Durable(Box::default());
         self.cx.message_limit = None;
         // Messages leave at the end of a turn.

@@ -14,16 +14,16 @@ impl Net {
     /// # Errors
     /// It names a hop or a process that the plan does not have, or its element is none of that hop.
     pub(super) fn envelope_arrived(&mut self, node: &mut dyn Node, envelope: Envelope<'_>) -> Result<(), WireError> {
-        let (homes, own) = (&self.detour.homes(), self.peers.own());
-        if !homes.exist() && !matches!(envelope, Envelope::Notice(_) | Envelope::Contact { .. }) {
+        let (roots, own) = (&self.detour.roots(), self.peers.own());
+        if !roots.exist() && !matches!(envelope, Envelope::Notice(_) | Envelope::Contact { .. }) {
             return Err(REFUSED);
         }
-        let known = |hop| homes.channel(hop).ok_or(REFUSED);
+        let known = |hop| roots.channel(hop).ok_or(REFUSED);
         let (channel, sender, member, payload) = match envelope {
             Envelope::Element { hop, from, to, payload } if known(hop).is_err() => {
                 let mut bytes = Vec::new();
                 let Some(channel) = node.translate(hop, payload, &mut bytes)? else { return Ok(()) };
-                let hop = homes.signature(channel).ok_or(REFUSED)?;
+                let hop = roots.signature(channel).ok_or(REFUSED)?;
                 return self.envelope_arrived(node, Envelope::Element { hop, from, to, payload: &bytes });
             }
             Envelope::Element { hop, from, to, payload } => {
@@ -42,9 +42,9 @@ impl Net {
             Envelope::Contact { from, root, contact } => {
                 return self.members.contact_reported(&mut self.cx, from, root, contact);
             }
-            Envelope::Barrier { from, .. } if from as usize >= homes.links().start => return Err(REFUSED),
+            Envelope::Barrier { from, .. } if from as usize >= roots.links().start => return Err(REFUSED),
             Envelope::Barrier { to, .. } if to as usize != own => {
-                let next = homes.towards(to as usize).filter(|_| homes.is_home()).ok_or(REFUSED)?;
+                let next = roots.towards(to as usize).filter(|_| roots.is_root()).ok_or(REFUSED)?;
                 self.detour.pass(next, envelope);
                 return Ok(());
             }
@@ -55,10 +55,10 @@ impl Net {
         };
         let role = self.cx.plan.channels[channel as usize].to;
         let receiver = |part| self.peers.index(Instance::new(role, member, part)).ok_or(REFUSED);
-        let next = match (homes.is_home(), homes.is_inner(receiver(0)?)) {
+        let next = match (roots.is_root(), roots.is_inner(receiver(0)?)) {
             (true, true) => receiver(node.part(channel, sender, payload)?)?,
-            (true, false) if matches!(sender, Sender::Peer(_)) => homes.towards(receiver(0)?).ok_or(REFUSED)?,
-            // Its home has chosen this part.
+            (true, false) if matches!(sender, Sender::Peer(_)) => roots.towards(receiver(0)?).ok_or(REFUSED)?,
+            // Its root process has chosen this part.
             (false, true) if self.inlets[channel as usize].here => own,
             (true | false, _) => return Err(REFUSED),
         };

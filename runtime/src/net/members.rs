@@ -172,7 +172,8 @@ impl Members {
         }
         let (plan, me, own) = (cx.plan, cx.me, peers.own());
         let places: Vec<Place> = plan.places().collect();
-        let roots: Vec<usize> = places.iter().map(|it| places.binary_search(&plan.home(*it)).unwrap_or(own)).collect();
+        let roots: Vec<usize> =
+            places.iter().map(|it| places.binary_search(&plan.root_of(*it)).unwrap_or(own)).collect();
         (self.layout, self.has_disks, self.roots) = (layout, has_disks, roots);
         self.storage = self.storage_at(plan, me);
         cx.rejoins = self.storage.is_some();
@@ -356,7 +357,7 @@ impl Members {
         for root in roots {
             let place = peers[root].place;
             let (is_joined, incarnation) = match root == own {
-                true => (peers.family_stands(), self.greeting.incarnation),
+                true => (peers.domain_stands(), self.greeting.incarnation),
                 false => view.seen.get(&root).copied().unwrap_or_default(),
             };
             for cluster in self.clusters_at(plan, place) {
@@ -375,7 +376,7 @@ impl Members {
         let has_reported = reports.then_some(self.view.completed.is_some());
         // Fixed peers that are away later change nothing.
         let has_met = |peer: &Peer| peer.met().is_some() || peer.state() == State::Failed || peer.bond() == Bond::Open;
-        let is_connected = peers.family_stands() && peers.iter().all(|it| !it.wanted() || has_met(it));
+        let is_connected = peers.domain_stands() && peers.iter().all(|it| !it.wanted() || has_met(it));
         let own = cx.readiness.obstacle(has_reported, reports && is_replicated(cx.plan, cx.me));
         own.or((cx.stopping || !is_connected).then_some(Obstacle::Disconnected))
     }

@@ -22,13 +22,13 @@ impl Net {
         }
         let fed = |index: &usize| {
             let peer = &self.peers[*index];
-            *index != self.peers.own() && peer.family && peer.is_fed
+            *index != self.peers.own() && peer.domain && peer.is_fed
         };
         let fed: Vec<usize> = (0..self.cx.plan.places().count()).filter(fed).collect();
         let place = |index: &usize| self.peers[*index].place;
         let mut next: Vec<usize> = fed.iter().copied().filter(|index| self.cx.has_clients(place(index))).collect();
         if next.is_empty() {
-            next.extend(fed.iter().filter(|index| place(index) == self.cx.plan.home(self.cx.me)));
+            next.extend(fed.iter().filter(|index| place(index) == self.cx.plan.root_of(self.cx.me)));
         }
         self.cx.counters.dropped += u64::from(next.is_empty());
         next.into_iter().for_each(|index| self.peers.send_envelope(&mut self.cx, index, Envelope::Notice(notice)));

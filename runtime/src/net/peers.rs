@@ -27,7 +27,7 @@ use std::ops::{Deref, DerefMut};
 use std::rc::Rc;
 use twox_hash::XxHash3_64;
 
-/// All processes of the plan, by their position in [`Plan::places`]; then the links of a home with others.
+/// All processes of the plan, by their position in [`Plan::places`]; then the links of a root process with others.
 #[derive(Debug)]
 pub(crate) struct Peers {
     all: Vec<Peer>,
@@ -35,12 +35,12 @@ pub(crate) struct Peers {
     own: usize,
     /// By role: the position of its first process in `all`, members and parts.
     rows: Vec<Row>,
-    /// Processes of the same family without a session.
-    family_missing: usize,
+    /// Processes of the same fault domain without a session.
+    domain_missing: usize,
     /// A process of the same fault domain is silent or unreachable.
-    family_silent: bool,
-    /// This process waits for one of its family, or for one whose own family is incomplete.
-    family_waits: bool,
+    domain_silent: bool,
+    /// This process waits for one of its fault domain, or for one whose own fault domain is incomplete.
+    domain_waits: bool,
     /// Whether clients and timers have to wait.
     pressure: Pressure,
     /// The clocks of peers, by their positions.
@@ -97,14 +97,14 @@ impl Peers {
         let rows = plan.roles.iter().map(row).collect();
         let all: Vec<Peer> = plan.places().map(|place| Peer::new(plan, me, place)).collect();
         let own = all.iter().position(|peer| peer.place == me).unwrap_or(usize::MAX);
-        let family_missing = all.iter().filter(|peer| peer.family).count();
+        let domain_missing = all.iter().filter(|peer| peer.domain).count();
         Peers {
             all,
             own,
             rows,
-            family_missing,
-            family_silent: false,
-            family_waits: false,
+            domain_missing,
+            domain_silent: false,
+            domain_waits: false,
             pressure: Pressure::default(),
             clocks: BTreeMap::new(),
             changed: BTreeSet::new(),
@@ -131,25 +131,25 @@ impl Peers {
         self.all.iter().position(|peer| peer.place == place)
     }
 
-    /// Whether all processes of the family are connected and alive.
+    /// Whether all processes of the fault domain are connected and alive.
     #[inline]
-    pub fn family_stands(&self) -> bool {
-        self.family_missing == 0 && !self.family_waits
+    pub fn domain_stands(&self) -> bool {
+        self.domain_missing == 0 && !self.domain_waits
     }
 
     /// Returns whether a process of the fault domain is silent or unreachable. The others then wait without observable effects, so other
     /// locations see the fault domain as one slow process.
     #[inline]
-    pub fn family_waits(&self) -> bool {
-        self.family_waits
+    pub fn domain_waits(&self) -> bool {
+        self.domain_waits
     }
 
     /// Changes the state of a peer.
     pub(super) fn set(&mut self, index: usize, state: State) {
         let peer = &mut self.all[index];
-        if peer.family {
-            self.family_missing += usize::from(peer.state == State::Connected && state != State::Connected);
-            self.family_missing -= usize::from(peer.state != State::Connected && state == State::Connected);
+        if peer.domain {
+            self.domain_missing += usize::from(peer.state == State::Connected && state != State::Connected);
+            self.domain_missing -= usize::from(peer.state != State::Connected && state == State::Connected);
         }
         peer.state = state;
     }
@@ -253,7 +253,7 @@ impl Peers {
         }
     }
 
-    /// Declares a peer failed. If it is in the same family, this process fails too.
+    /// Declares a peer failed. If it is in the same fault domain, this process fails too.
     #[cold]
     pub fn give_up(&mut self, cx: &mut Context, index: usize, why: &str) {
         let peer = &mut self.all[index];
@@ -269,12 +269,12 @@ impl Peers {
         cx.counters.crashed += 1;
         cx.log.line(Level::Warn, "peer_crashed", &[("peer", &peer.name), ("why", &why)]);
         // A loss between two helpers is a failure that the source program cannot have.
-        let (name, family) = (peer.name.clone(), peer.family || peer.fails_together(cx));
+        let (name, domain) = (peer.name.clone(), peer.domain || peer.fails_together(cx));
         self.set(index, State::Failed);
         self.end_pace(cx, index);
         // While the whole program is stopping, the first processes to end are no failure.
-        if family && !cx.stopping {
-            cx.finish(ExitReason::FamilyLost(name));
+        if domain && !cx.stopping {
+            cx.finish(ExitReason::DomainLost(name));
         }
     }
 
@@ -291,7 +291,7 @@ impl Peers {
         if peer.restartable || peer.bond == Bond::Open || peer.check(incarnation) != Err(Refusal::Fenced) {
             return Ok(());
         }
-        let location = |place| cx.plan.home(place).process;
+        let location = |place| cx.plan.root_of(place).process;
         let members = |place| cx.plan.processes[usize::from(location(place))].members as usize;
         let is_lost = |other: &&Peer| {
             let is_simultaneous = other.failed_rounds.abs_diff(peer.failed_rounds) <= START_ROUNDS_MAX;
@@ -308,7 +308,7 @@ impl Peers {
         Err(Refusal::Stopping)
     }
 
-    /// A maintenance round: pings the family, and finds silent, disconnected and stalled peers.
+    /// A maintenance round: pings the fault domain, and finds silent, disconnected and stalled peers.
     pub fn check(&mut self, cx: &mut Context) {
         self.check_reports(cx);
         self.agree_on_time(cx);
@@ -325,25 +325,25 @@ impl Peers {
             }
             if peer.state == State::Disconnected {
                 peer.away_rounds = peer.away_rounds.saturating_add(1);
-                if peer.family && peer.has_ended && peer.is_unreachable(cx) {
+                if peer.domain && peer.has_ended && peer.is_unreachable(cx) {
                     self.crash(cx, index, "it has ended");
                     continue;
                 }
             } else {
                 peer.end_round();
-                if peer.family {
+                if peer.domain {
                     peer.silent_rounds += 1;
-                    let misses_others = u8::from(self.family_silent);
+                    let misses_others = u8::from(self.domain_silent);
                     let stalled = u8::from(cx.storage.is_lazy() && cx.readiness.is_stalled()) * STALLED;
                     self.ping(cx, index, &[misses_others | stalled]);
                 }
             }
             self.write(cx, index);
         }
-        self.check_family(cx);
+        self.check_domain(cx);
         debug_assert_eq!(
-            self.family_missing,
-            self.all.iter().filter(|peer| peer.family && peer.state != State::Connected).count()
+            self.domain_missing,
+            self.all.iter().filter(|peer| peer.domain && peer.state != State::Connected).count()
         );
         self.report_pressure(cx, true);
     }
@@ -375,19 +375,19 @@ impl Peers {
 }
 
 /// Whether one place has a member of a location, and the other a helper of the same member.
-fn is_family(plan: &Plan, a: Place, b: Place) -> bool {
-    let families = |place| plan.roles_at(place).map(|(_, role)| role.family).collect::<Vec<u16>>();
-    let home = |place: Place| plan.roles_at(place).any(|(index, role)| index == role.family);
-    let shared = families(a).iter().any(|family| families(b).contains(family));
+fn is_one_domain(plan: &Plan, a: Place, b: Place) -> bool {
+    let domains = |place| plan.roles_at(place).map(|(_, role)| role.domain).collect::<Vec<u16>>();
+    let root = |place: Place| plan.roles_at(place).any(|(index, role)| index == role.domain);
+    let shared = domains(a).iter().any(|domain| domains(b).contains(domain));
     // Helpers need no session with each other, only with their location.
-    a.member == b.member && shared && (home(a) || home(b))
+    a.member == b.member && shared && (root(a) || root(b))
 }
 
 /// The hash of all that two processes must have alike: the forms of the channels between them. The processes of a member are one
 /// location, which has one plan.
 fn agreement(plan: &Plan, a: Place, b: Place) -> u64 {
-    let families = |place| plan.roles_at(place).map(|(_, role)| role.family).collect::<Vec<u16>>();
-    let is_one = a.member == b.member && families(a).iter().any(|family| families(b).contains(family));
+    let domains = |place| plan.roles_at(place).map(|(_, role)| role.domain).collect::<Vec<u16>>();
+    let is_one = a.member == b.member && domains(a).iter().any(|domain| domains(b).contains(domain));
     if is_one || plan.channels.iter().any(|channel| channel.form.is_none()) {
         return plan.hash;
     }

@@ -18,7 +18,7 @@ const INPUTS: [[&str; 3]; 2] = [["pings", "probes", "marked"], ["committed", "hi
 
 /// Returns whether the reports of this process are leases. An acceptor has no [`Status`], and that of a replica may be at a helper.
 pub(super) fn is_replicated(plan: &Plan, me: Place) -> bool {
-    let is_own = |role: u16| plan.roles_at(me).any(|(_, own)| own.family == plan.roles[usize::from(role)].family);
+    let is_own = |role: u16| plan.roles_at(me).any(|(_, own)| own.domain == plan.roles[usize::from(role)].domain);
     let receives = |name: &&str| plan.channels.iter().any(|it| it.name.contains(name) && is_own(it.to));
     Status::here() != Status::default() || INPUTS.iter().any(|names| names.iter().all(receives))
 }

@@ -2,7 +2,7 @@
 //! states in a `scan`.
 //!
 //! Each is an [`Until`] with the table of its operator. It is serialized as the watermark and a map from each position and key to its
-//! entry, which is the form that release 0.1.7 has stored.
+//! entry, a form that stored data depends on.
 
 use super::quorum::Members;
 use super::unique_join::Side;
@@ -93,7 +93,7 @@ impl<P: Ord + Clone, K: Hash + Eq + Clone> QuorumUntil<P, K> {
             return None;
         }
         let at = Positioned { position, key };
-        // Release 0.1.7 has stored complete keys too.
+        // A snapshot may contain complete keys too.
         remove_expired(&mut self.votes.votes, &at, &self.low, |voters| repeat.is_some() && voters.count() >= wanted);
         self.votes.wanted = wanted;
         self.votes.members = if repeat.is_some() { wanted } else { u32::MAX };

@@ -12,7 +12,7 @@ use std::time::Duration;
 use tokio::sync::Notify;
 use tokio::time::timeout;
 
-/// A turn without a connection to read from, after which a little is read in any case: others of the family may wait for it.
+/// A turn without a connection to read from, after which a little is read in any case: others of the fault domain may wait for it.
 const TURN_AWAITED_MAX: Duration = Duration::from_millis(MAINTENANCE_MS);
 
 /// The factor by which the limit may grow in one turn.

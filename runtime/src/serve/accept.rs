@@ -144,7 +144,7 @@ enum Caller {
 
 /// Finds out who says a hello, and whether it is meant for this process.
 fn caller(net: &Net, hello: &Hello, guest: &Guest) -> Result<Caller, Refusal> {
-    // The positions in the hello of another home, or of an earlier client, are those of its own plan.
+    // The positions in the hello of another root process, or of an earlier client, are those of its own plan.
     if let (From::Peer { incarnation, met, received, has_greeting, .. }, Some(link)) =
         (hello.from, net.detour.link_with(&net.peers, hello.plan))
     {
@@ -300,9 +300,9 @@ fn is_question(core: &Core, hello: &Hello, refusal: Refusal) -> bool {
     match refusal {
         // Clients ask for a session to find out whether a process is durable.
         Refusal::Stranger => is_session && !net.cx.storage.is_durable(),
-        // They ask the home of a helper that is away whether it has taken its place.
-        Refusal::Address => is_session && core.plan.home(hello.to) == core.me,
-        // A helper sends them on to its home.
+        // They ask the root process of a helper that is away whether it has taken its place.
+        Refusal::Address => is_session && core.plan.root_of(hello.to) == core.me,
+        // A helper sends them on to its root process.
         Refusal::Plan => is_session && net.detour.earlier().0.iter().any(|plan| plan.hashes.contains(&hello.plan)),
         _ => refusal == Refusal::Stage,
     }

@@ -1,4 +1,4 @@
-//! A durable process in a change of plans: it follows the file with the stage, says how far it is, and lets its family come to rest.
+//! A durable process in a change of plans: it follows the file with the stage, says how far it is, and lets its fault domain come to rest.
 
 use super::{Core, turn};
 use crate::control::{SessionPosition, StageStatus};
@@ -23,9 +23,9 @@ pub fn follow_file(core: &Core) {
     }
 }
 
-/// From SIGUSR1 on the process hears its family only, and no client or timer.
+/// From SIGUSR1 on the process hears its fault domain only, and no client or timer.
 pub fn isolate_when_asked(core: &Rc<Core>) {
-    let can = core.net.borrow().detour.homes().exist();
+    let can = core.net.borrow().detour.roots().exist();
     let Some(mut asked) = can.then(|| signal(SignalKind::user_defined1()).ok()).flatten() else { return };
     let core = core.clone();
     spawn_local(async move {
@@ -59,8 +59,8 @@ pub fn status(core: &Core) -> String {
         is_connected: net.peers.missing().next().is_none() && net.cx.ended.is_none(),
         is_isolated: net.cx.is_isolated,
         is_idle: !net.cx.wants_again(),
-        domain: sessions(&mut net.detour.homes().inner()),
-        roots: sessions(&mut net.detour.homes().links()),
+        domain: sessions(&mut net.detour.roots().inner()),
+        roots: sessions(&mut net.detour.roots().links()),
     };
     serde_json::to_string(&status).unwrap_or_default()
 }

@@ -46,7 +46,7 @@ pub fn answer(net: &Net, index: usize) -> Generation {
 /// Returns the highest generation that a peer knows for this slot, or 0. Returns `None` if the order of this process is settled.
 pub async fn ask(net: &Net, options: &Options, tls: Option<&Tls>) -> Option<u64> {
     let (plan, me) = (net.cx.plan, net.cx.me);
-    let is_unordered = match net.members.storage().filter(|_| plan.home(me) == me)? {
+    let is_unordered = match net.members.storage().filter(|_| plan.root_of(me) == me)? {
         Storage::None => true,
         Storage::Lazy => Identity::read(options.data.as_deref()?, &plan.name(me)).ok()??.is_unordered,
         // Its helpers have stored the generation too.

@@ -68,7 +68,7 @@ pub fn start(
     }
     let path = options.membership.shared_file(Wanted::FILE);
     let wanted = Wanted::read(&path).map_err(|error| failed(&path, &error))?;
-    let (is_root, name) = (plan.home(me) == me, plan.name(me));
+    let (is_root, name) = (plan.root_of(me) == me, plan.name(me));
     let greeting = match (net.members.storage(), options.data.as_deref()) {
         (None, _) => Greeting { nonce: net.cx.incarnation, ..net.members.greeting() },
         (Some(storage @ (Storage::Durable | Storage::Lazy)), Some(data)) => {
@@ -154,7 +154,7 @@ pub async fn read_greeting(reading: &mut Reading, is_expected: bool) -> std::io:
 
 /// Returns whether this process or the peer at `index` is the root process of this member.
 fn has_root(net: &Net, index: usize) -> bool {
-    [net.cx.me, net.peers[index].place].contains(&net.cx.plan.home(net.cx.me))
+    [net.cx.me, net.peers[index].place].contains(&net.cx.plan.root_of(net.cx.me))
 }
 
 /// Returns whether a handshake with a peer is possible yet. A member begins open sessions only while it has all its processes.
@@ -162,7 +162,7 @@ pub fn may_meet(net: &Net, index: usize) -> bool {
     match net.peers[index].bond() {
         Bond::Fixed => true,
         Bond::Inner => has_root(net, index) || !net.members.awaits_incarnation(),
-        Bond::Open => net.peers.family_stands(),
+        Bond::Open => net.peers.domain_stands(),
     }
 }
 

@@ -36,11 +36,11 @@ async fn tick(core: Rc<Core>, timer: u16, period: Duration) {
         }
         interval.tick().await;
         delay = if keep_pace(&core, delay).await { TIMER_DELAY } else { delay.saturating_mul(2) };
-        // While a process of the family is missing, timers do not fire: other locations must be able to detect the
+        // While a process of the fault domain is missing, timers do not fire: other locations must be able to detect the
         // failure by missing messages.
         let stands = {
             let net = core.net.borrow();
-            net.peers.family_stands() && !net.cx.stopping && !net.cx.is_isolated
+            net.peers.domain_stands() && !net.cx.stopping && !net.cx.is_isolated
         };
         if stands {
             on_simulated_machine!(machine => machine.fire(core.plan.timers[usize::from(timer)].name));

@@ -16,7 +16,7 @@ const TURN_TIME_MAX: Duration = Duration::from_millis(TURN_MS_MAX);
 pub async fn turns(core: Rc<Core>) {
     loop {
         core.turn.notified().await;
-        family_answers(&core).await;
+        domain_answers(&core).await;
         let mut again = turn(&core);
         core.pacing.turned(core.net.borrow().cx.counters.read_bytes);
         if core.net.borrow().cx.storage.is_durable() {
@@ -48,9 +48,9 @@ pub async fn logged_turns(core: Rc<Core>, log: Arc<Shared>) {
     }
 }
 
-/// Waits while a process of the family is silent.
-async fn family_answers(core: &Core) {
-    while core.net.borrow().peers.family_waits() {
+/// Waits while a process of the fault domain is silent.
+async fn domain_answers(core: &Core) {
+    while core.net.borrow().peers.domain_waits() {
         let capacity_available = core.net.borrow().cx.capacity_available.clone();
         capacity_available.notified().await;
     }

@@ -194,7 +194,7 @@ impl Claim {
 
     /// Locks a directory until the process ends.
     ///
-    /// Only the lock on a file in it excludes other hosts. Earlier releases lock the directory itself.
+    /// Only the lock on a file in it excludes other hosts. A kept executable may lock only the directory itself.
     pub fn take_directory(&mut self, path: &Path) -> io::Result<()> {
         if answers::is_simulated() {
             return Ok(());

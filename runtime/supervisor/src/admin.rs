@@ -78,7 +78,7 @@ pub(crate) fn is_ready(socket: &Path, is_absent: impl Fn(&str) -> bool) -> bool 
     health["ready"] == true || (health["stopping"] == false && misses_only_absent)
 }
 
-/// Returns the view that a process has of the members, if it responds quickly. That of an earlier release is empty.
+/// Returns the view that a process has of the members, if it responds quickly. It is empty if the executable does not report members.
 pub(crate) fn members(socket: &Path) -> Option<MembersStatus> {
     let body = get_body(socket, "/members", STATUS_TIMEOUT)?;
     if body.starts_with("the endpoints are") {

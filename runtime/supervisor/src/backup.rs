@@ -25,8 +25,7 @@ pub use manifest::{BackupManifest, StoredFile};
 pub(crate) use replay::replay;
 pub use restore::Restoration;
 pub(crate) use restore::check_startable;
-pub use suki_runtime_base::control::offline::Snapshot;
-pub use suki_runtime_base::control::service_id::FILE as SERVICE_ID;
+use suki_runtime_base::control::offline::Snapshot;
 pub use target::work_directory_name;
 pub use volume::{Cut, PAUSE_MAX, Pause, Volume};
 

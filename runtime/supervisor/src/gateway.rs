@@ -47,7 +47,7 @@ pub struct Gateway {
 #[derive(Clone)]
 pub struct Launch {
     pub executable: PathBuf,
-    /// The value of `--threads`, a flag that Rust programs of earlier releases do not have.
+    /// The value of `--threads`, if the executable has that flag.
     pub threads: Option<u32>,
     /// Whether it may serve beyond loopback without a secret.
     pub without_tls: bool,

@@ -208,7 +208,7 @@ impl<'a> ProcessGroup<'a> {
     fn spawn(&mut self, manifest: &Manifest, bin: &Path, is_selected: impl Fn(&str) -> bool) -> Result<()> {
         let (context, shared) = (self.context, Rc::new(manifest.clone()));
         let (dir, GroupOptions { tcp, flush, log_bytes, cpu_share }) = (&context.dir, self.options);
-        for instance in manifest.instances().filter(|it| is_selected(&manifest.home_of(it))) {
+        for instance in manifest.instances().filter(|it| is_selected(&manifest.root_of(it))) {
             let (Instance { kind, member, part }, name) = (instance, instance.name());
             let (args, admin) = dir.process_args(&self.spawned.to_string(), member, part);
             self.spawned += 1;
@@ -223,7 +223,7 @@ impl<'a> ProcessGroup<'a> {
                 child: spawn(&name, &executable, &kind.name, &args, dir.log(&name))?,
                 manifest: Rc::clone(&shared),
                 kind: kind.clone(),
-                root: manifest.home_of(&instance),
+                root: manifest.root_of(&instance),
                 executable,
                 args,
                 has_disk: durable && kind.durable,
@@ -290,7 +290,7 @@ impl<'a> ProcessGroup<'a> {
 
     /// Returns the process whose exit has ended the fault domain of process `at`. The others exit because they have lost it.
     fn culprit(&mut self, at: usize) -> Option<usize> {
-        let (root, followed) = (self.processes[at].root.clone(), ExitReason::FamilyLost(String::new()).code().into());
+        let (root, followed) = (self.processes[at].root.clone(), ExitReason::DomainLost(String::new()).code().into());
         let domain = self.processes.iter_mut().enumerate().filter(|(_, process)| process.root == root);
         let exited = domain.filter_map(|(at, process)| Some((at, process.child.exit_status()?)));
         let first =
@@ -335,7 +335,7 @@ impl<'a> ProcessGroup<'a> {
             Fault::Freeze => target.child.signal(Signal::STOP),
         }
         let locations = |kind: &ProcessEntry| -> Vec<&String> {
-            self.manifest.roles.iter().filter(|role| kind.roles.contains(&role.name)).map(|role| &role.family).collect()
+            self.manifest.roles.iter().filter(|role| kind.roles.contains(&role.name)).map(|role| &role.domain).collect()
         };
         let (member, hit) = (target.args.member, locations(&target.kind));
         for process in self.processes.iter_mut().filter(|process| process.args.member == member) {

@@ -25,4 +25,3 @@ pub use cluster::Cluster;
 pub use health::{Health, Member, Observation};
 pub use policy::{Action, Refusal, Step, blocker};
 pub use record::{MemberRecord, Phase, Slot};
-pub use suki_runtime_base::rejoin::{Identity, MembersStatus, Wanted};

@@ -29,7 +29,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 use suki_runtime_base::ProcessArgs;
-pub use suki_runtime_base::control::Outcome;
+use suki_runtime_base::control::Outcome;
 use suki_runtime_base::control::{Inspection, Origin, ProcessMigration, StoredProcess};
 use suki_runtime_base::disk::{Access, File};
 use suki_runtime_base::file_lock::FileLock;
@@ -226,7 +226,7 @@ impl Migration<'_> {
     /// Inspects the processes with these `names`, or all if there are none, with the executable of this `kind` or any.
     fn inspect_as(&self, kind: Option<&str>, data: &Path, names: Vec<String>) -> Result<Inspection> {
         let kind = kind.or(self.manifest.processes.first().map(|first| first.name.as_str())).unwrap_or_default();
-        let origin = Origin { folder: data.into(), family: names, ..Origin::default() };
+        let origin = Origin { folder: data.into(), domain: names, ..Origin::default() };
         query(&self.context.dir.executable(kind), kind, &origin.inspect_args())
     }
 
@@ -240,11 +240,11 @@ impl Migration<'_> {
         old: &[String],
     ) -> Result<Results> {
         let (manifest, bin) = (self.manifest, self.context.dir.bin());
-        let instances: Vec<_> = manifest.instances().filter(|it| roots.contains(&manifest.home_of(it))).collect();
+        let instances: Vec<_> = manifest.instances().filter(|it| roots.contains(&manifest.root_of(it))).collect();
         let args = ProcessArgs { membership: bin.clone(), data: Some(out.into()), durable: true, ..Default::default() };
         let run = |dropped: Vec<String>| {
             let renamed = changes.renamed().map(|(old, new)| (old.into(), new.into())).collect();
-            let origin = Origin { folder: data.into(), renamed, dropped, family: old.to_vec(), text: None };
+            let origin = Origin { folder: data.into(), renamed, dropped, domain: old.to_vec(), text: None };
             in_parallel(&instances, cores(), |it| {
                 let args = origin.migrate_args(&ProcessArgs { member: it.member, part: it.part, ..args.clone() });
                 query::<ProcessMigration>(&bin.join(&it.kind.name), &it.kind.name, &args)

@@ -7,7 +7,7 @@ use crate::directory::{entries, entry, process_directories};
 use crate::{IoContext, Result};
 use std::io;
 use std::path::{Path, PathBuf};
-pub use suki_runtime_base::control::quarantine::Record;
+use suki_runtime_base::control::quarantine::Record;
 use suki_runtime_base::control::quarantine::{FORMAT, HELD, MARKER, SKIPPED};
 use suki_runtime_base::disk::{self, Access, File};
 

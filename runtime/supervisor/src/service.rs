@@ -98,7 +98,7 @@ impl<'a> Service<'a> {
             Err(_) => report = self.switch_all(migration, changes)?,
         }
         if report.is_possible() {
-            // Earlier releases send no text for a Rust program.
+            // The request for a Rust program may have no text.
             if !text.is_empty() {
                 crate::store_plan(&context.dir.data(), text)?;
             }

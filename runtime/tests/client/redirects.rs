@@ -22,8 +22,8 @@ static PLAN: Plan = Plan {
     hash: 9,
     processes: &[Process { name: "members", members: 2, parts: 1 }],
     roles: &[
-        Role { name: "members", process: Some(0), members: 2, parts: 1, family: 0, restartable: false },
-        Role { name: "clients", process: None, members: 0, parts: 1, family: 1, restartable: false },
+        Role { name: "members", process: Some(0), members: 2, parts: 1, domain: 0, restartable: false },
+        Role { name: "clients", process: None, members: 0, parts: 1, domain: 1, restartable: false },
     ],
     channels: &[channel("requests", 1, 0), channel("replies", 0, 1), channel("redirects", 0, 1)],
     timers: &[],

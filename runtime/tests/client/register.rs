@@ -30,7 +30,7 @@ pub static PLAN: Plan = Plan {
     processes: &[process("server")],
     roles: &[
         role("server", Some(0), 0),
-        Role { name: "clients", process: None, members: 0, parts: 1, family: 1, restartable: false },
+        Role { name: "clients", process: None, members: 0, parts: 1, domain: 1, restartable: false },
     ],
     channels: &[channel("requests", 1, 0), channel("replies", 0, 1)],
     timers: &[],

@@ -100,7 +100,7 @@ fn a_process_that_has_declared_a_whole_cluster_failed_exits_in_its_place() {
 static RESTARTABLE: Plan = Plan {
     roles: &[
         role("leader", Some(0), LEADER),
-        Role { name: "echo", process: Some(1), members: 2, parts: 1, family: ECHO, restartable: true },
+        Role { name: "echo", process: Some(1), members: 2, parts: 1, domain: ECHO, restartable: true },
         role("clients", None, CLIENTS),
     ],
     ..FAN

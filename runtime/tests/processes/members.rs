@@ -59,7 +59,7 @@ fn a_member_joins_when_all_helpers_have_sessions_and_restarts_as_a_whole() {
 
     assert_eq!(first_helper.stop(), ExitReason::Stopped);
     let _helper = service.start(helper);
-    assert_eq!(root.ended(), ExitReason::FamilyLost("workers_in/0/0".into()));
+    assert_eq!(root.ended(), ExitReason::DomainLost("workers_in/0/0".into()));
     let _root = service.start(worker(0));
     assert_eq!(service.joined(0), Incarnation { generation: 2, id: 0 });
     assert_eq!(client.ask(0, 1), (0, 8, 7 + 2));

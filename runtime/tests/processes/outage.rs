@@ -1,14 +1,14 @@
 //! A fault domain pauses while its processes cannot connect, and exits when one of them has ended.
 
 use crate::cluster::{Cluster, Running, Socket, accept_as_peer, eventually};
-use crate::family::{ASKED, CLIENTS, HOME_PLACE, Home, PLAN, helper, part};
+use crate::domain::{ASKED, CLIENTS, PLAN, ROOT_PLACE, Root, helper, part};
 use std::net::Shutdown;
 use std::os::unix::net::{UnixListener, UnixStream};
 use std::path::PathBuf;
 use std::rc::Rc;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
-use suki_runtime::limits::{FAMILY_AWAY_ROUNDS_MAX, MAINTENANCE_MS};
+use suki_runtime::limits::{DOMAIN_AWAY_ROUNDS_MAX, MAINTENANCE_MS};
 use suki_runtime::wire::hello::{From, Hello, Refusal};
 use suki_runtime::{Address, ExitReason, Membership, Options, Place, Plan, Role};
 
@@ -33,9 +33,9 @@ impl Proxied {
         let domain = Proxied { cluster: Cluster::new(plan, false), connections: Arc::default() };
         let line = |place| format!("{:?} = \"unix:{}\"\n", plan.name(place), domain.path(place, "proxy").display());
         let lines: String = plan.places().map(line).collect();
-        std::fs::write(domain.path(HOME_PLACE, "toml"), format!("[addresses]\n{lines}")).expect("it can be written");
+        std::fs::write(domain.path(ROOT_PLACE, "toml"), format!("[addresses]\n{lines}")).expect("it can be written");
         plan.places().for_each(|place| domain.forward(place));
-        let running = [HOME_PLACE, part(0), part(1)].map(|place| domain.run(place));
+        let running = [ROOT_PLACE, part(0), part(1)].map(|place| domain.run(place));
         let mut client = domain.client();
         client.send(ASKED, &true);
         expect_replies(&mut client);
@@ -47,17 +47,17 @@ impl Proxied {
     }
 
     fn run(&self, place: Place) -> Running {
-        let list = self.path(HOME_PLACE, "toml");
+        let list = self.path(ROOT_PLACE, "toml");
         let change =
             move |options: &mut Options| options.membership = Rc::new(Membership::read(&list).expect("it is valid"));
-        match place == HOME_PLACE {
-            true => self.cluster.start_with(place, change, Home::default),
+        match place == ROOT_PLACE {
+            true => self.cluster.start_with(place, change, Root::default),
             false => self.cluster.start_with(place, change, move || helper(place)),
         }
     }
 
     fn client(&self) -> Socket {
-        self.cluster.client_at(&Address::Unix(self.path(HOME_PLACE, "sock")), HOME_PLACE, CLIENTS, 1)
+        self.cluster.client_at(&Address::Unix(self.path(ROOT_PLACE, "sock")), ROOT_PLACE, CLIENTS, 1)
     }
 
     /// Replaces the socket of the proxy for `place`.
@@ -101,7 +101,7 @@ pub fn expect_replies(client: &mut Socket) {
 #[track_caller]
 fn assert_follows(process: Running) {
     eventually("its exit", || process.has_ended().then_some(()));
-    assert!(matches!(process.ended(), ExitReason::FamilyLost(_)));
+    assert!(matches!(process.ended(), ExitReason::DomainLost(_)));
 }
 
 #[test]
@@ -110,7 +110,7 @@ fn refused_connections_lose_no_process_and_no_request() {
     let mut client = domain.client();
     domain.cut();
     client.send(ASKED, &true);
-    std::thread::sleep(Duration::from_millis(MAINTENANCE_MS) * (2 * FAMILY_AWAY_ROUNDS_MAX + 1));
+    std::thread::sleep(Duration::from_millis(MAINTENANCE_MS) * (2 * DOMAIN_AWAY_ROUNDS_MAX + 1));
     assert!(!running.iter().any(Running::has_ended));
     PLAN.places().for_each(|place| domain.forward(place));
     expect_replies(&mut client);
@@ -128,11 +128,11 @@ fn an_exit_is_announced_through_proxies() {
 /// Only one side can connect, so each side's handshake is tested alone.
 #[test]
 fn a_successor_ends_the_survivors_and_then_serves() {
-    for reachable in [&[HOME_PLACE][..], &[part(0), part(1)]] {
+    for reachable in [&[ROOT_PLACE][..], &[part(0), part(1)]] {
         let (domain, [root, first, second]) = Proxied::start(&RECOVERING);
         domain.cut();
         root.stop();
-        let _root = domain.run(HOME_PLACE);
+        let _root = domain.run(ROOT_PLACE);
         reachable.iter().for_each(|place| domain.forward(*place));
         [first, second].into_iter().for_each(assert_follows);
         PLAN.places().for_each(|place| domain.forward(place));
@@ -147,14 +147,14 @@ fn a_successor_ends_the_survivors_and_then_serves() {
 fn a_killed_helper_on_this_host_ends_its_root_process() {
     let cluster = Cluster::new(&PLAN, false);
     let listener = cluster.listen_as(part(1));
-    let root = cluster.start(HOME_PLACE, Home::default);
+    let root = cluster.start(ROOT_PLACE, Root::default);
     let (helper, _) = accept_as_peer(&listener);
-    cluster.wait_health(HOME_PLACE, r#""missing":["parts/0/0"]"#);
+    cluster.wait_health(ROOT_PLACE, r#""missing":["parts/0/0"]"#);
 
     // A second copy of a connected helper is no successor.
     let from = From::Peer { place: part(1), incarnation: 2, met: 0, received: 0, has_greeting: false };
-    let hello = Hello { plan: PLAN.hash, to: HOME_PLACE, from };
-    assert_eq!(cluster.connect(HOME_PLACE).hello(&hello), Err(Refusal::Incarnation));
+    let hello = Hello { plan: PLAN.hash, to: ROOT_PLACE, from };
+    assert_eq!(cluster.connect(ROOT_PLACE).hello(&hello), Err(Refusal::Incarnation));
 
     drop((listener, helper));
     assert_follows(root);

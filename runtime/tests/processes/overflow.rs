@@ -13,7 +13,7 @@ pub static FAN: Plan = Plan {
     processes: &[process("leader"), Process { name: "echo", members: 2, parts: 1 }],
     roles: &[
         role("leader", Some(0), LEADER),
-        Role { name: "echo", process: Some(1), members: 2, parts: 1, family: ECHO, restartable: false },
+        Role { name: "echo", process: Some(1), members: 2, parts: 1, domain: ECHO, restartable: false },
         role("clients", None, CLIENTS),
     ],
     ..PLAN

@@ -14,8 +14,8 @@ use suki_runtime::{
     run, self_incarnation,
 };
 
-const fn role(name: &'static str, process: Option<u16>, members: u32, family: u16) -> Role {
-    Role { name, process, members, parts: 1, family, restartable: false }
+const fn role(name: &'static str, process: Option<u16>, members: u32, domain: u16) -> Role {
+    Role { name, process, members, parts: 1, domain, restartable: false }
 }
 
 const fn process(name: &'static str, members: u32) -> Process {
@@ -52,9 +52,9 @@ pub static HELPED: Plan = Plan {
     ],
     channels: &[
         channel("requests", 0, 1),
-        Channel { reach: Reach::Family, ..channel("out", 1, 3) },
+        Channel { reach: Reach::Domain, ..channel("out", 1, 3) },
         channel("jobs", 3, 4),
-        Channel { reach: Reach::Family, ..channel("in", 4, WORKERS) },
+        Channel { reach: Reach::Domain, ..channel("in", 4, WORKERS) },
         channel("sums", WORKERS, 1),
         channel("replies", 1, 0),
     ],
@@ -138,7 +138,7 @@ impl Node for Relay {
                 self.state = (self.state.0 + number, self.state.1 + self_incarnation().generation * number);
                 (number, padding) = (self.state.0, self.state.1.to_string());
             }
-            let member = if self.plan.roles[to as usize].family == WORKERS { slot } else { 0 };
+            let member = if self.plan.roles[to as usize].domain == WORKERS { slot } else { 0 };
             match to {
                 0 => net.reply(next, client, &(slot, number, padding)),
                 _ => net.send(next, Instance::new(to, member, 0), &(client, slot, number, padding)),

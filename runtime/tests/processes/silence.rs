@@ -1,8 +1,8 @@
 //! A connection whose packets are dropped is replaced. One whose receiver only does not read is left open.
 
 use crate::cluster::{Cluster, Socket};
+use crate::domain::{self, ASKED, ROOT_PLACE, Root, helper, part};
 use crate::echo::{self, ECHO_PLACE, Frozen, LEADER_PLACE, Leader, REPLIES, REQUESTS, echoing};
-use crate::family::{self, ASKED, HOME_PLACE, Home, helper, part};
 use crate::namespace::{Network, OUTAGE, RECOVERY_MAX, in_namespace};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
@@ -35,10 +35,10 @@ fn check_recovery(
 #[ignore = "slow: drops packets in a network namespace"]
 fn dropped_packets_pause_a_fault_domain_only_while_they_last() {
     let log = in_namespace(|network| {
-        let cluster = Cluster::new(&family::PLAN, true);
-        let _root = cluster.start(HOME_PLACE, Home::default);
+        let cluster = Cluster::new(&domain::PLAN, true);
+        let _root = cluster.start(ROOT_PLACE, Root::default);
         let _helpers = [part(0), part(1)].map(|place| cluster.start(place, move || helper(place)));
-        let mut client = cluster.client(HOME_PLACE, family::CLIENTS, 1);
+        let mut client = cluster.client(ROOT_PLACE, domain::CLIENTS, 1);
         client.send(ASKED, &true);
         crate::outage::expect_replies(&mut client);
         check_recovery(&network, &mut client, |client| client.send(ASKED, &true), crate::outage::expect_replies);

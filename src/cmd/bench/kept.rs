@@ -10,13 +10,14 @@ use crate::problem::Problem;
 use crate::ui::Ui;
 use std::path::{Path, PathBuf};
 use suki_benches::generated::Generated;
-use suki_codegen::{HTTP_LOAD, Source, client_crates, compiled_manifest};
+use suki_codegen::{Source, client_crates, compiled_manifest};
 use suki_cost_model::TunedProfile;
 use suki_driver::Options;
 use suki_ir::Program;
 use suki_physical::assignment::Assignment;
+use suki_physical::manifest::HTTP_LOAD;
 
-/// The program from which the executables of a directory were built. Release 0.1.5 did not write it.
+/// The program from which the executables of a directory were built. A directory may lack it.
 pub const PLAN: &str = "plan.ir";
 /// The rates and costs for which that program was planned.
 pub const PROFILE: &str = "profile.toml";
@@ -114,7 +115,7 @@ fn foreign_directory(keep: &Path) -> Result<Option<PathBuf>, Problem> {
 
 /// Copies the side that was built in `from` to the subdirectory `to` of `--keep`.
 pub fn save(from: &Path, to: &Path, ui: &Ui) -> Result<(), Problem> {
-    // Release 0.1.6 links the sides that have equal plans. Writing through such a link would change the other side.
+    // A side may be a link to another with an equal plan. Writing through such a link would change the other side.
     if to.read_link().is_ok_and(|target| is_name(&target.to_string_lossy())) {
         std::fs::remove_file(to).map_err(|error| Problem::cannot_write(to, &error))?;
     }

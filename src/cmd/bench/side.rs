@@ -11,9 +11,10 @@ use crate::text::Text;
 use crate::ui::Ui;
 use std::path::Path;
 use suki_benches::generated::Generated;
-use suki_codegen::{HTTP_LOAD, client_crates, served_with_load_driver};
+use suki_codegen::{client_crates, served_with_load_driver};
 use suki_ir::Program;
 use suki_physical::assignment::Assignment;
+use suki_physical::manifest::HTTP_LOAD;
 use suki_supervisor::{RunDirectory, StopSignal};
 
 /// The validity of the certificates, which outlasts any measurement.

@@ -13,7 +13,8 @@ use lsp_types::{
     Uri, WorkspaceEdit,
 };
 use std::collections::HashMap;
-use suki_ir::text::{Reading, format as laid_out};
+use suki_ir::Reading;
+use suki_ir::text::format as laid_out;
 
 /// What is known of what stands there.
 pub fn hover(documents: &Documents, plans: &Plans, asked: &HoverParams) -> Option<Hover> {

@@ -10,7 +10,8 @@ use lsp_types::{
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
-use suki_ir::text::{Lexical, Reading, lexemes};
+use suki_ir::Reading;
+use suki_ir::text::{Lexical, lexemes};
 use suki_ir::{Code, Sources, Span};
 
 /// Open texts by path, and of which files something was said.

@@ -12,7 +12,8 @@ use std::process::{Command, ExitStatus};
 use std::time::{Duration, Instant};
 use suki_codegen::deploy::{LOST_EXIT_CODE, MEMBER_RECORD};
 use suki_deploy::image::BIN;
-use suki_supervisor::members::{Identity, Slot, folders};
+use suki_runtime_base::rejoin::Identity;
+use suki_supervisor::members::{Slot, folders};
 use suki_supervisor::migration::snapshot_foreign_log;
 use suki_supervisor::{IoContext, POLL_INTERVAL, StopSignal, Tie};
 

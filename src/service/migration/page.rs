@@ -4,8 +4,9 @@ use crate::ui::number::count;
 use crate::ui::table::{section, table};
 use crate::ui::{Paint, Render, json};
 use serde_json::json;
+use suki_runtime_base::control::Outcome;
 use suki_supervisor::MigrationReport;
-use suki_supervisor::migration::{Outcome, Row};
+use suki_supervisor::migration::Row;
 
 /// Returns the name of a row's outcome, as in the JSON.
 fn outcome(row: &Row) -> String {

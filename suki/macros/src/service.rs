@@ -86,7 +86,7 @@ pub fn expand(arguments: TokenStream, item: TokenStream) -> TokenStream {
 
 /// Returns the name of the type that the block is for.
 fn owner(block: &ItemImpl) -> syn::Result<&Ident> {
-    if let Some((_, path, _)) = &block.trait_ {
+    if let Some((path, _)) = &block.trait_ {
         return Err(Error::new_spanned(path, "a service cannot be the `impl` of a trait: write `impl Queue { .. }`"));
     }
     if !block.generics.params.is_empty() {

@@ -23,7 +23,7 @@ pub(crate) struct Catalog {
 impl Catalog {
     /// Starts with the types in the text of `flow`, under the names that they have there.
     pub fn of(flow: &Flow) -> Self {
-        let (names, items) = (flow.type_names.clone(), suki_calls::items(&flow.program));
+        let (names, items) = (flow.type_names.clone(), suki_ir::state::items(&flow.program));
         let mut catalog = Catalog { names, items, defined: BTreeSet::new() };
         for (path, name) in &flow.type_names {
             match definitions().find(|definition| (definition.path)() == path) {

@@ -146,8 +146,8 @@ fn targets(program: &Source) -> u32 {
     let readers = program.consumers();
     let inputs = program.operator_ids().filter(|id| matches!(program.operator(*id).op, Op::Input { .. }));
     let members = inputs.flat_map(|id| &readers[id.index()]).filter_map(|reader| match program.operator(*reader).op {
-        Op::Demux { to, .. } => match program.location(program.family(to)).kind {
-            LocationKind::Cluster { .. } => Some(program.slots(program.family(to))),
+        Op::Demux { to, .. } => match program.location(program.root_of(to)).kind {
+            LocationKind::Cluster { .. } => Some(program.slots(program.root_of(to))),
             _ => None,
         },
         _ => None,

@@ -15,7 +15,7 @@ const DIFFERENCES_MAX: usize = 8;
 /// A plan that fits the program.
 pub(super) struct Kept {
     pub plan: Program,
-    /// The metadata that `suki-opt` has appended. Files of earlier releases have none.
+    /// The metadata that `suki-opt` has appended. It is `None` if the file has none, or has been edited.
     pub annex: Option<Annex>,
     /// Whether the file begins with [`DEFAULT`].
     pub is_default: bool,

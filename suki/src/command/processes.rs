@@ -82,7 +82,7 @@ pub(super) fn manifest(executable: &Executable) -> Manifest {
     let roles = all.iter().map(|role| RoleEntry {
         name: role.name.into(),
         crate_name: role.process.map(|_| role.name.into()),
-        family: all[usize::from(role.family)].name.into(),
+        domain: all[usize::from(role.domain)].name.into(),
         is_cluster: role.members > 1,
         members: role.members,
         parts: role.parts,

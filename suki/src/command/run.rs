@@ -120,7 +120,7 @@ pub(super) fn run(flow: &Flow, build: Build<'_>, arguments: Vec<String>) -> Resu
 /// Returns the program to run, and whether it is planned. This process becomes `suki-opt` instead if a service can use that.
 fn choose(flow: &Flow, args: &RunArgs, ending: Option<Ending>) -> Result<(Executable, bool), Failure> {
     let source = || as_written(flow).map(|one| (one, false));
-    let (one, is_planned) = if args.which() == Some(Which::Source) { source() } else { chosen(flow, None) }?;
+    let (one, is_planned) = chosen(flow, args.which().filter(|which| *which == Which::Source))?;
     // A plan without flags is for machines that this run does not have.
     let is_for_a_cluster = is_planned && Kept::is_default(flow)?;
     if is_for_a_cluster && ending.is_some() {

@@ -191,7 +191,7 @@ impl VisitMut for Shortened<'_> {
         }
         visit_mut::visit_path_mut(self, path);
         let ident = format_ident!("{}", self.0.name(&name));
-        if let Some(mut last) = path.segments.pop().map(syn::punctuated::Pair::into_value) {
+        if let Some(mut last) = path.segments.pop() {
             last.ident = ident;
             *path = Path { leading_colon: None, segments: std::iter::once(last).collect() };
         }

@@ -189,7 +189,7 @@ fn is_same(plan: &PhysicalPlan, id: OperatorId, source: &PhysicalPlan, other: Op
     };
     let sender = |plan: &PhysicalPlan, id: OperatorId| {
         let from = plan.from(id);
-        plan.tag(from).map(|_| plan.location_name(plan.program.family(from)).to_string())
+        plan.tag(from).map(|_| plan.location_name(plan.program.root_of(from)).to_string())
     };
     match (op, known) {
         (Op::Input { port, .. }, Op::Input { port: known, .. }) => port == known,

@@ -13,9 +13,10 @@ use std::any::Any;
 use std::cell::RefCell;
 use std::collections::{BTreeMap, HashMap};
 use std::rc::Rc;
+use suki_ir::dataflow::Edge;
 use suki_ir::state::Annex;
 use suki_ir::{Kind, LocationId, Op, OperatorId, TickId};
-use suki_physical::{Edge, PhysicalPlan};
+use suki_physical::PhysicalPlan;
 use suki_runtime::{Net, Place};
 
 /// Which elements of a stream an operator in a tick handles.

@@ -23,17 +23,17 @@ pub(super) fn constant(shared: &Shared) -> &'static Plan {
         process: role.process,
         members: topology.members(at),
         parts: topology.parts(at),
-        family: role.family,
+        domain: role.domain,
         restartable: role.is_restartable,
     });
     let channels = topology.channels.iter().map(|channel| Channel {
         name: text(&channel.name),
         from: channel.roles[0],
         to: channel.roles[1],
-        reach: if channel.is_exchange { Reach::Family } else { Reach::Everyone },
+        reach: if channel.is_exchange { Reach::Domain } else { Reach::Everyone },
         lossy: channel.is_lossy,
         piggyback: channel.is_piggyback,
-        form: Some(fingerprints.channels[usize::from(channel.number)]).filter(|_| !is_staged),
+        form: (!is_staged).then(|| fingerprints.channels[usize::from(channel.number)]),
         hop: hop(channel.number.into()).filter(|_| !is_staged),
     });
     let controls = plan.schedule.channels.iter().map(|it| Channel::new(text(&it.name), it.roles[0], it.roles[1]));

@@ -149,7 +149,7 @@ impl VisitMut for Instance<'_> {
 
     fn visit_type_mut(&mut self, ty: &mut Type) {
         visit_mut::visit_type_mut(self, ty);
-        let Type::Path(syn::TypePath { qself: None, path }) = ty else { return };
+        let Type::Path(syn::TypePath { qself: None, path, .. }) = ty else { return };
         if let Some(at) = self.parameters.iter().position(|parameter| path.is_ident(*parameter)) {
             *ty = self.arguments.get(at).copied().flatten().cloned().unwrap_or_else(|| syn::parse_quote!(_));
         } else if let Some(full) = self.qualified(&name_of(path)) {

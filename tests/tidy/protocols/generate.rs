@@ -216,15 +216,15 @@ impl Translator<'_> {
     }
 
     /// Returns the wrapper type of a closure parameter: `MultiPaxosApply<..>` for `apply` of `multi_paxos`.
-    fn wrapper(&self, parameter: &str, signature: &syn::TypeBareFn) -> String {
+    fn wrapper(&self, parameter: &str, signature: &syn::TypeFnPtr) -> String {
         let words = self.scope.name.split('_').chain(parameter.split('_'));
         let name: String = words.map(|word| word[..1].to_uppercase() + &word[1..]).collect();
-        name + &angled(&self.generics(&Mentions::of(|mentions| mentions.visit_type_bare_fn(signature))))
+        name + &angled(&self.generics(&Mentions::of(|mentions| mentions.visit_type_fn_ptr(signature))))
     }
 
     fn wrapper_definition(&self, mention: &Mention) -> Option<String> {
         let Mention { name, role: Role::Closure(signature), .. } = mention else { return None };
-        let mentions = Mentions::of(|mentions| mentions.visit_type_bare_fn(signature));
+        let mentions = Mentions::of(|mentions| mentions.visit_type_fn_ptr(signature));
         let edits = mentions.iter().filter_map(|mention| self.translated(mention));
         let bound = self.edited(range(signature), edits.chain([(range(&signature.fn_token), "Fn".into())]).collect());
         let (flow, wrapper) = (&self.scope.name, self.wrapper(name, signature));

@@ -87,7 +87,7 @@ pub enum Role {
     /// The field in `request.field`.
     RequestField,
     /// The right side of `let f: fn(..) -> .. = name;`, with that type.
-    Closure(Box<syn::TypeBareFn>),
+    Closure(Box<syn::TypeFnPtr>),
 }
 
 /// One occurrence of a name.
@@ -163,7 +163,7 @@ impl Visit<'_> for Mentions {
 
     fn visit_local(&mut self, local: &syn::Local) {
         if let Pat::Type(typed) = &local.pat
-            && let Type::BareFn(signature) = &*typed.ty
+            && let Type::FnPtr(signature) = &*typed.ty
             && let Some(name) = local.init.as_ref().and_then(|init| as_name(&init.expr))
         {
             self.add(name, Role::Closure(Box::new(signature.clone())));

@@ -449,7 +449,7 @@ fn view(program: &Program, bounds: &Bounds, port: &str, stream: &Stream, is_orde
         Some(View::PerKey) if stream.order == Order::Total => View::Sequence,
         // The sequences of several members have no common order.
         None if stream.order == Order::Total
-            && program.location(program.family(stream.at)).kind == suki_ir::LocationKind::Process =>
+            && program.location(program.root_of(stream.at)).kind == suki_ir::LocationKind::Process =>
         {
             View::Sequence
         }

@@ -219,7 +219,7 @@ impl<'p> Epochs<'p> {
     ) -> Result<Collections, InterpretError> {
         let (layout, input) = (&self.layout, self.layout.input(id, 0));
         let (program, to) = (layout.program, layout.streams[id.index()].at);
-        let from = &program.location(program.family(layout.streams[input.index()].at)).kind;
+        let from = &program.location(program.root_of(layout.streams[input.index()].at)).kind;
         let mut arrived: BTreeMap<InstanceIx, Vec<ValueId>> =
             self.instances(id).iter().map(|at| (*at, Vec::new())).collect();
         for (sender, elements) in self.instances(input).iter().zip(&streams[&input]) {

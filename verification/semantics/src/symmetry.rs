@@ -118,16 +118,16 @@ fn cluster(layout: &Layout, bounds: &Bounds, at: LocationId) -> Option<Cluster> 
     let is_special = bounds.crashes.iter().any(|(who, _)| who == name)
         || bounds.fused.iter().flatten().any(|who| who == name)
         || program.groups(suki_ir::AffinityKind::Fuse).iter().flatten().any(|who| *who == at);
-    let is_of = |instance: InstanceIx| program.family(layout.instances[instance].location) == at;
+    let is_of = |instance: InstanceIx| program.root_of(layout.instances[instance].location) == at;
     let mut quorums = Vec::new();
     for id in program.operator_ids() {
         let op = layout.op(id);
         let picks = matches!(op, Op::Deal { among } if *among == at)
-            || matches!(op, Op::Demux { to, .. } if program.family(*to) == at);
+            || matches!(op, Op::Demux { to, .. } if program.root_of(*to) == at);
         if picks || is_special || count < 2 {
             return None;
         }
-        let is_tagged = op.kind() == suki_ir::Kind::Hop && program.family(layout.runs_at(id)) == at;
+        let is_tagged = op.kind() == suki_ir::Kind::Hop && program.root_of(layout.runs_at(id)) == at;
         for reader in layout.readers[id.index()].iter().filter(|_| is_tagged) {
             match layout.op(reader.id) {
                 Op::Quorum { .. } if !reader.waits && reader.position == 0 => quorums.push(reader.id),

@@ -224,7 +224,7 @@ fn a_crash_takes_what_was_not_sent() {
 }
 
 #[test]
-fn helpers_do_what_their_family_would() {
+fn helpers_do_what_their_domain_would() {
     let text = "process a; external clients; helper h of a[2];\n\
                 let y = clients.input::<u64>(\"in\").send(h, |x| x.1);\n\
                 let z = y.map(|x| x.1).unique().gather(a).arrival_order();\n\

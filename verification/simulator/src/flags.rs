@@ -114,7 +114,7 @@ fn survives(value: &str, plan: &Plan) -> Result<(u16, u32), String> {
 
 fn location(name: &str, plan: &Plan) -> Result<u16, String> {
     let is_location = |(index, role): &(usize, &suki_runtime::Role)| {
-        role.name == name && role.family as usize == *index && role.process.is_some()
+        role.name == name && role.domain as usize == *index && role.process.is_some()
     };
     let location = plan.roles.iter().enumerate().find(is_location);
     location.map(|(index, _)| index as u16).ok_or_else(|| format!("unknown location `{name}`"))

@@ -20,8 +20,8 @@ static PLAN: Plan = Plan {
     hash: 1,
     processes: &[Process { name: "store", members: 1, parts: 1 }],
     roles: &[
-        Role { name: "clients", process: None, members: 0, parts: 0, family: 0, restartable: false },
-        Role { name: "store", process: Some(0), members: 1, parts: 1, family: 1, restartable: false },
+        Role { name: "clients", process: None, members: 0, parts: 0, domain: 0, restartable: false },
+        Role { name: "store", process: Some(0), members: 1, parts: 1, domain: 1, restartable: false },
     ],
     channels: &[Channel::new("requests", 0, 1), Channel::new("replies", 1, 0)],
     timers: &[],

@@ -174,15 +174,15 @@ impl Topology {
 /// Merges two processes into one domain if both run parts of the same member of a location.
 fn domains(plan: &Plan, places: &[Place]) -> (Vec<u32>, Vec<FaultDomain>) {
     let originals = plan.places().count();
-    let families: Vec<Vec<(u16, u32, bool)>> = (0..)
+    let roots: Vec<Vec<(u16, u32, bool)>> = (0..)
         .zip(places)
-        .map(|(at, place)| plan.roles_at(*place).map(|(_, role)| (role.family, place.member, at < originals)).collect())
+        .map(|(at, place)| plan.roles_at(*place).map(|(_, role)| (role.domain, place.member, at < originals)).collect())
         .collect();
     let mut domain_of: Vec<u32> = (0..places.len() as u32).collect();
     for one in 0..places.len() {
         for other in 0..one {
             let (from, to) = (domain_of[one], domain_of[other]);
-            if from != to && families[one].iter().any(|family| families[other].contains(family)) {
+            if from != to && roots[one].iter().any(|root| roots[other].contains(root)) {
                 domain_of.iter_mut().filter(|domain| **domain == from).for_each(|domain| *domain = to);
             }
         }
@@ -199,7 +199,7 @@ fn domains(plan: &Plan, places: &[Place]) -> (Vec<u32>, Vec<FaultDomain>) {
         domain.restartable &= plan.is_restartable(*place);
         domain
             .locations
-            .extend(plan.roles_at(*place).filter(|(index, role)| *index == role.family).map(|(index, _)| index));
+            .extend(plan.roles_at(*place).filter(|(index, role)| *index == role.domain).map(|(index, _)| index));
     }
     (domain_of, domains)
 }
@@ -213,7 +213,7 @@ fn add_members(
     domain_of: &[u32],
     domains: &mut [FaultDomain],
 ) {
-    let location = |role: u16| plan.roles[role as usize].family;
+    let location = |role: u16| plan.roles[role as usize].domain;
     let hops = plan.channels.iter().filter(|channel| channel.reach == Reach::Everyone).map(|it| (it.from, it.to));
     let hops = hops.chain(layout.observers.iter().copied()).map(|(from, to)| (location(from), location(to)));
     let links: Vec<(u16, u16)> = hops.flat_map(|(from, to)| [(from, to), (to, from)]).collect();

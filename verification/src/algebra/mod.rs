@@ -47,7 +47,7 @@ impl<'a> Sides<'a> {
     pub fn new(source: &View<'a>, plan: &View<'_>, terms: &'a Terms, logic: &Encoding, idle_ticks: &'a [bool]) -> Self {
         let own_id_in_items = source.program.items.iter().any(|item| item.mentions("self_id"));
         let recovers = |operator: &Operator| match operator.op {
-            Op::Recover { at, .. } | Op::RecoverPart { at, .. } => Some(source.program.family(at)),
+            Op::Recover { at, .. } | Op::RecoverPart { at, .. } => Some(source.program.root_of(at)),
             _ => None,
         };
         let recovering = source.program.operators.iter().filter_map(recovers).collect();

@@ -32,7 +32,7 @@ pub fn stated(source: &View<'_>, logic: &Encoding) -> BTreeMap<TermId, Vec<Key>>
 pub fn durable(source: &View<'_>, plan: &View<'_>) -> BTreeSet<LocationId> {
     let is_declared = |at: &LocationId| source.program.is_durable(*at);
     let groups = plan.program.groups(AffinityKind::Fuse);
-    let groups = groups.iter().map(|group| Vec::from_iter(group.iter().map(|at| plan.families[at.index()])));
+    let groups = groups.iter().map(|group| Vec::from_iter(group.iter().map(|at| plan.domains[at.index()])));
     let fused = groups.filter(|group| group.iter().any(is_declared)).flatten();
     source.program.location_ids().filter(is_declared).chain(fused).collect()
 }

@@ -3,10 +3,10 @@
 
 use super::build::closure;
 use super::{Checked, Conditions, Tree, require};
-use crate::conditions::reached;
 use crate::scopes::binding_facts;
 use std::collections::BTreeMap;
 use suki_ir::check::{Transparency, Vocabulary};
+use suki_ir::reach::reached;
 use suki_ir::{LocationKind, Op, Operator, OperatorId, Order, Program, Shape, Stream, Tick, TickId};
 use suki_subset::Passed;
 

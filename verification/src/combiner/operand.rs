@@ -1,7 +1,7 @@
 //! Combiners for one operand of a `union` in a tick. Partial results take the place of its elements, and the tick stays as it is.
 
 use super::{Checked, Conditions, mergeable, require};
-use crate::conditions::reached;
+use suki_ir::reach::reached;
 use suki_ir::{Kind, Op, OperatorId};
 
 impl Conditions<'_> {

@@ -21,11 +21,11 @@ impl Placing<'_> {
     pub(super) fn barrier(&self, logic: &View<'_>, barrier: &Barrier) -> Result<BTreeSet<OperatorId>, String> {
         let (at, readers) = (self.stream(barrier.sources[0]).at, self.view.program.consumers());
         require(self.is_split(at), "a barrier needs several partitions")?;
-        let family = self.view.families[at.index()];
+        let domain = self.view.domains[at.index()];
         let recovers =
-            self.source.operators.iter().any(|operator| operator.op.recovers().is_some_and(|(_, at)| at == family));
+            self.source.operators.iter().any(|operator| operator.op.recovers().is_some_and(|(_, at)| at == domain));
         require(!recovers, "the partitions of a location that recovers could restart with different shared states")?;
-        let may_forget = self.source.rejoins(family) || self.source.is_lazy(family);
+        let may_forget = self.source.rejoins(domain) || self.source.is_lazy(domain);
         require(
             !may_forget,
             "the partitions of a location that may lose state could restart with different shared states",

@@ -19,7 +19,7 @@ use crate::encode::View;
 use crate::kernel::terms::TermId;
 use crate::operators::any_aggregate;
 use std::collections::BTreeSet;
-pub use suki_ir::reach::reached;
+use suki_ir::reach::reached;
 use suki_ir::{Op, OperatorId, Order, Shape};
 
 /// The class of each operator's term, in the source and in the plan. Empty if the programs have no terms.

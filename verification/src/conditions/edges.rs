@@ -13,7 +13,7 @@ impl Placing<'_> {
             return Err("every partition would send every element".into());
         }
         if self.op(id).kind() == Kind::Move {
-            self.within_family(id, input)?;
+            self.within_domain(id, input)?;
         }
         self.lossy(id)?;
         self.synced(id, input)?;
@@ -58,7 +58,7 @@ impl Placing<'_> {
     /// A hop from a lazy location waits for the disk if it does so in the source. Such a hop is lossy, so it names its origin.
     fn synced(&self, id: OperatorId, input: OperatorId) -> Result<(), String> {
         let plan = self.view.program;
-        let is_lazy = plan.location(plan.family(self.stream(input).at)).wishes.lazy;
+        let is_lazy = plan.location(plan.root_of(self.stream(input).at)).wishes.lazy;
         if !is_lazy || self.op(id).kind() != Kind::Hop || plan.operator(id).facts.contains(&Fact::Synced) {
             return Ok(());
         }
@@ -69,9 +69,9 @@ impl Placing<'_> {
         }
     }
 
-    fn within_family(&self, id: OperatorId, input: OperatorId) -> Result<(), String> {
-        let family = |id: OperatorId| self.view.program.family(self.stream(id).at);
-        if family(id) == family(input) { Ok(()) } else { Err("an exchange must stay within its fault domain".into()) }
+    fn within_domain(&self, id: OperatorId, input: OperatorId) -> Result<(), String> {
+        let domain = |id: OperatorId| self.view.program.root_of(self.stream(id).at);
+        if domain(id) == domain(input) { Ok(()) } else { Err("an exchange must stay within its fault domain".into()) }
     }
 
     /// What several parts send has no order, except per key when each key is sent by one part.
@@ -104,7 +104,7 @@ impl Placing<'_> {
         if plan.location(self.stream(input).at).kind != LocationKind::External {
             return Ok(());
         }
-        let target = self.op(id).target().map(|to| self.view.families[to.index()]);
+        let target = self.op(id).target().map(|to| self.view.domains[to.index()]);
         let origin = self.view.origins[input.index()];
         let reads = |hop: &OperatorId| {
             let operator = self.source.operator(*hop);

@@ -72,13 +72,13 @@ impl Placing<'_> {
 
     /// Returns whether the receivers of a hop are several partitions that survive a crash of its sender.
     fn reaches_other_partitions(&self, hop: OperatorId) -> bool {
-        let family = |id: OperatorId| self.view.program.family(self.stream(id).at);
-        self.is_split(self.place(hop)) && family(hop) != family(self.inputs(hop)[0])
+        let domain = |id: OperatorId| self.view.program.root_of(self.stream(id).at);
+        self.is_split(self.place(hop)) && domain(hop) != domain(self.inputs(hop)[0])
     }
 
     pub(super) fn is_process(&self, stream: OperatorId) -> bool {
         let plan = self.view.program;
-        plan.location(plan.family(self.stream(stream).at)).kind == LocationKind::Process
+        plan.location(plan.root_of(self.stream(stream).at)).kind == LocationKind::Process
     }
 
     /// Checks that any prefixes of the channels of `hop` are a prefix for some order of arrival.
@@ -90,7 +90,7 @@ impl Placing<'_> {
             let is_whole = !self.is_split(self.place(id)) && !self.is_split(self.place(input));
             match self.op(id) {
                 Op::Send { .. } => {
-                    let ends = [input, id].map(|end| self.view.families[self.stream(end).at.index()]);
+                    let ends = [input, id].map(|end| self.view.domains[self.stream(end).at.index()]);
                     let mut recovering = self.source.operators.iter().filter_map(|operator| operator.op.recovers());
                     if recovering.any(|(_, at)| ends.contains(&at)) {
                         return Err("one end recovers");

@@ -1,9 +1,9 @@
 //! Logs that the parts of a helper recover.
 
 use super::Placing;
-use super::delivery::reached;
 use crate::operators::{TermKind, properties};
 use std::collections::BTreeSet;
+use suki_ir::reach::reached;
 use suki_ir::{Op, OperatorId, Order};
 
 impl Placing<'_> {

@@ -32,7 +32,7 @@ impl Placing<'_> {
                 Op::Merge if tags == 0 => {}
                 Op::Union => {}
                 Op::Send { .. } if self.view.variable(reader).is_none() => {
-                    tags += usize::from(plan.location(plan.family(self.stream(id).at)).kind != LocationKind::Process);
+                    tags += usize::from(plan.location(plan.root_of(self.stream(id).at)).kind != LocationKind::Process);
                 }
                 Op::Map(f) => {
                     self.keys.over(&self.stream(id).element);

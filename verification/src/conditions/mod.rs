@@ -23,7 +23,7 @@ use crate::operators::{TermKind, any_aggregate, properties};
 use crate::refusal::{Refusal, Side, Site};
 use crate::ticks::idle_ticks;
 pub use by_key::RULE as SEND_BY_KEY;
-pub use delivery::{Classes, first_elements, reached, synchronized_paths};
+pub use delivery::{Classes, first_elements, synchronized_paths};
 use dependency::Dependencies;
 pub use dependency::{Votes, votes};
 pub use keys::Keys;
@@ -266,7 +266,7 @@ impl Placing<'_> {
         }
     }
 
-    /// A tick group is whole, at its home or at a helper of one part, or it is split by a key.
+    /// A tick group is whole, at its root process or at a helper of one part, or it is split by a key.
     fn region(&self, id: OperatorId, rule: &str) -> Result<(), String> {
         let leaves = properties(self.op(id)).term == TermKind::Exit;
         let tick = self.stream(if leaves { self.inputs(id)[0] } else { id }).group();

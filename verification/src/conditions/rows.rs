@@ -79,7 +79,7 @@ impl Placing<'_> {
             self.source.consumers()[written.index()].len() == 1
                 && events.is_some_and(|it| it.order == Order::None && !it.by_sender && !it.by_key && it.is_one_by_one)
         };
-        let at = self.view.families[self.place(id).index()];
+        let at = self.view.domains[self.place(id).index()];
         let recovers = self.source.operators.iter().any(|it| it.op.recovers().is_some_and(|(_, of)| of == at));
         if !self.is_process(id) || recovers || self.source.is_lazy(at) || self.source.has_scopes() {
             return Err("locks need a process that loses no state, in a program without epochs".into());

@@ -71,7 +71,7 @@ impl<'a> Volatility<'a> {
     /// Returns the operators whose results are at lazy locations.
     fn lazy(&self) -> impl Iterator<Item = OperatorId> + '_ {
         let View { program, streams, .. } = self.view;
-        program.operator_ids().filter(|id| program.location(program.family(streams[id.index()].at)).wishes.lazy)
+        program.operator_ids().filter(|id| program.location(program.root_of(streams[id.index()].at)).wishes.lazy)
     }
 
     fn kind(&self, id: OperatorId) -> TermKind {

@@ -38,7 +38,7 @@ pub fn variables(program: &Program, streams: &[Stream]) -> Vec<bool> {
 /// Returns whether an operator is a lossy hop, or one between a `#[rejoin]` cluster and anything but clients.
 pub fn may_lose(program: &Program, streams: &[Stream], id: OperatorId) -> bool {
     let operator = program.operator(id);
-    let root = |at: LocationId| program.location(program.family(at));
+    let root = |at: LocationId| program.location(program.root_of(at));
     let rejoins = |input: &OperatorId| {
         let (from, to) = (root(streams[input.index()].at), root(streams[id.index()].at));
         from.kind != LocationKind::External && (from.wishes.rejoin || to.wishes.rejoin)

@@ -1,6 +1,6 @@
 //! From a program to D-terms: this checker's own encoder, the same for both sides.
 //!
-//! Helpers stand for their family and moves disappear. Where a plan spreads an ordered stream over parts, its order
+//! Helpers stand for their fault domain and moves disappear. Where a plan spreads an ordered stream over parts, its order
 //! is gone: there the term says [`Logical::Forget`].
 
 mod feedback;
@@ -102,7 +102,7 @@ impl Encoder<'_> {
         }
         let id = OperatorId::new(node);
         let operator = self.view.program.operator(id);
-        let mut op = translated(&operator.op, self.view.families, self.view.ticks);
+        let mut op = translated(&operator.op, self.view.domains, self.view.ticks);
         if self.view.is_opaque(id) {
             return terms.add(Logical::Source { origin: self.view.origin(id)?, op }, Vec::new());
         }
@@ -186,8 +186,8 @@ impl Encoder<'_> {
             }
         };
         let input = operator.inputs[0].index();
-        let from = self.view.families[self.view.streams[input].at.index()];
-        let to = self.view.families[to.index()];
+        let from = self.view.domains[self.view.streams[input].at.index()];
+        let to = self.view.domains[to.index()];
         let child = taken(done, input)?;
         terms.add(Logical::Hop { kind, from, to }, vec![child])
     }
@@ -201,7 +201,7 @@ impl Encoder<'_> {
         }
         for (_, own) in &boundary.deferred {
             let body = taken(done, self.inputs(*own)[0].index())?;
-            let op = translated(&self.view.program.operator(*own).op, self.view.families, self.view.ticks);
+            let op = translated(&self.view.program.operator(*own).op, self.view.domains, self.view.ticks);
             children.push(terms.add(Logical::InTick(op), vec![body])?);
         }
         let ids = |list: &[(OperatorId, OperatorId)]| list.iter().map(|(origin, _)| *origin).collect();

@@ -15,8 +15,8 @@ pub struct View<'a> {
     pub vocabulary: &'a Vocabulary,
     /// Its streams.
     pub streams: &'a [Stream],
-    /// The source's id of each location's family.
-    pub families: &'a [LocationId],
+    /// The source's id of each location's fault domain.
+    pub domains: &'a [LocationId],
     /// The source's id of each tick.
     pub ticks: &'a [TickId],
     /// The source's id of each choice, effect, boundary and feedback hop.

@@ -10,21 +10,21 @@ use suki_ir::{AffinityKind, LocationId, LocationKind, Program};
 pub fn affinities(
     source: &Program,
     plan: &Program,
-    families: &[LocationId],
+    domains: &[LocationId],
     permissions: &Permissions,
     refusals: &mut Vec<Refusal>,
 ) {
     let mut refuse = |reason: String| refusals.push(Refusal::Declaration { reason });
     for kind in [AffinityKind::Colocate, AffinityKind::Separate] {
-        let wishes = |program: &Program, family: &dyn Fn(LocationId) -> LocationId| {
+        let wishes = |program: &Program, domain: &dyn Fn(LocationId) -> LocationId| {
             let wishes = program.affinities.iter().filter(|wish| wish.kind == kind);
             let mut wishes: Vec<Vec<LocationId>> =
-                wishes.map(|wish| wish.locations.iter().map(|at| family(*at)).collect()).collect();
+                wishes.map(|wish| wish.locations.iter().map(|at| domain(*at)).collect()).collect();
             wishes.iter_mut().for_each(|wish| wish.sort());
             wishes.sort();
             wishes
         };
-        if wishes(source, &|at| at) != wishes(plan, &|at| families[at.index()]) {
+        if wishes(source, &|at| at) != wishes(plan, &|at| domains[at.index()]) {
             refuse(format!("the {kind:?} constraints of the plan and the source differ"));
         }
     }
@@ -40,7 +40,7 @@ pub fn affinities(
     for group in plan.groups(AffinityKind::Fuse) {
         let name = |at: &LocationId| plan.location(*at).name.clone();
         let names = group.iter().map(name).collect::<Vec<_>>().join(", ");
-        let fused: Vec<LocationId> = group.iter().map(|at| families[at.index()]).collect();
+        let fused: Vec<LocationId> = group.iter().map(|at| domains[at.index()]).collect();
         if fused.iter().any(|at| source.location(*at).kind == LocationKind::External) {
             refuse(format!("{names} cannot be fused: only processes and clusters can"));
         }

@@ -14,8 +14,8 @@ use suki_ir::{
 
 /// How ids of the plan translate to ids of the source.
 pub struct Correspondence {
-    /// The family of each location of the plan.
-    pub families: Vec<LocationId>,
+    /// The fault domain of each location of the plan.
+    pub domains: Vec<LocationId>,
     /// Each tick of the plan.
     pub ticks: Vec<TickId>,
     /// Each operator of the plan that has an origin.
@@ -24,23 +24,23 @@ pub struct Correspondence {
     pub variables: Vec<bool>,
 }
 
-/// `op` with the locations and ticks that it names translated; where a hop leads within a family is not said.
-pub fn translated(op: &Op, families: &[LocationId], ticks: &[TickId]) -> Op {
-    let family = |at: &LocationId| families[at.index()];
+/// `op` with the locations and ticks that it names translated; where a hop leads within a fault domain is not said.
+pub fn translated(op: &Op, domains: &[LocationId], ticks: &[TickId]) -> Op {
+    let domain = |at: &LocationId| domains[at.index()];
     match op {
-        Op::Input { port, element, at } => Op::Input { port: port.clone(), element: element.clone(), at: family(at) },
-        Op::Interval { period_ms, at } => Op::Interval { period_ms: *period_ms, at: family(at) },
-        Op::SourceIter { items, at } => Op::SourceIter { items: items.clone(), at: family(at) },
-        Op::Random { period_ms, at } => Op::Random { period_ms: *period_ms, at: family(at) },
+        Op::Input { port, element, at } => Op::Input { port: port.clone(), element: element.clone(), at: domain(at) },
+        Op::Interval { period_ms, at } => Op::Interval { period_ms: *period_ms, at: domain(at) },
+        Op::SourceIter { items, at } => Op::SourceIter { items: items.clone(), at: domain(at) },
+        Op::Random { period_ms, at } => Op::Random { period_ms: *period_ms, at: domain(at) },
         Op::Recover { element, log, at } | Op::RecoverPart { element, log, at, .. } => {
-            Op::Recover { element: element.clone(), log: log.clone(), at: family(at) }
+            Op::Recover { element: element.clone(), log: log.clone(), at: domain(at) }
         }
-        Op::Members { at, of } => Op::Members { at: family(at), of: family(of) },
-        Op::Deal { among } => Op::Deal { among: family(among) },
-        Op::Output { port, to } => Op::Output { port: port.clone(), to: family(to) },
-        Op::Send { to, .. } => Op::Send { to: family(to), key: None },
-        Op::Broadcast { to, .. } => Op::Broadcast { to: family(to), key: None },
-        Op::Demux { to, .. } => Op::Demux { to: family(to), key: None },
+        Op::Members { at, of } => Op::Members { at: domain(at), of: domain(of) },
+        Op::Deal { among } => Op::Deal { among: domain(among) },
+        Op::Output { port, to } => Op::Output { port: port.clone(), to: domain(to) },
+        Op::Send { to, .. } => Op::Send { to: domain(to), key: None },
+        Op::Broadcast { to, .. } => Op::Broadcast { to: domain(to), key: None },
+        Op::Demux { to, .. } => Op::Demux { to: domain(to), key: None },
         Op::Batch(tick) => Op::Batch(ticks[tick.index()]),
         Op::Snapshot(tick) => Op::Snapshot(ticks[tick.index()]),
         Op::FirstTick(tick) => Op::FirstTick(ticks[tick.index()]),
@@ -90,15 +90,15 @@ pub fn correspond(
         refusals.push(declaration("the workloads of plan and source differ".into()));
     }
     source_is_no_plan(source, refusals);
-    let families = locations(source, plan, refusals);
-    let ticks = ticks(source, plan, &families, refusals);
+    let domains = locations(source, plan, refusals);
+    let ticks = ticks(source, plan, &domains, refusals);
     let variables = variables(source, source_streams, certificate, refusals);
     if refusals.len() > before {
         return None;
     }
-    affinities(source, plan, &families, permissions, refusals);
-    let origins = origins((source, plan), source_streams, certificate, (&families, &ticks), refusals);
-    (refusals.len() == before).then_some(Correspondence { families, ticks, origins, variables })
+    affinities(source, plan, &domains, permissions, refusals);
+    let origins = origins((source, plan), source_streams, certificate, (&domains, &ticks), refusals);
+    (refusals.len() == before).then_some(Correspondence { domains, ticks, origins, variables })
 }
 
 /// Refuses a source that has helpers, moves, fused locations or barriers.
@@ -114,18 +114,18 @@ pub(crate) fn source_is_no_plan(source: &Program, refusals: &mut Vec<Refusal>) {
 fn locations(source: &Program, plan: &Program, refusals: &mut Vec<Refusal>) -> Vec<LocationId> {
     let mut refuse = |reason: String| refusals.push(Refusal::Declaration { reason });
     let mut seen = vec![0; source.locations.len()];
-    let mut families = Vec::new();
+    let mut domains = Vec::new();
     for (index, location) in plan.locations.iter().enumerate() {
         if plan.locations[..index].iter().any(|other| other.name == location.name) {
             refuse(format!("two locations of the plan are named {}", location.name));
         }
-        let home = plan.location(plan.family(LocationId::new(index)));
-        match source.locations.iter().position(|known| is_placed(known, home)) {
-            Some(family) => {
-                families.push(LocationId::new(family));
-                seen[family] += usize::from(home == location);
+        let root = plan.location(plan.root_of(LocationId::new(index)));
+        match source.locations.iter().position(|known| is_placed(known, root)) {
+            Some(domain) => {
+                domains.push(LocationId::new(domain));
+                seen[domain] += usize::from(root == location);
             }
-            None => refuse(format!("the plan's location {} has no counterpart in the source", home.name)),
+            None => refuse(format!("the plan's location {} has no counterpart in the source", root.name)),
         }
     }
     for (count, location) in seen.iter().zip(&source.locations) {
@@ -133,7 +133,7 @@ fn locations(source: &Program, plan: &Program, refusals: &mut Vec<Refusal>) -> V
             refuse(format!("{} appears {count} times in the plan, instead of once", location.name));
         }
     }
-    families
+    domains
 }
 
 /// Whether `planned` is the location `known` of the source. Where it stands is up to the plan if the source does not say it.
@@ -142,13 +142,13 @@ pub fn is_placed(known: &Location, planned: &Location) -> bool {
     *planned == Location { wishes: Wishes { region, ..known.wishes.clone() }, ..known.clone() }
 }
 
-fn ticks(source: &Program, plan: &Program, families: &[LocationId], refusals: &mut Vec<Refusal>) -> Vec<TickId> {
+fn ticks(source: &Program, plan: &Program, domains: &[LocationId], refusals: &mut Vec<Refusal>) -> Vec<TickId> {
     let mut ticks = Vec::new();
     for (index, tick) in plan.ticks.iter().enumerate() {
         let twice = plan.ticks[..index].iter().any(|other| other.name == tick.name);
-        let family = families.get(tick.at.index());
+        let domain = domains.get(tick.at.index());
         let same =
-            |known: &suki_ir::Tick| known.name == tick.name && known.kind == tick.kind && Some(&known.at) == family;
+            |known: &suki_ir::Tick| known.name == tick.name && known.kind == tick.kind && Some(&known.at) == domain;
         match source.ticks.iter().position(same) {
             Some(known) if !twice => ticks.push(TickId::new(known)),
             _ => {
@@ -178,7 +178,7 @@ fn origins(
     (source, plan): (&Program, &Program),
     streams: &[Stream],
     certificate: &Certificate,
-    (families, ticks): (&[LocationId], &[TickId]),
+    (domains, ticks): (&[LocationId], &[TickId]),
     refusals: &mut Vec<Refusal>,
 ) -> Vec<Option<OperatorId>> {
     let mut origins: Vec<Option<OperatorId>> = vec![None; plan.operators.len()];
@@ -198,7 +198,7 @@ fn origins(
         let may_have_one = operator.op.kind() == Kind::Hop || is_pinned(source, streams, origin.source);
         if !may_have_one && !is_linear(&operator.op) && !decides_type(&original.op) {
             refuse("unexpected origin");
-        } else if translated(&operator.op, families, ticks) != original.op {
+        } else if translated(&operator.op, domains, ticks) != original.op {
             refuse("the operator differs from its origin");
         }
         copies[origin.source.index()] += usize::from(is_linear(&operator.op));

@@ -16,7 +16,7 @@ use suki_ir::{Kind, LocationId, OperatorId, Ty};
 /// Lists the network operators of a program, each with its input and its receiver in the source.
 fn hops<'a>(view: &'a View<'_>) -> impl Iterator<Item = (OperatorId, OperatorId, LocationId)> + 'a {
     let hops = view.program.operator_ids().filter(|id| view.program.operator(*id).op.kind() == Kind::Hop);
-    hops.map(|id| (id, view.program.operator(id).inputs[0], view.families[view.streams[id.index()].at.index()]))
+    hops.map(|id| (id, view.program.operator(id).inputs[0], view.domains[view.streams[id.index()].at.index()]))
 }
 
 impl Compared<'_> {

@@ -52,11 +52,11 @@ impl Compared<'_> {
     fn changes_processes(&self, hop: OperatorId) -> bool {
         let plan = self.plan.view;
         let ends = [plan.program.operator(hop).inputs[0], hop].map(|id| plan.streams[id.index()].at);
-        let families = ends.map(|at| plan.program.family(at));
-        if families[0] == families[1] {
-            return ends != families;
+        let domains = ends.map(|at| plan.program.root_of(at));
+        if domains[0] == domains[1] {
+            return ends != domains;
         }
-        plan.program.groups(AffinityKind::Fuse).iter().any(|group| families.iter().all(|at| group.contains(at)))
+        plan.program.groups(AffinityKind::Fuse).iter().any(|group| domains.iter().all(|at| group.contains(at)))
     }
 
     /// Returns the hops that an instance takes for the identity.

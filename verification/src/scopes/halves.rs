@@ -54,7 +54,7 @@ fn divide(written: &Divided<'_>, planned: &Divided<'_>, certificate: &Certificat
         return Err("a stream enters or leaves a scope elsewhere than in the source".into());
     };
     let [around, within] = [false, true].map(|is_inside| -> BTreeSet<LocationId> {
-        planned.side(is_inside).map(|id| planned.streams[id.index()].at).filter(|at| plan.family(*at) != *at).collect()
+        planned.side(is_inside).map(|id| planned.streams[id.index()].at).filter(|at| plan.root_of(*at) != *at).collect()
     });
     require(around.is_disjoint(&within), "a helper works both inside and outside scopes")?;
     let entries = planned.side(true).filter(|id| !plan.operator(*id).inputs.is_empty());
@@ -131,7 +131,7 @@ impl<'a> Divided<'a> {
             let at = self.streams[id.index()].at;
             let reads_outside =
                 matches!(self.program.operator(*id).inputs[..], [input] if !self.is_inside[input.index()]);
-            self.origins[id.index()] == Some(origin) && self.program.family(at) == at && reads_outside == enters
+            self.origins[id.index()] == Some(origin) && self.program.root_of(at) == at && reads_outside == enters
         });
         found.next().filter(|_| found.next().is_none())
     }

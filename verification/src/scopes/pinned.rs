@@ -43,7 +43,7 @@ fn declarations(source: &View<'_>, plan: &View<'_>) -> super::Checked {
         && written.scopes().all(|scope| planned.ticks.get(scope.index()) == Some(written.tick(scope)));
     super::require(has_same_ids, "a plan may not move or reorder the locations and scopes of a program with epochs")?;
     let (apart, fused) = (unfusable(written, source.streams), planned.groups(AffinityKind::Fuse));
-    let is_apart = fused.iter().flatten().all(|at| !apart.contains(&plan.families[at.index()]));
+    let is_apart = fused.iter().flatten().all(|at| !apart.contains(&plan.domains[at.index()]));
     super::require(is_apart, "a location that exchanges markers is fused")?;
     let twins = planned.operator_ids().filter_map(|id| Some((plan.origins[id.index()]?, id)));
     super::require(keeps_ends(written, planned, twins), "the end of the input does not reach the same operators")

@@ -197,11 +197,11 @@ fn plan(proof: &mut Case, random: &mut Seeded) -> Option<String> {
             format!("operator {index} is gone")
         }
         _ => {
-            let homes: Vec<_> = plan
+            let roots: Vec<_> = plan
                 .location_ids()
                 .filter(|id| matches!(plan.location(*id).kind, LocationKind::Process | LocationKind::Cluster { .. }))
                 .collect();
-            let other = *pick(random, &homes)?;
+            let other = *pick(random, &roots)?;
             let location = random.choose(plan.locations.len());
             let LocationKind::Helper { of, .. } = &mut plan.locations[location].kind else { return None };
             *of = other;

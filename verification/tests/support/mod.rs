@@ -116,7 +116,7 @@ fn feedback(program: &Program) -> Vec<OperatorId> {
 /// The k-th operator of a sort in the plan is the k-th of that sort in the source.
 fn origins(source: &Program, plan: &Program) -> Vec<Origin> {
     let sort = |program: &Program, op: &Op| {
-        let place = |at: suki_ir::LocationId| program.location(program.family(at)).name.clone();
+        let place = |at: suki_ir::LocationId| program.location(program.root_of(at)).name.clone();
         let named = match op {
             Op::Input { at, .. } | Op::Interval { at, .. } | Op::Output { to: at, .. } => place(*at),
             Op::Send { to, .. } | Op::Broadcast { to, .. } | Op::Demux { to, .. } => place(*to),

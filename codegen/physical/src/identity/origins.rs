@@ -288,7 +288,7 @@ impl<'a> Tracer<'a> {
     /// Traces the results of a network operator, which sends the part at `payload` of its input.
     fn sent(&mut self, id: OperatorId, path: &[String], payload: &[&str]) -> Origins {
         let program = &self.record.program;
-        let sender = program.family(self.streams[program.operator(id).inputs[0].index()].at);
+        let sender = program.root_of(self.streams[program.operator(id).inputs[0].index()].at);
         if program.location(sender).kind == LocationKind::Process {
             return self.input(id, 0, &within(payload, path));
         }

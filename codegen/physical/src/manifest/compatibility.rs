@@ -20,14 +20,14 @@ impl Manifest {
     }
 
     /// Returns the name of the root process of the fault domain of `instance`.
-    pub fn home_of(&self, instance: &Instance<'_>) -> String {
+    pub fn root_of(&self, instance: &Instance<'_>) -> String {
         Instance { kind: self.root(instance.kind), member: instance.member, part: 0 }.name()
     }
 
     /// Returns the kind of the root process: the one with the location that `process` is or helps.
     pub(super) fn root<'a>(&'a self, process: &'a ProcessEntry) -> &'a ProcessEntry {
         let role = self.roles.iter().find(|role| process.roles.contains(&role.name));
-        let root = role.and_then(|role| self.processes.iter().find(|root| root.roles.contains(&role.family)));
+        let root = role.and_then(|role| self.processes.iter().find(|root| root.roles.contains(&role.domain)));
         root.unwrap_or(process)
     }
 

@@ -122,7 +122,7 @@ impl Lowering<'_> {
         let (written, added) = (self.before.operator(id), OperatorId::new(self.streams.len()));
         let gather = written.inputs.first().map(|gather| &mut self.program.operators[gather.index()]);
         let input = gather.map(|gather| std::mem::replace(&mut gather.inputs[0], added));
-        let at = input.map_or(self.before.family(self.streams[id.index()].at), |input| self.streams[input.index()].at);
+        let at = input.map_or(self.before.root_of(self.streams[id.index()].at), |input| self.streams[input.index()].at);
         let operator = Operator::new(split::relocated(written.op.clone(), at), input.into_iter().collect());
         let name = written.name.as_ref().map(|name| format!("{name}_split"));
         self.program.operators.push(Operator { name, span: written.span, ..operator });

@@ -57,7 +57,7 @@ impl Schedule {
                 && stages.ends.awaited.contains(id)
                 && matches!(plan.op(plan.input(*id, 0)), Op::Interval { .. })
         };
-        // Snapshots refer to sources by position, and earlier releases had no polled ones.
+        // Snapshots refer to sources by position, so the polled ones must stay last.
         let files =
             plan.order().filter(|id| matches!(plan.op(*id), Op::Read { .. })).chain(plan.order().filter(is_polled));
         let sinks = plan.order().filter(|id| matches!(plan.op(*id), Op::Write(_)) && stages.origin(*id) == *id);
@@ -70,7 +70,7 @@ impl Schedule {
             Builder { plan, stages, participants, files: files.clone().collect(), schedule: Schedule::default() };
         let ids: Vec<TickId> = builder.participants.keys().copied().collect();
         let mut scopes: Vec<Value> = ids.iter().map(|scope| builder.scope(*scope)).collect();
-        // Snapshots refer to channels by number, and earlier releases had none for gaps.
+        // Snapshots refer to channels by number, so those for gaps must stay last.
         for (scope, id) in scopes.iter_mut().zip(ids) {
             scope["gaps"] = builder.gaps(id);
             let holders = builder.holders(id, streams);

@@ -96,8 +96,9 @@ impl Reader<'_> {
         let of_state = self.is_of_state(&branches.expr);
         let arms = branches.arms.iter().map(|arm| {
             self.in_scope(|reader| {
-                reader.bind_part(&arm.pat, &matched, of_state);
-                if let Some((_, guard)) = &arm.guard {
+                let (pattern, guard) = crate::syntax::pattern_and_guard(arm);
+                reader.bind_part(pattern, &matched, of_state);
+                if let Some(guard) = guard {
                     reader.expression(guard);
                 }
                 reader.expression(&arm.body)

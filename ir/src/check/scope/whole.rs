@@ -46,7 +46,7 @@ pub(in crate::check) fn check(graph: &Graph, places: &[Place], broken: &[bool]) 
             let message = format!("no stream enters `{}`", tick.name);
             let help = "enter it with `.batch(..)` or `.window(..)`";
             found.extend((is_whole && !uses.is_entered).then(|| error(Code::WrongEntry, message, help)));
-            let participants = uses.locations.iter().chain([&tick.at]).filter_map(|at| Some(graph.family(*at)?.0));
+            let participants = uses.locations.iter().chain([&tick.at]).filter_map(|at| Some(graph.root_of(*at)?.0));
             found.extend(forgetful(graph, scope, &participants.collect()));
         } else if is_whole && !uses.repeats {
             let message = format!("nothing starts a second round of `{}`", tick.name);
@@ -132,7 +132,7 @@ fn forgetful(graph: &Graph, epoch: TickId, participants: &BTreeSet<LocationId>) 
         );
     }
     let restarts = |id: OperatorId| {
-        let (at, _) = graph.family(graph.op(id).op.recovers()?.1)?;
+        let (at, _) = graph.root_of(graph.op(id).op.recovers()?.1)?;
         participants.contains(&at).then_some((id, graph.location_name(at)))
     };
     if let Some((id, at)) = program.operator_ids().find_map(restarts) {

@@ -197,7 +197,7 @@ fn places_outside_ticks() {
     check("let _x = sorted.enumerate().filter(|(n, (_, r))| *n < r.id);", "");
     check("let _x = sorted.key_by(|(_, r)| r.key).enumerate().values().map(|(n, (_, r))| n + r.id);", "");
     let text = format!("{PRELUDE}let _x = requests.enumerate();");
-    let reading = crate::text::read("a.ir", &text, &mut |_| Err(String::new()));
+    let reading = crate::read("a.ir", &text, &mut |_| Err(String::new()));
     let said: Vec<&str> = reading.diagnostics.iter().map(|one| one.message.as_str()).collect();
     assert_eq!(
         said,

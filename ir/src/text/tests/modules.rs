@@ -1,8 +1,9 @@
 //! Random programs of flows and several files: the laws hold for what they become.
 
 use super::{PRELUDE, round_trip};
+use crate::read;
+use crate::text::format;
 use crate::text::operators::{self, ROUND_ROBIN};
-use crate::text::{format, read};
 use crate::{Program, canonicalize, json, parse};
 use proptest::prelude::*;
 

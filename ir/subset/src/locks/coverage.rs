@@ -70,7 +70,7 @@ impl Scope {
         match expr {
             Expr::Block(it) => self.block(&it.block, listed),
             Expr::Match(it) => {
-                let syn::Arm { pat: Pat::Struct(pattern), guard: None, body, .. } = it.arms.first()? else {
+                let syn::Arm { pat: Pat::Struct(pattern), body, .. } = it.arms.first()? else {
                     return None;
                 };
                 let segments = pattern.path.segments.iter().map(|it| crate::lower::name(&it.ident));

@@ -157,18 +157,19 @@ impl Lowering<'_> {
     fn created_collection(&self, callee: &E) -> Option<Type> {
         let E::Path(syn::ExprPath { attrs: _, qself: None, path }) = callee else { return None };
         let mut path = path.clone();
-        let function = name(&path.segments.pop()?.value().ident);
+        let function = name(&path.segments.pop()?.ident);
         path.segments.pop_punct().filter(|_| crate::items::is_listed("default new with_capacity", &function))?;
-        let ty = self.ty(&syn::Type::Path(syn::TypePath { qself: None, path }));
+        let ty = self.ty(&syn::Type::Path(syn::TypePath { attrs: Vec::new(), qself: None, path }));
         let is_table = matches!(ty, Type::Std(container, _) if container.is_map() || container.is_set());
         let is_list = matches!(ty, Type::Std(Container::Vec | Container::VecDeque, _)) && self.items.is_frozen(&ty);
         (is_list || is_table && self.items.is_key(&ty.argument(0))).then_some(ty)
     }
 
     fn arm(&self, arm: &syn::Arm) -> Arm {
-        let syn::Arm { attrs, pat, guard, fat_arrow_token: _, body, comma: _ } = arm;
+        let syn::Arm { attrs, pat: _, fat_arrow_token: _, body, comma: _ } = arm;
         self.plain(attrs);
-        let guard = guard.as_ref().map(|(_, guard)| self.expr(guard));
+        let (pat, guard) = suki_ir::syntax::pattern_and_guard(arm);
+        let guard = guard.map(|guard| self.expr(guard));
         Arm { pattern: self.pattern(pat), guard, body: self.expr(body) }
     }
 }

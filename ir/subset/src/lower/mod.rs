@@ -133,16 +133,16 @@ impl<'a> Lowering<'a> {
             attrs: _,
             lifetimes,
             constness,
-            movability,
+            modifiers,
             asyncness,
             capture: _,
-            or1_token: _,
+            inputs_begin: _,
             inputs,
-            or2_token: _,
+            inputs_end: _,
             output,
             body,
         } = closure;
-        if lifetimes.is_some() || constness.is_some() || movability.is_some() || asyncness.is_some() {
+        if lifetimes.is_some() || constness.is_some() || modifiers.require_empty().is_err() || asyncness.is_some() {
             self.refuse(unknown::SYNTAX.at("async |..| .."));
         }
         Function::new(self.patterns(inputs), self.result(output, Type::Infer), self.expr(body))
@@ -152,7 +152,7 @@ impl<'a> Lowering<'a> {
         let syn::Signature {
             constness: _,
             asyncness,
-            unsafety,
+            safety,
             abi,
             fn_token: _,
             ident,
@@ -162,7 +162,7 @@ impl<'a> Lowering<'a> {
             variadic,
             output,
         } = signature;
-        let is_special = asyncness.is_some() || unsafety.is_some() || abi.is_some() || variadic.is_some();
+        let is_special = asyncness.is_some() || *safety != syn::Safety::Default || abi.is_some() || variadic.is_some();
         // A parameter of type `impl Trait` needs no check: nothing is known of its type.
         if is_special || !self.is_parametric(outer) || !self.is_parametric(generics) {
             self.refuse(unknown::GENERIC.at(format_args!("fn {ident}")));
@@ -177,15 +177,9 @@ impl<'a> Lowering<'a> {
     fn parameter(&self, parameter: &syn::FnArg) -> Pattern {
         match parameter {
             syn::FnArg::Typed(typed) => self.typed_pattern(typed),
-            syn::FnArg::Receiver(syn::Receiver {
-                attrs,
-                reference: _,
-                mutability,
-                self_token: _,
-                colon_token: _,
-                ty,
-            }) => {
+            syn::FnArg::Receiver(receiver @ syn::Receiver { attrs, mutability, self_token: _, kind: _ }) => {
                 self.plain(attrs);
+                let ty = &suki_ir::syntax::receiver_type(receiver);
                 // Both `mut self` and `&mut self` may change the receiver.
                 let is_mutable = mutability.is_some() || is_mutable_reference(ty);
                 let this = Pattern::Name { name: "self".into(), is_mutable, by_reference: false, inner: None };
@@ -234,7 +228,7 @@ impl<'a> Lowering<'a> {
     }
 
     fn local(&self, local: &syn::Local) -> Statement {
-        let syn::Local { attrs, let_token: _, pat, init, semi_token: _ } = local;
+        let syn::Local { attrs, modifiers: _, let_token: _, pat, init, semi_token: _ } = local;
         self.plain(attrs);
         let (value, otherwise) = match init {
             Some(syn::LocalInit { eq_token: _, expr, diverge }) => {
@@ -290,33 +284,39 @@ impl<'a> Lowering<'a> {
 
     /// Lowers a type. Lifetimes and mutability are dropped, and so are the lengths of arrays.
     pub fn ty(&self, ty: &syn::Type) -> Type {
-        if let syn::Type::Path(syn::TypePath { qself: None, path }) = ty
+        if let syn::Type::Path(syn::TypePath { qself: None, path, .. }) = ty
             && let Some(parameter) = path.get_ident().and_then(|ident| self.type_parameter(&name(ident)))
         {
             return parameter;
         }
         let lower = || match ty {
-            syn::Type::Paren(syn::TypeParen { paren_token: _, elem }) => self.ty(elem),
+            syn::Type::Paren(syn::TypeParen { attrs: _, paren_token: _, elem }) => self.ty(elem),
             syn::Type::Infer(_) => Type::Infer,
-            syn::Type::Tuple(syn::TypeTuple { paren_token: _, elems }) => {
+            syn::Type::Tuple(syn::TypeTuple { attrs: _, paren_token: _, elems }) => {
                 Type::Tuple(elems.iter().map(|ty| self.ty(ty)).collect())
             }
-            syn::Type::Reference(syn::TypeReference { and_token: _, lifetime: _, mutability: _, elem }) => {
+            syn::Type::Reference(syn::TypeReference { attrs: _, and_token: _, lifetime: _, mutability: _, elem }) => {
                 self.ty(elem).reference()
             }
-            syn::Type::Slice(syn::TypeSlice { bracket_token: _, elem }) => Type::of(Container::Vec, self.ty(elem)),
-            syn::Type::Array(syn::TypeArray { bracket_token: _, elem, semi_token: _, len: _ }) => {
+            syn::Type::Slice(syn::TypeSlice { attrs: _, bracket_token: _, elem }) => {
+                Type::of(Container::Vec, self.ty(elem))
+            }
+            syn::Type::Array(syn::TypeArray { attrs: _, bracket_token: _, elem, semi_token: _, len: _ }) => {
                 Type::of(Container::Array, self.ty(elem))
             }
-            syn::Type::Path(syn::TypePath { qself, path }) => match self.items.names.resolve(&self.path(qself, path)) {
-                Resolved::Own(name) if self.items.data.contains_key(&name) => Type::Own(name),
-                Resolved::Own(name) => self.alias(&name).unwrap_or(Type::Other),
-                Resolved::Std(name) => match path.segments.last().map(|last| &last.arguments) {
-                    Some(syn::PathArguments::AngleBracketed(list)) => self.items.standard(&name, self.arguments(list)),
-                    _ => self.items.standard(&name, Vec::new()),
-                },
-                Resolved::Other => Type::Other,
-            },
+            syn::Type::Path(syn::TypePath { attrs: _, qself, path }) => {
+                match self.items.names.resolve(&self.path(qself, path)) {
+                    Resolved::Own(name) if self.items.data.contains_key(&name) => Type::Own(name),
+                    Resolved::Own(name) => self.alias(&name).unwrap_or(Type::Other),
+                    Resolved::Std(name) => match path.segments.last().map(|last| &last.arguments) {
+                        Some(syn::PathArguments::AngleBracketed(list)) => {
+                            self.items.standard(&name, self.arguments(list))
+                        }
+                        _ => self.items.standard(&name, Vec::new()),
+                    },
+                    Resolved::Other => Type::Other,
+                }
+            }
             _ => Type::Other,
         };
         self.nested(lower).unwrap_or(Type::Other)

@@ -98,7 +98,7 @@ pub(crate) fn is_at_bottleneck(plan: &CheckedPlan, name: &str) -> bool {
     let program = plan.program();
     let mut there =
         program.location_ids().filter(|at| role_includes(&plan.after().bottleneck, &program.location(*at).name));
-    there.any(|at| program.location(program.family(at)).name == name)
+    there.any(|at| program.location(program.root_of(at)).name == name)
 }
 
 /// Lists the rejections of the operators that the plan leaves at a bottleneck of one partition.

@@ -57,7 +57,7 @@ impl<'a> Best<'a> {
     pub fn shape(&self, plan: Plan) -> Rc<Shape> {
         let (relaxation, problem) = (self.relaxation, self.relaxation.problem);
         let is_plain =
-            plan.used().all(|(site, _)| problem.hosts.find(problem.sites[site].host).is_none_or(|it| it.is_home));
+            plan.used().all(|(site, _)| problem.hosts.find(problem.sites[site].host).is_none_or(|it| it.is_root));
         let latency_least_ns = if self.constraints.needs_latency() { relaxation.latency_least_ns(&plan) } else { 0.0 };
         Rc::new(Shape {
             tally: SparseTally::of(relaxation.tally(&plan)),

@@ -68,7 +68,7 @@ pub(crate) fn planned_division<'a>(
 /// Returns whether the fault domain of a `scan` declares keys that spread unevenly, and a plan may avoid them by copying all tables.
 pub fn may_copy_tables(program: &Program, streams: &[Stream], scan: OperatorId, lineage: &Memo) -> bool {
     let Op::Scan { init, step } = &program.operator(scan).op else { return false };
-    let domain = |id: OperatorId| program.family(streams[id.index()].at);
+    let domain = |id: OperatorId| program.root_of(streams[id.index()].at);
     let is_uneven = |fact: &Fact| matches!(fact, Fact::HotKey(_) | Fact::Keys(..=FEW_KEYS_MAX));
     let element = &streams[program.operator(scan).inputs[0].index()].element;
     program.operator_ids().any(|id| domain(id) == domain(scan) && program.operator(id).facts.iter().any(is_uneven))

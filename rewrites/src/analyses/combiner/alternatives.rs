@@ -228,7 +228,7 @@ needs.any(|need| self.carries(need.stream) && need.place.distribution != Distrib
         }
         let facts = self.written.graph[self.written.class(id)?].data.stream().clone();
         let class = if self.exits.contains(&id) {
-            encoded.add_opaque(Op::AllTicks, facts.family)
+            encoded.add_opaque(Op::AllTicks, facts.domain)
         } else {
             let inputs = self.written.program().operator(id).inputs.clone();
             let children = inputs.into_iter().map(|input| self.add_partial(encoded, input)).collect::<Option<_>>()?;

@@ -30,9 +30,10 @@ use obstacle::{Obstacle, require};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use suki_ir::check::{Closedness, Memo, Vocabulary, closedness};
+use suki_ir::combiner::{Combine, FieldPath};
 use suki_ir::delivery::Delivery;
 use suki_ir::{Fact, Kind, LocationKind, Op, OperatorId, Order, Program, Shape, Stream, Ty};
-use suki_subset::{Combine, FieldPath, Subset, Value};
+use suki_subset::{Subset, Value};
 
 /// The name of the rule.
 pub const NAME: &str = "combine-before-send";

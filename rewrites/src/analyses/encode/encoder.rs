@@ -197,8 +197,8 @@ impl Encoder {
     fn hop(&mut self, id: OperatorId, kind: HopKind) -> Id {
         let operator = self.program.operator(id);
         let input = operator.inputs[0];
-        let from = self.program.family(self.graph.analysis.streams[input.index()].at);
-        let to = operator.op.target().map_or(from, |to| self.program.family(to));
+        let from = self.program.root_of(self.graph.analysis.streams[input.index()].at);
+        let to = operator.op.target().map_or(from, |to| self.program.root_of(to));
         // The order of a member counts only where some state depends on it.
         let is_process = self.program.location(from).kind == LocationKind::Process;
         let is_read = self.delivery.by_sender[id.index()] && self.conditions.hold(Condition::SenderOrder);

@@ -116,11 +116,11 @@ pub(crate) fn dependences(program: &Program, streams: &[Stream], cut: &[bool], t
 /// Returns the operator as the source program has it: helpers are replaced by their fault domain, and routing keys are removed.
 pub(in crate::analyses) fn root_op(program: &Program, op: &Op) -> Op {
     match op {
-        Op::Send { to, .. } => Op::Send { to: program.family(*to), key: None },
-        Op::Broadcast { to, .. } => Op::Broadcast { to: program.family(*to), key: None },
-        Op::Demux { to, .. } => Op::Demux { to: program.family(*to), key: None },
+        Op::Send { to, .. } => Op::Send { to: program.root_of(*to), key: None },
+        Op::Broadcast { to, .. } => Op::Broadcast { to: program.root_of(*to), key: None },
+        Op::Demux { to, .. } => Op::Demux { to: program.root_of(*to), key: None },
         Op::RecoverPart { element, log, at, .. } => {
-            Op::Recover { element: element.clone(), log: log.clone(), at: program.family(*at) }
+            Op::Recover { element: element.clone(), log: log.clone(), at: program.root_of(*at) }
         }
         other => other.clone(),
     }

@@ -60,7 +60,7 @@ impl Scopes {
         let vocabulary = encoded.vocabulary.clone().open();
         let space = Space::of(source, encoded.streams(), &vocabulary, encoded.keeps_closures).into_owned();
         let (mut classes, mut channels) = (BTreeMap::new(), FxHashMap::default());
-        let domain = |id: OperatorId| source.family(space.streams[id.index()].at);
+        let domain = |id: OperatorId| source.root_of(space.streams[id.index()].at);
         for id in Vec::from_iter(source.operator_ids().filter(|id| encoded.is_inside[id.index()])) {
             let op = space.op(id);
             let is_carried = matches!(op, Op::NextRound | Op::DeferTick { .. });

@@ -7,7 +7,6 @@
 mod traced;
 mod tracer;
 
-pub use suki_ir::syntax::spelled;
 pub use tracer::{Route, Tracer};
 
 use super::barrier::planned_division;

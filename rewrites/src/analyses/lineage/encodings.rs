@@ -29,7 +29,7 @@ impl Encodings {
                 syn::Item::Struct(item) if is_declared(&item.attrs) => {
                     found.declared.insert(item.ident.to_string());
                 }
-                syn::Item::Impl(syn::ItemImpl { trait_: Some((_, name, _)), self_ty, items, .. })
+                syn::Item::Impl(syn::ItemImpl { trait_: Some((name, _)), self_ty, items, .. })
                     if name.is_ident("Serialize") && items.is_empty() =>
                 {
                     let syn::Type::Path(ty) = &**self_ty else { continue };

@@ -4,7 +4,7 @@
 //! same evaluator, so it accepts these keys.
 //!
 //! Two modules read syntax instead, because their results are text. `parts` and `remaining` rewrite closures. `state` finds the keys of
-//! tables as earlier releases spelled them, which stored plans and snapshots depend on.
+//! tables in a spelling that must never change, because stored plans and snapshots depend on it.
 
 mod confirm;
 mod encodings;

@@ -146,7 +146,11 @@ impl Uses<'_> {
 fn reference_to(part: Expr) -> Expr {
     let reference =
         syn::ExprReference { attrs: Vec::new(), and_token: Default::default(), mutability: None, expr: Box::new(part) };
-    Expr::Paren(syn::ExprParen { attrs: Vec::new(), paren_token: Default::default(), expr: Box::new(reference.into()) })
+    Expr::Paren(syn::ExprParen {
+        attrs: Vec::new(),
+        paren_token: Default::default(),
+        expr: Box::new(Expr::Reference(reference)),
+    })
 }
 
 impl VisitMut for Uses<'_> {

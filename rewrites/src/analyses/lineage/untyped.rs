@@ -135,7 +135,7 @@ impl Visit<'_> for Constructors {
                 }
             }
             syn::Expr::Match(choice) if choice.arms.len() > 1 => {
-                choice.arms.iter().for_each(|arm| self.add_refutable(&arm.pat));
+                choice.arms.iter().for_each(|arm| self.add_refutable(suki_ir::syntax::pattern_and_guard(arm).0));
             }
             syn::Expr::Let(test) => self.add_refutable(&test.pat),
             _ => {}

@@ -59,7 +59,7 @@ fn may_replace(encoded: &Encoded, join: &Node) -> bool {
             && encoded.types().is_transparent(class)
             && keys::has_key_at(encoded.view(), class, &["0"])
             && !join.children.iter().chain([&class]).any(|stream| encoded.constraints(*stream).frees_pairs)
-            && !encoded.program().is_lazy(facts.family)
+            && !encoded.program().is_lazy(facts.domain)
             && encoded.graph.analysis.lineage.subset().can_bind("x")
     })
 }

@@ -36,7 +36,7 @@ pub(crate) const RULE: Rule = Rule {
 };
 
 fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
-    if matches!(demand.place.role, Role::Home(_)) { arrivals(encoded, demand) } else { Vec::new() }
+    if matches!(demand.place.role, Role::Root(_)) { arrivals(encoded, demand) } else { Vec::new() }
 }
 
 /// Returns whether a crash of `from` could leave the partitions that receive `sent` with gaps that the program cannot have.
@@ -65,7 +65,7 @@ pub(crate) fn arrivals(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
             continue;
         }
         let external = matches!(encoded.program().location(*from).kind, LocationKind::External);
-        let changes_clients = external && !matches!(demand.place.role, Role::Home(_));
+        let changes_clients = external && !matches!(demand.place.role, Role::Root(_));
         if changes_clients
             && !encoded.is_routed(demand.stream)
             && encoded.conditions.hold(Condition::ClientsDoNotChange)
@@ -80,7 +80,7 @@ pub(crate) fn arrivals(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
         // Elements that an instance sends to itself are not encoded, so an opaque type may loop back only at the root process.
         let stays_at_root = *from == demand.place.role.domain() && !encoded.types().is_transparent(demand.stream);
         let senders =
-            senders.filter(|(role, _)| !stays_at_root || [*role, demand.place.role] == [Role::Home(*from); 2]);
+            senders.filter(|(role, _)| !stays_at_root || [*role, demand.place.role] == [Role::Root(*from); 2]);
         // If state may be in any fault domain, the sender may be in that of the receiver.
         let anywhere = !encoded.conditions.hold(Condition::StateInFamily);
         let own = encoded.roles(demand.place.role.domain()).iter();

@@ -34,7 +34,7 @@ pub(crate) const RULE: Rule = Rule {
 };
 
 fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
-    if matches!(demand.place.role, Role::Home(_)) {
+    if matches!(demand.place.role, Role::Root(_)) {
         return effect(encoded, demand, |op| matches!(op, Op::Inspect(_) | Op::Ready), true);
     }
     if demand.place.role.is_split() {

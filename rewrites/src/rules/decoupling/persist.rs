@@ -38,7 +38,7 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     let role = demand.place.role;
     let by_key =
         matches!(demand.place.distribution, Distribution::Hash(_)) && encoded.settled.logs.is_split_log(demand.stream);
-    if role != Role::Home(role.domain()) && encoded.view().restarts(role.domain()) && !by_key {
+    if role != Role::Root(role.domain()) && encoded.view().restarts(role.domain()) && !by_key {
         return Vec::new();
     }
     effect(encoded, demand, |op| matches!(op, Op::PersistTo { .. }), false)

@@ -36,14 +36,14 @@ pub(crate) const RULE: Rule = Rule {
 
 fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     let outside = matches!(encoded.program().location(demand.place.role.domain()).kind, LocationKind::External);
-    if !(outside && matches!(demand.place.role, Role::Home(_))) {
+    if !(outside && matches!(demand.place.role, Role::Root(_))) {
         return Vec::new();
     }
     let mut offers = Vec::new();
     for (id, logical, children) in operators(encoded, demand) {
         let Logical::Sink { .. } = logical else { continue };
         let facts = encoded.graph[children[0]].data.stream();
-        let roles = encoded.roles(facts.family).iter();
+        let roles = encoded.roles(facts.domain).iter();
         for (role, place) in roles {
             if may_send(encoded, facts.order, *role) {
                 offers.push(execute(id, [Need { place: *place, stream: children[0] }]));

@@ -34,7 +34,7 @@ pub(crate) const RULE: Rule = Rule {
 
 fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     let anywhere = !encoded.conditions.hold(Condition::OneOracleOneMachine);
-    if !matches!(demand.place.role, Role::Home(_)) && !anywhere || encoded.scoped(demand.stream).is_some() {
+    if !matches!(demand.place.role, Role::Root(_)) && !anywhere || encoded.scoped(demand.stream).is_some() {
         return Vec::new();
     }
     let sources = operators(encoded, demand).filter_map(|(id, logical, _)| match logical {

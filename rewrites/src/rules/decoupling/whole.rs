@@ -38,7 +38,7 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
         return Vec::new();
     }
     let wholes = operators(encoded, demand).filter(|(_, logical, _)| match logical {
-        Logical::Deal { op, .. } => matches!(demand.place.role, Role::Home(_)) || !encoded.program().needs_root(op),
+        Logical::Deal { op, .. } => matches!(demand.place.role, Role::Root(_)) || !encoded.program().needs_root(op),
         other => matches!(other, Logical::Whole(_)),
     });
     wholes.map(|(id, _, children)| in_place(demand, id, children)).collect()

@@ -49,7 +49,7 @@ fn offer(encoded: &Encoded, demand: &Demand) -> Option<Offer> {
     let exit_of = |it: &Alternative| it.exits.iter().position(|exit| it.partials.get(exit) == Some(&demand.stream));
     let (it, number) = encoded.combiners().iter().find_map(|it| Some((it, exit_of(it)?)))?;
     let fits = match demand.place.role {
-        Role::Home(_) | Role::Solo(..) => true,
+        Role::Root(_) | Role::Solo(..) => true,
         Role::Split(..) => demand.place.distribution == Distribution::Any && it.is_stateless(number),
     };
     let (head, ..) = operators(encoded, demand).next().filter(|_| fits)?;

@@ -33,7 +33,7 @@ pub(crate) const RULE: Rule = Rule {
 };
 
 fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
-    let Role::Home(domain) = demand.place.role else { return Vec::new() };
+    let Role::Root(domain) = demand.place.role else { return Vec::new() };
     let facts = encoded.graph[demand.stream].data.stream();
     if matches!(encoded.program().location(domain).kind, LocationKind::External) || facts.clock.is_some() {
         return Vec::new();

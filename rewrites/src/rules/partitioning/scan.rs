@@ -44,7 +44,7 @@ fn apply(encoded: &Encoded, demand: &Demand) -> Vec<Offer> {
     let mut offers = Vec::new();
     for (id, logical, children) in operators(encoded, demand) {
         let Logical::Scan { op, keyed } = logical else { continue };
-        if encoded.program().needs_root(op) && !matches!(demand.place.role, Role::Home(_)) {
+        if encoded.program().needs_root(op) && !matches!(demand.place.role, Role::Root(_)) {
             continue;
         }
         let determined = !encoded.conditions.hold(Condition::KeyDetermined);

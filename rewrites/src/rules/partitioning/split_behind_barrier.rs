@@ -161,5 +161,5 @@ fn needs_of_entry(
 /// Returns the need for rare events at the root process, if it may send them to all partitions of `role`.
 fn announced(encoded: &Encoded, role: Role, stream: Id) -> Option<Need> {
     let copies = encoded.demand(encoded.need(role, Distribution::Replicated, encoded.graph.find(stream)));
-    moved(encoded, &copies, |from| matches!(from, Role::Home(_))).next().map(|offer| offer.needs[0])
+    moved(encoded, &copies, |from| matches!(from, Role::Root(_))).next().map(|offer| offer.needs[0])
 }

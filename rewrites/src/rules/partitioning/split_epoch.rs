@@ -159,8 +159,8 @@ impl<'a> Request<'a> {
     }
 
     fn need(&self, distribution: Distribution, stream: Id) -> Need {
-        let domain = self.encoded.graph[stream].data.stream().family;
-        let role = if distribution == Distribution::One { Role::Home(domain) } else { helper(domain) };
+        let domain = self.encoded.graph[stream].data.stream().domain;
+        let role = if distribution == Distribution::One { Role::Root(domain) } else { helper(domain) };
         self.encoded.need(role, distribution, stream)
     }
 

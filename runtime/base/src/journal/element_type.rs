@@ -151,7 +151,7 @@ mod tests {
         program: "test",
         hash: 1,
         processes: &[Process { name: "store", members: 1, parts: 1 }],
-        roles: &[Role { name: "store", process: Some(0), members: 1, parts: 1, family: 0, restartable: true }],
+        roles: &[Role { name: "store", process: Some(0), members: 1, parts: 1, domain: 0, restartable: true }],
         channels: &[],
         timers: &[],
         logs: &[Log::new("pairs", 0)],

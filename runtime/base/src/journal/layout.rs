@@ -110,9 +110,9 @@ pub(super) struct Names {
 
 impl Names {
     pub fn new(plan: &Plan, member: u32, log: &Log) -> Self {
-        let home = &plan.roles[plan.roles[log.role as usize].family as usize];
-        let place = Place { process: home.process.unwrap_or_default(), member, part: 0 };
-        Names { whole: super::file_name(plan, place, log), stem: format!("{}-{member}-{}", home.name, log.name) }
+        let root = &plan.roles[plan.roles[log.role as usize].domain as usize];
+        let place = Place { process: root.process.unwrap_or_default(), member, part: 0 };
+        Names { whole: super::file_name(plan, place, log), stem: format!("{}-{member}-{}", root.name, log.name) }
     }
 
     pub fn of(&self, layout: Layout, part: u32) -> String {
@@ -133,7 +133,7 @@ impl Names {
     ///
     /// Such a file is named after its process, whose name joins those of its locations with `_`.
     pub fn of_other_fusions(plan: &Plan, member: u32, log: &Log, folder: &Path) -> io::Result<Vec<PathBuf>> {
-        let location = plan.roles[plan.roles[log.role as usize].family as usize].name;
+        let location = plan.roles[plan.roles[log.role as usize].domain as usize].name;
         let is_other = |path: &PathBuf| {
             let name = path.file_name().unwrap_or_default().to_string_lossy();
             name.strip_suffix(&format!("-{member}-0-{}.log", log.name)).is_some_and(|process| {

@@ -3,7 +3,7 @@
 //! The first process that starts does it for all parts, in the folder `NAME.parts`: it fills `writing`, renames that to `written`,
 //! moves the old files to `before`, and renames `written` to `new`. A crash before the first rename changes nothing; after it, the
 //! next process goes on. Each part takes its file out of `new`, and waits until the others have theirs. So a part with another
-//! `--data` cannot serve from an empty log: its family is not complete.
+//! `--data` cannot serve from an empty log: its fault domain is not complete.
 
 use super::layout::{Layout, LogFile, LogKey, Names, record_of_use};
 use super::{JournalError, MAGIC, read_file};
@@ -20,7 +20,7 @@ const WRITING: &str = "writing";
 const WRITTEN: &str = "written";
 const NEW: &str = "new";
 const BEFORE: &str = "before";
-/// A file at the home: parts have the log, perhaps on other machines.
+/// A file at the root process: parts have the log, perhaps on other machines.
 const SPLIT: &str = "split";
 /// A block of a new file ends after so many bytes.
 const BLOCK_BYTES: usize = 1 << 20;
@@ -28,7 +28,7 @@ const POLL: Duration = Duration::from_millis(10);
 /// A process that has waited so long says for what.
 const WARN_AFTER: Duration = Duration::from_secs(3);
 
-/// Gives all recovered logs of the family at `place` the layout of `plan`. Blocks until the other parts have their files.
+/// Gives all recovered logs of the fault domain at `place` the layout of `plan`. Blocks until the other parts have their files.
 ///
 /// # Errors
 /// Files are missing, in use or damaged; they are unchanged then.
@@ -44,14 +44,14 @@ pub fn repartition(
     for (number, log) in (0..).zip(plan.logs) {
         let role = &plan.roles[log.role as usize];
         let key = keys.iter().find(|key| key.log == number);
-        if key.is_none() && !(role.restartable && is_here(role.family)) {
+        if key.is_none() && !(role.restartable && is_here(role.domain)) {
             continue;
         }
         let names = Names::new(plan, place.member, log);
         let log_folder = LogFolder { work: folder.join(format!("{}.parts", names.stem)), names, folder, logger };
         let done = log_folder.check_fusion(plan, place.member, log).and_then(|()| match key {
             Some(key) => log_folder.take(key.layout(plan), place.part, Some(key)),
-            None if log.role == role.family => log_folder.take_whole(),
+            None if log.role == role.domain => log_folder.take_whole(),
             None => log_folder.leave_to_parts(),
         });
         done.map_err(|error| match error {
@@ -97,7 +97,7 @@ impl LogFolder<'_> {
         Ok(())
     }
 
-    /// At the home, where the plan splits the log.
+    /// At the root process, where the plan splits the log.
     fn leave_to_parts(&self) -> Result<(), Failure> {
         let whole = self.folder.join(self.names.of(Layout::Whole, 0));
         let help = "this plan partitions it: start a helper that recovers it with this --data";
@@ -107,7 +107,7 @@ impl LogFolder<'_> {
         Ok(disk::sync_ancestors(&self.work.join(SPLIT))?)
     }
 
-    /// At the home, where the plan has the log.
+    /// At the root process, where the plan has the log.
     fn take_whole(&self) -> Result<(), Failure> {
         let (files, split) = (self.files()?, self.work.join(SPLIT));
         if !disk::exists(&self.work) && files.iter().all(|file| file.layout == Layout::Whole) {

@@ -4,7 +4,7 @@ use super::*;
 use crate::{Log, Process, Role};
 
 const fn role(name: &'static str) -> Role {
-    Role { name, process: Some(0), members: 1, parts: 1, family: 0, restartable: true }
+    Role { name, process: Some(0), members: 1, parts: 1, domain: 0, restartable: true }
 }
 
 static PLAN: Plan = Plan {

@@ -46,8 +46,8 @@ impl Layout {
 
     /// Returns the `#[rejoin]` cluster that a process runs or helps. Colocated clusters have equal attributes; this is the first.
     pub fn cluster_at(&self, plan: &Plan, place: Place) -> Option<Cluster> {
-        let home = plan.home(place);
-        self.clusters.iter().copied().find(|cluster| plan.roles_at(home).any(|(role, _)| role == cluster.role))
+        let root = plan.root_of(place);
+        self.clusters.iter().copied().find(|cluster| plan.roles_at(root).any(|(role, _)| role == cluster.role))
     }
 
     /// Returns whether a process observes the cluster with this role.

@@ -20,7 +20,8 @@ pub struct Role {
     /// The name of the location in the plan.
     pub name: String,
     /// The location that it helps; itself if it is no helper.
-    pub home: String,
+    #[serde(rename = "home")]
+    pub root: String,
     /// The number of its members.
     pub members: u32,
     /// The kind of process that it is in.
@@ -41,10 +42,10 @@ pub struct EarlierPlace {
 impl Names {
     /// Collects the names in `plan`.
     pub fn of(plan: &Plan) -> Names {
-        let home = |index: u16| plan.roles.get(index as usize).map_or("?", |role| role.name).to_string();
+        let root = |index: u16| plan.roles.get(index as usize).map_or("?", |role| role.name).to_string();
         let roles = plan.roles.iter().filter_map(|role| {
             let process = plan.processes.get(role.process? as usize)?.name.to_string();
-            Some(Role { name: role.name.into(), home: home(role.family), members: role.members, process })
+            Some(Role { name: role.name.into(), root: root(role.domain), members: role.members, process })
         });
         Names {
             places: plan.places().map(|place| plan.name(place)).collect(),
@@ -53,30 +54,30 @@ impl Names {
         }
     }
 
-    /// The name of the home of a process.
-    pub fn home(&self, place: &str) -> String {
+    /// The name of the root process of a process.
+    pub fn root_of(&self, place: &str) -> String {
         let (kind, member, _) = split(place);
         let role = self.roles.iter().find(|role| role.process == kind);
-        let home = role.and_then(|role| self.roles.iter().find(|home| home.name == role.home));
-        home.map_or_else(|| place.into(), |home| format!("{}/{member}/0", home.process))
+        let root = role.and_then(|role| self.roles.iter().find(|root| root.name == role.root));
+        root.map_or_else(|| place.into(), |root| format!("{}/{member}/0", root.process))
     }
 
-    /// All processes that have the same home as this one.
-    pub fn family(&self, place: &str) -> Vec<EarlierPlace> {
+    /// All processes that have the same root process as this one.
+    pub fn domain_of(&self, place: &str) -> Vec<EarlierPlace> {
         let mut kinds: Vec<&str> = self.places.iter().map(|name| split(name).0).collect();
         kinds.dedup();
-        let home = self.home(place);
-        let family = self.places.iter().filter(|name| self.home(name) == home).filter_map(|name| {
+        let root = self.root_of(place);
+        let domain = self.places.iter().filter(|name| self.root_of(name) == root).filter_map(|name| {
             let (kind, _, part) = split(name);
             let process = kinds.iter().position(|known| *known == kind)? as u16;
             Some(EarlierPlace { name: name.clone(), process, part: part.parse().ok()? })
         });
-        family.collect()
+        domain.collect()
     }
 
     /// The number of members of a location of the source program.
-    pub fn members(&self, home: &str) -> Option<u32> {
-        self.roles.iter().find(|role| role.name == home).map(|role| role.members)
+    pub fn members(&self, root: &str) -> Option<u32> {
+        self.roles.iter().find(|role| role.name == root).map(|role| role.members)
     }
 }
 

@@ -64,7 +64,7 @@ pub fn close_log(dir: &Path) -> Result<ClosedLog, ServeError> {
     };
     let last = extent.last + u64::from(has_turns || extent.last == 0);
     if last > extent.last {
-        // The header keeps its bytes, because the writer may belong to an earlier release.
+        // The header keeps its bytes, because it must still describe the executable that wrote the file.
         let mut first = [&[0; BLOCK_HEADER_BYTES], &head[..]].concat();
         BlockFile::begin(&folder.turns(last), MAGIC, &mut first).map_err(|error| failed(error.into()))?;
     }

@@ -14,7 +14,7 @@ pub struct Origin {
     /// Streams that start empty, although there is a saved state for them.
     pub dropped: Vec<String>,
     /// The processes of one fault domain, while the others keep running; empty for all processes.
-    pub family: Vec<String>,
+    pub domain: Vec<String>,
     /// The plan file of the new program, if it is written in Rust.
     pub text: Option<String>,
 }
@@ -28,17 +28,17 @@ const RENAMED: &str = "--renamed";
 /// The flag with the name of a stream that starts empty.
 const DROPPED: &str = "--dropped";
 /// The flag with the name of a process in the selected fault domain.
-const FAMILY: &str = "--family";
+const DOMAIN: &str = "--family";
 
 /// Reads what follows [`INSPECT`] and [`TAKE_OVER`]. `text` is the plan file of a program in Rust.
 pub fn origin(arguments: &mut Peekable<impl Iterator<Item = String>>, text: Option<&str>) -> Origin {
     let folder = arguments.next().unwrap_or_default().into();
     let mut origin = Origin { folder, text: text.map(Into::into), ..Origin::default() };
-    while let Some(flag) = arguments.next_if(|flag| [RENAMED, DROPPED, FAMILY].contains(&flag.as_str())) {
+    while let Some(flag) = arguments.next_if(|flag| [RENAMED, DROPPED, DOMAIN].contains(&flag.as_str())) {
         let value = arguments.next().unwrap_or_default();
         match flag.as_str() {
             DROPPED => origin.dropped.push(value),
-            FAMILY => origin.family.push(value),
+            DOMAIN => origin.domain.push(value),
             _ => origin.renamed.extend(value.split_once('=').map(|(old, new)| (old.into(), new.into()))),
         }
     }
@@ -59,7 +59,7 @@ impl Origin {
 
     fn to_args(&self, mode: &str) -> Vec<String> {
         let mut args = vec![mode.into(), self.folder.display().to_string()];
-        args.extend(self.family.iter().flat_map(|name| [FAMILY.into(), name.clone()]));
+        args.extend(self.domain.iter().flat_map(|name| [DOMAIN.into(), name.clone()]));
         args.extend(self.renamed.iter().flat_map(|(old, new)| [RENAMED.into(), format!("{old}={new}")]));
         args.extend(self.dropped.iter().flat_map(|name| [DROPPED.into(), name.clone()]));
         args

@@ -1,4 +1,4 @@
-//! Messages that pass a home on their way. They name hops by their signatures, which all plans of a program have alike.
+//! Messages that pass a root process on their way. They name hops by their signatures, which all plans of a program have alike.
 //!
 //! An envelope is a byte for its kind, its fields, little-endian, and the encoded element if it has one.
 
@@ -18,11 +18,11 @@ pub const CHANNEL: u16 = CONTROL - 1;
 pub enum Envelope<'a> {
     /// An element from a member of one location for a member of another.
     Element { hop: u64, from: u32, to: u32, payload: &'a [u8] },
-    /// From a home to its helper: an element from a client of an earlier plan.
+    /// From a root process to its helper: an element from a client of an earlier plan.
     Request { hop: u64, client: ClientId, payload: &'a [u8] },
-    /// From a helper to its home: an element for a client that the helper does not know.
+    /// From a helper to its root process: an element for a client that the helper does not know.
     Reply { hop: u64, client: ClientId, payload: &'a [u8] },
-    /// From a home to its helpers: replies to this client go through the home from now on.
+    /// From a root process to its helpers: replies to this client go through the root process from now on.
     Adopted { client: ClientId },
     /// The last message from one process to another on a route. Both have the same plan, and are named by their positions in it.
     Barrier { from: u32, to: u32 },

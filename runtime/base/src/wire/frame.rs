@@ -10,7 +10,7 @@ pub const HEADER_BYTES: usize = 6;
 pub const CONTROL: u16 = 0xfff0;
 /// Acknowledges received bytes; the payload is their number as `u64`.
 pub const ACKNOWLEDGE: u16 = CONTROL;
-/// Shows that the sender is alive; the payload is 1 as `u8` if it misses another process of its family.
+/// Shows that the sender is alive; the payload is 1 as `u8` if it misses another process of its fault domain.
 /// Between the nodes of a service, a time may follow as `u64`.
 pub const PING: u16 = CONTROL + 1;
 /// A piece of the next element; the last piece is a frame of the element's channel.
@@ -24,7 +24,7 @@ pub const TOO_LONG: u16 = CONTROL + 5;
 /// Ends the session of the client that sends it.
 pub const CLOSE: u16 = CONTROL + 6;
 /// Reports to a client that a request has failed without effect; the payload is the request's number, encoded as a `u64` element.
-/// It is part of the stream, like a reply. Clients of earlier releases count it and ignore it.
+/// It is part of the stream, like a reply. A client that does not know it counts it and ignores it.
 pub const FAILED: u16 = CONTROL + 8;
 /// Asks a client for [releases](crate::release) on the input of a request. It is encoded and counted like [`FAILED`].
 pub const RETAINED: u16 = CONTROL + 9;

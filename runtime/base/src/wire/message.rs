@@ -1,7 +1,7 @@
 //! Requests and replies: the messages between a client and a process.
 //!
 //! A message that fits into a frame is one frame of its channel. A longer one is a run of [`PIECE`] frames, followed by an
-//! [`END`] frame that names the channel. Clients of earlier releases skip both kinds, and so never take a piece for a reply.
+//! [`END`] frame that names the channel. A client that does not know these kinds skips them, and so never takes a piece for a reply.
 //! The receiver counts a message only when all of it has arrived, so a session always resumes between two messages.
 
 use super::excerpt::excerpt;

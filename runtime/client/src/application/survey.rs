@@ -41,7 +41,7 @@ pub(super) async fn survey(plan: &'static Plan, access: &Arc<Access>) -> Vec<Mem
                     .await;
             // A process of another release or plan refuses the question, which shows that it runs.
             let answer = greeted.ok().and_then(Result::ok).map(|(.., answer)| answer);
-            (plan.home(place), answer.map(Result::unwrap_or_default))
+            (plan.root_of(place), answer.map(Result::unwrap_or_default))
         });
     }
     let mut members = BTreeMap::<Place, Option<Status>>::new();

@@ -76,7 +76,7 @@ impl Base {
             { "action": "Ignore", "onPodConditions": [{ "type": "DisruptionTarget", "status": "True" }] },
             { "action": "FailJob", "onExitCodes": { "containerName": "main", "operator": "In", "values": [REFUSED] } },
         ]);
-        let domains = BTreeSet::from_iter(manifest.instances().map(|it| manifest.home_of(&it))).len();
+        let domains = BTreeSet::from_iter(manifest.instances().map(|it| manifest.root_of(&it))).len();
         let spec = json!({
             "backoffLimit": RETRIES, "podFailurePolicy": { "rules": rules },
             "activeDeadlineSeconds": DEADLINE_S + DOMAIN_S * domains, "ttlSecondsAfterFinished": TTL_S,

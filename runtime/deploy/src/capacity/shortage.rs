@@ -7,7 +7,7 @@ use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use suki_codegen::Manifest;
-use suki_codegen::deploy::{Apart, Deployment, FaultDomain, HOME_LABEL};
+use suki_codegen::deploy::{Apart, Deployment, FaultDomain, ROOT_LABEL};
 
 /// Absorbs rounding where a node has exactly what is requested.
 const TOLERANCE: f64 = 1e-6;
@@ -79,7 +79,7 @@ pub fn shortages(deployment: &Deployment, manifest: &Manifest, nodes: &Nodes) ->
     for (it, set) in deployment.instances(manifest).zip(deployment.sets(manifest)) {
         let template = &set["spec"]["template"];
         if it.member == 0 && it.part == 0 {
-            let cluster = template["metadata"]["labels"][HOME_LABEL].as_str().unwrap_or_default();
+            let cluster = template["metadata"]["labels"][ROOT_LABEL].as_str().unwrap_or_default();
             clusters.entry(cluster.into()).or_default().push((it.kind, template["spec"].clone()));
         }
     }

@@ -8,7 +8,8 @@ use crate::image::Image;
 use crate::record::{Phase, Record};
 use crate::{Error, Result, name_of};
 use std::path::PathBuf;
-use suki_supervisor::backup::{Backup, Restoration, SERVICE_ID};
+use suki_runtime_base::control::service_id::FILE as SERVICE_ID;
+use suki_supervisor::backup::{Backup, Restoration};
 use suki_supervisor::members::folders;
 use suki_supervisor::{IoContext, Migration, Progress};
 

@@ -8,7 +8,8 @@ use crate::record::{self, Record};
 use crate::wait::POLL_INTERVAL;
 use crate::{Error, Result};
 use suki_codegen::{Manifest, RoleEntry};
-use suki_supervisor::members::{Cluster, Identity, MemberRecord, Phase, Slot};
+use suki_runtime_base::rejoin::Identity;
+use suki_supervisor::members::{Cluster, MemberRecord, Phase, Slot};
 
 /// Returns whether a member takes part in a rollout.
 pub fn takes_part(slot: &Slot) -> bool {
@@ -159,9 +160,9 @@ fn changed_sizes(old: &Manifest, new: &Manifest) -> Vec<String> {
         let kind = manifest.processes.iter().find(|kind| kind.roles.contains(&role.name));
         kind.and_then(|kind| kind.rejoin).map_or(role.members, |rejoin| rejoin.founders)
     };
-    let locations = old.roles.iter().filter(|role| role.name == role.family && !role.is_external());
+    let locations = old.roles.iter().filter(|role| role.name == role.domain && !role.is_external());
     let changes = locations.filter_map(|role| {
-        let (before, helped) = (size(old, role), new.roles.iter().filter(|new| new.family == role.name));
+        let (before, helped) = (size(old, role), new.roles.iter().filter(|new| new.domain == role.name));
         let now = helped.map(|role| size(new, role)).find(|now| *now != before)?;
         Some(format!("`{}` has {before} members and would have {now}", role.name))
     });

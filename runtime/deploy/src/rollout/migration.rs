@@ -107,7 +107,7 @@ impl Rollout<'_> {
             staged.inspect_err(|_| drop(self.check_lease().and_then(|()| self.volumes().revert(&names, &self.id))))?;
         self.enter(Phase::Provisional, &old.with_files_of(&target.record))?;
         self.volumes().commit(&names)?;
-        // A process without a state has no marker, and the runtime of the first releases ignores it.
+        // A process without a state has no marker, and a runtime that reports no version ignores it.
         let is_closed = closed >= self.sets_in(self.new).len() && self.options.runtime.is_some();
         // Reverting the state would not undo files and requests to other programs, which need no client.
         let has_effects = self.deployment.volume.is_some() || !self.deployment.callees.is_empty();

@@ -113,7 +113,7 @@ impl Rollout<'_> {
     ) -> Vec<Batch> {
         let mut domains: Vec<(String, Vec<String>)> = Vec::new();
         for instance in self.deployment.instances(manifest) {
-            let root = manifest.home_of(&instance);
+            let root = manifest.root_of(&instance);
             match domains.iter_mut().find(|(other, _)| *other == root) {
                 Some((_, processes)) => processes.push(instance.name()),
                 None => domains.push((root, vec![instance.name()])),

@@ -79,7 +79,7 @@ fn storage(cluster: &Value, role: &str, pool: &Pool) -> Value {
 
 /// Returns whether an instance type has a Graviton processor: `a1`, or a `g` right after the generation, as in `m7gd.large`.
 fn is_arm(machine: &str) -> bool {
-    let family = machine.split('.').next().unwrap_or_default();
-    let options = family.trim_start_matches(char::is_alphabetic).trim_start_matches(char::is_numeric);
-    family == "a1" || options.starts_with('g')
+    let domain = machine.split('.').next().unwrap_or_default();
+    let options = domain.trim_start_matches(char::is_alphabetic).trim_start_matches(char::is_numeric);
+    domain == "a1" || options.starts_with('g')
 }

@@ -1,4 +1,4 @@
-//! Families change to another plan and back, one at a time, while a client of the first plan asks. Each seed is another order of
+//! Fault domains change to another plan and back, one at a time, while a client of the first plan asks. Each seed is another order of
 //! arrivals, turns, snapshots and stages: all elements arrive once and in their order.
 
 mod program;
@@ -100,7 +100,7 @@ impl World {
     /// Passes on a frame from a process to a peer; whether there was one.
     fn carry(&mut self, from: &str, index: usize) -> bool {
         let net = &self.processes[from].net;
-        let (peer, is_link) = (&net.peers[index], net.detour.homes().links().contains(&index));
+        let (peer, is_link) = (&net.peers[index], net.detour.roots().links().contains(&index));
         let to = net.cx.plan.name(peer.place);
         let Some(other) = self.processes.get(&to).map(|other| &other.net).filter(|_| peer.wanted()) else {
             return false;
@@ -118,8 +118,8 @@ impl World {
     /// Passes on a request and a reply in a session of the client; whether there was one.
     fn carry_for_client(&mut self, place: Place) -> bool {
         let plan = &self.first.plan;
-        let is_direct = self.processes[&plan.name(plan.home(place))].version.plan.hash == plan.hash;
-        let name = plan.name(if is_direct { place } else { plan.home(place) });
+        let is_direct = self.processes[&plan.name(plan.root_of(place))].version.plan.hash == plan.hash;
+        let name = plan.name(if is_direct { place } else { plan.root_of(place) });
         let Process { node, net, .. } = self.processes.get_mut(&name).expect("it runs");
         let role = if is_direct { plan.clients() } else { net.detour.earlier_role(&net.cx, plan.hash, place) };
         let at = role.and_then(|role| net.clients.find(role, CLIENT)).expect("its session goes on");
@@ -177,7 +177,7 @@ impl World {
             for name in names {
                 let net = &self.processes[name].net;
                 let peers: Vec<usize> =
-                    (0..net.peers.len()).filter(|at| are_all || net.detour.homes().is_inner(*at)).collect();
+                    (0..net.peers.len()).filter(|at| are_all || net.detour.roots().is_inner(*at)).collect();
                 has_moved |= peers.into_iter().fold(false, |has_moved, index| self.carry(name, index) | has_moved);
             }
             for place in self.sessions.keys().copied().filter(|_| are_all).collect::<Vec<_>>() {
@@ -203,15 +203,15 @@ impl World {
         }
     }
 
-    fn change(&mut self, home: &str, new: &'static Version) {
-        let is_of = |plan: &Plan, place| plan.name(plan.home(place)) == home;
-        let family = self.processes.iter().filter(|(_, process)| is_of(process.net.cx.plan, process.net.cx.me));
-        let family: Vec<String> = family.map(|(name, _)| name.clone()).collect();
-        self.drain(&family, false);
+    fn change(&mut self, root: &str, new: &'static Version) {
+        let is_of = |plan: &Plan, place| plan.name(plan.root_of(place)) == root;
+        let domain = self.processes.iter().filter(|(_, process)| is_of(process.net.cx.plan, process.net.cx.me));
+        let domain: Vec<String> = domain.map(|(name, _)| name.clone()).collect();
+        self.drain(&domain, false);
         let folder = tempfile::tempdir().expect("a temporary directory");
         let (from, to) = (folder.path().join("from"), folder.path().join("to"));
-        family.iter().for_each(|name| self.processes.remove(name).expect("it runs").save(&from));
-        let origin = Origin { text: None, folder: from, renamed: Vec::new(), dropped: Vec::new(), family };
+        domain.iter().for_each(|name| self.processes.remove(name).expect("it runs").save(&from));
+        let origin = Origin { text: None, folder: from, renamed: Vec::new(), dropped: Vec::new(), domain };
         assert_eq!(inspect(&new.plan, &Layout::NONE, false, &origin).expect("it can be read").restless, [""; 0]);
         for place in new.plan.places().filter(|place| is_of(&new.plan, *place)) {
             let membership = Membership::read(folder.path()).expect("it is a folder");
@@ -237,10 +237,10 @@ fn nothing_is_lost_doubled_or_overtaken() {
         for new in [second, first] {
             world.pass(500);
             [Stage::Linked, Stage::Diverted, Stage::Apart].into_iter().for_each(|stage| world.go_to(stage));
-            let mut homes = vec!["front/0/0", "stores/0/0", "stores/1/0"];
-            while !homes.is_empty() {
-                let next = world.rng.below(homes.len() as u64) as usize;
-                world.change(homes.remove(next), new);
+            let mut roots = vec!["front/0/0", "stores/0/0", "stores/1/0"];
+            while !roots.is_empty() {
+                let next = world.rng.below(roots.len() as u64) as usize;
+                world.change(roots.remove(next), new);
                 world.pass(1_000);
             }
             [Stage::Reconnected, Stage::Returned, Stage::Direct].into_iter().for_each(|stage| world.go_to(stage));

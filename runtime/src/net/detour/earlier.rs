@@ -1,5 +1,5 @@
-//! Clients of earlier plans. Their routes are compiled in, so the home of a family goes on with the sessions that they had with all
-//! of its processes, and translates: requests go on to the part of the present plan, and replies come back through the home.
+//! Clients of earlier plans. Their routes are compiled in, so the root process of a fault domain goes on with the sessions that they had with all
+//! of its processes, and translates: requests go on to the part of the present plan, and replies come back through the root process.
 //!
 //! In the table of clients such a session has a role from [`FIRST_ROLE`] on, which stands for a plan and a process of it.
 
@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 /// No plan has so many locations.
 pub(crate) const FIRST_ROLE: u16 = 0x8000;
 
-/// The earlier plans whose clients a family serves, the oldest first. They change only when another plan takes over.
+/// The earlier plans whose clients a fault domain serves, the oldest first. They change only when another plan takes over.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Earlier(pub Vec<EarlierPlan>);
 
@@ -27,7 +27,7 @@ pub(crate) struct EarlierPlan {
     pub form: u64,
     /// None if its clients depend on more than these.
     pub ports: Option<Vec<Port>>,
-    /// The processes that the family had.
+    /// The processes that the fault domain had.
     pub places: Vec<EarlierPlace>,
 }
 
@@ -77,27 +77,27 @@ impl EarlierPlan {
 impl Detour {
     /// Whether this plan has all ports of another one.
     pub fn has_ports_of(&self, plan: &EarlierPlan) -> bool {
-        let is_there = |port: &Port| self.homes.channel(port.signature).is_some();
+        let is_there = |port: &Port| self.roots.channel(port.signature).is_some();
         plan.ports.as_ref().is_some_and(|ports| ports.iter().all(is_there))
     }
 
     /// The role of the session that a client of the plan `hash` has with the process `to`, if this process goes on with it.
     pub fn earlier_role(&self, cx: &Context, hash: u64, to: Place) -> Option<u16> {
-        let mut places = self.earlier.places().filter(|_| self.homes.is_home() && to.member == cx.me.member);
+        let mut places = self.earlier.places().filter(|_| self.roots.is_root() && to.member == cx.me.member);
         let (role, plan, _) = places.find(|(_, plan, place)| {
             plan.hashes.contains(&hash) && (place.process, place.part) == (to.process, to.part)
         })?;
         self.has_ports_of(plan).then_some(role)
     }
 
-    /// A client has begun a session. If it is one of an earlier plan, the family forgets others that have its number.
+    /// A client has begun a session. If it is one of an earlier plan, the fault domain forgets others that have its number.
     pub fn adopt(&mut self, peers: &Peers, clients: &mut Clients, role: u16, client: ClientId) {
         let Some(own) = self.earlier.plan(role) else { return };
         let others = self.earlier.places().filter(|(_, plan, _)| !std::ptr::eq(*plan, own));
         let others: Vec<usize> = others.filter_map(|(role, ..)| clients.find(role, client)).collect();
         others.into_iter().for_each(|at| clients.remove(at));
-        let family: Vec<usize> = self.homes.inner().chain([peers.own()]).collect();
-        family.into_iter().for_each(|index| self.pass(index, Envelope::Adopted { client }));
+        let domain: Vec<usize> = self.roots.inner().chain([peers.own()]).collect();
+        domain.into_iter().for_each(|index| self.pass(index, Envelope::Adopted { client }));
     }
 
     /// Ends the session that a client of this plan has.
@@ -133,7 +133,7 @@ impl Detour {
         bytes: &mut Vec<u8>,
         write: &dyn Fn(&mut Vec<u8>) -> Result<(), WireError>,
     ) -> bool {
-        let Some(hop) = self.homes.signature(channel).filter(|_| !self.earlier.0.is_empty()) else {
+        let Some(hop) = self.roots.signature(channel).filter(|_| !self.earlier.0.is_empty()) else {
             return false;
         };
 
@@ -143,7 +143,7 @@ impl Detour {
                 cx.log_too_long(channel, bytes.len());
                 false
             }
-            Ok(()) => self.reply_through_home(cx, peers, clients, hop, client, bytes),
+            Ok(()) => self.reply_through_root(cx, peers, clients, hop, client, bytes),
             Err(error) => {
                 cx.unsendable(channel, &error);
                 false
@@ -156,8 +156,8 @@ impl Detour {
         is_sent
     }
 
-    /// Sends a reply to the home, or from there to the client. False: no such client has a session there.
-    pub(super) fn reply_through_home(
+    /// Sends a reply to the root process, or from there to the client. False: no such client has a session there.
+    pub(super) fn reply_through_root(
         &mut self,
         cx: &mut Context,
         peers: &mut Peers,
@@ -166,8 +166,8 @@ impl Detour {
         client: ClientId,
         payload: &[u8],
     ) -> bool {
-        if !self.homes.is_home() {
-            peers.send_envelope(cx, self.homes.home(), Envelope::Reply { hop, client, payload });
+        if !self.roots.is_root() {
+            peers.send_envelope(cx, self.roots.root_of(), Envelope::Reply { hop, client, payload });
             return true;
         }
         // The client takes it from any process that has sent this output.

@@ -24,7 +24,7 @@ impl Detour {
                 Ok(Envelope::Passed { by }) => self.release(cx, peers, by as usize),
                 Ok(Envelope::Reply { hop, client, payload }) => {
                     cx.counters.dropped +=
-                        u64::from(!self.reply_through_home(cx, peers, clients, hop, client, payload));
+                        u64::from(!self.reply_through_root(cx, peers, clients, hop, client, payload));
                 }
                 Ok(Envelope::Adopted { client }) => self.forget_direct_client(cx, clients, client),
                 // They were delivered when they came.

@@ -15,7 +15,7 @@ static PLAN: Plan = Plan {
         role("root", Some(0), 0),
         role("worker", Some(1), 0),
         role("outlet", Some(2), 0),
-        Role { name: "clients", process: None, members: 0, parts: 1, family: 3, restartable: false },
+        Role { name: "clients", process: None, members: 0, parts: 1, domain: 3, restartable: false },
     ],
     channels: &[channel("gathered", 1, 0), channel("decoupled", 0, 2), channel("replies", 2, 3)],
     ..EMPTY

@@ -1,6 +1,6 @@
 //! The exchange of clocks in pings, from which the [agreed time](crate::clock) follows.
 //!
-//! Only the nodes of a service take part. They all have the same executable, so no earlier release receives such a ping.
+//! Only the nodes of a service take part. They all have the same executable, so each receiver of such a ping knows it.
 
 use super::{Bond, Peer, State};
 use crate::clock::{self, AGREEMENT, Agreement, TOLERANCE_MS};
@@ -18,7 +18,7 @@ impl Peers {
     pub(super) fn ping(&mut self, cx: &Context, index: usize, flags: &[u8]) {
         let shares_time = AGREEMENT.get() != Agreement::Unneeded && cx.is_root();
         let peer = &mut self.all[index];
-        let time = shares_time.then(|| if peer.family { clock::now_ms() } else { Some(wall_clock_ms()) }).flatten();
+        let time = shares_time.then(|| if peer.domain { clock::now_ms() } else { Some(wall_clock_ms()) }).flatten();
         let timed = time.map(|time| [flags, &time.to_le_bytes()].concat());
         peer.queue.outbox.append_control(frame::PING, timed.as_deref().unwrap_or(flags));
     }
@@ -40,7 +40,7 @@ impl Peers {
             return;
         }
         let (is_root, own) = (cx.is_root(), clock::offset(wall_clock_ms()));
-        let counts = |peer: &Peer| if is_root { peer.bond == Bond::Open && !peer.open.is_vacant } else { peer.family };
+        let counts = |peer: &Peer| if is_root { peer.bond == Bond::Open && !peer.open.is_vacant } else { peer.domain };
         let heard = self.clocks.iter().filter(|(index, _)| counts(&self.all[**index]));
         let mut offsets: Vec<i64> = heard.filter_map(|(_, clock)| clock.offset()).collect();
         // A node that leads without having heard a peer is the only voter.
@@ -53,16 +53,16 @@ impl Peers {
             return cx.log.once("clocks_disagree", &[("why", &NO_MAJORITY)]);
         };
         if AGREEMENT.replace(Agreement::Offset(agreed)) == Agreement::Pending {
-            self.ping_family(cx);
+            self.ping_domain(cx);
         } else if own.abs_diff(agreed) > TOLERANCE_MS {
             cx.log.once("clock_ignored", &[("why", &IGNORED)]);
         }
     }
 
     /// Passes the time on without waiting for the next maintenance round.
-    fn ping_family(&mut self, cx: &mut Context) {
+    fn ping_domain(&mut self, cx: &mut Context) {
         for index in 0..self.all.len() {
-            if self.all[index].family && self.all[index].state == State::Connected {
+            if self.all[index].domain && self.all[index].state == State::Connected {
                 self.ping(cx, index, &[]);
                 self.write(cx, index);
             }

@@ -5,12 +5,12 @@
 //! verdict. They exit only on evidence that one of them has ended: its last ping, a successor, or a closed socket on this host.
 
 use super::{Peer, Peers, State};
-use crate::limits::{FAMILY_AWAY_ROUNDS_MAX, SILENT_ROUNDS_MAX};
+use crate::limits::{DOMAIN_AWAY_ROUNDS_MAX, SILENT_ROUNDS_MAX};
 use crate::log::Level;
 use crate::net::Context;
 use crate::wire::hello::Refusal;
 
-/// The flag in the last ping of a process. Releases up to 0.1.5 take it as a request to pause.
+/// The flag in the last ping of a process. A peer that does not know it takes it as a request to pause.
 pub(super) const ENDING: u8 = 4;
 
 impl Peer {
@@ -22,14 +22,14 @@ impl Peer {
     /// Returns whether it fails together with this process, and has been disconnected for longer than a reconnection takes.
     pub(super) fn is_unreachable(&self, cx: &Context) -> bool {
         let is_away = self.wanted && self.state == State::Disconnected && self.met.is_some();
-        self.fails_together(cx) && is_away && self.away_rounds > FAMILY_AWAY_ROUNDS_MAX
+        self.fails_together(cx) && is_away && self.away_rounds > DOMAIN_AWAY_ROUNDS_MAX
     }
 
     /// Returns whether it has sent nothing for too long. That lasts until it reconnects, even if the silent connection is closed.
     fn is_silent(&self) -> bool {
         let has_session =
             self.state == State::Connected || (self.wanted && self.state == State::Disconnected && self.met.is_some());
-        self.family && has_session && self.silent_rounds > SILENT_ROUNDS_MAX
+        self.domain && has_session && self.silent_rounds > SILENT_ROUNDS_MAX
     }
 
     /// Records evidence that it has ended. A new connection refutes that.
@@ -40,16 +40,16 @@ impl Peer {
 
 impl Peers {
     /// Pauses while a process of the fault domain is silent or unreachable, and resumes when it is back.
-    pub(super) fn check_family(&mut self, cx: &Context) {
-        let connected = || self.all.iter().filter(|peer| peer.family && peer.state == State::Connected);
+    pub(super) fn check_domain(&mut self, cx: &Context) {
+        let connected = || self.all.iter().filter(|peer| peer.domain && peer.state == State::Connected);
         let silent = self.all.iter().find(|peer| peer.is_silent());
         let absent = silent.or_else(|| self.all.iter().find(|peer| peer.is_unreachable(cx)));
         let awaited = absent.or_else(|| connected().find(|peer| peer.misses_others));
-        if let Some(peer) = awaited.filter(|_| !self.family_waits) {
+        if let Some(peer) = awaited.filter(|_| !self.domain_waits) {
             cx.log.line(Level::Info, "waiting", &[("peer", &peer.name)]);
         }
-        let resumes = self.family_waits && awaited.is_none();
-        (self.family_silent, self.family_waits) = (absent.is_some(), awaited.is_some());
+        let resumes = self.domain_waits && awaited.is_none();
+        (self.domain_silent, self.domain_waits) = (absent.is_some(), awaited.is_some());
         if resumes {
             cx.log.line(Level::Info, "going_on", &[]);
             cx.capacity_available.notify_waiters();
@@ -74,7 +74,7 @@ impl Peers {
     pub fn announce_end(&mut self, cx: &mut Context) {
         for index in 0..self.all.len() {
             let peer = &self.all[index];
-            if peer.family && peer.state == State::Connected && peer.fails_together(cx) {
+            if peer.domain && peer.state == State::Connected && peer.fails_together(cx) {
                 self.ping(cx, index, &[ENDING]);
                 self.write(cx, index);
             }

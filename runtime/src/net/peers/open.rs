@@ -174,7 +174,7 @@ impl Peers {
             return self.end_open(cx, index, "it is silent");
         }
         // A member that lacks one of its processes must be noticed as lost.
-        if self.family_stands() {
+        if self.domain_stands() {
             self.ping(cx, index, &[]);
         }
         self.write(cx, index);

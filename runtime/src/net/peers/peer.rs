@@ -1,6 +1,6 @@
 //! The session with one other process.
 
-use super::{OpenSession, Pace, is_family, leads};
+use super::{OpenSession, Pace, is_one_domain, leads};
 use crate::limits::DIAL_ROUNDS_MAX;
 use crate::net::{Bond, SendQueue};
 use crate::session::Inbox;
@@ -38,7 +38,7 @@ pub(crate) struct Peer {
     /// Whether elements for it are held, or take a detour.
     pub(super) is_diverted: bool,
     /// Whether it is the root process of this one, or one of its helpers.
-    pub family: bool,
+    pub domain: bool,
     /// Whether it is in the same fault domain, which also holds between two helpers.
     pub(super) shares_domain: bool,
     /// Whether there is evidence that it has ended, and is not merely unreachable.
@@ -76,7 +76,7 @@ pub(crate) enum State {
 
 impl Peer {
     pub(super) fn new(plan: &Plan, me: Place, place: Place) -> Peer {
-        let family = place != me && is_family(plan, me, place);
+        let domain = place != me && is_one_domain(plan, me, place);
         let sends = |from, to| place != me && plan.channels.iter().any(|channel| leads(plan, channel, from, to));
         Peer {
             place,
@@ -89,14 +89,14 @@ impl Peer {
             bond: Bond::Fixed,
             open: OpenSession::default(),
             agreement: plan.hash,
-            wanted: family || sends(me, place) || sends(place, me),
+            wanted: domain || sends(me, place) || sends(place, me),
             is_dialled: me < place,
             awaits_answer: false,
             feeds: sends(place, me),
             is_fed: sends(me, place),
             is_diverted: false,
-            family,
-            shares_domain: family || (place != me && plan.home(place) == plan.home(me)),
+            domain,
+            shares_domain: domain || (place != me && plan.root_of(place) == plan.root_of(me)),
             has_ended: false,
             misses_others: false,
             is_inner: false,
@@ -110,7 +110,7 @@ impl Peer {
         }
     }
 
-    /// The session of a home with another one, in a detour.
+    /// The session of a root process with another one, in a detour.
     pub(super) fn link(plan: &Plan, me: Place, place: Place, agreement: u64) -> Peer {
         // Plans may have their processes in another order.
         let is_dialled = plan.name(me) < plan.name(place);
@@ -120,7 +120,7 @@ impl Peer {
 
     /// Whether this process has a session with it at some stage.
     pub fn is_known(&self) -> bool {
-        self.family || self.feeds || self.is_fed || self.bond == Bond::Open
+        self.domain || self.feeds || self.is_fed || self.bond == Bond::Open
     }
 
     /// Returns whether messages to it are dropped: it has failed, or the channel is lossy and the peer is away or left behind.
@@ -167,7 +167,7 @@ impl Peer {
     /// Two processes may have declared each other failed. One of them still connects, so that it is refused and exits.
     pub fn may_come(&self) -> bool {
         let connects = if self.restartable { self.met.is_some() } else { self.is_dialled };
-        self.state != State::Failed || (connects && !self.family) || self.bond == Bond::Open
+        self.state != State::Failed || (connects && !self.domain) || self.bond == Bond::Open
     }
 
     /// Continues the session with `incarnation`, which has received everything before `position`, or begins it.
@@ -190,7 +190,7 @@ impl Peer {
         match (self.state, self.met) {
             _ if !self.is_known() => Err(Refusal::Stranger),
             _ if !self.wanted => Err(Refusal::Stage),
-            (_, Some(met)) if met != incarnation && (self.family || !self.restartable) => Err(Refusal::Incarnation),
+            (_, Some(met)) if met != incarnation && (self.domain || !self.restartable) => Err(Refusal::Incarnation),
             (_, Some(met)) if met != incarnation && self.is_indispensable => Err(Refusal::Incarnation),
             (State::Failed, Some(met)) if met == incarnation || !self.restartable => Err(Refusal::Fenced),
             (State::Failed, None) => Err(Refusal::Fenced),
@@ -267,7 +267,7 @@ impl Peer {
 
     /// Prepares it for rerouting. Whatever passes a root process makes its helpers wait for one another.
     pub fn allow_detours(&mut self, is_inner: bool) {
-        self.feeds |= self.family;
+        self.feeds |= self.domain;
         self.is_inner = is_inner;
     }
 }

@@ -221,7 +221,7 @@ impl Peers {
             peer.is_indispensable && (peer.state == State::Failed || peer.queue.outbox.kept_bytes() > QUEUE_BYTES_HIGH)
         };
         // A handshake takes several turns, and times out if these are long.
-        let is_connecting = self.missing().any(|peer| peer.is_indispensable || peer.family);
+        let is_connecting = self.missing().any(|peer| peer.is_indispensable || peer.domain);
         self.are_slow() || cx.stopping || cx.is_isolated || is_connecting || self.all.iter().any(is_long)
     }
 }
@@ -235,8 +235,8 @@ impl Peer {
             _ if self.is_indispensable => self.state != State::Failed,
             // Not all processes of a program start at the same time.
             State::Disconnected if self.met.is_none() => self.away_rounds < START_ROUNDS_MAX,
-            // Where processes are durable, one of the family comes back.
-            State::Disconnected => self.family && self.drops_lossy.is_some(),
+            // Where processes are durable, one of the fault domain comes back.
+            State::Disconnected => self.domain && self.drops_lossy.is_some(),
             State::Connected => {
                 let patience_rounds = if answers::are_expected() {
                     // It may wait for another program, which may take long to start.
@@ -265,7 +265,7 @@ impl Peer {
         let bytes = self.queue.outbox.kept_bytes();
         if self.drops_lossy.is_some() {
             // This process is durable.
-            return !self.family && self.queue.outbox.stream_bytes() > QUEUE_BYTES_DURABLE_MAX;
+            return !self.domain && self.queue.outbox.stream_bytes() > QUEUE_BYTES_DURABLE_MAX;
         }
         // This queue stops growing when the fault domain pauses.
         let will_pause = self.shares_domain && self.state == State::Disconnected && self.met.is_some();

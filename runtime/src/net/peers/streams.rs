@@ -57,10 +57,10 @@ impl Peers {
         match target {
             _ if self.is_shut_out(cx, target) => Admission::Never,
             // Messages from this fault domain must still be read.
-            Target::Peer(index) if self.family_waits() && !self.all[index].family => Admission::Peers,
+            Target::Peer(index) if self.domain_waits() && !self.all[index].domain => Admission::Peers,
             _ if cx.storage.is_behind() => Admission::Peers,
             Target::Client(_) if cx.stopping => Admission::Never,
-            Target::Client(_) if self.are_slow() || self.family_waits() => Admission::Peers,
+            Target::Client(_) if self.are_slow() || self.domain_waits() => Admission::Peers,
             Target::Peer(_) | Target::Client(_) => Admission::Open,
         }
     }

@@ -5,8 +5,8 @@ use crate::Role;
 use crate::net::tests::EMPTY;
 use crate::tests::{channel, process};
 
-const fn role(name: &'static str, process: u16, family: u16) -> Role {
-    Role { name, process: Some(process), members: 1, parts: 1, family, restartable: true }
+const fn role(name: &'static str, process: u16, domain: u16) -> Role {
+    Role { name, process: Some(process), members: 1, parts: 1, domain, restartable: true }
 }
 
 /// A location with a helper, and another process; all of them recover.

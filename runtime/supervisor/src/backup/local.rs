@@ -7,7 +7,6 @@
 
 use super::{Failure, Source, check_startable};
 use crate::directory::{MANIFEST, PLAN, entries};
-use crate::members::folders::MEMBERS;
 use crate::migration::commit::UPGRADING;
 use crate::{Error, IoContext, Result, StopSignal};
 use std::fs::File;
@@ -16,6 +15,7 @@ use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 use suki_runtime_base::control::{STAGE_FILE, offline};
+use suki_runtime_base::data_directory::MEMBERS;
 use suki_runtime_base::data_directory::{SERVICE, is_state};
 use suki_runtime_base::limits::MAINTENANCE_MS;
 use suki_runtime_base::rejoin::Identity;

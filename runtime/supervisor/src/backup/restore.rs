@@ -48,7 +48,7 @@ impl Restoration {
         &self.work
     }
 
-    /// Checks that the executables in the backup can load their state, which earlier releases have not verified.
+    /// Checks that the executables in the backup can load their state, which may not have been verified when it was taken.
     pub fn check_loads(&self, backup: &Backup, stop: &StopSignal) -> Result<()> {
         backup.manifest.processes.iter().try_for_each(|process| {
             let log = offline::close_log(&entry(&self.work, process))?;

@@ -53,7 +53,7 @@ const RESTORE: Scenario = Scenario {
         let [snapshot, log] = &files[..] else { return ensure(false, files) };
         Snapshot::open(snapshot)?;
         let header = disk::read(&entry(&backup().join(FILES), PROCESS).join(LOG_HEADER))?;
-        let id = disk::read_to_string(&data().join(SERVICE_ID))?;
+        let id = disk::read_to_string(&data().join(suki_runtime_base::control::service_id::FILE))?;
         ensure(disk::read(log)? == header && id.ends_with('\n'), "a torn file")
     },
 };

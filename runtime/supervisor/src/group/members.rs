@@ -166,7 +166,7 @@ impl ProcessGroup<'_> {
             self.processes.iter().filter(is_failing).map(|process| &process.root).collect();
         let running: BTreeSet<&String> = self.roots().map(|process| &process.root).collect();
         let is_absent = |root: String| failing.contains(&root) || !running.contains(&root);
-        self.manifest.instances().filter(|it| is_absent(self.manifest.home_of(it))).map(|it| it.name()).collect()
+        self.manifest.instances().filter(|it| is_absent(self.manifest.root_of(it))).map(|it| it.name()).collect()
     }
 
     /// Fails if all members of a cluster are failing, unless a quarantined message is the cause.

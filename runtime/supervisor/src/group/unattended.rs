@@ -139,7 +139,7 @@ impl<'a> ProcessGroup<'a> {
     ///
     /// A process that fails by itself would fail again on the same input, and an unattended run has no operator to fix it.
     fn restart_killed(&mut self, kills: &mut u32) -> Result<()> {
-        let followed = Some(ExitReason::FamilyLost(String::new()).code().into());
+        let followed = Some(ExitReason::DomainLost(String::new()).code().into());
         let exited = self.processes.iter_mut().enumerate().filter_map(|(at, it)| Some((at, it.child.exit_status()?)));
         let mut exited: Vec<_> = exited.collect();
         // The others exit because they have lost the first.

@@ -27,11 +27,11 @@ impl Cluster {
         let cluster = |root| {
             let name = first(root).name();
             let helpers =
-                manifest.processes.iter().filter(|kind| *kind != root && manifest.home_of(&first(kind)) == name);
+                manifest.processes.iter().filter(|kind| *kind != root && manifest.root_of(&first(kind)) == name);
             let mut roles: Vec<_> = manifest
                 .roles
                 .iter()
-                .filter(|role| role.name == role.family && root.roles.contains(&role.name))
+                .filter(|role| role.name == role.domain && root.roles.contains(&role.name))
                 .collect();
             roles.sort_by_key(|role| std::cmp::Reverse(role.members));
             let names: Vec<String> = roles.iter().map(|role| role.name.clone()).collect();
@@ -47,7 +47,7 @@ impl Cluster {
         manifest
             .processes
             .iter()
-            .filter(|kind| manifest.home_of(&first(kind)) == first(kind).name())
+            .filter(|kind| manifest.root_of(&first(kind)) == first(kind).name())
             .map(cluster)
             .collect()
     }

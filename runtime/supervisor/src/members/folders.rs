@@ -8,7 +8,7 @@ use std::io::{self, ErrorKind};
 use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
 use suki_runtime_base::data_directory;
-pub use suki_runtime_base::data_directory::{MEMBERS, RETIRED};
+use suki_runtime_base::data_directory::{MEMBERS, RETIRED};
 use suki_runtime_base::disk;
 use suki_runtime_base::folder::Folder;
 use suki_runtime_base::rejoin::Identity;

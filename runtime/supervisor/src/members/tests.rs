@@ -13,8 +13,8 @@ use tempfile::TempDir;
 fn manifest(founders: Option<u32>, slots: u32) -> Manifest {
     let rejoin = founders.map(|founders| json!({ "founders": founders, "lazy": true, "reports_ready": true }));
     let process = |name: &str, members: u32, parts: u32, rejoin: &Option<_>| json!({ "name": name, "members": members, "parts": parts, "roles": [name], "rejoin": rejoin });
-    let role = |name: &str, family: &str, members: u32| {
-        json!({ "name": name, "crate_name": name, "family": family, "is_cluster": true, "members": members, "parts": 1,
+    let role = |name: &str, domain: &str, members: u32| {
+        json!({ "name": name, "crate_name": name, "family": domain, "is_cluster": true, "members": members, "parts": 1,
             "restartable": false, "inspects": false })
     };
     let plan = json!({ "format": 1, "program": "p", "hash": "0", "channels": [], "timers": [], "logs": [], "ports": [],
@@ -340,7 +340,7 @@ fn founders_are_created_only_once() {
     assert_eq!(data.open(), [0; 0]);
     data.remove("help-1-1");
     assert_eq!(data.open(), [1]);
-    data.remove(folders::MEMBERS);
+    data.remove(suki_runtime_base::data_directory::MEMBERS);
     assert_eq!(data.open(), [1], "a directory without a record may be that of a release");
     for slot in 0..3 {
         Cluster::all(&manifest(Some(3), 7), true)[0].processes(slot).iter().for_each(|name| {
@@ -357,7 +357,7 @@ fn an_interrupted_creation_keeps_the_folder_that_it_has_set_aside() {
     (0..2).for_each(|_| folders::create(&data.path, cluster, 1, identity).expect("it can be written"));
     let read = |dir: PathBuf| Identity::read(&dir, "help/1/1").expect("it can be read");
     assert_eq!(
-        [read(data.path.clone()), read(data.path.join(folders::RETIRED))],
+        [read(data.path.clone()), read(data.path.join(suki_runtime_base::data_directory::RETIRED))],
         [Some(identity), Some(Identity::founder())]
     );
     assert_eq!(data.open(), [1], "the record names another member");

@@ -32,7 +32,7 @@ impl HostReport {
         let manifest = stored_manifest(data)?.ok_or_else(not_serving)?;
         let (mut observation, mut has_any) = (Observation::default(), false);
         for instance in manifest.instances() {
-            let (name, root) = (instance.name(), manifest.home_of(&instance));
+            let (name, root) = (instance.name(), manifest.root_of(&instance));
             let Some(address) = admin_address::read(data, &name) else { continue };
             has_any = true;
             if folders::has_diverged(data, &name) {

@@ -2,14 +2,14 @@
 
 use super::commit::{BEFORE, NEXT, PROGRAMS, UPGRADING};
 use crate::directory::{MANIFEST, PLAN};
-use crate::members::folders::RETIRED;
 use crate::members::request;
 use crate::{IoContext, Result};
 use std::fs::{File, Metadata};
 use std::io::{self, Read};
 use std::path::Path;
+use suki_runtime_base::data_directory::RETIRED;
 use suki_runtime_base::data_directory::private::IGNORE_FILE;
-pub use suki_runtime_base::disk::sync_file_system as sync_disk;
+use suki_runtime_base::disk::sync_file_system as sync_disk;
 
 /// How often a directory is scanned while its files keep disappearing.
 const SCANS_MAX: usize = 100;

@@ -14,7 +14,7 @@ pub fn snapshot_foreign_log(data: &Path, process: &str, executable: &Path, stop:
     if offline::state_files(&dir)?.is_empty() {
         return Ok(());
     }
-    let origin = Origin { folder: data.into(), family: vec![process.into()], ..Origin::default() };
+    let origin = Origin { folder: data.into(), domain: vec![process.into()], ..Origin::default() };
     let found: Inspection = query(executable, process.split('/').next().unwrap_or_default(), &origin.inspect_args())?;
     let unsettled = found.processes.iter().find(|it| found.has_other_writer && !it.is_settled && !it.is_running);
     let Some(writer) = unsettled.and_then(|it| it.program.as_ref()) else { return Ok(()) };

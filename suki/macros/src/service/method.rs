@@ -59,7 +59,12 @@ impl Function {
     pub fn classify(function: &ImplItemFn, owner: &Type) -> syn::Result<Self> {
         let Some(receiver) = function.sig.receiver() else { return without_receiver(function) };
         let is_public = matches!(function.vis, Visibility::Public(_));
-        let method = Method::read(function, &receiver.ty, owner, is_public);
+        let receiver = match &receiver.kind {
+            syn::ReceiverKind::Reference(_, _, mutability) => syn::parse_quote!(&#mutability Self),
+            syn::ReceiverKind::Typed(_, ty) => (**ty).clone(),
+            _ => syn::parse_quote!(Self),
+        };
+        let method = Method::read(function, &receiver, owner, is_public);
         if is_public {
             let help = "if this is only a helper, remove `pub`, or move it to another `impl` block";
             return method.map(Function::Method).map_err(|error| Error::new(error.span(), format!("{error}; {help}")));
@@ -94,7 +99,7 @@ impl Method {
         if let Some(word) = signature.asyncness {
             return fail(word, "a method of a service cannot be `async`: use `cx.effect(..)` to call other systems");
         }
-        if let Some(word) = signature.unsafety {
+        if let syn::Safety::Unsafe(word) = signature.safety {
             return fail(word, "a method of a service cannot be `unsafe`");
         }
         if let Some(generic) = signature.generics.params.iter().find(|it| !matches!(it, GenericParam::Lifetime(_))) {
@@ -171,8 +176,8 @@ fn owned(ty: &Type, owner: &Type) -> syn::Result<TokenStream> {
     struct Search(bool);
     impl Visit<'_> for Search {
         fn visit_type(&mut self, ty: &Type) {
-            use Type::{BareFn, ImplTrait, Never, Ptr, Reference, TraitObject};
-            self.0 |= matches!(ty, BareFn(_) | ImplTrait(_) | Never(_) | Ptr(_) | Reference(_) | TraitObject(_));
+            use Type::{FnPtr, ImplTrait, Never, Ptr, Reference, TraitObject};
+            self.0 |= matches!(ty, FnPtr(_) | ImplTrait(_) | Never(_) | Ptr(_) | Reference(_) | TraitObject(_));
             visit::visit_type(self, ty);
         }
 

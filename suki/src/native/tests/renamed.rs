@@ -62,12 +62,11 @@ fn guarded() -> Executable {
         (4, Route { key: Some("|x| x.1.item_id.clone()".into()), tables: Vec::new() }),
     ]);
     let guard = |(id, Route { key, tables })| (id, Guarded { keys: vec![key], tables });
-    let executable = planned("item_id").with_annex(Annex {
+    planned("item_id").with_annex(Annex {
         guards: routes.clone().into_iter().map(guard).collect(),
         routes,
         ..Annex::default()
-    });
-    executable
+    })
 }
 
 fn place(executable: &Executable, part: u32) -> Place {

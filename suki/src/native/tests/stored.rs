@@ -24,11 +24,12 @@ fn stored(executable: &Executable, show: fn(Image) -> String) -> u64 {
     hash_text(HASH_START, &format!("{} {:?} [{images}]", topology(executable.plan()), executable.forms()))
 }
 
-/// Prints a plan without the descriptions of its channels and logs, which the pinned hashes do not cover.
+/// Prints a plan as the pinned hashes cover it: with the stored word for a fault domain, and without the descriptions of channels and logs.
 fn topology(plan: &suki_runtime::Plan) -> String {
     let channels = plan.channels.iter().map(|it| format!(", form: {:?}, hop: {:?}", it.form, it.hop));
     let logs = plan.logs.iter().map(|it| format!(", element_type: {:?}, issuers: {:?}", it.element_type, it.issuers));
-    channels.chain(logs).fold(format!("{plan:?}"), |text, described| text.replace(&described, ""))
+    let printed = format!("{plan:?}").replace(" domain: ", " family: ").replace("reach: Domain", "reach: Family");
+    channels.chain(logs).fold(printed, |text, described| text.replace(&described, ""))
 }
 
 /// Prints an image without its list of states: a title with its length, one block with its length and count, and an end marker.

@@ -239,8 +239,8 @@ fn message(machine: &Machine, sent: &Sent, context: &EvalContext) -> Message {
     let layout = &machine.layout;
     let program = layout.program;
     let who = |instance: usize| (layout.instances[instance].member, layout.instances[instance].part);
-    let family = program.family(layout.instances[sent.from].location);
-    let tells = matches!(program.location(family).kind, LocationKind::Cluster { .. } | LocationKind::External);
+    let domain = program.root_of(layout.instances[sent.from].location);
+    let tells = matches!(program.location(domain).kind, LocationKind::Cluster { .. } | LocationKind::External);
     let element = if layout.op(sent.id).kind() == Kind::Hop && tells {
         context.store.component(sent.element, 1)
     } else {

@@ -16,11 +16,11 @@ fn crashed_by(
     program: &Program,
     bounds: &Bounds,
     fused: &[Vec<LocationId>],
-    family: LocationId,
+    domain: LocationId,
     member: u32,
 ) -> Vec<usize> {
     let shares = |other: LocationId| {
-        other == family || fused.iter().any(|group| group.contains(&other) && group.contains(&family))
+        other == domain || fused.iter().any(|group| group.contains(&other) && group.contains(&domain))
     };
     let is_affected =
         |(name, number): &(String, u32)| *number == member && program.location_named(name).is_some_and(shares);
@@ -30,7 +30,7 @@ fn crashed_by(
 /// Whether all locations that a crash stops recover from disk.
 pub(super) fn recover(program: &Program, instances: &[Instance], who: usize) -> bool {
     let recovers = |at: LocationId| {
-        let here = |op: &Op| op.recovers().is_some_and(|(_, here)| program.family(here) == program.family(at));
+        let here = |op: &Op| op.recovers().is_some_and(|(_, here)| program.root_of(here) == program.root_of(at));
         program.operators.iter().any(|operator| here(&operator.op))
     };
     instances.iter().filter(|instance| instance.crashed_by.contains(&who)).all(|instance| recovers(instance.location))
@@ -45,8 +45,8 @@ pub(super) fn instances(
     let fused = fused(program, bounds);
     let (mut instances, mut at) = (Vec::new(), Vec::new());
     for location in program.location_ids() {
-        let family = program.family(location);
-        let members = match program.location(family).kind {
+        let domain = program.root_of(location);
+        let members = match program.location(domain).kind {
             LocationKind::External => u32::try_from(clients).unwrap_or(u32::MAX),
             _ => program.members(location),
         };
@@ -63,7 +63,7 @@ pub(super) fn instances(
                     location,
                     member,
                     part,
-                    crashed_by: crashed_by(program, bounds, &fused, family, member),
+                    crashed_by: crashed_by(program, bounds, &fused, domain, member),
                 });
             }
         }

@@ -95,7 +95,7 @@ pub(super) fn readers(
 pub(super) fn sends_sequences(program: &Program, streams: &[Stream], id: OperatorId) -> bool {
     matches!(program.operator(id).op, Op::Send { .. }) && {
         let sent = &streams[program.operator(id).inputs[0].index()];
-        sent.order == Order::Total && program.location(program.family(sent.at)).kind == LocationKind::Process
+        sent.order == Order::Total && program.location(program.root_of(sent.at)).kind == LocationKind::Process
     }
 }
 

@@ -78,11 +78,11 @@ impl Machine<'_> {
     /// Describes the decision of an operator to take an element.
     pub(crate) fn decision(&self, id: OperatorId, instance: InstanceIx, element: ValueId) -> Decision {
         let instance = &self.layout.instances[instance];
-        let family = self.layout.program.family(instance.location);
+        let domain = self.layout.program.root_of(instance.location);
         let who = match self.layout.op(id) {
             Op::Batch(tick) => format!("batch {}", self.layout.program.tick(*tick).name),
             Op::Snapshot(tick) => format!("snapshot {}", self.layout.program.tick(*tick).name),
-            op => format!("{} at {}", op.name(), self.layout.program.location(family).name),
+            op => format!("{} at {}", op.name(), self.layout.program.location(domain).name),
         };
         Decision { who, member: instance.member, element: Some(element) }
     }
@@ -122,7 +122,7 @@ impl Machine<'_> {
     pub(crate) fn process_name(&self, location: LocationId, member: u32, part: u32) -> String {
         let program = self.layout.program;
         let name = &program.location(location).name;
-        let member = match program.location(program.family(location)).kind {
+        let member = match program.location(program.root_of(location)).kind {
             LocationKind::External => return format!("client {member}"),
             LocationKind::Cluster { .. } => format!("[{member}]"),
             LocationKind::Process | LocationKind::Helper { .. } => String::new(),

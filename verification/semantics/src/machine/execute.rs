@@ -453,8 +453,8 @@ impl<'m, 'w, 'c> StepExecutor<'m, 'w, 'c> {
     fn leave(&mut self, id: OperatorId, from: InstanceIx, x: ValueId) -> Result<(), InterpretError> {
         let layout = &self.machine.layout;
         let Some(to) = layout.op(id).target() else { return Ok(()) };
-        let family = layout.program.family(layout.instances[from].location);
-        let (kind, parts) = (&layout.program.location(family).kind, layout.program.parts(to));
+        let domain = layout.program.root_of(layout.instances[from].location);
+        let (kind, parts) = (&layout.program.location(domain).kind, layout.program.parts(to));
         let member = layout.instances[from].member;
         let (member, part, arrived) = addresses(&mut self.evaluator(id, from), kind, member, parts, x)?;
         for instance in layout.instances_of(to, member, part) {

@@ -196,7 +196,7 @@ impl Machine<'_> {
     }
 
     fn lost_some(&self, state: &State, port: &Port, context: &EvalContext) -> bool {
-        let at = self.layout.program.family(self.layout.runs_at(port.id));
+        let at = self.layout.program.root_of(self.layout.runs_at(port.id));
         let instances = &self.layout.at[at.index()];
         // The unobserved outputs of several members are not kept apart.
         let is_back = |instance: InstanceIx| {

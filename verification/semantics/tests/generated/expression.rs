@@ -195,7 +195,7 @@ impl Scope {
     /// Evaluates a `match` without guards.
     fn arm(&mut self, cases: &syn::ExprMatch) -> Result<Value, Panic> {
         let value = self.value(&cases.expr)?;
-        let mut arms = cases.arms.iter().take_while(|arm| arm.guard.is_none());
+        let mut arms = cases.arms.iter().take_while(|arm| !matches!(arm.pat, syn::Pat::Guard(_)));
         let result =
             arms.find_map(|arm| self.scoped(|this| this.matches(&arm.pat, &value).then(|| this.value(&arm.body))));
         result.unwrap_or_else(|| unsupported(cases))

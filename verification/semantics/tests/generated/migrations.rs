@@ -288,7 +288,7 @@ fn a_removed_unique_stays_behind_the_state_that_has_its_elements() {
 #[test]
 fn a_plan_remembers_duplicates_as_long_as_its_source() {
     let remembers = |program: &Program, fused: &str| {
-        let is_durable = |at| program.is_durable(at) || program.location(program.family(at)).name == fused;
+        let is_durable = |at| program.is_durable(at) || program.location(program.root_of(at)).name == fused;
         let mut all = program.operators.iter().zip(suki_ir::infer(program).0);
         all.any(|(operator, stream)| operator.op == Op::Unique && is_durable(stream.at))
     };

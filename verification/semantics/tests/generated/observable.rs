@@ -151,7 +151,7 @@ fn panics(program: &Program, bounds: &Bounds) -> Vec<String> {
     let has_panicked = |op: &Op| op.closures().iter().any(|it| error.contains(&format!("{PANICKED}{}", it.text())));
     let streams = program.operators.iter().zip(suki_ir::infer(program).0).filter(|(it, _)| has_panicked(&it.op));
     streams
-        .map(|(_, stream)| format!("a closure panics at `{}`", program.location(program.family(stream.at)).name))
+        .map(|(_, stream)| format!("a closure panics at `{}`", program.location(program.root_of(stream.at)).name))
         .collect()
 }
 

@@ -193,7 +193,7 @@ impl<'p> Plans<'p> {
         for role in selection.sites().map(|site| space.sites[site].place.role) {
             parts.entry(role).or_insert_with(|| match role {
                 Role::Split(..) => 2 + oracle.choose(2) as u32,
-                Role::Home(_) | Role::Solo(..) => 1,
+                Role::Root(_) | Role::Solo(..) => 1,
             });
         }
         let chosen = selection.sites().filter_map(|site| selection.at(space, site));
@@ -219,7 +219,7 @@ fn hash(value: impl Hash) -> u64 {
 
 /// Fuses the partitioned helpers of the fused locations `group`, if they have equally many partitions.
 fn fuse_helpers(plan: &mut Program, group: &[LocationId]) {
-    let is_helper = |at: &LocationId| plan.parts(*at) > 1 && group.contains(&plan.family(*at));
+    let is_helper = |at: &LocationId| plan.parts(*at) > 1 && group.contains(&plan.root_of(*at));
     let locations: Vec<LocationId> = plan.location_ids().filter(is_helper).collect();
     if locations.len() > 1 && locations.iter().all(|at| plan.parts(*at) == plan.parts(locations[0])) {
         plan.affinities.push(Affinity { kind: AffinityKind::Fuse, locations, span: Span::NONE });

@@ -15,7 +15,7 @@ const ROWS: u64 = 24;
 const WINDOW_MS: u64 = 4;
 
 const fn role(name: &'static str, number: u16, members: u32) -> Role {
-    Role { name, process: Some(number), members, parts: 1, family: number, restartable: false }
+    Role { name, process: Some(number), members, parts: 1, domain: number, restartable: false }
 }
 
 const fn process(name: &'static str, members: u32) -> suki_runtime::Process {

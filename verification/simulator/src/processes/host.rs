@@ -243,7 +243,7 @@ impl<'a> Host<'a> {
             Ok(ExitReason::Stopped) => self.goal = Goal::Stopped,
             Err(ServeError::State { .. }) if self.goal == Goal::Trial => self.goal = Goal::Stopped,
             Ok(ExitReason::Failed(_)) | Err(_) if self.has_disk_error => {}
-            Ok(ExitReason::FamilyLost(_)) if self.storage() != Storage::Durable => {}
+            Ok(ExitReason::DomainLost(_)) if self.storage() != Storage::Durable => {}
             // After its clock was set back, it has to wait until its peers have lost its predecessor.
             Ok(ExitReason::Fenced(_)) if self.storage() == Storage::None => {}
             _ => return Err(self.failure(&why)),

@@ -215,7 +215,7 @@ fn status(host: &Host<'_>) -> Option<StageStatus> {
 }
 
 fn origin(names: &[String]) -> Origin {
-    Origin { folder: OLD.into(), family: names.to_vec(), ..Origin::default() }
+    Origin { folder: OLD.into(), domain: names.to_vec(), ..Origin::default() }
 }
 
 /// Copies a directory durably to a disk without faults.

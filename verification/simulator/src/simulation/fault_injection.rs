@@ -114,11 +114,11 @@ where
     }
 
     /// Cuts off one fault domain, or about half of all, or separates the members of one location, or the processes of one
-    /// family.
+    /// fault domain.
     fn partition(&mut self, fault: Fault) {
         let topology = self.setting.topology;
         if topology.domains[fault.domain as usize].places.len() > 1 && (fault.selector / 10).is_multiple_of(3) {
-            return self.split_family(fault);
+            return self.split_domain(fault);
         }
         let locations = &topology.domains[fault.domain as usize].locations;
         let (direction, what) = match fault.selector % 5 {
@@ -144,8 +144,8 @@ where
         self.cut(fault, group, direction, what);
     }
 
-    /// Separates the processes of one family. They go on at first; after a while they notice it, and wait.
-    fn split_family(&mut self, fault: Fault) {
+    /// Separates the processes of one fault domain. They go on at first; after a while they notice it, and wait.
+    fn split_domain(&mut self, fault: Fault) {
         let topology = self.setting.topology;
         let places = &topology.domains[fault.domain as usize].places;
         let mut group = vec![0; topology.places.len() + self.scenario.all_clients as usize];

@@ -20,7 +20,7 @@ where
             let mut is_whole = true;
             for (number, log) in topology.plan.logs.iter().enumerate().filter(|(_, log)| group.contains(&log.name)) {
                 let role = &topology.plan.roles[log.role as usize];
-                let location = topology.plan.roles[role.family as usize].name;
+                let location = topology.plan.roles[role.domain as usize].name;
                 for (place, process) in topology.places.iter().zip(&self.processes) {
                     if topology.plan.roles_at(*place).any(|(index, _)| index == log.role) {
                         is_whole &= process.host.is_some();

@@ -15,8 +15,8 @@ const fn channel(name: &'static str, from: u16, to: u16) -> Channel {
     Channel::new(name, from, to)
 }
 
-const fn role(name: &'static str, process: Option<u16>, members: u32, family: u16) -> Role {
-    Role { name, process, members, parts: 1, family, restartable: false }
+const fn role(name: &'static str, process: Option<u16>, members: u32, domain: u16) -> Role {
+    Role { name, process, members, parts: 1, domain, restartable: false }
 }
 
 static POOL: Plan = Plan {

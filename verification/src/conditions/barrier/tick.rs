@@ -5,12 +5,12 @@
 
 use super::require;
 use crate::barrier::{Barrier, Emitters};
-use crate::conditions::delivery::reached;
 use crate::conditions::{Placing, synchronized_paths};
 use crate::encode::{View, children_first};
 use crate::operators::{TermKind, properties};
 use std::collections::{BTreeMap, BTreeSet};
 use suki_certificate::Distribution;
+use suki_ir::reach::reached;
 use suki_ir::{Kind, Op, OperatorId, Order, Shape, TickId};
 use suki_subset::Value;
 

@@ -91,7 +91,7 @@ mod tests {
             program: &program,
             vocabulary: &vocabulary,
             streams: &streams,
-            families: &[],
+            domains: &[],
             ticks: &[],
             origins: &[],
             variables: &[],

@@ -24,7 +24,7 @@ pub(super) fn uncovered(source: &Graph<'_>, plan: &Graph<'_>, classes: &Classes,
     let (program, mut broken) = (plan.view.program, Vec::new());
     for at in program.location_ids().filter(|at| program.location(*at).wishes.lazy) {
         let domain = Domain::of(plan, at);
-        let written = Domain::of(source, plan.view.families[at.index()]);
+        let written = Domain::of(source, plan.view.domains[at.index()]);
         let mut refuse = |ids: Vec<OperatorId>, reason: &str| {
             broken.extend(ids.into_iter().map(|id| (id, format!("a synced result or `ready` {reason}"))));
         };
@@ -47,7 +47,7 @@ impl<'a> Domain<'a> {
     fn of(graph: &'a Graph<'a>, at: LocationId) -> Self {
         let (program, volatility) = (graph.view.program, Volatility::of(graph.view));
         let reads_here = |id: &OperatorId| {
-            graph.inputs(*id).first().is_some_and(|input| program.family(graph.view.streams[input.index()].at) == at)
+            graph.inputs(*id).first().is_some_and(|input| program.root_of(graph.view.streams[input.index()].at) == at)
         };
         let is_commit = |id: &OperatorId| match graph.flow(*id) {
             Flow::Hop => program.operator(*id).facts.contains(&Fact::Synced),
@@ -117,6 +117,6 @@ impl<'a> Domain<'a> {
             return Vec::new();
         }
         let place = |id: &OperatorId| graph.view.streams[graph.inputs(*id)[0].index()].at;
-        all.filter(|id| graph.view.program.family(place(id)) != place(id)).collect()
+        all.filter(|id| graph.view.program.root_of(place(id)) != place(id)).collect()
     }
 }

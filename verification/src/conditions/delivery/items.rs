@@ -95,9 +95,9 @@ pub(super) fn reversed(plan: &Graph<'_>) -> Vec<Broken> {
 pub(super) fn renumbered(plan: &Graph<'_>) -> Vec<Broken> {
     let (program, mut broken) = (plan.view.program, Vec::new());
     let scans = suki_ir::unique_ids::scans(program);
-    let family = |id: OperatorId| program.location(program.family(plan.view.streams[id.index()].at));
+    let domain = |id: OperatorId| program.location(program.root_of(plan.view.streams[id.index()].at));
     let behind = |start: OperatorId| {
-        let is_rebuilt = |id: &OperatorId| plan.flow(*id) != Flow::Hop || !family(*id).wishes.durable;
+        let is_rebuilt = |id: &OperatorId| plan.flow(*id) != Flow::Hop || !domain(*id).wishes.durable;
         reached([start], |id| plan.readers[id.index()].iter().copied().filter(is_rebuilt))
     };
     for (recover, writer) in plan.ids().filter_map(|id| Some((id, plan.writer(id)?))) {

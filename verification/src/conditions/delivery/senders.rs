@@ -45,7 +45,7 @@ pub(super) fn read(source: &Graph<'_>, forks: impl Iterator<Item = OperatorId>) 
 /// Whether a hop tags each element with its sender.
 fn tags(graph: &Graph<'_>, hop: OperatorId) -> bool {
     let program = graph.view.program;
-    let from = program.family(graph.view.streams[graph.inputs(hop)[0].index()].at);
+    let from = program.root_of(graph.view.streams[graph.inputs(hop)[0].index()].at);
     program.location(from).kind != LocationKind::Process
 }
 

@@ -221,7 +221,7 @@ impl Functions {
 
     fn read_impl(&mut self, block: &syn::ItemImpl) {
         let last = |path: &syn::Path| path.segments.last().map(|segment| segment.ident.to_string());
-        let implemented = block.trait_.as_ref().and_then(|(_, path, _)| last(path));
+        let implemented = block.trait_.as_ref().and_then(|(path, _)| last(path));
         self.is_opaque |= implemented.as_ref().is_some_and(|name| TRUSTED_TRAITS.contains(&name.as_str()));
         let of = match &*block.self_ty {
             syn::Type::Path(ty) => last(&ty.path),
@@ -252,7 +252,7 @@ impl Functions {
     }
 
     fn add_procedure(&mut self, of: Option<&String>, signature: &syn::Signature, body: &syn::Block) {
-        if signature.asyncness.is_none() && signature.unsafety.is_none() {
+        if signature.asyncness.is_none() && signature.safety == syn::Safety::Default {
             let (of, name) = (of.cloned(), signature.ident.to_string());
             let procedure = Procedure { of: of.clone(), parameters: parameters(signature), body: body.clone() };
             self.procedures.insert((of, name), Rc::new(procedure));
@@ -285,7 +285,7 @@ fn function(signature: &syn::Signature, body: &syn::Block) -> Option<Rc<Function
     impl Visit<'_> for Mutable {
         fn visit_receiver(&mut self, receiver: &syn::Receiver) {
             self.0 |= receiver.mutability.is_some();
-            syn::visit::visit_receiver(self, receiver);
+            self.visit_type(&suki_ir::syntax::receiver_type(receiver));
         }
 
         fn visit_type_impl_trait(&mut self, _: &syn::TypeImplTrait) {
@@ -304,7 +304,7 @@ fn function(signature: &syn::Signature, body: &syn::Block) -> Option<Rc<Function
     }
     // Methods of a type parameter are those of its traits.
     let is_generic = signature.generics.type_params().next().is_some();
-    let mut mutable = Mutable(is_generic || signature.asyncness.is_some() || signature.unsafety.is_some());
+    let mut mutable = Mutable(is_generic || signature.asyncness.is_some() || signature.safety != syn::Safety::Default);
     mutable.visit_signature(signature);
     // `Self` would name another type, or none, once the body is inlined.
     let names_self = |path: &syn::Path| path.segments.iter().any(|segment| segment.ident == "Self");
@@ -312,7 +312,7 @@ fn function(signature: &syn::Signature, body: &syn::Block) -> Option<Rc<Function
         return None;
     }
     let borrows = |argument: &syn::FnArg| match argument {
-        syn::FnArg::Receiver(receiver) => receiver.reference.is_some(),
+        syn::FnArg::Receiver(receiver) => matches!(receiver.kind, syn::ReceiverKind::Reference(..)),
         syn::FnArg::Typed(typed) => matches!(&*typed.ty, syn::Type::Reference(_)),
     };
     let (parameters, borrows) = (parameters(signature), signature.inputs.iter().map(borrows).collect());

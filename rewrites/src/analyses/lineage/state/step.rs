@@ -108,10 +108,11 @@ impl Reader<'_> {
             }
             Expr::Loop(repeat) => self.block(&repeat.body, scope),
             Expr::Match(choice) => choice.arms.iter().try_for_each(|arm| {
-                cases(&arm.pat).into_iter().try_for_each(|case| {
+                let (pattern, guard) = suki_ir::syntax::pattern_and_guard(arm);
+                cases(pattern).into_iter().try_for_each(|case| {
                     let mut inner = scope.clone();
                     self.matched(case, &choice.expr, scope, &mut inner)?;
-                    if let Some((_, guard)) = &arm.guard {
+                    if let Some(guard) = guard {
                         self.condition(guard, &mut inner)?;
                     }
                     self.visit(&arm.body, &inner)

@@ -9,10 +9,10 @@ use crate::{Log, Process, Role};
 use std::fs;
 use tempfile::TempDir;
 
-/// A plan whose log is at so many parts; at the home for 0.
+/// A plan whose log is at so many parts; at the root process for 0.
 fn plan(parts: u32) -> Plan {
     let role =
-        |name, process, parts| Role { name, process: Some(process), members: 1, parts, family: 0, restartable: true };
+        |name, process, parts| Role { name, process: Some(process), members: 1, parts, domain: 0, restartable: true };
     Plan {
         program: "test",
         hash: 1,
@@ -78,7 +78,7 @@ impl Data {
     }
 }
 
-const HOME: Place = Place { process: 0, member: 0, part: 0 };
+const ROOT: Place = Place { process: 0, member: 0, part: 0 };
 const FIRST: Place = Place { process: 1, member: 0, part: 0 };
 const HALVES: &[&[u32]] = &[&[0, 2, 4, 6], &[1, 3, 5, 7]];
 
@@ -165,7 +165,7 @@ fn what_would_lose_elements_is_refused() {
     data.refuses(2, "two plans have written this log");
     fs::remove_file(data.file(5, 0)).expect("it is there");
 
-    data.process(2, HOME, 0).expect("the home starts");
+    data.process(2, ROOT, 0).expect("the home starts");
     let aside = |part: u32| data.path.join(part.to_string());
     for (part, expect) in [(1, "1-of-2.log: it is missing"), (0, "the previous plan partitioned this log")] {
         fs::rename(data.file(2, part), aside(part)).expect("it is there");
@@ -179,7 +179,7 @@ fn what_would_lose_elements_is_refused() {
 fn processes_wait_until_all_files_are_taken() {
     let data = &Data::written(0);
     std::thread::scope(|scope| {
-        for place in [HOME, FIRST] {
+        for place in [ROOT, FIRST] {
             let started = scope.spawn(move || data.process(2, place, 0).expect("it starts"));
             std::thread::sleep(20 * POLL);
             assert!(!started.is_finished(), "{place:?}");

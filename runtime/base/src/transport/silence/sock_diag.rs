@@ -31,7 +31,7 @@ pub(super) fn unanswered(socket: &TcpStream) -> io::Result<Unanswered> {
 
 /// Encodes an `nlmsghdr` and an `inet_diag_req_v2` for one connection.
 fn request(local: SocketAddr, peer: SocketAddr) -> Vec<u8> {
-    let (family, interface) = match (local, peer) {
+    let (domain, interface) = match (local, peer) {
         (SocketAddr::V6(local), SocketAddr::V6(peer)) => (AddressFamily::INET6, local.scope_id().max(peer.scope_id())),
         _ => (AddressFamily::INET, 0),
     };
@@ -45,7 +45,7 @@ fn request(local: SocketAddr, peer: SocketAddr) -> Vec<u8> {
         &SOCK_DIAG_BY_FAMILY.to_ne_bytes(),
         &NLM_F_REQUEST.to_ne_bytes(),
         &no_sequence_or_port,
-        &[family.as_raw() as u8, IPPROTO_TCP, 1 << (INET_DIAG_INFO - 1), 0],
+        &[domain.as_raw() as u8, IPPROTO_TCP, 1 << (INET_DIAG_INFO - 1), 0],
         &all_states,
         &local.port().to_be_bytes(),
         &peer.port().to_be_bytes(),

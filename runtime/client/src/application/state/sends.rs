@@ -26,7 +26,7 @@ impl State {
         for (to, channel, _) in &encoded.messages {
             let Some(link) = self.routes.link(*to) else {
                 let role = &self.plan().roles[to.role as usize];
-                let cluster = self.plan().roles[role.family as usize].name;
+                let cluster = self.plan().roles[role.domain as usize].name;
                 let why = format!("`{cluster}` has no member {}; use an ID below {}", to.member, role.members);
                 return Err(Error::Rejected(why));
             };

@@ -8,8 +8,8 @@ use crate::wire::{WireError, decode};
 use crate::{Channel, ClientId, Hop, Instance, Net, Node, Plan, Process, Role, Sender, keep_table};
 use std::collections::BTreeMap;
 
-const fn role(name: &'static str, process: Option<u16>, members: u32, parts: u32, family: u16) -> Role {
-    Role { name, process, members, parts, family, restartable: false }
+const fn role(name: &'static str, process: Option<u16>, members: u32, parts: u32, domain: u16) -> Role {
+    Role { name, process, members, parts, domain, restartable: false }
 }
 
 const fn hop(signature: u64, name: &'static str, from: u16, to: u16) -> Channel {

@@ -19,7 +19,7 @@ pub static PLAN: Plan = Plan {
     processes: &[process("service")],
     roles: &[
         role("service", Some(0), 0),
-        Role { name: "clients", process: None, members: 0, parts: 0, family: ROLE, restartable: false },
+        Role { name: "clients", process: None, members: 0, parts: 0, domain: ROLE, restartable: false },
     ],
     channels: &[channel("requests", ROLE, 0), channel("replies", 0, ROLE)],
     timers: &[],

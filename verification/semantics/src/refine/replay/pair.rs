@@ -100,7 +100,7 @@ impl<'p> Pair<'p> {
                 .layout
                 .instances
                 .iter()
-                .map(|it| (&program.location(program.family(it.location)).name, it.member));
+                .map(|it| (&program.location(program.root_of(it.location)).name, it.member));
             let members = names.map(|name| intern(&mut members, name)).collect();
             Side { machine, labels, members, clocks: Vec::new() }
         };
@@ -189,13 +189,13 @@ fn period_ms(op: &Op) -> Option<u64> {
 /// Describes the operators that make choices, and then the ticks.
 fn describe(layout: &Layout) -> Vec<Option<Label>> {
     let (program, consumers) = (layout.program, layout.program.consumers());
-    let family = |at| program.location(program.family(at)).name.clone();
+    let domain = |at| program.location(program.root_of(at)).name.clone();
     let operator = |id: OperatorId| {
-        let (op, here) = (layout.op(id), family(layout.runs_at(id)));
+        let (op, here) = (layout.op(id), domain(layout.runs_at(id)));
         let element = || layout.streams[layout.input(id, 0).index()].element.to_string();
         let (kind, place, detail) = match (op.target(), period_ms(op)) {
             (Some(to), _) if op.kind() == Kind::Hop => {
-                (HOPS[usize::from(matches!(op, Op::Broadcast { .. }))], format!("{here} {}", family(to)), element())
+                (HOPS[usize::from(matches!(op, Op::Broadcast { .. }))], format!("{here} {}", domain(to)), element())
             }
             (_, Some(period_ms)) => (op.name(), here, period_ms.to_string()),
             _ if layout.decides(id) => {
@@ -261,7 +261,7 @@ impl Side<'_> {
         let (index, position, (from, to), element) = match *event {
             StepEvent::Take { channel, element } | StepEvent::Lose { channel, element } => {
                 let queue = Some(&layout.channels[channel]).filter(|queue| queue.position.is_none())?;
-                let sender = layout.program.location(layout.program.family(layout.instances[queue.from].location));
+                let sender = layout.program.location(layout.program.root_of(layout.instances[queue.from].location));
                 let payload = if sender.kind == LocationKind::Process { element } else { store.component(element, 1) };
                 (queue.id.index(), 0, (queue.from, queue.to), payload)
             }

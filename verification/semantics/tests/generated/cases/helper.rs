@@ -27,7 +27,7 @@ impl Helper {
         let Outcome { plan, streams, certificate, .. } = outcome;
         let operators = |at, name: &str| operators_at(outcome, at, |op| op.name() == name);
         let fits = |at: &LocationId| {
-            self.of.as_ref().is_none_or(|of| plan.location(plan.family(*at)).name == *of)
+            self.of.as_ref().is_none_or(|of| plan.location(plan.root_of(*at)).name == *of)
                 && self.runs.iter().all(|name| !operators(*at, name).is_empty())
         };
         let at = helpers(plan).into_iter().find(fits).unwrap_or_else(|| panic!("no helper fits {self:?}:\n{plan}"));

@@ -260,7 +260,7 @@ fn count(outcome: &Outcome, name: &str, argument: &str) -> usize {
         ("ticks", "") => plan.ticks.len(),
         ("ticks", location) => {
             let location = plan.location_named(location).expect("it is a location");
-            plan.ticks.iter().filter(|tick| plan.family(tick.at) == location).count()
+            plan.ticks.iter().filter(|tick| plan.root_of(tick.at) == location).count()
         }
         ("operators", _) => match argument.split_once(',') {
             Some((op, at)) => operators(op).filter(|id| plan.location(runs_at(plan, streams, *id)).name == at).count(),

@@ -66,7 +66,7 @@ const KEYS: [[&str; 2]; 6] = [
 
 /// The place of a state in the text.
 #[derive(Clone, Copy, PartialEq)]
-enum Home {
+enum Root {
     Let,
     Output,
     FlowInLet,
@@ -75,8 +75,8 @@ enum Home {
     SharedLet,
     FlowInSharedLet,
 }
-const HOMES: [Home; 6] =
-    [Home::Let, Home::Output, Home::FlowInLet, Home::FlowInOutput, Home::SharedLet, Home::FlowInSharedLet];
+const ROOTS: [Root; 6] =
+    [Root::Let, Root::Output, Root::FlowInLet, Root::FlowInOutput, Root::SharedLet, Root::FlowInSharedLet];
 
 /// The text of the states of a branch. Branches that use the flow have the same one.
 #[derive(Clone, Copy, PartialEq)]
@@ -96,7 +96,7 @@ struct Body {
 #[derive(Clone, PartialEq)]
 struct Branch {
     tag: usize,
-    home: Home,
+    root: Root,
     input: usize,
     name: usize,
     reader: usize,
@@ -166,16 +166,16 @@ impl Body {
 
 impl Branch {
     fn draw(tag: usize, is_sharded: bool, random: &mut Seeded) -> Self {
-        let home = HOMES[random.choose(HOMES.len())];
-        Self { tag, home, input: random.choose(2), name: 0, reader: 0, own: Body::draw(is_sharded, random) }
+        let root = ROOTS[random.choose(ROOTS.len())];
+        Self { tag, root, input: random.choose(2), name: 0, reader: 0, own: Body::draw(is_sharded, random) }
     }
 
     fn uses_flow(&self) -> bool {
-        matches!(self.home, Home::FlowInLet | Home::FlowInOutput | Home::FlowInSharedLet)
+        matches!(self.root, Root::FlowInLet | Root::FlowInOutput | Root::FlowInSharedLet)
     }
 
     fn shares_statement(&self) -> bool {
-        matches!(self.home, Home::SharedLet | Home::FlowInSharedLet)
+        matches!(self.root, Root::SharedLet | Root::FlowInSharedLet)
     }
 }
 
@@ -214,13 +214,13 @@ impl Version {
             };
             let behind = format!(".filter(|_| \"tag {tag}\".len() > {reader})");
             text += &items;
-            match branch.home {
-                Home::Let | Home::FlowInLet => {
+            match branch.root {
+                Root::Let | Root::FlowInLet => {
                     text += &format!("\nlet s{tag}v{name} = {chain};");
                     text += &output(&format!("o{tag}"), &format!("s{tag}v{name}{behind}"));
                 }
-                Home::Output | Home::FlowInOutput => text += &output(&format!("o{tag}v{name}"), &(chain + &behind)),
-                Home::SharedLet | Home::FlowInSharedLet => shared.push(chain + &behind),
+                Root::Output | Root::FlowInOutput => text += &output(&format!("o{tag}v{name}"), &(chain + &behind)),
+                Root::SharedLet | Root::FlowInSharedLet => shared.push(chain + &behind),
             }
         }
         if let Some(all) = shared.into_iter().reduce(|all, next| format!("{all}.union({next})")) {
@@ -293,7 +293,7 @@ impl Version {
                 ("name", false)
             }
             10 => {
-                branch.home = HOMES[random.choose(HOMES.len())];
+                branch.root = ROOTS[random.choose(ROOTS.len())];
                 ("move", false)
             }
             11 => {
@@ -328,7 +328,7 @@ fn check_edit(random: &mut Seeded) -> Result<Vec<(&'static str, bool)>, String> 
     // A moved branch keeps its tag only if it keeps its states.
     for branch in &mut new.branches {
         if let Some(was) = old.branches.iter().find(|it| it.tag == branch.tag && it.uses_flow() != branch.uses_flow()) {
-            branch.home = was.home;
+            branch.root = was.root;
         }
     }
     let texts = [old.text(), new.text()];

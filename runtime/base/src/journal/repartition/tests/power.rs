@@ -22,9 +22,9 @@ fn start(parts: u32) -> Outcome<Vec<(Journal, Vec<u32>)>> {
         logger,
     };
     (0..parts).try_for_each(|part| log.take_own(keys[0].layout(&plan), part, keys.first()))?;
-    repartition(&plan, HOME, data(), &[], logger)?;
+    repartition(&plan, ROOT, data(), &[], logger)?;
     let open = |part| {
-        let place = if parts == 0 { HOME } else { Place { part, ..FIRST } };
+        let place = if parts == 0 { ROOT } else { Place { part, ..FIRST } };
         let (journal, found) = Journal::open(&plan, place, Some(data()), false, &keys)?;
         Ok((journal, found.read(0)?))
     };
@@ -66,16 +66,16 @@ const MERGING: Scenario =
 /// The partitions are on other machines, so the root process must not start empty under a plan without them.
 const REMOTE_PARTITIONS: Scenario = Scenario {
     prepare: || Ok(()),
-    run: || Ok(repartition(&plan(2), HOME, data(), &[], &Logger::silent()).map(|()| acknowledge(1))?),
+    run: || Ok(repartition(&plan(2), ROOT, data(), &[], &Logger::silent()).map(|()| acknowledge(1))?),
     recover: || ensure(acknowledged() == 0 || start(0).is_err(), "an empty log"),
 };
 
 const ELEMENT_TYPE: Scenario = Scenario {
     prepare: || fill().map(|()| acknowledge(0)),
-    run: || Ok(NewTypes::find(&typed("u32"), HOME, data())?.write().map(|()| acknowledge(1))?),
+    run: || Ok(NewTypes::find(&typed("u32"), ROOT, data())?.write().map(|()| acknowledge(1))?),
     recover: || {
-        NewTypes::find(&typed("u32"), HOME, data())?;
-        ensure(acknowledged() == 0 || NewTypes::find(&typed("i32"), HOME, data()).is_err(), "no type")
+        NewTypes::find(&typed("u32"), ROOT, data())?;
+        ensure(acknowledged() == 0 || NewTypes::find(&typed("i32"), ROOT, data()).is_err(), "no type")
     },
 };
 

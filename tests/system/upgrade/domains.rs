@@ -1,4 +1,4 @@
-//! A running service gets another plan one family at a time, under load from clients of its first plan, while processes are killed.
+//! A running service gets another plan one fault domain at a time, under load from clients of its first plan, while processes are killed.
 //!
 //! The same for Paxos, two-phase commit and primary-backup, as often as `SUKI_CHANGES` says:
 //!
@@ -99,7 +99,7 @@ fn dice(default_seed: u64) -> Rng {
 /// The plan has parts at both locations, and makes votes of requests before it sends them: so participants change first.
 #[test]
 #[ignore = "slow: builds its own programs"]
-fn a_service_changes_one_family_at_a_time() {
+fn a_service_changes_one_domain_at_a_time() {
     let data = states("families");
     let [source, plan] = plans("voting", "12");
     let text = std::fs::read_to_string(&plan).expect("it was written");

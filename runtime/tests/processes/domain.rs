@@ -1,4 +1,4 @@
-//! A home with two parts: they fail as one, and the home's timer is silent unless all are there.
+//! A root process with two parts: they fail as one, and the root process's timer is silent unless all are there.
 
 use crate::cluster::{Cluster, PATIENCE, accept_as_peer, eventually, handler, stop};
 use crate::plans::{process, role};
@@ -9,7 +9,7 @@ use suki_runtime::{
     Channel, ClientId, ExitReason, Instance, Net, Node, Place, Plan, Process, Reach, Role, Sender, Timer,
 };
 
-const HOME: u16 = 0;
+const ROOT: u16 = 0;
 const PARTS: u16 = 1;
 pub const CLIENTS: u16 = 2;
 pub const ASKED: u16 = 0;
@@ -17,14 +17,14 @@ const WORK: u16 = 1;
 const DONE: u16 = 2;
 const TOLD: u16 = 3;
 
-pub const HOME_PLACE: Place = Place { process: 0, member: 0, part: 0 };
+pub const ROOT_PLACE: Place = Place { process: 0, member: 0, part: 0 };
 
 pub const fn part(part: u32) -> Place {
     Place { process: 1, member: 0, part }
 }
 
 const fn channel(name: &'static str, from: u16, to: u16) -> Channel {
-    Channel { reach: Reach::Family, ..Channel::new(name, from, to) }
+    Channel { reach: Reach::Domain, ..Channel::new(name, from, to) }
 }
 
 pub static PLAN: Plan = Plan {
@@ -32,29 +32,29 @@ pub static PLAN: Plan = Plan {
     hash: 8,
     processes: &[process("home"), Process { name: "parts", members: 1, parts: 2 }],
     roles: &[
-        role("home", Some(0), HOME),
-        Role { name: "parts", process: Some(1), members: 1, parts: 2, family: HOME, restartable: false },
+        role("home", Some(0), ROOT),
+        Role { name: "parts", process: Some(1), members: 1, parts: 2, domain: ROOT, restartable: false },
         role("clients", None, CLIENTS),
     ],
     channels: &[
-        channel("asked", CLIENTS, HOME),
-        channel("work", HOME, PARTS),
-        channel("done", PARTS, HOME),
-        channel("told", HOME, CLIENTS),
+        channel("asked", CLIENTS, ROOT),
+        channel("work", ROOT, PARTS),
+        channel("done", PARTS, ROOT),
+        channel("told", ROOT, CLIENTS),
     ],
-    timers: &[Timer { name: "beats", role: HOME, period_ms: 1 }],
+    timers: &[Timer { name: "beats", role: ROOT, period_ms: 1 }],
     logs: &[],
 };
 
 /// Tells clients how often its timer has fired.
 #[derive(Default)]
-pub struct Home {
+pub struct Root {
     fired: u64,
     asked: Vec<ClientId>,
     done: Vec<(ClientId, u64)>,
 }
 
-impl Node for Home {
+impl Node for Root {
     fn receive(&mut self, _: u16, from: Sender, payload: &[u8]) -> Result<(), WireError> {
         match from {
             Sender::Client(client) => {
@@ -84,15 +84,15 @@ impl Node for Home {
 
 /// Returns the node of a partition, which reports each piece of work as done.
 pub fn helper(place: Place) -> impl Node {
-    handler(move |net, client, ()| net.send(DONE, Instance::new(HOME, 0, 0), &(client, u64::from(place.part))))
+    handler(move |net, client, ()| net.send(DONE, Instance::new(ROOT, 0, 0), &(client, u64::from(place.part))))
 }
 
 #[test]
 fn the_timer_is_silent_until_all_are_there() {
     let cluster = Cluster::new(&PLAN, false);
-    let home = cluster.start(HOME_PLACE, Home::default);
+    let root = cluster.start(ROOT_PLACE, Root::default);
     let first = cluster.start(part(0), || helper(part(0)));
-    let mut client = cluster.client(HOME_PLACE, CLIENTS, 1);
+    let mut client = cluster.client(ROOT_PLACE, CLIENTS, 1);
     for _ in 0..300 {
         client.send(ASKED, &true);
         while let (_, fired @ 1..) = client.receive::<u64>().expect("a reply") {
@@ -108,21 +108,21 @@ fn the_timer_is_silent_until_all_are_there() {
         }
         assert!(std::time::Instant::now() < end, "the timer stays silent");
     }
-    stop([home, first, second]);
+    stop([root, first, second]);
 }
 
 #[test]
 fn when_a_part_goes_all_go() {
     let cluster = Cluster::new(&PLAN, false);
-    let home = cluster.start(HOME_PLACE, Home::default);
+    let root = cluster.start(ROOT_PLACE, Root::default);
     let first = cluster.start(part(0), || helper(part(0)));
     let second = cluster.start(part(1), || helper(part(1)));
-    let mut client = cluster.client(HOME_PLACE, CLIENTS, 1);
+    let mut client = cluster.client(ROOT_PLACE, CLIENTS, 1);
     client.send(ASKED, &true);
     crate::outage::expect_replies(&mut client);
     assert_eq!(second.stop(), ExitReason::Stopped);
-    assert_eq!(home.ended(), ExitReason::FamilyLost("parts/0/1".into()));
-    assert_eq!(first.ended(), ExitReason::FamilyLost("home/0/0".into()));
+    assert_eq!(root.ended(), ExitReason::DomainLost("parts/0/1".into()));
+    assert_eq!(first.ended(), ExitReason::DomainLost("home/0/0".into()));
 }
 
 /// A part that says hello and then nothing for a while, as one that stands still does: the others wait, and say nothing.
@@ -132,11 +132,11 @@ fn a_silent_part_is_waited_for() {
     let cluster = Cluster::new(&PLAN, false);
     let listener = cluster.listen_as(part(1));
     let first = cluster.start(part(0), || helper(part(0)));
-    let home = cluster.start(HOME_PLACE, Home::default);
+    let root = cluster.start(ROOT_PLACE, Root::default);
     let (socket, _) = accept_as_peer(&listener);
     let stand = |stands| {
         let line = format!("suki_family_stands {stands}\n");
-        [HOME_PLACE, part(0)].into_iter().all(|place| cluster.get(place, "/metrics").contains(&line))
+        [ROOT_PLACE, part(0)].into_iter().all(|place| cluster.get(place, "/metrics").contains(&line))
     };
     let mut ping = Vec::new();
     frame::append_bytes(&mut ping, frame::PING, &[0]);
@@ -148,9 +148,9 @@ fn a_silent_part_is_waited_for() {
     });
     for _ in 0..2 {
         eventually("both wait", || stand(0).then_some(()));
-        let mut client = cluster.client(HOME_PLACE, CLIENTS, 1);
+        let mut client = cluster.client(ROOT_PLACE, CLIENTS, 1);
         client.send(ASKED, &true);
-        let turns = || [HOME_PLACE, part(0)].map(|place| cluster.counter(place, "turns"));
+        let turns = || [ROOT_PLACE, part(0)].map(|place| cluster.counter(place, "turns"));
         let before = turns();
         std::thread::sleep(Duration::from_millis(600));
         assert_eq!(turns(), before, "nobody does anything");
@@ -158,5 +158,5 @@ fn a_silent_part_is_waited_for() {
         client.receive::<u64>().expect("a reply");
         eventually("both go on", || stand(1).then_some(()));
     }
-    stop([home, first]);
+    stop([root, first]);
 }
