@@ -197,7 +197,7 @@ impl<'a> Writer<'a> {
                 ("chooses all members at one instance", "compute the member from the element in a `map` instead")
             }
             Cause::Unsupported if HandlerPart::of(self.op(operator)).is_some() => (
-                "is a part of a split handler, so the program stays as written",
+                "is marked with `#[part]` as a part of a split handler, so it gets no helpers",
                 "plan the program from which this one was made",
             ),
             Cause::Skew if is_sharded(self.plan.source()) => {

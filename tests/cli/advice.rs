@@ -58,7 +58,7 @@ fn a_handler_that_counts_votes_is_told_of_quorum_and_shards() {
 fn a_printed_plan_with_a_split_handler_is_not_partitioned_again() {
     let found = report("split", include_str!("stored/split.plan.ir"));
     assert_eq!(found["gain"].as_f64(), Some(1.0));
-    assert!(found["obstacle"]["cause"].to_string().contains("is a part of a split handler"), "{found}");
+    assert!(found["obstacle"]["cause"].to_string().contains("a part of a split handler"), "{found}");
 }
 
 #[test]

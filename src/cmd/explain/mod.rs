@@ -17,7 +17,7 @@ use suki_rewrites::rules;
 /// `suki-opt explain S0010` shows the cause of an error, an example and the fix.
 ///
 /// `suki-opt explain partition` shows a rule, its conditions, why it holds, and a counterexample without the
-/// conditions. `suki-opt explain join` shows all rules about an operator.
+/// conditions. It also names the rule's theorem, check and test cases in the sources of suki-opt. `suki-opt explain join` shows all rules about an operator.
 ///
 /// `suki-opt explain FILE` shows the bottleneck of the plan and its obstacles. It also predicts the gain of changes such as
 /// adding a fact, removing a constraint or using more machines. With a LOCATION or OPERATOR, it first shows the rules that

@@ -43,7 +43,8 @@ impl Reader {
         let signature = &self.flows[flow];
         let found = call.arguments.len() + usize::from(method);
         if found != signature.parameters.len() {
-            let (due, gets) = (count(signature.parameters.len(), "argument"), found.to_string());
+            let due = count(signature.parameters.len(), "argument");
+            let gets = found.to_string();
             self.report(self.wrong_number(&call, &name, &due, &gets));
             return None;
         }

@@ -53,7 +53,7 @@ fn statements() {
     );
     check_text(
         "struct A { a: }",
-        "S0001 }: expected one of: `for`, parentheses, `fn`, `unsafe`, `extern`, identifier, `::`, `<`, `dyn`, square brackets, `*`, `&`, `!`, `impl`, `_`, lifetime",
+        "S0001 }: expected one of: `for`, parentheses, `unsafe`, `fn`, `extern`, identifier, `::`, `<`, `dyn`, square brackets, `*`, `&`, `!`, `impl`, `_`, lifetime",
     );
     check_text("process p;\n//! Late.", "S0001 //! Late.: `//!` comments must be at the top (write `//` here)");
     check_text("const fn f();", "S0001 const: this item uses syntax that is not stable Rust");
@@ -85,7 +85,7 @@ fn flows() {
     check("let a = requests.map(|x| x\n .unique();", "S0063 (: `(` is never closed");
     check(
         "let a: = requests.unique();",
-        "S0001 =: expected one of: `for`, parentheses, `fn`, `unsafe`, `extern`, identifier, `::`, `<`, `dyn`, square brackets, `*`, `&`, `!`, `impl`, `_`, lifetime",
+        "S0001 =: expected one of: `for`, parentheses, `unsafe`, `fn`, `extern`, identifier, `::`, `<`, `dyn`, square brackets, `*`, `&`, `!`, `impl`, `_`, lifetime",
     );
     check("let a = requests.map(|x| x +);", "S0001 ): expected an expression");
     check("let a = requests.unique()\nlet b = a.unique();", "S0064 ): missing `;`");

@@ -284,7 +284,7 @@ impl<'a> Lowering<'a> {
 
     /// Lowers a type. Lifetimes and mutability are dropped, and so are the lengths of arrays.
     pub fn ty(&self, ty: &syn::Type) -> Type {
-        if let syn::Type::Path(syn::TypePath { qself: None, path, .. }) = ty
+        if let syn::Type::Path(syn::TypePath { attrs: _, qself: None, path }) = ty
             && let Some(parameter) = path.get_ident().and_then(|ident| self.type_parameter(&name(ident)))
         {
             return parameter;

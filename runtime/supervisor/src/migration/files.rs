@@ -9,7 +9,7 @@ use std::io::{self, Read};
 use std::path::Path;
 use suki_runtime_base::data_directory::RETIRED;
 use suki_runtime_base::data_directory::private::IGNORE_FILE;
-use suki_runtime_base::disk::sync_file_system as sync_disk;
+use suki_runtime_base::disk::sync_file_system;
 
 /// How often a directory is scanned while its files keep disappearing.
 const SCANS_MAX: usize = 100;
@@ -95,7 +95,7 @@ pub fn copy(data: &Path, to: &Path, with_executables: bool) -> Result<()> {
                 }
             }
         }
-        sync_disk(to)
+        sync_file_system(to)
     };
     copy().context("copy the state in", data)
 }
