@@ -9,7 +9,7 @@ mod record;
 #[cfg(test)]
 mod tests;
 
-use crate::problem::{Problem, reason};
+use crate::problem::Problem;
 use crate::ui::Ui;
 use record::{Record, hash};
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,6 +18,7 @@ use std::io::{self, ErrorKind, Write};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use suki_supervisor::disk::sync_directory;
+use suki_supervisor::reason;
 
 /// The temporary name of a file that is being written.
 const PARTIAL: &str = ".suki-partial";

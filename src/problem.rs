@@ -2,7 +2,7 @@
 
 use std::path::Path;
 use suki_ir::{Sources, Span};
-pub use suki_supervisor::reason;
+use suki_supervisor::reason;
 
 /// How a run ends, as the process says it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

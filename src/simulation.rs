@@ -11,7 +11,7 @@ use crate::build::cargo::Profile;
 use crate::build::compile::{Building, Place};
 use crate::build::{cache, generate, panic_place};
 use crate::input::{connectors, read};
-use crate::problem::{Problem, reason};
+use crate::problem::Problem;
 use crate::text::Text;
 use crate::ui::Ui;
 use checks::Checks;
@@ -26,6 +26,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 use suki_ir::{Op, Program};
+use suki_supervisor::reason;
 use suki_supervisor::{ChildProcess, Ending, RunDirectory, StopSignal, describe_exit};
 
 /// How often it is looked whether somebody wants the run to end.

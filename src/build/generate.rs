@@ -4,9 +4,10 @@ use super::workspace::LOCK;
 use super::{cache, cargo, dependencies};
 use crate::args::Form;
 use crate::input::{connectors, read};
-use crate::problem::{Problem, reason};
+use crate::problem::Problem;
 use crate::text::{Text, counted};
 use crate::ui::Ui;
+use suki_supervisor::reason;
 
 use serde_json::Value;
 use std::path::Path;

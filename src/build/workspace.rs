@@ -2,12 +2,13 @@
 
 use super::cargo;
 use crate::output::{Contents, Output};
-use crate::problem::{Problem, reason};
+use crate::problem::Problem;
 use crate::ui::Ui;
 use std::io;
 use std::path::Path;
 use suki_codegen::{Files, Manifest};
 use suki_ir::Program;
+use suki_supervisor::reason;
 use suki_supervisor::{CLIENT, Ending, Tie, executables};
 
 /// The versions of the dependencies that the runtime was tested with. The file is a link to the workspace's `Cargo.lock`, because the

@@ -1,9 +1,10 @@
 //! `suki-opt man`: the manual page, or one for each verb.
 
 use crate::output::{Contents, Output};
-use crate::problem::{Problem, reason};
+use crate::problem::Problem;
 use crate::ui::Ui;
 use std::path::PathBuf;
+use suki_supervisor::reason;
 
 /// Print the man page, or write one for each command with --dir
 #[derive(Debug, clap::Args)]

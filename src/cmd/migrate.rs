@@ -1,11 +1,12 @@
 //! `suki-opt migrate`: migrates the state of durable processes into another directory, or in a running service.
 
-use crate::problem::{Problem, reason};
+use crate::problem::Problem;
 use crate::service::advice;
 use crate::service::migration::NewProgram;
 use crate::ui::Ui;
 use std::path::PathBuf;
 use suki_runtime_base::{data_directory, disk};
+use suki_supervisor::reason;
 
 /// Migrate the state in DIR to another plan or version, either into a new directory or in a running service
 ///

@@ -3,13 +3,14 @@
 mod dependency;
 
 use crate::input::examples::{self, EXAMPLES};
-use crate::problem::{Problem, reason};
+use crate::problem::Problem;
 use crate::text::did_you_mean;
 use crate::ui::Ui;
 use std::fs::{DirBuilder, OpenOptions};
 use std::io::Write;
 use std::path::Path;
 use suki_supervisor::CommandLine;
+use suki_supervisor::reason;
 
 /// Create a directory with a small starter program, or with one of the examples
 #[derive(Debug, clap::Args)]

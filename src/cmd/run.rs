@@ -7,7 +7,7 @@ use crate::build::{generate, workspace};
 use crate::input::{connectors, read};
 use crate::output::destination;
 use crate::planning::{caveats, local};
-use crate::problem::{Problem, reason};
+use crate::problem::Problem;
 use crate::service::advice;
 use crate::service::choice::{Choice, Chosen, Mode, Record};
 use crate::service::compiled::Compiled;
@@ -20,6 +20,7 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 use suki_codegen::{Manifest, rust, served};
 use suki_ir::Program;
+use suki_supervisor::reason;
 use suki_supervisor::run::{Outcome, Run, RunArgs, Which};
 use suki_supervisor::{Ending, Migration, RunDirectory, StopSignal};
 

@@ -1,7 +1,7 @@
 //! `suki-opt state`: prints the stored state of a backup or a data directory as JSON lines.
 
 use crate::build::scratch::Scratch;
-use crate::problem::{Problem, reason};
+use crate::problem::Problem;
 use crate::service::advice;
 use crate::ui::Ui;
 use serde_json::json;
@@ -10,6 +10,7 @@ use std::io::{self, BufWriter, ErrorKind, Write};
 use std::path::PathBuf;
 use suki_runtime_base::control::offline::Snapshot;
 use suki_supervisor::backup::{Backup, DataDirectory, current_snapshots};
+use suki_supervisor::reason;
 use suki_supervisor::{Error, StopSignal};
 
 const STREAM_HELP: &str = "a stream is named after its `let`, also within a flow. `std::replicated` and `std::store` keep your data in \

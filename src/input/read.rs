@@ -1,7 +1,7 @@
 //! Reading what the command line names.
 
 use super::examples;
-use crate::problem::{Line, Problem, reason};
+use crate::problem::{Line, Problem};
 use crate::text::{Text, counted, did_you_mean};
 use crate::ui::Ui;
 use std::fs::File;
@@ -13,6 +13,7 @@ use suki_ir::limits::TEXT_BYTES_MAX;
 use suki_ir::shards::Function;
 use suki_ir::{Clause, Program, json};
 use suki_supervisor::CommandLine;
+use suki_supervisor::reason;
 
 /// The environment variable with the name of the program on standard input.
 const STDIN_NAME: &str = "SUKI_STDIN_NAME";

@@ -1,9 +1,10 @@
 //! Output paths that a flag names explicitly. They are checked before long computations.
 
-use crate::problem::{Problem, reason};
+use crate::problem::Problem;
 use crate::ui::Ui;
 use rustix::fs::{Access, access};
 use std::path::Path;
+use suki_supervisor::reason;
 
 /// Checks that the file of `flag` can be written, so that no long computation loses its result.
 pub fn check_file(flag: &str, path: &Path) -> Result<(), Problem> {

@@ -1,10 +1,11 @@
 //! The file that lists what a command has written to a directory.
 
-use crate::problem::{Problem, reason};
+use crate::problem::Problem;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
 use std::path::Path;
+use suki_supervisor::reason;
 
 /// The version of the file format.
 const FORMAT: u64 = 1;

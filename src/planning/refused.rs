@@ -2,12 +2,12 @@
 
 use crate::build::cache;
 use crate::input::read::stem;
-use crate::problem::reason;
 use crate::text::Text;
 use crate::ui::Ui;
 use serde_json::json;
 use std::path::{Path, PathBuf};
 use suki_optimizer::RefusedCandidate;
+use suki_supervisor::reason;
 
 /// Warns of refused plans for `source`, if there are any, and names the file that says all about them.
 pub fn warn(refused: &[RefusedCandidate], source: &Text, ui: &Ui) {

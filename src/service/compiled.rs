@@ -5,7 +5,7 @@ use crate::build::scratch::Scratch;
 use crate::build::workspace;
 use crate::planning::local;
 use crate::planning::recheck::{self, Unproved};
-use crate::problem::{Problem, reason};
+use crate::problem::Problem;
 use crate::ui::Ui;
 use serde::Deserialize;
 use std::fs::File;
@@ -15,6 +15,7 @@ use std::process::Command;
 use suki_codegen::{Manifest, Source, compiled_annex, compiled_manifest};
 use suki_ir::state::{CHECKER_VERSION, plan_file};
 use suki_ir::{Diagnostic, Program};
+use suki_supervisor::reason;
 use suki_supervisor::{RESUMED_VARIABLE, RunDirectory, Tie};
 
 /// The magic numbers of executables: ELF, 64-bit Mach-O, and a universal binary of macOS.

@@ -65,7 +65,8 @@ impl Stored {
             ui.warning(
                 &format!("the plan in {} is replaced: {why}", data.display()),
                 "the state is migrated to a new plan; give the planning flags again to get a similar one. If the checker refuses \
-                 the plan, see \"Known wrong plans\" in UPGRADING.md",
+                 the plan, see \"Known wrong plans\" in UPGRADING.md. If the migration is refused, run the directory's own `plan.ir` \
+                 with `--plan source`",
             );
             None
         }))

@@ -24,7 +24,7 @@ mod why;
 mod wording;
 
 use crate::args::MessageFormat;
-use crate::problem::{Problem, reason};
+use crate::problem::Problem;
 use crate::text::Text;
 use clap::ColorChoice;
 pub use live::Live;
@@ -36,6 +36,7 @@ use std::time::Instant;
 use suki_ir::limits::DIAGNOSTICS_MAX;
 use suki_ir::{Diagnostic, Page, Severity, Sources};
 use suki_rewrites::rules::Rule;
+use suki_supervisor::reason;
 
 /// Something that a command has found, for each kind of reader.
 pub trait Render {

@@ -53,7 +53,7 @@ pub(super) fn quoted(text: &str, fragment: Fragment, span: Span) -> Result<Quote
 }
 
 pub(super) fn item(text: &str, span: Span) -> Result<Item, Diagnostic> {
-    let text = syn::parse_str(text).ok().and_then(item_text);
+    let text = syn::parse_str(text).ok().and_then(|item| item_text(&item));
     Ok(Item { text: text.ok_or_else(|| super::wrong(span, "this key cannot be written as a function"))?, span })
 }
 

@@ -3,16 +3,14 @@
 use super::bounds;
 use super::fragment;
 use super::groups::Tokens;
+use super::item_text::format;
 use super::lex::Lexer;
 use super::names::duplicate;
 use super::reader::Reader;
 use super::split::Statement;
 use crate::{Code, Diagnostic, Item, Span};
 use std::collections::HashSet;
-use syn::visit::Visit;
 
-/// Formatting repeated until it changes nothing takes at most this many rounds.
-const FORMAT_ROUNDS_MAX: usize = 4;
 const UNSTABLE: &str = "this item uses syntax that is not stable Rust";
 
 impl Reader {
@@ -65,7 +63,7 @@ impl Reader {
             syn::Item::Use(import) => self.constants.declare_imports(import),
             _ => {}
         }
-        let Some(text) = format(item) else {
+        let Some(text) = format(&item) else {
             self.report(Diagnostic::new(Code::Syntax, span, UNSTABLE));
             return None;
         };
@@ -161,59 +159,6 @@ pub(super) fn declared(item: &syn::Item) -> Option<(&syn::Ident, bool)> {
         _ => None,
     }
 }
-
-/// An item as formatted source; `None` when the formatter does not know its syntax.
-pub(crate) fn format(item: syn::Item) -> Option<String> {
-    let mut file = syn::File { shebang: None, frontmatter: None, attrs: Vec::new(), items: vec![item] };
-    let mut text = String::new();
-    for _ in 0..FORMAT_ROUNDS_MAX {
-        if HasVerbatim::find(&file) {
-            return None;
-        }
-        let formatted = prettyplease::unparse(&file);
-        if formatted == text {
-            break;
-        }
-        file = syn::parse_str(&formatted).ok()?;
-        text = formatted;
-    }
-    Some(text.trim().to_string())
-}
-
-/// Looks for syntax that syn keeps as bare tokens, on which the formatter would give up.
-struct HasVerbatim(bool);
-
-impl HasVerbatim {
-    fn find(file: &syn::File) -> bool {
-        let mut visitor = HasVerbatim(false);
-        visitor.visit_file(file);
-        visitor.0
-    }
-}
-
-macro_rules! flag_verbatim {
-    ($($method:ident: $ty:ident),*) => {
-        impl<'ast> Visit<'ast> for HasVerbatim {
-            $(fn $method(&mut self, node: &'ast syn::$ty) {
-                self.0 |= matches!(node, syn::$ty::Verbatim(_));
-                syn::visit::$method(self, node);
-            })*
-        }
-    };
-}
-
-flag_verbatim!(
-    visit_expr: Expr,
-    visit_foreign_item: ForeignItem,
-    visit_impl_item: ImplItem,
-    visit_item: Item,
-    visit_lit: Lit,
-    visit_pat: Pat,
-    visit_trait_item: TraitItem,
-    visit_type: Type,
-    visit_type_param_bound: TypeParamBound
-);
-
 /// The lines of a `//!` or `/*! */` comment, without the marker.
 pub(super) fn doc_lines(comment: &str) -> Vec<String> {
     let text = match comment.strip_prefix("/*!") {

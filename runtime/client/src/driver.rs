@@ -8,7 +8,7 @@ mod sending;
 use super::check::{Operation, Shared, Spec, Tally, Verdict};
 use super::checker::Checker;
 use super::figures::Figures;
-use super::limits::{CLIENTS_PER_IDENTITY, IDENTITY_MAX, REQUESTS_PER_IDENTITY, UNDECIDED_MAX};
+use super::limits::{IDENTITY_MAX, REQUESTS_PER_IDENTITY, UNDECIDED_MAX};
 use super::load::Load;
 use super::program::Program;
 use super::releases::Releases;
@@ -22,6 +22,7 @@ use crate::ids::random_id;
 use crate::wire::{WireError, frame, message};
 use links::{Batched, ClientOutbox};
 use proxied::{Call, Proxied};
+use suki_runtime_base::limits::CLIENTS_PER_IDENTITY;
 use suki_runtime_base::limits::MESSAGE_BYTES_MAX;
 use tokio::time::Instant;
 

@@ -1,7 +1,6 @@
 //! Limits of the client. Whatever exceeds a limit is counted and reported.
 
 use std::time::Duration;
-pub use suki_runtime_base::limits::CLIENTS_PER_IDENTITY;
 pub use suki_runtime_base::load::{IDENTITY_MAX, THINK_MAX};
 
 /// Outstanding requests of one client.

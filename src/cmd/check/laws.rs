@@ -1,11 +1,12 @@
 //! `suki-opt check --laws`: tests the laws of the lattices that a program implements.
 
-use crate::problem::{Problem, reason};
+use crate::problem::Problem;
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 use suki_codegen::{Laws, laws};
 use suki_ir::Reading;
+use suki_supervisor::reason;
 use suki_supervisor::{Tie, TiedChild};
 
 /// How long the tests of one program may take, in seconds; a merge that does not end is wrong too.

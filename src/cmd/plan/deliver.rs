@@ -3,10 +3,11 @@
 use super::Args;
 use crate::args::{Emit, Product};
 use crate::build::workspace;
-use crate::problem::{Problem, reason};
+use crate::problem::Problem;
 use crate::ui::Ui;
 use std::path::Path;
 use suki_codegen::Files;
+use suki_supervisor::reason;
 
 /// A product, ready to be delivered.
 pub enum Made {

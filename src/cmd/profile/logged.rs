@@ -6,7 +6,7 @@ use crate::build::compile::{Building, Place};
 use crate::build::scratch::Scratch;
 use crate::build::{cache, generate, workspace};
 use crate::input::read;
-use crate::problem::{Problem, reason};
+use crate::problem::Problem;
 use crate::service::advice;
 use crate::service::counters::Counted;
 use crate::service::{cluster, supervisor};
@@ -16,6 +16,7 @@ use serde_json::Value;
 use std::path::Path;
 use suki_codegen::deploy::PLAN;
 use suki_codegen::{ChannelKind, Manifest, counting, meanings};
+use suki_supervisor::reason;
 use suki_supervisor::{Migration, RunDirectory, StopSignal, executables};
 
 /// Copies, builds, counts, writes.

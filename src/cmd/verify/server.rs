@@ -3,7 +3,7 @@
 use crate::build::cargo::Profile;
 use crate::build::compile::{Building, Place};
 use crate::build::{cache, generate, panic_place};
-use crate::problem::{Problem, reason};
+use crate::problem::Problem;
 use crate::text::Text;
 use crate::ui::Ui;
 use std::cell::RefCell;
@@ -14,6 +14,7 @@ use std::process::{ChildStdin, ChildStdout, Command, Stdio};
 use suki_codegen::CLOSURE_SERVER;
 use suki_ir::{Op, OperatorId, Program};
 use suki_meaning::{InterpretError, Value, bytes};
+use suki_supervisor::reason;
 use suki_supervisor::{ChildProcess, RunDirectory, StopSignal};
 
 /// The request for the names of all functions.

@@ -40,6 +40,12 @@ impl Kept {
         executable.annex().map_or_else(|| text.clone(), |annex| annex.appended_to(&text))
     }
 
+    /// Returns the plan file for another spelling of this `plan`, with the stored metadata and its certificate.
+    fn with_annex(&self, flow: &Flow, plan: &Program) -> String {
+        let text = Self::text(flow, &plan.to_string());
+        self.annex.as_ref().map_or_else(|| text.clone(), |annex| annex.appended_to(&text))
+    }
+
     /// Reads the plan like [`Kept::read`], and has `suki-opt` check it again if its stamp is stale or a release has changed the text.
     ///
     /// Stores the result: the same plan with a new stamp, or a new plan. Fails if that check is needed and `suki-opt` is missing.
@@ -53,8 +59,7 @@ impl Kept {
         let needs_check = is_respelled || if fits { is_stale } else { may_differ_in_library(&planned, flow) };
         let stored = || {
             let plan = if is_respelled { &respelled(&kept.plan, &planned, &flow.program) } else { &kept.plan };
-            let text = Self::text(flow, &plan.to_string());
-            kept.annex.as_ref().map_or_else(|| text.clone(), |annex| annex.appended_to(&text))
+            kept.with_annex(flow, plan)
         };
         if needs_check {
             let checked = match plan::recheck(&path, &stored()) {
@@ -83,7 +88,7 @@ impl Kept {
             return Ok(true);
         }
         let plan = respelled(&kept.plan, &begun.program, &flow.program);
-        let checked = plan::recheck(&source::plan(flow), &Self::text(flow, &plan.to_string()))?;
+        let checked = plan::recheck(&source::plan(flow), &kept.with_annex(flow, &plan))?;
         Ok(suki_ir::parse(Annex::split(&checked).0).0 == plan)
     }
 

@@ -5,7 +5,8 @@ use super::{Expander, Meaning, Use, shifted};
 use crate::membership::{CHANGE, INCARNATION};
 use crate::text::flow::substitute::Substitution;
 use crate::text::flow::{Definition, Part};
-use crate::text::items::{format, item_key};
+use crate::text::item_text::format;
+use crate::text::items::item_key;
 use crate::text::names::Entity;
 use crate::{Code, Diagnostic, LocationKind, Quoted};
 
@@ -138,7 +139,7 @@ impl Expander<'_, '_> {
 
     /// Whether another use has brought the same constant.
     fn has_constant(&self, item: &syn::Item) -> bool {
-        let text = matches!(item, syn::Item::Const(_)).then(|| format(item.clone())).flatten();
+        let text = matches!(item, syn::Item::Const(_)).then(|| format(&item)).flatten();
         text.is_some_and(|text| self.reader.program.items.iter().any(|item| item.text == text))
     }
 
