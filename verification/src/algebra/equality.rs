@@ -45,4 +45,25 @@ impl Equality {
             _ => return Err("unknown rule"),
         })
     }
+
+    /// Returns whether the rule moves an operator across a network operator. The checks of encodings and of gaps then apply to it.
+    pub fn crosses_hop(self) -> bool {
+        match self {
+            Self::PushDown | Self::PushDownTagged | Self::ForgetBeforeHop | Self::UniqueEarly | Self::CombineEarly => {
+                true
+            }
+            Self::FuseStateless
+            | Self::ForgetEarly
+            | Self::ProjectEarly
+            | Self::ProjectBeforeJoin
+            | Self::FilterBeforeJoin
+            | Self::FilterBeforeMap
+            | Self::ReorderJoins
+            | Self::StatelessBeforeUnion
+            | Self::UniqueElimination
+            | Self::MapAcrossBatch
+            | Self::FilterAcrossBatch
+            | Self::StatelessAcrossAllTicks => false,
+        }
+    }
 }

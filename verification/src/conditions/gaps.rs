@@ -6,6 +6,7 @@
 
 use super::Placing;
 use super::delivery::claims::has_one_result;
+use crate::algebra::Equality;
 use crate::encode::may_lose;
 use crate::operators::{TermKind, properties};
 use crate::refusal::Refusal;
@@ -200,10 +201,11 @@ fn discards_order(stage: &Op) -> bool {
 /// Returns whether an instance moves an operator whose result has no order across a hop from a process.
 fn moves_discard(certificate: &Certificate, instance: &Instance) -> bool {
     let discards = |head: &Logical| matches!(head, Logical::Stateless(stages) if stages.iter().any(discards_order));
-    match instance.rule.as_str() {
-        "forget-before-hop" => true,
-        "push-down" => spine(certificate, instance.left).take(2).any(discards),
-        _ => false,
+    match Equality::named(&instance.rule) {
+        Ok(Equality::PushDown) => spine(certificate, instance.left).take(2).any(discards),
+        // The first crosses no hop from a process, and the others move no stateless operator.
+        Ok(Equality::PushDownTagged | Equality::UniqueEarly | Equality::CombineEarly) => false,
+        rule => rule.is_ok_and(Equality::crosses_hop),
     }
 }
 

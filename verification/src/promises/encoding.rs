@@ -1,6 +1,7 @@
 //! A plan adds, crosses and routes channels only for types whose encoding loses nothing.
 
 use super::{Classified, Compared, Instance};
+use crate::algebra::Equality;
 use crate::kernel::terms::TermId;
 use crate::refusal::Refusal;
 use std::cell::LazyCell;
@@ -62,12 +63,14 @@ impl Compared<'_> {
     /// Returns the hops that an instance takes for the identity.
     fn crossed_hops(&self, instance: &Instance<'_>) -> Vec<TermId> {
         let is_hop = |term: &TermId| matches!(self.terms.head(*term), Logical::Hop { .. });
-        match instance.rule {
-            "push-down" | "push-down-tagged" | "unique-early" | "combine-early" => {
+        match Equality::named(instance.rule) {
+            // Discarding an order does not look at the elements.
+            Ok(Equality::ForgetBeforeHop) => Vec::new(),
+            Ok(rule) if rule.crosses_hop() => {
                 instance.sides.iter().filter_map(|side| self.spine(*side).find(is_hop)).collect()
             }
             // Distinct elements may be equal once they are decoded. The child is the smaller term.
-            "unique-elimination" => {
+            Ok(Equality::UniqueElimination) => {
                 let keeps_keys = |term: &TermId| match self.terms.head(*term) {
                     Logical::Hop { from, .. } => {
                         let sender = self.source.view.program.locations.get(from.index());
