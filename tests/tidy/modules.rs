@@ -181,10 +181,10 @@ fn crash_tests_cover_every_file_that_syncs() {
     }
     let interface = root().join("runtime/base/src/disk");
     files.retain(|(path, _)| {
-        // The crate `tar` writes the files of an archive, so the simulated disk does not see them.
-        let is_exempt = path.with_extension("").starts_with(&interface)
-            || path.ends_with("tests.rs")
-            || path.ends_with("deploy/src/archive.rs");
+        // These write with `tar` and `std::fs`, which the simulated disk does not see, and then sync the whole file system.
+        let copies_trees =
+            ["deploy/src/archive.rs", "supervisor/src/migration/files.rs"].iter().any(|it| path.ends_with(it));
+        let is_exempt = path.with_extension("").starts_with(&interface) || path.ends_with("tests.rs") || copies_trees;
         !is_exempt && !covered.contains(&path.canonicalize().expect("it was read"))
     });
     let calls = [
