@@ -22,7 +22,16 @@ const FOLDERS: [&str; 9] = [
 /// The package that builds the integration tests of these crates.
 const TESTS: &str = "tests/planner";
 /// The files and the folder outside these crates that they include.
-const INCLUDED: ([&str; 2], &str) = (["book/src/library.md", "examples/paxos.ir"], "tests/errors");
+const INCLUDED: ([&str; 5], &str) = (
+    [
+        "book/src/closures.md",
+        "book/src/library.md",
+        "examples/paxos.ir",
+        "tests/support/checker.rs",
+        "tests/support/stopwatch.rs",
+    ],
+    "tests/errors",
+);
 /// Optimizing would take longer than the few tests that are run.
 const PROFILE: &str = "\n[profile.dev]\nincremental = false\ndebug = false\n";
 

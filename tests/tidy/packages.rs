@@ -100,14 +100,21 @@ fn every_integration_test_is_the_source_of_one_target() {
     let packages = metadata["packages"].as_array().expect("it lists packages");
     let path = |value: &Value| Path::new(value.as_str().expect("it is a path")).canonicalize().expect("it exists");
     let targets = packages.iter().flat_map(|package| package["targets"].as_array().expect("it lists targets"));
-    let sources: Vec<_> = targets.map(|target| path(&target["src_path"])).collect();
+    let mut sources: Vec<_> = targets.map(|target| path(&target["src_path"])).collect();
+    // These two targets only declare other files as their modules.
+    for name in ["language.rs", "checker.rs"] {
+        let folder = root().join("tests/planner");
+        let text = std::fs::read_to_string(folder.join(name)).expect("it can be read");
+        let modules = text.lines().filter_map(|line| line.strip_circumfix("#[path = \"", "\"]"));
+        sources.extend(modules.map(|file| folder.join(file).canonicalize().expect("it exists")));
+    }
     for package in packages {
         let entries = std::fs::read_dir(path(&package["manifest_path"]).with_file_name("tests"));
         for entry in entries.into_iter().flatten().flatten().map(|entry| entry.path()) {
             let file = if entry.is_dir() { entry.join("main.rs") } else { entry };
             if file.exists() && file.extension().is_some_and(|it| it == "rs") {
                 let count = sources.iter().filter(|source| **source == file).count();
-                assert_eq!(count, 1, "list {} once, in Cargo.toml or tests/planner/Cargo.toml", file.display());
+                assert_eq!(count, 1, "list {} once, in Cargo.toml or in tests/planner", file.display());
             }
         }
     }

@@ -1,15 +1,7 @@
 //! Ten thousand corruptions of certificates and plans, all refused.
 #![allow(missing_docs)]
 
-#[path = "../../tests/support/checker.rs"]
-mod checker;
-mod corruption;
-mod plans;
-#[path = "../../tests/support/stopwatch.rs"]
-mod stopwatch;
-mod support;
-
-use corruption::{corrupted, proof_of};
+use crate::corruption::{corrupted, proof_of};
 use suki_meaning::Seeded;
 
 /// Corruptions of each example's plan; together ten thousand.

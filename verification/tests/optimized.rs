@@ -1,15 +1,11 @@
 //! What the optimizer finds is proved by its certificate, as it is and as its text says it.
 #![allow(missing_docs)]
 
-#[path = "../../tests/support/checker.rs"]
-mod checker;
-mod support;
-
 use crate::checker::check;
+use crate::support::{Case, program};
 use suki_ir::{Op, infer};
 use suki_optimizer::Goal;
 use suki_rewrites::Distribution;
-use support::{Case, program};
 
 /// Whether some quorum of the plan is at several parts that its own key does not tell.
 fn uses_a_dependency(outcome: &Case) -> bool {

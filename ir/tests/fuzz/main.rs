@@ -2,7 +2,7 @@
 //! little memory.
 //!
 //! A short campaign runs with the other tests. A long one:
-//! `SUKI_FUZZ_INPUTS=10000000 SUKI_FUZZ_SEED=1 cargo test --release --test fuzz -- --ignored --nocapture`
+//! `SUKI_FUZZ_INPUTS=10000000 SUKI_FUZZ_SEED=1 cargo test --release --test language fuzz:: -- --ignored --nocapture`
 
 mod generate;
 mod random;

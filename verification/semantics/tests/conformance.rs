@@ -1,10 +1,8 @@
 //! Compares a hand-written process with the interpreter, turn by turn; a difference is reported with a small schedule.
 
-mod support;
-
+use crate::support::{native_closures, numbers, program};
 use suki_ir::{Op, OperatorId, Program};
 use suki_meaning::{Arrivals, EvalContext, InterpretError, Message, ProcessId, Transducers, Value, compare};
-use support::{native_closures, numbers, program};
 
 const TEXT: &str = "process a; external clients; let y = clients.input::<u64>(\"in\").send(a).map(|x| x.1);\n\
     clients.output(\"out\", y.map(|x| x + 1).map(|x| (0, x)));";

@@ -1,10 +1,8 @@
 //! Tests the guarantees on the order of elements within a process, under all schedules.
 
-mod support;
-
+use crate::support::{numbers, outcomes};
 use std::collections::BTreeSet;
 use suki_meaning::Bounds;
-use support::{numbers, outcomes};
 
 /// The input 2 has the two results 2 and 12 in `halves`. The input 1 is `other`.
 const HEAD: &str = "process a; external clients; tick t at a; tick u at a;

@@ -1,10 +1,8 @@
 //! Refinement checks in which the source has more states than the budget allows: the plan's decisions must lead to matching runs.
 
-mod support;
-
+use crate::support::{native_closures, numbers, program};
 use suki_meaning::refine::{Replayed, replay};
 use suki_meaning::{Bounds, Budget, EvalContext, InterpretError, Native, NativeClosures, Verdict, refines};
-use support::{native_closures, numbers, program};
 
 /// Three members forward what they receive, and a tick counts what has arrived.
 fn text(answer: &str) -> String {

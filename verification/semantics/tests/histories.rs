@@ -1,7 +1,6 @@
 //! Tests the search of histories on a server that adds up the numbers of two clients, and outputs each sum.
 
-mod support;
-
+use crate::support;
 use std::collections::BTreeSet;
 use suki_meaning::{Bounds, EvalContext, Event, HistoryCheck, Outputs, Store, Value, check_histories};
 

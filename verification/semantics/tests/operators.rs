@@ -1,9 +1,7 @@
 //! Tests each operator with small inputs under all schedules.
 
-mod support;
-
+use crate::support::{numbers, outcomes};
 use suki_meaning::Bounds;
-use support::{numbers, outcomes};
 
 const HEAD: &str = "process a; cluster c[2]; external clients; tick t at a;\n\
                     let x = clients.input::<u64>(\"in\").send(a);\nlet y = x.map(|x| x.1).unordered();\n";

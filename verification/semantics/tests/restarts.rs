@@ -1,9 +1,7 @@
 //! A restarted process has the contents of its disk, and nothing else.
 
-mod support;
-
+use crate::support::{numbers, outcomes};
 use suki_meaning::Bounds;
-use support::{numbers, outcomes};
 
 /// All possible outputs for a client's numbers, with a crash and a restart of the process.
 #[track_caller]

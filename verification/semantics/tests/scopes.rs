@@ -1,7 +1,6 @@
 //! The reference semantics of epochs and loops on small programs whose results are known.
 
-mod support;
-
+use crate::support;
 use std::collections::BTreeMap;
 use suki_ir::Op;
 use suki_meaning::{Choices, EvalContext, Evaluation, NativeClosures, Recorded, Seeded, Value, evaluate, known};

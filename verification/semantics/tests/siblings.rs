@@ -1,9 +1,7 @@
 //! Refinement checks of hand-written plans that keep or separate the results of one element.
 
-mod support;
-
+use crate::support::program;
 use suki_meaning::{Bounds, Budget, EvalContext, NativeClosures, Value, Verdict, known, refines};
-use support::program;
 
 /// Compares a plan with its source. Each of the numbers `sent` comes from another client, and `crash` names one that may crash.
 ///

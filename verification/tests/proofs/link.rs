@@ -1,6 +1,6 @@
 //! What links the proofs to the rule table: goals for Coq, made of the table as it is exported.
 
-use crate::source::{Source, Stated};
+use super::source::{Source, Stated};
 use serde::Deserialize;
 use std::fmt::Write;
 

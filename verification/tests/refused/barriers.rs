@@ -1,8 +1,8 @@
 //! Plans with a barrier: the optimizer's plan is accepted, and refused after one change.
 
+use super::{assert_refused, planned};
 use crate::checker::check;
 use crate::support::program;
-use crate::{assert_refused, planned};
 use suki_ir::barrier::{Step, remove};
 use suki_ir::{Op, OperatorId, Program};
 use suki_rewrites::Origin;

@@ -1,8 +1,8 @@
 //! Certificates that break the format or their own bookkeeping.
 
+use super::{all_refused, changed};
 use crate::plans::{tick, voting};
 use crate::support::{Case, example};
-use crate::{all_refused, changed};
 use suki_ir::OperatorId;
 use suki_rewrites::{Distribution, Key, Logical, Origin};
 

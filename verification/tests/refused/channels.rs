@@ -1,7 +1,7 @@
 //! Channels that keep the results of one element together.
 
+use super::{all_refused, changed};
 use crate::support::{Case, by};
-use crate::{all_refused, changed};
 use suki_ir::{Op, Operator, OperatorId, Tick, TickId};
 use suki_rewrites::{Distribution, Placement};
 

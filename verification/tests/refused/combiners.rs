@@ -1,7 +1,7 @@
 //! Plans with a combiner: the optimizer's plan is accepted, and refused after one change of the plan or its certificate.
 
+use super::{assert_refused, planned};
 use crate::support::program;
-use crate::{assert_refused, planned};
 use suki_ir::{Op, Operator, OperatorId};
 use suki_rewrites::{Distribution, Key, Placement};
 

@@ -1,8 +1,8 @@
 //! The caller's permission to fuse locations, and declarations that the parser would reject.
 
+use super::{all_refused, changed};
 use crate::plans::voting;
 use crate::support::Case;
-use crate::{all_refused, changed};
 use suki_ir::{Affinity, AffinityKind, LocationKind, Span};
 
 const STAGES: &str = include_str!("../programs/stages.ir");

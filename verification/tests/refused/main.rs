@@ -3,13 +3,6 @@
 //! These tests edit programs and certificates in ways that the `[[forged]]` cases of the target `rules` cannot express.
 #![allow(missing_docs)]
 
-#[path = "../../../tests/support/checker.rs"]
-mod checker;
-#[path = "../plans/mod.rs"]
-mod plans;
-#[path = "../support/mod.rs"]
-mod support;
-
 mod barriers;
 mod certificates;
 mod channels;
@@ -17,11 +10,11 @@ mod combiners;
 mod declarations;
 mod siblings;
 
+use crate::support::{Case, all_refused, changed, said};
 use suki_cost_model::Flush;
 use suki_ir::Program;
 use suki_optimizer::Goal;
 use suki_rewrites::Certificate;
-use support::{Case, all_refused, changed, said};
 
 /// Returns the accepted plan of a program with one write for each turn, and its certificate.
 fn planned(text: &str) -> (Program, Certificate) {

@@ -1,6 +1,6 @@
 //! Plans that separate the results of one element on their way to partitioned state.
 
-use crate::all_refused;
+use super::all_refused;
 use crate::support::{Case, by, changed};
 use suki_ir::{Closure, Op, Span};
 use suki_rewrites::Distribution;
