@@ -137,7 +137,7 @@ pub fn check(source: &Program, stored: &Program, certificate: &Certificate, wrap
 }
 
 /// Returns the options that a stored plan shows: its machines, its fixed addresses, and the locations that share processes.
-fn options_of(source: &Program, stored: &Program) -> Options {
+pub fn options_of(source: &Program, stored: &Program) -> Options {
     let instances =
         |locations: &Vec<_>| locations.iter().map(|at| stored.members(*at) * stored.parts(*at)).max().unwrap_or(0);
     // A root process without operators needs no machine of its own.

@@ -178,6 +178,7 @@ impl Choice<'_> {
     fn check_edit(&self, written: &Program, source: Option<&Text>) -> Result<Edit, Problem> {
         let Some((data, changes)) = &self.continued else { return Ok(Edit::default()) };
         let Some(text) = suki_supervisor::stored_plan(data)? else { return Ok(Edit::default()) };
+        let text = inexact::stand_in(&text, written, source.is_none()).unwrap_or(text);
         let findings = inexact::check(&text, written, changes).or_else(|refusal| {
             let earlier = source.and_then(|source| stored::with_stored_library(&text, source, written));
             inexact::check(&text, &earlier.ok_or(refusal)?, changes)

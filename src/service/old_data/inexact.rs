@@ -5,10 +5,11 @@
 
 use crate::planning::recheck;
 use crate::problem::Problem;
-use crate::service::origin::{Narrowed, Origin, hash, is_as_written};
+use crate::service::origin::{Flags, Narrowed, Origin, hash, is_as_written};
+use crate::service::stored::Stored;
 use std::collections::BTreeSet;
+use suki_ir::Program;
 use suki_ir::state::{Meanings, NARROWED_JOIN, named_states};
-use suki_ir::{Op, Program};
 use suki_runtime_base::control::SectionHeader;
 use suki_supervisor::StreamChanges;
 use suki_verification::rewritten_states;
@@ -17,6 +18,24 @@ use suki_verification::rewritten_states;
 pub fn basis(text: &str, program: &Program) -> Option<String> {
     let origin = Origin::of(text).filter(|origin| origin.program == hash(program))?;
     origin.basis.or_else(|| origin.certificate.filter(|it| !rewritten_states(it).is_empty()).map(|_| text.into()))
+}
+
+/// Returns a stored plan with an origin that can stand in for `text`, if that is a plan of 0.1.1 whose states differ from those of `program`.
+///
+/// The stand-in is the plan of `program` without helpers, if it has exactly the stored states. `keeps_closures` is true for a Rust program.
+pub fn stand_in(text: &str, program: &Program, keeps_closures: bool) -> Option<String> {
+    let stored = Some(text).filter(|text| Origin::of(text).is_none()).and_then(recheck::valid)?;
+    let states = |program: &Program| {
+        let mut all = Vec::from_iter(hashed_states(program).into_iter().map(|it| (it.op, it.meaning)));
+        all.sort_unstable();
+        all
+    };
+    let wanted = Some(states(&stored)).filter(|wanted| *wanted != states(program))?;
+    let mut options = recheck::options_of(program, &stored.without_placement());
+    options.goal.keeps_closures = keeps_closures;
+    let found = suki_driver::plan(program, &options).ok().filter(|found| states(found.program()) == wanted)?;
+    let certificate = Some(found.certificate().clone());
+    Some(Stored { plan: found.program().clone(), flags: Flags::new(), certificate, basis: None }.text(program, &[]))
 }
 
 /// The facts about a stored plan that its snapshots do not show.
@@ -64,17 +83,25 @@ pub fn check(text: &str, program: &Program, changes: &StreamChanges) -> Result<F
 ///
 /// A plan without an origin shows neither its program nor its rules, so any such join may have been narrowed.
 fn unmatched_joins(text: &str, program: &Program) -> Vec<Narrowed> {
-    let joins = |program: &Program| {
-        let streams = suki_ir::infer(program).0;
-        let meanings = Meanings::of(program, &streams);
-        let all = named_states(program, &streams).into_iter();
-        let joins = all.filter(|(id, _)| matches!(program.operator(*id).op, Op::Join { .. }));
-        Vec::from_iter(joins.map(|(id, name)| (name, meanings.get(id))))
-    };
-    let stored = recheck::valid(text).map_or_default(|plan| joins(&plan));
+    let joins = |program: &Program| hashed_states(program).into_iter().filter(|state| state.op == "join");
+    let stored = recheck::valid(text).map_or_default(|plan| Vec::from_iter(joins(&plan).map(|it| it.meaning)));
     let labels = suki_physical::state_labels(program);
-    let unmatched = joins(program).into_iter().filter(|(_, meaning)| stored.iter().all(|(_, it)| it != meaning));
-    unmatched.map(|(name, _)| Narrowed { name: labels.get(&name).cloned().unwrap_or(name) }).collect()
+    let unmatched = joins(program).filter(|it| !stored.contains(&it.meaning));
+    unmatched.map(|HashedState { name, .. }| Narrowed { name: labels.get(&name).cloned().unwrap_or(name) }).collect()
+}
+
+/// A state with the semantic hash by which a migration recognizes it.
+struct HashedState {
+    name: String,
+    op: &'static str,
+    meaning: u64,
+}
+
+fn hashed_states(program: &Program) -> Vec<HashedState> {
+    let streams = suki_ir::infer(program).0;
+    let meanings = Meanings::of(program, &streams);
+    let all = named_states(program, &streams).into_iter();
+    all.map(|(id, name)| HashedState { name, op: program.operator(id).op.name(), meaning: meanings.get(id) }).collect()
 }
 
 /// Lists the names of the states of `program` whose operator is `op`.

@@ -1,6 +1,4 @@
 use super::*;
-use crate::service::origin::Flags;
-use crate::service::stored::Stored;
 use suki_driver::Options;
 
 /// A plan that is not durable moves the filter before the join.
@@ -68,6 +66,19 @@ fn a_join_counts_as_narrowed_if_a_plan_without_an_origin_has_other_inputs_for_it
         check(plan, &program(SOURCE), &StreamChanges::default()).map(|it| it.narrowed.len()).ok()
     };
     assert_eq!([narrowed(false), narrowed(true)], [Some(1), Some(0)]);
+}
+
+#[test]
+fn a_plan_without_an_origin_that_has_narrowed_a_join_gets_a_stand_in() {
+    let without_origin = |is_durable| {
+        let text = stored(&program(SOURCE), None, is_durable).replace(NARROWED_JOIN, "_");
+        text.split_once(crate::service::origin::BETWEEN).expect("it has an origin").0.to_string()
+    };
+    let found = stand_in(&without_origin(false), &program(SOURCE), false).expect("planning narrows it alike");
+    assert_eq!(basis(&found, &program(SOURCE)).as_ref(), Some(&found));
+    assert!(Stored::source_in(&found, &program(SOURCE)).is_some());
+    assert_eq!(stand_in(&without_origin(false), &program(&SOURCE.replace("100", "10")), false), None);
+    assert_eq!(stand_in(&without_origin(true), &program(SOURCE), false), None);
 }
 
 /// Locks stand beside the states of the program.
