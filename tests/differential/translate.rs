@@ -2,8 +2,7 @@
 //!
 //! Closures and annotations are copied as the plan prints them, so rustc infers types as it does for generated code.
 
-use crate::case::{Case, Tier, declared};
-use std::collections::BTreeSet;
+use crate::case::{Case, Tier};
 use std::fmt::Write;
 use suki_ir::barrier::Step;
 use suki_ir::combiner::TICK_PREFIX;
