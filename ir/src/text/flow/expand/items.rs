@@ -139,7 +139,7 @@ impl Expander<'_, '_> {
 
     /// Whether another use has brought the same constant.
     fn has_constant(&self, item: &syn::Item) -> bool {
-        let text = matches!(item, syn::Item::Const(_)).then(|| format(&item)).flatten();
+        let text = matches!(item, syn::Item::Const(_)).then(|| format(item)).flatten();
         text.is_some_and(|text| self.reader.program.items.iter().any(|item| item.text == text))
     }
 
