@@ -3,9 +3,9 @@
 //! The commands run without a compiler. They leave the generated workspace, whose manifest shows the plan.
 
 use crate::support::runs::runner;
-use crate::support::{command, fresh, read, run, scratch, suki_opt, utf8};
+use crate::support::{command, fresh, run, scratch, suki_opt, utf8};
 use harness::write;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use suki_codegen::Manifest;
 
@@ -27,8 +27,8 @@ fn of_run(test: &str, args: &[&str]) -> Manifest {
     generated(test, &mut runner(args))
 }
 
-/// Returns a directory that a release has served with a plan for three machines, and the manifest of that plan.
-fn released(test: &str) -> (PathBuf, Manifest) {
+/// Returns a directory whose plan for three machines has no certificate, as in 0.1.1, and the manifest of that plan.
+fn without_certificate(test: &str) -> (PathBuf, Manifest) {
     let (data, plan) =
         (fresh(&format!("serving-{test}")), suki_opt(&[KVS, "--max-machines", "3", "--emit", "ir"]).stdout);
     for (name, text) in [("server-0-0/lock", ""), ("service", "http"), ("plan.ir", &plan)] {
@@ -71,24 +71,27 @@ fn the_flags_of_a_service_reach_the_planner() {
 }
 
 #[test]
-fn a_directory_of_a_release_keeps_its_plan() {
-    let (data, stored) = released("kept");
-    let served =
-        |file: &str, flags: &[&str]| of_run("kept", &[&[file, "--http", "0", "--data", utf8(&data)], flags].concat());
-    assert_eq!(served(KVS, &[]).hash, stored.hash);
-    assert_ne!(served(KVS, &["--plan", "optimised"]).hash, stored.hash);
-    assert_eq!(served(KVS, &["--plan", "source"]).instances().count(), 1);
-    let edited = scratch("serving-edited.ir", read(KVS).replace("10_000", "20_000"));
-    assert_ne!(served(utf8(&edited), &[]).hash, stored.hash);
+fn a_stored_plan_without_a_certificate_is_replaced_by_that_of_a_new_directory() {
+    let (data, stored) = without_certificate("replaced");
+    let served = |data: &Path, flags: &[&str]| {
+        of_run("replaced", &[&[KVS, "--http", "0", "--data", utf8(data)], flags].concat())
+    };
+    assert_ne!(served(&data, &[]).hash, stored.hash);
+    let new = fresh("serving-replaced-new");
+    for flags in [&[][..], &["--max-machines", "20"]] {
+        assert_eq!(served(&data, flags).hash, served(&new, flags).hash, "{flags:?}");
+    }
+    assert_eq!(served(&data, &["--plan", "source"]).instances().count(), 1);
 }
 
 #[test]
 fn upgrade_chooses_like_run_unless_processes_are_started_by_hand() {
-    let (data, stored) = released("upgrade");
+    let (data, _) = without_certificate("upgrade");
     let upgraded = |file| generated("upgrade", &mut command(&["upgrade", utf8(&data), file])).hash;
-    assert_eq!(upgraded(KVS), stored.hash);
+    let run_of = |file| of_run("upgrade", &[file, "--http", "0", "--data", utf8(&data)]).hash;
+    assert_eq!(upgraded(KVS), run_of(KVS));
     let other = "examples/voting.ir";
-    let served = of_run("upgrade", &[other, "--http", "0", "--data", utf8(&data)]).hash;
+    let served = run_of(other);
     assert_eq!(upgraded(other), served);
     ["plan.ir", "service"].iter().for_each(|name| std::fs::remove_file(data.join(name)).expect("it is there"));
     assert_ne!(upgraded(other), served);
