@@ -15,6 +15,7 @@ use std::process::Command;
 use suki_codegen::{Manifest, Source, compiled_annex, compiled_manifest};
 use suki_ir::state::{CHECKER_VERSION, plan_file};
 use suki_ir::{Diagnostic, Program};
+use suki_rewrites::Certificate;
 use suki_supervisor::reason;
 use suki_supervisor::{RESUMED_VARIABLE, RunDirectory, Tie};
 
@@ -57,9 +58,19 @@ pub struct Described {
     /// The version of the checker that accepted its plan; 0 if the plan has no valid stamp.
     #[serde(default)]
     checker: u32,
+    /// The certificate in that stamp, which may have a format that is no longer accepted.
+    #[serde(default)]
+    certificate: serde_json::Value,
     /// Its standard error, on which it warns if it has replaced its plan file.
     #[serde(skip)]
     warnings: String,
+}
+
+impl Described {
+    /// Returns the certificate of its plan, if it runs one that has a certificate.
+    pub fn certificate(&self) -> Option<Certificate> {
+        Certificate::deserialize(&self.certificate).ok().filter(|_| self.planned)
+    }
 }
 
 /// A program in Rust.
@@ -164,7 +175,7 @@ impl Compiled {
 fn check_again(described: &Described) -> Result<(), Problem> {
     let name = format!("{}.plan", described.name);
     let (source, stored) = recheck::programs(&name, &described.plan)?;
-    let checked = recheck::recheck(&name, &source, &stored, recheck::certificate_in(&described.plan))?;
+    let checked = recheck::recheck(&name, &source, &stored, described.certificate())?;
     checked.map(drop).map_err(|Unproved { why, .. }| {
         Problem::failed(format!("cannot use {name}: {why}"))
             .help("`cargo run -- plan` makes a new plan; `--plan source` runs the program without one")

@@ -72,10 +72,12 @@ pub(super) fn describe(flow: &Flow, build: Build<'_>, arguments: &[String]) -> R
     // The replicas of a service must run one executable, so another one counts as another runtime.
     let build = flow.services.and_then(|_| executable_fingerprint()).map(|hash| format!("+{hash:016x}"));
     let runtime = format!("{}{}", env!("CARGO_PKG_VERSION"), build.unwrap_or_default());
+    let stamp = one.annex().and_then(|annex| annex.stamp.as_ref());
     let described = serde_json::json!({
         "name": flow.name, "plan": Kept::text(flow, &program), "program": program, "planned": is_planned,
         "hash": format!("{:016x}", one.plan().hash), "forms": format!("{forms:016x}"),
-        "checker": one.annex().and_then(|annex| annex.stamp.as_ref()).map_or(0, |stamp| stamp.checker),
+        "checker": stamp.map_or(0, |stamp| stamp.checker),
+        "certificate": stamp.and_then(|stamp| stamp.certificate.as_ref()),
         "tls": cfg!(feature = "tls"), "optimised": !cfg!(debug_assertions),
         "default_plan": default_plan, "scales_gateway": true, "runtime": runtime,
         "counts": plan::can_count(flow), "has_other_executable": has_other_executable,

@@ -98,7 +98,7 @@ fn a_plan_without_a_current_stamp_is_checked_again() {
     assert_ne!(wrong, stamped);
     std::fs::write(&shop.plan, &wrong).expect("it can be written");
     run(crate::support::command(&["run", utf8(&shop.executable), "--http", "0"]).env("SUKI_PLAN", &shop.plan))
-        .exits(1, "checker has no proof");
+        .exits(1, "it has no certificate");
     assert!(started(&wrong));
 }
 
