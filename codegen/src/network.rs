@@ -17,7 +17,8 @@ pub(crate) fn constant(plan: &Plan) -> TokenStream {
     let roles = plan.program.location_ids().map(|at| {
         let Role { process, domain, is_restartable, .. } = topology.roles[at.index()];
         let process = optional(process.map(small));
-        let (name, domain) = (plan.location_name(at), small(domain));
+        let name = plan.location_name(at);
+        let domain = small(domain);
         let (members, parts) = (wide(topology.members(at)), wide(topology.parts(at)));
         quote!(::suki_runtime::Role {
             name: #name, process: #process, members: #members, parts: #parts, domain: #domain, restartable: #is_restartable

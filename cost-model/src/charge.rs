@@ -357,7 +357,8 @@ pub(crate) fn sharing(
     target: &Target,
     flush: Flush,
 ) -> Connections {
-    let (is_aligned, routing) = (aligned(program, streams), Routing::all(program, streams));
+    let is_aligned = aligned(program, streams);
+    let routing = Routing::all(program, streams);
     let of_timers = rates.of_timers.as_ref().map(|rates| Box::new(sharing(program, streams, rates, target, flush)));
     if flush == Flush::Each {
         return Connections {

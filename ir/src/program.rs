@@ -294,4 +294,9 @@ impl Program {
         groups.sort();
         groups
     }
+
+    /// Returns the groups of locations whose root processes are fused, without the groups of their helpers.
+    pub fn fused_roots(&self) -> Vec<Vec<LocationId>> {
+        self.groups(AffinityKind::Fuse).into_iter().filter(|group| self.root_of(group[0]) == group[0]).collect()
+    }
 }

@@ -162,8 +162,7 @@ pub fn options_of(source: &Program, stored: &Program) -> Options {
         let has = |group: &Vec<_>, name| source.location_named(name).is_some_and(|at| group.contains(&at));
         source.groups(AffinityKind::Colocate).iter().any(|group| names.iter().all(|name| has(group, name)))
     };
-    let fused =
-        stored.groups(AffinityKind::Fuse).into_iter().filter(|group| stored.root_of(group[0]) == group[0]).map(domains);
+    let fused = stored.fused_roots().into_iter().map(domains);
     options.goal.colocate = fused.filter(|names| names.len() > 1 && !is_allowed(names)).collect();
     options.goal.fixed_addresses = fixed(stored) > fixed(source);
     options.goal.keeps_closures = true;

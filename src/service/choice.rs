@@ -146,7 +146,7 @@ impl Choice<'_> {
             return Ok(Some((own.with_plan(&written, &written)?, edit.record(&self.stored(&written, None), &written))));
         }
         if !(is_default && (self.mode.is_service || Ending::of(&written).is_some())) {
-            let certificate = own.described.certificate();
+            let certificate = own.certificate.clone();
             let stored = edit.record(&Stored { certificate, ..self.stored(&own.program, None) }, &written);
             return Ok(Some((own, stored)));
         }

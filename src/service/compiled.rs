@@ -66,13 +66,6 @@ pub struct Described {
     warnings: String,
 }
 
-impl Described {
-    /// Returns the certificate of its plan, if it runs one that has a certificate.
-    pub fn certificate(&self) -> Option<Certificate> {
-        Certificate::deserialize(&self.certificate).ok().filter(|_| self.planned)
-    }
-}
-
 /// A program in Rust.
 #[derive(Debug)]
 pub struct Compiled {
@@ -82,6 +75,8 @@ pub struct Compiled {
     pub described: Described,
     /// The program as it runs.
     pub program: Program,
+    /// The certificate of its plan, if it runs one that has a certificate.
+    pub certificate: Option<Certificate>,
     /// Its processes.
     pub manifest: Manifest,
     /// Its plan file, with the annex.
@@ -148,8 +143,9 @@ impl Compiled {
         if found.iter().any(Diagnostic::is_error) {
             return Err(unknown(&path));
         }
+        let mut certificate = Certificate::deserialize(&described.certificate).ok().filter(|_| described.planned);
         if described.planned && described.checker < CHECKER_VERSION {
-            check_again(&described)?;
+            certificate = Some(check_again(&described, certificate)?);
         }
         let source = Source { name: &name, text: &described.program };
         let (hash, forms) = (described.hash.clone(), described.forms.clone());
@@ -157,7 +153,7 @@ impl Compiled {
         // No file has the lines of this text.
         manifest.channels.iter_mut().for_each(|channel| channel.place = "in the plan".into());
         let plan = compiled_annex(&program, source).appended_to(&described.plan);
-        Ok(Compiled { path, described, program, manifest, plan, data: data.map(Into::into) })
+        Ok(Compiled { path, described, program, certificate, manifest, plan, data: data.map(Into::into) })
     }
 
     /// Installs it under the name of each executable that generated code would have.
@@ -171,12 +167,11 @@ impl Compiled {
     }
 }
 
-/// Checks a plan that the current checker has not stamped. Only the program itself can store another one.
-fn check_again(described: &Described) -> Result<(), Problem> {
+/// Checks a plan that the current checker has not stamped, and returns its certificate. Only the program itself can store another plan.
+fn check_again(described: &Described, known: Option<Certificate>) -> Result<Certificate, Problem> {
     let name = format!("{}.plan", described.name);
     let (source, stored) = recheck::programs(&name, &described.plan)?;
-    let checked = recheck::recheck(&name, &source, &stored, described.certificate())?;
-    checked.map(drop).map_err(|Unproved { why, .. }| {
+    recheck::recheck(&name, &source, &stored, known)?.map_err(|Unproved { why, .. }| {
         Problem::failed(format!("cannot use {name}: {why}"))
             .help("`cargo run -- plan` makes a new plan; `--plan source` runs the program without one")
     })

@@ -120,7 +120,8 @@ impl<'a> Transducer<'a> {
         let membership = self.membership();
         let [guards, guards_made, guarded] = self.guards();
         let root = self.plan.program.root_of(self.at);
-        let (domain, imports) = (self.plan.marker(root), crate::program_scope::imports());
+        let domain = self.plan.marker(root);
+        let imports = crate::program_scope::imports();
         let fields = self.fields.borrow();
         let declared = fields.iter().map(|Field { name, declared: [ty, _], .. }| quote!(#name: #ty));
         let made = fields.iter().map(|Field { name, declared: [_, init], .. }| quote!(#name: #init));

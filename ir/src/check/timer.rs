@@ -27,7 +27,9 @@ fn away_from_root(graph: &Graph, id: OperatorId) -> Option<Diagnostic> {
     }
     let at = op.stands_at().filter(|at| graph.is_helper(*at))?;
     let (domain, _) = graph.root_of(at)?;
-    let (name, root, at) = (op.name(), graph.location_name(domain), graph.location_name(at));
+    let name = op.name();
+    let root = graph.location_name(domain);
+    let at = graph.location_name(at);
     Some(
         Diagnostic::new(
             Code::PartitionedTimer,

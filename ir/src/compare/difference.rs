@@ -120,7 +120,8 @@ fn named(before: &[(String, String)], after: &[(String, String)], found: &mut Ve
         }
     }
     for (subject, words) in after.iter().filter(|(subject, _)| of(before, subject).is_none()) {
-        let (subject, after) = (subject.clone(), Some(words.clone()));
+        let subject = subject.clone();
+        let after = Some(words.clone());
         found.push(Difference { change: Change::Added, subject, before: None, after });
     }
 }
@@ -158,7 +159,8 @@ fn operators(a: (&Program, &[Stream]), b: (&Program, &[Stream]), twins: &Twins, 
             found.push(Difference { change: Change::Removed, subject, before, after: None });
             continue;
         };
-        let (from, to) = (root(&left, id), root(&right, twin));
+        let from = root(&left, id);
+        let to = root(&right, twin);
         let mut say = |change: Change, before: String, after: String| {
             found.push(Difference { change, subject: own.clone(), before: Some(before), after: Some(after) });
         };
@@ -178,7 +180,8 @@ fn operators(a: (&Program, &[Stream]), b: (&Program, &[Stream]), twins: &Twins, 
         }
     }
     for id in b.0.operator_ids().filter(|id| twins.back[id.index()].is_none()) {
-        let (subject, after) = (subject(&right, id), Some(format!("at `{}`", root(&right, id))));
+        let subject = subject(&right, id);
+        let after = Some(format!("at `{}`", root(&right, id)));
         found.push(Difference { change: Change::Added, subject, before: None, after });
     }
 }

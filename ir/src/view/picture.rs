@@ -145,7 +145,8 @@ fn cards(program: &Program, roots: &[LocationId], lanes: &[Lane]) -> (Vec<Card>,
             next[before.index()] = Some(id);
         }
     }
-    let (mut cards, mut card_of) = (Vec::new(), vec![usize::MAX; roots.len()]);
+    let mut cards = Vec::new();
+    let mut card_of = vec![usize::MAX; roots.len()];
     let mut add = |first: OperatorId, cards: &mut Vec<Card>| {
         let mut at = Some(first);
         while let Some(id) = at.filter(|id| card_of[id.index()] == usize::MAX) {

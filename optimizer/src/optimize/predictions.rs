@@ -4,12 +4,11 @@ use super::search::Accuracy;
 use super::{Failure, Planner, fusions};
 use crate::extract::staircase::choose;
 use crate::goal::Constraints;
-use crate::groupings::joined;
 use crate::limits::GAIN_TOLD_MIN;
 use crate::saturate::Saturated;
 use crate::score::Score;
 use suki_cost_model::Estimate;
-use suki_ir::{AffinityKind, LocationId, Program};
+use suki_ir::{LocationId, Program};
 use suki_rewrites::language::condition::Conditions;
 
 /// The number of ways of fusing locations up to which all are searched again for other budgets.
@@ -45,9 +44,7 @@ impl Planner<'_> {
     ) -> Result<[Option<Estimate>; N], Failure> {
         self.limit_price()?;
         if self.fusions.len() > REPEATED_FUSIONS_MAX {
-            let of_roots =
-                known.groups(AffinityKind::Fuse).into_iter().filter(|group| known.root_of(group[0]) == group[0]);
-            let fused = of_roots.fold(Vec::new(), |groups, group| joined(&groups, &group));
+            let fused = known.fused_roots();
             self.fusions.retain(|groups| groups.is_empty() || *groups == fused);
         }
         let found = self.search(&self.fusions);

@@ -113,7 +113,9 @@ impl Logger {
     pub fn missing_member(&mut self, plan: &Plan, to: Instance) {
         let Some(role) = plan.roles.get(to.role as usize).filter(|role| to.member >= role.members) else { return };
         if self.reported_clusters.insert(role.domain) {
-            let (cluster, member, count) = (plan.roles[role.domain as usize].name, to.member, role.members);
+            let cluster = plan.roles[role.domain as usize].name;
+            let member = to.member;
+            let count = role.members;
             let why = format!("`{cluster}` has no member {member}, because its IDs are below {count}");
             self.line(Level::Warn, "no_such_member", &[("why", &why)]);
         }

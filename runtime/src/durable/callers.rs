@@ -1,5 +1,7 @@
-//! What becomes of the sessions of clients when another plan takes over. Those whose ports are reached as before go on with the
-//! process of the same name. Those of other plans go on with the root process of that process, if the new plan has all of their ports.
+//! Migrates the sessions of clients to another plan.
+//!
+//! A session whose ports are routed as before continues with the process of the same name. A session of another plan continues with the
+//! root process of that process, if the new plan has all of its ports.
 
 use super::fleet::Resting;
 use super::snapshot;

@@ -74,7 +74,7 @@ fn member(data: &Path, folder: Folder) -> Result<StoredProcess, ServeError> {
     })
 }
 
-/// A process that is at rest, as its snapshot shows it.
+/// A drained process, as its snapshot shows it.
 #[derive(Debug)]
 pub struct Resting {
     pub name: String,
@@ -112,8 +112,8 @@ impl Resting {
     }
 }
 
-/// What is on its way between processes that are at rest, in words. `are_all`: otherwise they are one fault domain, whose root process keeps what
-/// it has for others. Messages for which `may_lose` holds, given the sender and the name of the receiver, are left out.
+/// Describes the messages in flight between drained processes. Unless `are_all`, they are one fault domain, whose root process retains its
+/// messages for others. Messages for which `may_lose` holds, given the sender and the name of the receiver, are left out.
 pub fn on_their_way(all: &[Resting], are_all: bool, may_lose: impl Fn(&Resting, &str) -> bool) -> Vec<String> {
     let mut found = Vec::new();
     let named = |name: &str| all.iter().find(|one| one.name == name);

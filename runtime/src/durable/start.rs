@@ -1,4 +1,4 @@
-//! The start of a durable process: computes its state again, and goes on with its log.
+//! The start of a durable process: recomputes its state, and continues its log.
 
 use super::lazy;
 use super::replay::Replay;

@@ -1,5 +1,4 @@
-//! Another version of a program, or another plan of it, takes over the state of processes that are at rest. What they have
-//! stays as it is.
+//! Migrates the state of drained processes to another version or plan of their program. Their files stay unchanged.
 
 use super::fleet::{self, Resting};
 use super::locations::Locations;
@@ -94,7 +93,7 @@ pub fn has_other_meanings(stored: &StoredProcess, node: &mut dyn Node) -> bool {
 /// Makes the first snapshot of a process in `options.data` from the states in `from`, which stay as they are.
 ///
 /// # Errors
-/// The old processes are not at rest, or a file cannot be used. States that do not fit are in the report.
+/// Fails if the old processes are not drained, or a file cannot be used. States that do not fit are in the report.
 pub fn take_over(
     plan: &'static Plan,
     process: u16,
@@ -201,7 +200,7 @@ pub fn take_over(
     Ok(ProcessMigration { process: plan.name(me), taken: loading.into_taken(), before, clients, applied })
 }
 
-/// Lets a process begin while fault domains are apart: a root process goes on with the sessions that it had with the others. Returns its head.
+/// Lets a process begin while fault domains are apart: a root process continues the sessions that it had with the others. Returns its head.
 fn go_on_apart(old: &[Resting], head: Head, net: &mut Net) -> Result<Head, String> {
     if let Some(one) = old.iter().find(|one| one.detour.stage != Stage::Apart) {
         return Err(format!("{} still has direct sessions with other fault domains", one.name));

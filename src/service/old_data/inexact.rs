@@ -106,8 +106,7 @@ fn hashed_states(program: &Program) -> Vec<HashedState> {
 
 /// Lists the names of the states of `program` whose operator is `op`.
 fn states(program: &Program, op: &str) -> Vec<String> {
-    let all = named_states(program, &suki_ir::infer(program).0).into_iter();
-    all.filter(|(id, _)| program.operator(*id).op.name() == op).map(|(_, name)| name).collect()
+    hashed_states(program).into_iter().filter(|state| state.op == op).map(|state| state.name).collect()
 }
 
 /// Lists the operators whose states the stored plan `text` has rewritten, unless it marks these states.

@@ -21,9 +21,11 @@ impl SectionHeader {
 ///
 /// Rust programs of releases up to 0.1.4 saved a placeholder for some captured values, and it matches any value.
 pub fn is_same_closure(saved: &str, current: &str) -> bool {
-    let (saved, current) = (&*without_unconfirmed(saved), &*without_unconfirmed(current));
+    let saved = &*without_unconfirmed(saved);
+    let current = &*without_unconfirmed(current);
     let mut pieces = between_placeholders(saved).into_iter();
-    let (first, last) = (pieces.next().unwrap_or_default(), pieces.next_back());
+    let first = pieces.next().unwrap_or_default();
+    let last = pieces.next_back();
     let Some(last) = last else { return saved == current };
     let inner = current.strip_prefix(first).and_then(|rest| rest.strip_suffix(last));
     let is_value = |text: &str| text.split_whitespace().count() == 1;
@@ -52,7 +54,8 @@ fn between_placeholders(text: &str) -> Vec<&str> {
             is_variable && occurrences.all(|(at, _)| ends_range(*at, word))
         }
     };
-    let (mut pieces, mut copied) = (Vec::new(), 0);
+    let mut pieces = Vec::new();
+    let mut copied = 0;
     for (at, word) in words.iter().filter(|(_, word)| is_placeholder(word)) {
         pieces.push(text[copied..*at].trim_end());
         copied = at + word.len();

@@ -1,5 +1,5 @@
-//! Clients of earlier plans. Their routes are compiled in, so the root process of a fault domain goes on with the sessions that they had with all
-//! of its processes, and translates: requests go on to the part of the present plan, and replies come back through the root process.
+//! Clients of earlier plans. Their routes are compiled in, so the root process of a fault domain continues the sessions that they had with all
+//! of its processes, and translates: requests are forwarded to the partition of the present plan, and replies come back through the root process.
 //!
 //! In the table of clients such a session has a role from [`FIRST_ROLE`] on, which stands for a plan and a process of it.
 
@@ -81,7 +81,7 @@ impl Detour {
         plan.ports.as_ref().is_some_and(|ports| ports.iter().all(is_there))
     }
 
-    /// The role of the session that a client of the plan `hash` has with the process `to`, if this process goes on with it.
+    /// The role of the session that a client of the plan `hash` has with the process `to`, if this process continues it.
     pub fn earlier_role(&self, cx: &Context, hash: u64, to: Place) -> Option<u16> {
         let mut places = self.earlier.places().filter(|_| self.roots.is_root() && to.member == cx.me.member);
         let (role, plan, _) = places.find(|(_, plan, place)| {

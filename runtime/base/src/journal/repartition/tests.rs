@@ -122,7 +122,8 @@ fn the_log_of_a_fused_process_is_not_overlooked() {
 fn a_log_in_the_first_form_is_split() {
     use crate::journal::old_data;
     use crate::wire::{Codec, Wire};
-    let (data, mut bytes) = (Data::written(0), old_data::MAGIC.to_vec());
+    let data = Data::written(0);
+    let mut bytes = old_data::MAGIC.to_vec();
     bytes.resize(old_data::HEADER_BYTES, 0);
     for number in [9u32, 10, 11] {
         let mut element = Vec::new();
