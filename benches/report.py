@@ -60,6 +60,7 @@ def list_rows(suki_opt: str, work: Path) -> list[Row]:
         Row("multipaxos, 600 clients", ROOT / "examples/multipaxos.ir", ["--clients", "600", "--warm-up", "2"]),
         Row("multipaxos, 4 cores", ROOT / "examples/multipaxos.ir", ["--target", "gcp-n2-standard-4", "--max-machines", "8"]),
         Row("multipaxos, unbatched", ROOT / "examples/multipaxos.ir", ["--flush", "each"]),
+        Row("multipaxos, fused", ROOT / "examples/multipaxos.ir", ["--colocate", "proposers,acceptors,learners", "--max-machines", "3"]),
         Row("paxos, without root", ROOT / "examples/paxos.ir", ["--slow-cpu"]),
         Row("primary_backup, 4 machines", ROOT / "examples/primary_backup.ir", ["--max-machines", "4"]),
         Row("store, deployed", ROOT / "examples/store.ir", ["--data", str(work / "data"), "--tls", "--http"]),

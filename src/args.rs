@@ -6,8 +6,8 @@ use std::fmt;
 use std::path::PathBuf;
 use std::str::FromStr;
 use std::time::Duration;
-use suki_cost_model::Flush;
-use suki_optimizer::Objective;
+use suki_cost_model::{Flush, HOURS_PER_MONTH};
+use suki_optimizer::{Objective, Survive};
 
 /// How errors and products are written, whatever is done.
 #[derive(Clone, Copy, Debug, clap::Args)]
@@ -46,17 +46,22 @@ pub struct Search {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     pub max_machines: Option<u32>,
 
-    /// Maximum median request latency at low load, such as 2ms or 500us
+    /// Maximum median request latency in each region of clients, such as 2ms or 500us
     #[arg(long, value_name = "TIME", value_parser = time)]
     pub max_latency: Option<Duration>,
 
-    /// Minimum throughput in requests per second
+    /// Minimum throughput in requests per second; latency and the price of traffic are predicted for this load
     #[arg(long, value_name = "R", value_parser = positive)]
     pub min_throughput: Option<f64>,
 
-    /// Maximum price of all machines in US dollars per hour; the target must define prices
-    #[arg(long, value_name = "USD", value_parser = positive)]
+    /// Maximum price of machines and traffic in US dollars, per hour or as in 500/month; the target must define prices
+    #[arg(long, value_name = "USD", value_parser = price)]
     pub max_price: Option<f64>,
+
+    /// Spread the members so that the program survives the loss of any one zone or region, and check that in a simulation
+    /// [default: members avoid sharing a zone]
+    #[arg(long, value_name = "PLACE")]
+    pub survive: Option<Place>,
 
     /// Search with more effort, for at most this time. Without this flag, the search does a fixed amount of work
     /// and finds the same plan on every machine
@@ -108,7 +113,7 @@ pub struct Search {
 pub enum Rates {
     /// Derive them from the program's text, and guess where they depend on data
     Derived,
-    /// If any is a guess, compile the program and count them in one simulated run
+    /// If any is a guess, compile the program, count them in a simulated run, and trace its requests
     Counted,
 }
 
@@ -132,7 +137,7 @@ impl Search {
 
     /// Returns whether the flags ask for more than the highest throughput.
     pub fn has_other_goal(&self) -> bool {
-        let has_limit = self.max_latency.is_some() || self.min_throughput.is_some();
+        let has_limit = self.survive.is_some() || self.max_latency.is_some() || self.min_throughput.is_some();
         has_limit || self.objective != Goal::Throughput || !self.colocate.is_empty()
     }
 
@@ -255,6 +260,34 @@ pub fn positive(word: &str) -> Result<f64, String> {
     number.ok_or_else(|| "expected a number greater than 0".into())
 }
 
+/// Parses a price in dollars per hour or per month, and returns it per hour.
+fn price(word: &str) -> Result<f64, String> {
+    let per_hour = match word.strip_suffix("/month") {
+        Some(dollars) => positive(dollars).map(|dollars| dollars / HOURS_PER_MONTH),
+        None => positive(word.strip_suffix("/h").unwrap_or(word)),
+    };
+    per_hour.map_err(|_| "expected a number greater than 0, such as 0.5 for an hour, or 365/month".into())
+}
+
+/// The places whose loss a program can be required to survive.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, ValueEnum)]
+#[serde(rename_all = "lowercase")]
+pub enum Place {
+    /// Any one zone
+    Zone,
+    /// Any one region, with all its zones
+    Region,
+}
+
+impl From<Place> for Survive {
+    fn from(place: Place) -> Self {
+        match place {
+            Place::Zone => Survive::Zone,
+            Place::Region => Survive::Region,
+        }
+    }
+}
+
 /// The objectives by their names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, ValueEnum)]
 #[serde(rename_all = "lowercase")]
@@ -265,7 +298,7 @@ pub enum Goal {
     Latency,
     /// Fewest machines, then highest throughput
     Machines,
-    /// Lowest price per hour, then highest throughput
+    /// Lowest price of machines and traffic, then highest throughput
     Price,
 }
 

@@ -16,7 +16,7 @@ use crate::text::Text;
 use crate::ui::Ui;
 use checks::Checks;
 pub use checks::expects_answers;
-pub use count::count;
+pub use count::Counter;
 pub use locations::{check_location, check_survives};
 use report::Shown;
 pub use report::{Report, Violated};

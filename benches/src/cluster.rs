@@ -7,12 +7,14 @@ use crate::load::{Events, Outcome};
 use crate::machines::Machines;
 use crate::pauses::{self, Pauses};
 use crate::process::{Process, Spec};
+use crate::regions::Relays;
 use crate::run::{Location, Quotas, Run};
 use crate::spinner::Spinner;
 use crate::usage::{Snapshot, Usage};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 /// The role of the HTTP gateways among the servers.
@@ -33,6 +35,8 @@ pub struct Cluster {
     pub client: Spec,
     /// The folder of their logs, one file for each; each run overwrites them.
     pub logs: PathBuf,
+    /// The relays between its regions, if it has any.
+    pub relays: Option<Arc<Relays>>,
 }
 
 impl Cluster {
@@ -87,7 +91,7 @@ pub fn measure(cluster: &Cluster, options: &RunOptions<'_>) -> Result<Run, Error
     let watch = |servers: &[Process]| Pauses::watch(&machines, &cores, servers);
     // The first spinner is on the core of the servers.
     let driven = drive(cluster, &mut servers, &mut client, spinners.first(), &watch, options)?;
-    let Driven { outcome, seconds, paused, mut used, unread, core_speed } = driven;
+    let Driven { outcome, seconds, paused, mut used, unread, core_speed, bytes_between_regions } = driven;
 
     let client_cores = used.pop().map_or(0.0, |used| used.cpu_ns as f64 / 1e9 / seconds);
     let mut locations: Vec<Location> =
@@ -100,7 +104,17 @@ pub fn measure(cluster: &Cluster, options: &RunOptions<'_>) -> Result<Run, Error
     let bottleneck = busiest(&locations);
     let load_average = load_average()?;
     let memory_bytes = servers.iter().map(Process::peak_memory_bytes).sum();
-    Ok(Run { outcome, locations, bottleneck, client_cores, core_speed, load_average, kept_by, memory_bytes })
+    Ok(Run {
+        outcome,
+        locations,
+        bottleneck,
+        client_cores,
+        core_speed,
+        load_average,
+        kept_by,
+        memory_bytes,
+        bytes_between_regions,
+    })
 }
 
 /// Waits until no server misses a peer, for at most [`START_UP_MAX`].
@@ -124,6 +138,7 @@ struct Driven {
     /// The bytes that waited for each server in the end.
     unread: Vec<u64>,
     core_speed: Option<f64>,
+    bytes_between_regions: u64,
 }
 
 /// Waits for the client, and reads the usage of all processes at the beginning and at the end of the measurement.
@@ -153,12 +168,15 @@ fn drive<'a>(
     };
     let driven = (|| {
         let mut pauses = watch(servers);
+        let relayed = || cluster.relays.as_ref().map_or(0, |relays| relays.bytes());
         events.begin(&mut || poll(servers, &mut pauses))?;
+        let relayed_before = relayed();
         pauses.check(servers)?;
         pauses = watch(servers);
         let work = || spinner.map(Spinner::work).transpose();
         let (before, work_before) = (look(servers, client, &mut pauses)?, work()?);
         events.end(&mut || poll(servers, &mut pauses))?;
+        let bytes_between_regions = relayed() - relayed_before;
         pauses.check(servers)?;
         let (paused, charges) = (pauses.total(), Vec::from_iter(pauses.charges()));
         let core_speed = work()?.zip(work_before).and_then(|(after, before)| after.speed_since(&before));
@@ -169,7 +187,7 @@ fn drive<'a>(
         let queues = Queues::read(servers.iter().map(Process::id));
         let unread = queues.unread_bytes([&queues]);
         let outcome = events.outcome(&mut || poll(servers, &mut pauses))?;
-        Ok(Driven { outcome, seconds, paused, used, unread, core_speed })
+        Ok(Driven { outcome, seconds, paused, used, unread, core_speed, bytes_between_regions })
     })();
     driven.map_err(|error| match error {
         // The reason is in its log, or the end of a server.

@@ -6,11 +6,14 @@ use crate::load::Load;
 use crate::ports::free_addresses;
 use crate::process::Spec;
 use crate::quota::Quota;
+use crate::regions::{Geography, Relays};
 use crate::run::Run;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 use suki_physical::manifest::{HTTP_LOAD, Instance, Manifest};
 use suki_runtime_base::cpu_time::SLOW_CORE_VARIABLE;
 use suki_runtime_base::exposure::WITHOUT_TLS;
@@ -48,6 +51,8 @@ pub struct Mode {
     pub rust: Option<PathBuf>,
     /// Makes processes that throttle themselves imitate slow cores, whose latencies include no wait for a quota.
     pub slow_cores: bool,
+    /// Delays the links between regions.
+    pub geography: Option<Geography>,
 }
 
 /// The folders of one run, which are removed when this is dropped.
@@ -109,8 +114,10 @@ impl Generated {
             Identity::founder().create(&folders.data, &founder).map_err(Error::file(&folders.data))?;
         }
         let instances = self.manifest.founders().zip(free_addresses(self.manifest.founders().count()));
+        let (listens, relays) = self.link_regions(folders)?;
         let processes = instances.map(|(instance, admin)| {
-            Ok(Spec { quota, ..self.process(instance, "127.0.0.1:0", Some(admin), load, folders)? })
+            let listen = listens.get(&instance.name()).map_or("127.0.0.1:0".into(), ToString::to_string);
+            Ok(Spec { quota, ..self.process(instance, &listen, Some(admin), load, folders)? })
         });
         let mut servers = processes.collect::<Result<Vec<_>, Error>>()?;
         let addresses = free_addresses(self.mode.gateways as usize);
@@ -131,7 +138,36 @@ impl Generated {
         if load.check_share > 0.0 {
             client.args.extend(flags(&[("--data", &folders.data.display().to_string())]));
         }
-        Ok((Cluster { servers, client, logs: folders.path("log").into() }, scratch))
+        Ok((Cluster { servers, client, logs: folders.path("log").into(), relays: Some(relays.into()) }, scratch))
+    }
+
+    /// Writes the list of addresses for each region, and starts the relays in it. Returns the address on which each process must listen.
+    fn link_regions(&self, folders: &Folders) -> Result<(BTreeMap<String, SocketAddr>, Relays), Error> {
+        let mut relays = Relays::default();
+        let Some(Geography { clients, distances_us, .. }) = &self.mode.geography else {
+            return Ok((BTreeMap::new(), relays));
+        };
+        let processes =
+            Vec::from_iter(self.manifest.instances().zip(free_addresses(self.manifest.instances().count())));
+        for from in BTreeSet::from_iter(processes.iter().filter_map(|(it, _)| self.region_of(it)).chain([*clients])) {
+            let mut list = String::from("[addresses]\n");
+            for (instance, address) in &processes {
+                let to = self.region_of(instance).unwrap_or(from);
+                let delays = [distances_us[from][to], distances_us[to][from]].map(Duration::from_micros);
+                let address = if from == to { *address } else { relays.add(*address, delays)? };
+                list += &format!("{:?} = \"{address}\"\n", instance.name());
+            }
+            let path = folders.membership(Some(from));
+            fs::write(&path, list).map_err(Error::file(path))?;
+        }
+        Ok((processes.iter().map(|(instance, address)| (instance.name(), *address)).collect(), relays))
+    }
+
+    /// Returns the number of the emulated region in which a process runs.
+    fn region_of(&self, instance: &Instance<'_>) -> Option<usize> {
+        let members = &self.mode.geography.as_ref()?.members;
+        let mut roles = self.manifest.roles.iter().filter(|role| instance.kind.roles.contains(&role.name));
+        roles.find_map(|role| members.get(&role.domain)?.get(instance.member as usize).copied())
     }
 
     /// Lists the names of the processes that need the identity of a founder in their data directory.
@@ -155,7 +191,7 @@ impl Generated {
         let args = ProcessArgs {
             member,
             part,
-            membership: folders.folder.join(MEMBERSHIP),
+            membership: folders.membership(self.region_of(&instance)),
             listen: Some(Address::Tcp(listen.into())),
             admin: admin.map(|admin| Address::Tcp(admin.to_string())),
             flush: load.flush.parse().map_err(Error::Side)?,
@@ -189,7 +225,8 @@ impl Generated {
     /// Returns the flags with which a client or a gateway reaches the processes.
     fn connection_flags(&self, folders: &Folders) -> Vec<String> {
         let tls = self.mode.tls.iter().flat_map(|tls| ["--tls".into(), tls.join("client").display().to_string()]);
-        ["--membership".into(), folders.path(MEMBERSHIP)].into_iter().chain(tls).collect()
+        let membership = folders.membership(self.mode.geography.as_ref().map(|it| it.clients));
+        ["--membership".into(), membership.display().to_string()].into_iter().chain(tls).collect()
     }
 
     /// Describes a load driver. Its `identity` separates its clients, requests and random numbers from those of other drivers.
@@ -263,6 +300,11 @@ impl Folders {
     pub fn remove(&self) {
         let _ = fs::remove_dir_all(&self.data);
         let _ = fs::remove_dir_all(&self.folder);
+    }
+
+    /// Returns the membership for the processes of an emulated `region`, or else that of all.
+    fn membership(&self, region: Option<usize>) -> PathBuf {
+        self.folder.join(region.map_or(MEMBERSHIP.into(), |region| format!("region-{region}.toml")))
     }
 
     fn path(&self, name: &str) -> String {

@@ -26,6 +26,7 @@ pub mod pin;
 pub mod ports;
 pub mod process;
 pub mod quota;
+pub mod regions;
 pub mod remote;
 pub mod report;
 pub mod run;

@@ -25,6 +25,9 @@ pub struct Run {
     /// The sum of the servers' peak resident sets in bytes, if the system reports them.
     #[serde(skip)]
     pub memory_bytes: Option<u64>,
+    /// The bytes that have crossed emulated regions during the measurement.
+    #[serde(skip)]
+    pub bytes_between_regions: u64,
 }
 
 /// How quotas are enforced.

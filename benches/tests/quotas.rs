@@ -74,7 +74,7 @@ fn check_machines() {
         ..shell(name, &["-c", SERVER, "./test", TEST, name])
     };
     let servers = vec![server("host", None), server("guest", Some("host")), server("threaded", None)];
-    let cluster = Cluster { servers, client: shell("client", &["-c", CLIENT]), logs: "logs".into() };
+    let cluster = Cluster { servers, client: shell("client", &["-c", CLIENT]), logs: "logs".into(), relays: None };
     let run = measure(&cluster, &RunOptions { slow_cpu: true, stop: &|| None }).expect("the cluster runs");
 
     assert_eq!(run.kept_by, Quotas::Processes);

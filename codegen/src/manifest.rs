@@ -78,7 +78,7 @@ fn resources(plan: &Plan, process: &Process) -> ResourceRequest {
         cpu_milli: wishes().filter_map(|[own, root]| own.cpu_milli.or(root.cpu_milli)).reduce(u32::saturating_add),
         memory_mib: wishes().filter_map(|[own, root]| own.memory_mib.or(root.memory_mib)).reduce(u64::saturating_add),
         machine: wishes().find_map(|[own, root]| own.machine.clone().or_else(|| root.machine.clone())),
-        region: wishes().find_map(|[own, root]| own.region.clone().or_else(|| root.region.clone())),
+        region: process.locations.iter().find_map(|at| program.region_list(*at)).map(Into::into),
         durable: program.names_durable() && process.is_durable,
         with_root: wishes().any(|[own, _]| own.with_root),
     }

@@ -45,7 +45,7 @@ impl Counts {
     /// Returns the streams whose stated rate the run contradicts. The streams after them get no rates, which would undo the statement.
     pub fn complete(&self, profile: &mut Profile, program: &Program, streams: &[Stream]) -> Vec<String> {
         let stated = Annotations::of(program, profile, Unit::Workload);
-        let driven = Vec::from_iter(program.operator_ids().filter(|id| weight(program, *id) > 0.0));
+        let driven = driven_inputs(program);
         let derived = rates(program, streams, &Vocabulary::of(program), profile);
         let requests_per_unit: f64 = driven.iter().map(|id| derived.of(*id).total).sum();
         let weights: f64 = driven.iter().map(|id| weight(program, *id)).sum();
@@ -126,6 +126,11 @@ impl Counts {
 fn downstream(program: &Program, from: Vec<OperatorId>) -> BTreeSet<OperatorId> {
     let consumers = program.consumers();
     reached(from, |id| consumers[id.index()].iter().copied())
+}
+
+/// Lists the inputs to which the workload sends requests.
+pub(crate) fn driven_inputs(program: &Program) -> Vec<OperatorId> {
+    program.operator_ids().filter(|id| weight(program, *id) > 0.0).collect()
 }
 
 /// Returns the sum of the weights of the `drive` clauses of an input.

@@ -3,34 +3,38 @@
 use crate::assumption::{heavy_timers, unpriced_closures};
 use crate::charge::{Costs, sharing};
 use crate::keys::is_aligned;
-use crate::latency::{OutputLatency, latencies};
+use crate::latency::{ClientLatency, OutputLatency, by_region};
 use crate::limits::PACE_ROUNDS_MAX;
-use crate::queueing_delay::waits_ns;
+use crate::queueing_delay::{utilisation, waits_ns};
 use crate::rate::rates;
 use crate::role::Roles;
 use crate::throughput_limit::ceiling;
 use crate::turn_rate::with_turn_rate;
 use crate::{
     Assumption, Bound, Flush, Gateway, GatewayEstimate, Isolation, KeySpread, Profile, RoleLoad, Target, Throughput,
-    throughput,
+    Traffic, throughput,
 };
 use serde::Serialize;
 use suki_ir::check::Vocabulary;
-use suki_ir::{LocationId, OperatorId, Program, Stream};
+use suki_ir::{LocationId, OperatorId, Program, Stream, member_region};
 
 /// The predicted performance of a program on a target.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Estimate {
     /// The throughput in units of workload per second when the bottleneck is saturated. It is infinite if there is no load.
     pub throughput_per_s: f64,
-    /// The median time from a client's request to its reply, at the slowest output. It applies at low load unless the target specifies
-    /// a `utilisation`.
+    /// The median time from a client's request to its reply, at the slowest output and in the slowest region of clients. It includes
+    /// the queues at the requested load, if the program can carry that.
     pub latency_ns_p50: f64,
-    /// The median latency of each output.
+    /// The median latency of each output in that region.
     pub latencies: Vec<OutputLatency>,
+    /// The latency in each region of clients.
+    pub clients: Vec<ClientLatency>,
+    /// The traffic between regions.
+    pub traffic: Traffic,
     /// The number of machines, or of processes on a single-machine target. Gateways are included.
     pub machines: u64,
-    /// The hourly price of all machines in US dollars, or `None` if the target specifies no price.
+    /// The hourly price of the machines and the traffic in US dollars, or `None` if the target specifies no price.
     pub price_per_hour: Option<f64>,
     /// The name of the bottleneck role, which is empty if there are no roles.
     pub bottleneck: String,
@@ -45,6 +49,11 @@ pub struct Estimate {
 }
 
 impl Estimate {
+    /// Returns the mean of the median latencies in the regions of clients.
+    pub fn mean_latency_ns(&self) -> f64 {
+        self.clients.iter().map(|it| it.latency_ns_p50).sum::<f64>() / self.clients.len() as f64
+    }
+
     /// Returns the number of gateway instances, which is 0 if clients connect directly.
     pub fn gateways(&self) -> u32 {
         self.gateway.map_or(0, |gateway| gateway.instances)
@@ -144,11 +153,13 @@ pub fn estimate_within(
         needed
     });
     let mut found = throughput(&loads, target);
-    let waits_ns = match target.machine.utilisation {
+    let waits_ns = match utilisation(target, found.per_s) {
         Some(utilisation) => waits_ns(&costs, &loads, &found, utilisation),
         None => vec![0.0; loads.len()],
     };
-    let latencies = latencies(&costs, &waits_ns);
+    let trace = profile.trace.as_ref().filter(|trace| trace.applies_to(program));
+    let (clients, latencies) = by_region(&costs, &waits_ns, trace);
+    let traffic = Traffic::of(&costs, trace);
     if let Some(ceiling) = ceiling.filter(|ceiling| ceiling.per_s < found.per_s) {
         (found.per_s, found.bound, found.bottleneck) = (ceiling.per_s, ceiling.bound, ceiling.role);
     }
@@ -168,8 +179,10 @@ pub fn estimate_within(
         throughput_per_s: found.per_s,
         latency_ns_p50: latencies.iter().map(|output| output.latency_ns_p50).fold(0.0, f64::max),
         latencies,
+        clients,
         machines: instances + u64::from(gateways),
-        price_per_hour: price_per_hour(program, target, &roles, gateways),
+        price_per_hour: price_per_hour(program, target, &roles, gateways).map(|it| it + traffic.price_per_hour),
+        traffic,
         bottleneck: loads.get(found.bottleneck).map_or(String::new(), |load| load.name.clone()),
         bound: found.bound,
         roles: role_estimates.collect(),
@@ -235,11 +248,10 @@ fn alignment(&Costs { program, streams, rates, keys, .. }: &Costs) -> Option<Ass
 /// Returns the hourly price of all machines, each at the price of its region. A single-machine target costs the same for any number of
 /// processes.
 fn price_per_hour(program: &Program, target: &Target, roles: &Roles, gateways: u32) -> Option<f64> {
-    let request = |at: &LocationId| &program.location(program.root_of(*at)).wishes;
     let prices = roles.roles.iter().zip(roles.machine_counts()).map(|(role, machines)| {
-        let placed = role.locations.iter().map(request).find(|request| request.region.is_some());
-        let price = |member| target.price_per_hour_in(placed.and_then(|request| request.region_of(member)));
-        let members = if placed.is_some_and(|request| request.regions().count() > 1) { role.members } else { 1 };
+        let list = target.regions.as_ref().and_then(|_| program.region_list(role.locations[0]));
+        let price = |member| target.price_per_hour_in(list.and_then(|list| member_region(list, member)));
+        let members = if list.is_some_and(|list| list.contains(',')) { role.members } else { 1 };
         Some((0..members).map(price).sum::<Option<f64>>()? / f64::from(members) * machines as f64)
     });
     if target.isolation == Isolation::Machine {

@@ -114,7 +114,7 @@ impl TunedProfile {
             factors: Option<PriceFactors>,
         }
         let Fields { hash_ns, streams, factors } = from_toml(text)?;
-        Ok(Self { profile: Profile { hash_ns, streams }.validated(text)?, factors })
+        Ok(Self { profile: Profile { hash_ns, streams, trace: None }.validated(text)?, factors })
     }
 
     /// Returns `target` with the factors of this profile.

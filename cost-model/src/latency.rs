@@ -1,17 +1,22 @@
 //! The median time from an input to an output, over all paths, weighted by their rates.
 
 mod branches;
+mod clients;
 mod distance;
 mod distribution;
+mod guess;
 
+pub use clients::ClientLatency;
+pub(crate) use clients::by_region;
 pub use distance::link_delay_ns;
+pub use guess::Guess;
 
 use crate::charge::Costs;
 use crate::graph::{components, forward_order};
 use crate::limits::{LATENCY_RATE_MIN, ROUND_TRIP_SHARE_MIN};
 use crate::{Flush, LogCost, Target, op_ns};
 use branches::sibling_work_ns;
-use distance::delay_ns;
+use distance::{distance_ns, local_delay_ns};
 use distribution::Distribution;
 use petgraph::algo::dijkstra;
 use petgraph::graph::{DiGraph, NodeIndex};
@@ -27,7 +32,9 @@ use suki_ir::{Kind, Op, OperatorId};
 /// disk, the service times of operators, and the receiving role's entry in `waits_ns`. Messages are priced at low load: one system call
 /// each, at the speed of a whole core. It omits the wait for a timer, or for a batch to fill. Rare outputs are left out. A cycle
 /// counts once if most elements take it, such as the round trip from a leader to its followers.
-pub(crate) fn latencies(costs: &Costs, waits_ns: &[f64]) -> Vec<OutputLatency> {
+///
+/// `clients` is the number of the clients' region. With `None`, the distances between regions are left out.
+fn latencies(costs: &Costs, waits_ns: &[f64], clients: Option<usize>) -> Vec<OutputLatency> {
     let target = at_low_load(costs);
     let costs = &Costs { flush: Flush::Each, target: &target, ..*costs };
     let queueing_ns = |id: OperatorId| {
@@ -37,7 +44,8 @@ pub(crate) fn latencies(costs: &Costs, waits_ns: &[f64]) -> Vec<OutputLatency> {
     let waits = frequent_inputs(costs);
     let siblings_ns = sibling_work_ns(costs, &waits.inputs);
     let before_ns = |input, id| siblings_ns.get(&(input, id)).copied().unwrap_or(0.0);
-    let arrivals = arrivals(costs, &waits, &before_ns, &|id| service_ns(costs, id) + queueing_ns(id));
+    let own_ns = |id| service_ns(costs, id) + queueing_ns(id) + clients.map_or(0.0, |nth| distance_ns(costs, id, nth));
+    let arrivals = arrivals(costs, &waits, &before_ns, &own_ns);
     let outputs = waits.outputs.iter().filter_map(|&id| match &costs.program.operator(id).op {
         Op::Output { port, .. } => Some(OutputLatency {
             port: port.clone(),
@@ -87,10 +95,11 @@ pub(crate) fn around_ns(costs: &Costs, id: OperatorId) -> Option<f64> {
     costs.program.operator_ids().for_each(|_| _ = graph.add_node(()));
     graph.extend_with_edges(edges);
     let start = NodeIndex::new(id.index());
-    let arrivals = dijkstra(&graph, start, None, |edge| service_ns(&costs, OperatorId::new(edge.target().index())));
+    let own_ns = |id| service_ns(&costs, id) + distance_ns(&costs, id, 0);
+    let arrivals = dijkstra(&graph, start, None, |edge| own_ns(OperatorId::new(edge.target().index())));
     let last_ns =
         inputs(id).filter_map(|input| arrivals.get(&NodeIndex::new(input.index())).copied()).reduce(f64::min)?;
-    Some(last_ns + service_ns(&costs, id))
+    Some(last_ns + own_ns(id))
 }
 
 fn at_low_load(costs: &Costs) -> Target {
@@ -109,11 +118,8 @@ struct Waits {
 
 fn frequent_inputs(costs: &Costs) -> Waits {
     let (program, rate) = (costs.program, |id: &OperatorId| costs.rates.of(*id).total);
-    // Distances must not decide what counts as feedback: a checkpoint of a near member may overtake a request to a far one.
-    let near = costs.target.regions.is_some().then(|| Target { regions: None, ..costs.target.clone() });
-    let near = Costs { target: near.as_ref().unwrap_or(costs.target), ..*costs };
     let mut waits = Vec::from_iter(program.operator_ids().map(|id| waits_for(costs, id)));
-    let mut ranked = ranks(&near, &waits);
+    let mut ranked = ranks(costs, &waits);
     // Requests may enter a cycle by a rare input, such as a stream of batches. A union that they would miss waits for all its inputs.
     let is_missed = |id: &OperatorId| program.operator(*id).op == Op::Union && ranked[id.index()].is_none();
     let missed = Vec::from_iter(program.operator_ids().filter(is_missed));
@@ -121,7 +127,7 @@ fn frequent_inputs(costs: &Costs) -> Waits {
         missed
             .iter()
             .for_each(|id| waits[id.index()] = program.operator(*id).inputs.iter().map(|it| it.index()).collect());
-        ranked = ranks(&near, &waits);
+        ranked = ranks(costs, &waits);
     }
     drop_rare_feedback(costs, &ranked, &mut waits);
     let is_reply =
@@ -220,7 +226,7 @@ fn ranks(costs: &Costs, waits: &[Vec<usize>]) -> Vec<Option<usize>> {
     ranks
 }
 
-/// Returns the time that one element takes to pass operator `id` in an otherwise idle system.
+/// Returns the time that one element takes to pass operator `id` in an otherwise idle system within one region.
 fn service_ns(costs: &Costs, id: OperatorId) -> f64 {
     let op = &costs.program.operator(id).op;
     let work_ns = op_ns(costs.target, costs.flush, op);
@@ -232,7 +238,7 @@ fn service_ns(costs: &Costs, id: OperatorId) -> f64 {
             let (sender, receiver) = (input.map(|input| costs.streams[input.index()].at), op.target());
             let sync_ns =
                 LogCost::wait_ns(costs.program, costs.target, sender, receiver.filter(|_| message.leaves_process));
-            let delay_ns = if message.leaves_process { delay_ns(costs, id) } else { 0.0 } + sync_ns;
+            let delay_ns = if message.leaves_process { local_delay_ns(costs, id) } else { 0.0 } + sync_ns;
             work_ns + message.send.average_ns + delay_ns + message.receive.average_ns
         }
         (op, None) if op.kind() == Kind::Source => 0.0,

@@ -1,6 +1,6 @@
 //! The cost model: predicts the rates, loads, throughput, latency and machine count of a placed program.
 //!
-//! **Scope**: a [`Target`] specifies the prices of messages, operators and machines, and an optional [`Profile`] supplies measurements. [`rates`]
+//! **Scope**: a [`Target`] specifies the prices of messages, operators and machines, and an optional [`Profile`] supplies measurements and a [`Trace`]. [`rates`]
 //! computes how many elements each stream carries. [`op_ns`] and [`edge`] price one element at an operator and on a channel; extraction
 //! sums these prices. [`throughput`] finds the bottleneck among *roles*, which are locations or groups of fused locations. [`estimate`]
 //! combines these steps for a whole program or plan, and [`shares`] breaks the result down by operator.
@@ -53,6 +53,8 @@ mod target;
 mod throughput_limit;
 #[path = "../embedded/toml_error.rs"]
 mod toml_error;
+mod trace;
+mod traffic;
 mod turn_rate;
 mod usage;
 mod variants;
@@ -76,7 +78,7 @@ pub use fit::{Observation, fit};
 pub use gateway::{Gateway, GatewayEstimate};
 pub use idle::IdleRoot;
 pub use keys::{KeySpread, ignores_keys, partitions_by_client};
-pub use latency::{OutputLatency, gateway_delay_ns, link_delay_ns};
+pub use latency::{ClientLatency, Guess, OutputLatency, gateway_delay_ns, link_delay_ns};
 pub use load::{Bound, RoleLoad, Throughput, throughput};
 pub use memory::kept_bytes;
 pub use message::{LocalShare, MessageCost};
@@ -84,9 +86,11 @@ pub use op_cost::{lock_ns, op_ns, stated_ns, whole_key_ns};
 pub use piggyback::piggyback;
 pub use profile::{Measured, Profile, ProfileError, operators_of_lets};
 pub use rate::{Rate, Rates, rates};
-pub use region::Regions;
+pub use region::{Regions, client_regions, clients_of};
 pub use routing::Routing;
 pub use runtime::{LogCost, Runtime};
 pub use shares::{RateSource, Share, rate_source, shares};
 pub use target::{Calls, Isolation, Link, Machine, Operators, Target, TargetError, Turn};
+pub use trace::{LinkTraffic, Paths, Scene, Trace, TracedRun};
+pub use traffic::{HOURS_PER_MONTH, Traffic};
 pub use usage::{RoleUsage, usage};

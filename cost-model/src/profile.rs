@@ -3,7 +3,7 @@
 use crate::limits::CLOSURE_NS_MIN;
 use crate::op_cost::own_ns;
 use crate::toml_error::line_and_message;
-use crate::{Flush, Target};
+use crate::{Flush, Target, Trace};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use suki_ir::{OperatorId, Program};
@@ -23,6 +23,9 @@ pub struct Profile {
     /// The measurements of each stream, by name.
     #[serde(default)]
     pub streams: BTreeMap<String, Measured>,
+    /// The paths of requests in a simulated run. They hold for one placement, so no file stores them.
+    #[serde(skip)]
+    pub trace: Option<Trace>,
 }
 
 /// The measurements of one stream.

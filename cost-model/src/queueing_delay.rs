@@ -1,7 +1,18 @@
 //! The queueing delay of messages at busy processes.
 
 use crate::charge::{Costs, What};
-use crate::{RoleLoad, Throughput};
+use crate::{RoleLoad, Target, Throughput};
+
+/// The highest utilization at which queues are evaluated. They have no bound at 1.
+const UTILISATION_MAX: f64 = 0.999;
+
+/// Returns the utilization of the busiest process if it is saturated at `capacity_per_s`, or `None` if queues are left out.
+///
+/// A program that cannot carry the requested load has no steady latency there, so it gets that of a low load.
+pub(crate) fn utilisation(target: &Target, capacity_per_s: f64) -> Option<f64> {
+    let Some(load_per_s) = target.load_per_s else { return target.machine.utilisation };
+    (load_per_s <= capacity_per_s * (1.0 + 1e-9)).then(|| (load_per_s / capacity_per_s).min(UTILISATION_MAX))
+}
 
 /// Returns the time that a message waits in the queue of each role.
 ///
@@ -27,6 +38,16 @@ pub(crate) fn waits_ns(costs: &Costs, loads: &[RoleLoad], found: &Throughput, ut
 mod tests {
     use crate::Flush;
     use crate::testing::{cluster, voting};
+
+    #[test]
+    fn the_requested_load_sets_the_utilisation() {
+        let idle = voting().estimate(&cluster(), Flush::Each);
+        let [mut half, mut loaded] = [cluster(), cluster()];
+        half.machine.utilisation = Some(0.5);
+        loaded.load_per_s = Some(idle.throughput_per_s / 2.0);
+        let [half, loaded] = [half, loaded].map(|target| voting().estimate(&target, Flush::Each).latency_ns_p50);
+        assert!(half == loaded && loaded > idle.latency_ns_p50, "{half} {loaded}");
+    }
 
     #[test]
     fn latency_grows_with_utilisation() {

@@ -1,13 +1,14 @@
 //! Geographic regions: round-trip times, and the prices of machines and traffic.
 
-use crate::{Rate, Rates, Target};
+use crate::counts::driven_inputs;
+use crate::{Rates, Target};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-use suki_ir::{Kind, LocationId, Op, OperatorId, Program, Stream};
+use suki_ir::{Kind, LocationId, LocationKind, Op, OperatorId, Program, Stream, member_region};
 
 /// A set of regions and the round-trip times between them.
 ///
-/// A location declares its region with `#[region(..)]`. A location without one is assumed to be in the same region as each of its peers.
+/// A location declares its region with `#[region(..)]`, or the optimizer chooses one. An entry may also be a zone.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(try_from = "Table", deny_unknown_fields)]
 pub struct Regions {
@@ -63,15 +64,6 @@ impl Regions {
         (from != to).then(|| self.rtt_ms_p50[from][to] / 2.0 * 1e6)
     }
 
-    /// Returns the price in US dollars of the traffic between regions that one unit of workload causes.
-    pub fn traffic_price(&self, program: &Program, streams: &[Stream], rates: &Rates) -> f64 {
-        let bytes = program.operator_ids().filter_map(|id| {
-            let share = Route::of(program, streams, rates, id)?.crossing_share();
-            Some(share * rates.of(id).total * rates.bytes[program.operator(id).inputs[0].index()])
-        });
-        bytes.fold(0.0, |sum, bytes| sum + bytes) * self.price_per_gb / 1e9
-    }
-
     /// Returns the regions for which `wanted` holds, or `None` if there are none.
     pub fn only(&self, wanted: impl Fn(&str) -> bool) -> Option<Regions> {
         let kept: Vec<usize> = (0..self.names.len()).filter(|at| wanted(&self.names[*at])).collect();
@@ -85,40 +77,76 @@ impl Regions {
     }
 }
 
-/// The regions at both ends of a network operator or an output.
-///
-/// An end lists one region per member, or just one if it declares a single region or its first member has all the traffic.
-pub(crate) struct Route<'a> {
-    pub senders: Vec<&'a str>,
-    pub receivers: Vec<&'a str>,
+/// Returns the external location whose requests are timed: that of the workload, or else that of the first input.
+pub fn clients_of(program: &Program) -> Option<LocationId> {
+    let mut inputs = driven_inputs(program).into_iter().chain(program.operator_ids());
+    inputs.find_map(|id| if let Op::Input { at, .. } = program.operator(id).op { Some(at) } else { None })
 }
 
-impl<'a> Route<'a> {
-    /// Returns `None` if `id` stays within a fault domain, or if an end has no region.
-    pub fn of(program: &'a Program, streams: &[Stream], rates: &Rates, id: OperatorId) -> Option<Self> {
-        let operator = program.operator(id);
-        let to = match operator.op {
-            Op::Output { to, .. } => to,
-            ref op => op.target().filter(|_| op.kind() == Kind::Hop)?,
-        };
-        let end = |at: LocationId, rate: Rate| {
-            let request = &program.location(program.root_of(at)).wishes;
-            let is_spread = request.regions().count() > 1 && rate.members().round() > 1.0;
-            let members = if is_spread { program.members(at).max(1) } else { 1 };
-            (0..members).map(|member| request.region_of(member)).collect::<Option<Vec<_>>>()
-        };
-        let input = *operator.inputs.first()?;
-        Some(Route { senders: end(streams[input.index()].at, rates.of(input))?, receivers: end(to, rates.of(id))? })
+/// Lists the regions of the clients `at`, each of which sends an equal share of the requests.
+///
+/// Clients that name none are assumed to be beside the first member to which they send.
+pub fn client_regions(program: &Program, at: LocationId) -> Vec<&str> {
+    let wishes = &program.location(at).wishes;
+    if wishes.region.is_some() {
+        return wishes.regions().collect();
     }
+    let is_own = |id: &OperatorId| matches!(program.operator(*id).op, Op::Input { at: from, .. } if from == at);
+    let entry = program.operators.iter().filter(|it| it.inputs.iter().any(is_own)).find_map(|it| it.op.target());
+    entry.and_then(|to| program.region_of(to, 0)).into_iter().collect()
+}
 
-    /// Returns the share of the messages that leave their region.
-    fn crossing_share(&self) -> f64 {
-        let crossing = self.senders.iter().flat_map(|from| self.receivers.iter().filter(move |to| from != *to));
-        crossing.count() as f64 / (self.senders.len() * self.receivers.len()) as f64
-    }
+/// Returns the regions at the sending and the receiving end of `id`, unless it stays within a fault domain.
+///
+/// An end lists one region for each member. `clients` selects one region of clients.
+pub(crate) fn ends<'a>(
+    program: &'a Program,
+    streams: &[Stream],
+    id: OperatorId,
+    clients: Option<usize>,
+) -> Option<[Vec<&'a str>; 2]> {
+    let operator = program.operator(id);
+    let to = match operator.op {
+        Op::Output { to, .. } => to,
+        ref op => op.target().filter(|_| op.kind() == Kind::Hop)?,
+    };
+    let end = |at: LocationId| {
+        if program.location(at).kind == LocationKind::External {
+            let all = client_regions(program, at);
+            return clients.map_or(all.clone(), |nth| all.into_iter().cycle().skip(nth).take(1).collect());
+        }
+        let Some(list) = program.region_list(at) else { return Vec::new() };
+        let members = if list.contains(',') { program.members(at) } else { 1 };
+        (0..members).filter_map(|member| member_region(list, member)).collect()
+    };
+    let input = *operator.inputs.first()?;
+    let both = [end(streams[input.index()].at), end(to)];
+    both.iter().all(|end| !end.is_empty()).then_some(both)
+}
+
+/// Returns the bytes that cross regions for one unit of workload, if each sender sends equally much to each receiver.
+pub(crate) fn crossing_bytes(program: &Program, streams: &[Stream], rates: &Rates) -> f64 {
+    let bytes = program.operator_ids().filter_map(|id| {
+        let [senders, receivers] = ends(program, streams, id, None)?;
+        let crossing = senders.iter().flat_map(|from| receivers.iter().filter(move |to| from != *to));
+        let share = crossing.count() as f64 / (senders.len() * receivers.len()) as f64;
+        Some(share * rates.of(id).total * rates.bytes[program.operator(id).inputs[0].index()])
+    });
+    bytes.fold(0.0, |sum, bytes| sum + bytes)
 }
 
 impl Target {
+    /// Returns the time by which a message from the region `from` to `to` is slower than one within a region.
+    pub fn distance_ns(&self, from: &str, to: &str) -> f64 {
+        let delay_ns = self.regions.as_ref().and_then(|regions| regions.delay_ns_p50(from, to));
+        delay_ns.map_or(0.0, |delay_ns| (delay_ns - self.link.delay_ns_p50).max(0.0))
+    }
+
+    /// Returns whether `name` is a whole region of the target's cloud, which has several zones. Any other place may fail as a whole.
+    pub fn has_zones_in(&self, name: &str) -> bool {
+        self.cloud.as_ref().is_some_and(|cloud| cloud.provider.names_region(name))
+    }
+
     /// Returns the hourly price in US dollars of one machine in `region`, or `None` if the target specifies no price.
     pub(crate) fn price_per_hour_in(&self, region: Option<&str>) -> Option<f64> {
         let usual = self.machine.price_per_hour?;

@@ -86,7 +86,7 @@ impl Roles {
         let mut counts = vec![0; self.roles.len()];
         for Machine { members, processes, .. } in &self.machines {
             if let Some(role) = processes.iter().filter(|it| it.has_core).find_map(|it| self.role_of(it)) {
-                counts[role] += u64::from(members.end.min(self.roles[role].members).saturating_sub(members.start));
+                counts[role] += members.len() as u64;
             }
         }
         counts

@@ -35,6 +35,9 @@ pub struct Target {
     /// The cloud in which to provision the machines, or `None` if they already exist.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cloud: Option<Cloud>,
+    /// The requested load in units of workload per second, at which queues and the price of traffic are evaluated.
+    #[serde(skip)]
+    pub load_per_s: Option<f64>,
 }
 
 /// The unit that isolates failures on a target.
@@ -65,7 +68,7 @@ pub struct Machine {
     /// The network bandwidth in each direction, or `None` if it is never the bottleneck.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "positive_if_any")]
     pub network_bytes_per_s: Option<f64>,
-    /// The utilization of the busiest process at which latencies are predicted: at least 0 and below 1. Defaults to 0.
+    /// The utilization of the busiest process at which latencies are predicted if no load is requested: at least 0 and below 1. Defaults to 0.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "below_one_if_any")]
     pub utilisation: Option<f64>,
 }
@@ -210,7 +213,8 @@ pub struct TargetError {
     pub message: String,
 }
 
-const SHIPPED: [(&str, &str); 4] = [
+const SHIPPED: [(&str, &str); 5] = [
+    ("aws-five-regions", include_str!("../targets/aws-five-regions.toml")),
     ("aws-three-regions", include_str!("../targets/aws-three-regions.toml")),
     ("emulated-cluster", include_str!("../targets/emulated-cluster.toml")),
     ("gcp-n2-standard-4", include_str!("../targets/gcp-n2-standard-4.toml")),

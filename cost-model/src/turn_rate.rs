@@ -41,19 +41,31 @@ impl Target {
     /// [`estimate`](crate::estimate()) and the other functions that take a whole program apply that rate themselves.
     #[must_use]
     pub fn with_turns_of(&self, program: &Program, streams: &[Stream], rates: &Rates, flush: Flush) -> Target {
-        with_turn_rate(&Costs {
-            program,
-            streams,
-            rates,
-            target: self,
-            flush,
-            per_s: 0.0,
-            roles: &Roles::of(program, streams),
-            connections: &sharing(program, streams, rates, self, Flush::Each),
-            keys: &KeySpread::by_location(program),
-            durability: &Durability::of(program, streams),
-        })
+        with_costs(program, streams, rates, self, flush, with_turn_rate)
     }
+}
+
+/// Calls `read` with costs that suffice to follow the paths of requests.
+pub(crate) fn with_costs<T>(
+    program: &Program,
+    streams: &[Stream],
+    rates: &Rates,
+    target: &Target,
+    flush: Flush,
+    read: impl FnOnce(&Costs) -> T,
+) -> T {
+    read(&Costs {
+        program,
+        streams,
+        rates,
+        target,
+        flush,
+        per_s: 0.0,
+        roles: &Roles::of(program, streams),
+        connections: &sharing(program, streams, rates, target, Flush::Each),
+        keys: &KeySpread::by_location(program),
+        durability: &Durability::of(program, streams),
+    })
 }
 
 /// Returns the target of `costs` with the rate of turns that its program needs.

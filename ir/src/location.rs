@@ -29,7 +29,7 @@ impl Location {
 pub struct Wishes {
     /// `#[machine("n2-standard-4")]`: a type of machine.
     pub machine: Option<String>,
-    /// `#[region("us-east1")]`: the region or zone. A cluster may list several, with commas; see [`member_region`].
+    /// `#[region("us-east1")]`: the region or zone. A cluster or the clients may list several, with commas; see [`member_region`].
     pub region: Option<String>,
     /// `#[cpu(2.0)]`: thousandths of a core.
     pub cpu_milli: Option<u32>,

@@ -82,7 +82,7 @@ pub fn machines(plan: &Program, streams: &[Stream], cores_max: impl Fn(LocationI
         members: locations.iter().map(|at| plan.members(*at)).max().unwrap_or(0),
         parts: locations.iter().map(|at| plan.parts(*at)).max().unwrap_or(1),
         is_root: plan.root_of(locations[0]) == locations[0],
-        is_busy: locations.iter().any(|at| is_busy[at.index()]),
+        busy_members: locations.iter().filter(|at| is_busy[at.index()]).map(|at| plan.members(*at)).max().unwrap_or(0),
         hosts_root: locations.iter().any(|at| plan.location(*at).wishes.with_root),
         locations,
     };
@@ -94,7 +94,8 @@ pub fn machines(plan: &Program, streams: &[Stream], cores_max: impl Fn(LocationI
         let cores = if allowed > 1 { allowed.min(cores_max(kinds[0].domain)).max(1) } else { 1 };
         // Fused locations may differ in their numbers of members, so later members may have fewer processes.
         let mut start = 0;
-        for end in BTreeSet::from_iter(kinds.iter().map(|it| it.members)) {
+        for end in BTreeSet::from_iter(kinds.iter().flat_map(|it| [it.members, it.busy_members]).filter(|end| *end > 0))
+        {
             all.extend(fill(&Vec::from_iter(kinds.iter().filter(|it| it.members >= end)), start..end, cores));
             start = end;
         }
@@ -109,14 +110,16 @@ struct Kind {
     members: u32,
     parts: u32,
     is_root: bool,
-    is_busy: bool,
+    /// The number of members whose process has work. The others run only idle locations of a fused group.
+    busy_members: u32,
     hosts_root: bool,
 }
 
 /// Distributes the processes that each of the `members` has over machines with at most `cores_max` cores.
 fn fill(kinds: &[&Kind], members: Range<u32>, cores_max: u32) -> Vec<Machine> {
-    let host = kinds.iter().position(|it| it.hosts_root && it.is_busy);
-    let has_core = |it: &Kind| it.is_busy && !(it.is_root && host.is_some());
+    let is_busy = |it: &Kind| members.start < it.busy_members;
+    let host = kinds.iter().position(|it| it.hosts_root && is_busy(it));
+    let has_core = |it: &Kind| is_busy(it) && !(it.is_root && host.is_some());
     let cores_of = |kinds: &[&Kind]| kinds.iter().filter(|it| has_core(it)).map(|it| it.parts).sum::<u32>();
     let count = cores_of(kinds).div_ceil(cores_max).max(1);
     let size = cores_of(kinds).div_ceil(count).max(1);

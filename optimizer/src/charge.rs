@@ -94,6 +94,8 @@ pub struct Prices<'a> {
     pub piggyback: &'a [Id],
     /// The weights with which network time counts as CPU time.
     pub network: NetworkWeights,
+    /// The time that a trace adds to the latency of each plan. It replaces the distances between regions.
+    pub traced_ns: Option<f64>,
 }
 
 /// The factors by which the network time of a machine is added to its CPU time.

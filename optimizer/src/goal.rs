@@ -14,12 +14,15 @@ pub struct Goal {
     pub objective: Objective,
     /// The maximum total number of machines. If it is `None`, the limit of the target applies.
     pub machines_max: Option<u32>,
-    /// The maximum median latency from request to response, at low load.
+    /// The maximum median latency from request to response, in each region of clients, and at the minimum throughput.
     pub latency_ns_max: Option<f64>,
     /// The minimum throughput, in units of workload per second.
     pub throughput_per_s_min: Option<f64>,
-    /// The maximum price of all machines, in US dollars per hour. It applies only if the target has prices.
+    /// The maximum price of the machines and of the traffic at the minimum throughput, in US dollars per hour.
+    /// It applies only if the target has prices.
     pub price_per_hour_max: Option<f64>,
+    /// The failure that the placement must survive. With `None`, members avoid sharing a zone, and nothing is refused.
+    pub survive: Option<Survive>,
     /// The flush policy of the processes.
     pub flush: Flush,
     /// Groups of location names that may share a process, in addition to those that the program colocates.
@@ -45,6 +48,7 @@ impl Default for Goal {
             latency_ns_max: None,
             throughput_per_s_min: None,
             price_per_hour_max: None,
+            survive: None,
             flush: Flush::Each,
             colocate: Vec::new(),
             fixed_addresses: false,
@@ -82,6 +86,25 @@ impl Objective {
     }
 }
 
+/// A place whose members may all fail at once.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Survive {
+    /// Any one zone.
+    Zone,
+    /// Any one region, with all its zones.
+    Region,
+}
+
+impl fmt::Display for Survive {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Survive::Zone => "zone",
+            Survive::Region => "region",
+        })
+    }
+}
+
 /// The figures of the closest plan, if no plan meets the constraints of a goal.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct ConstraintViolation {
@@ -91,7 +114,7 @@ pub struct ConstraintViolation {
     pub latency_ratio: f64,
     /// The throughput, in units of workload per second.
     pub throughput_per_s: f64,
-    /// The median latency from request to response, at low load.
+    /// The median latency from request to response.
     pub latency_ns_p50: f64,
     /// The price, in US dollars per hour.
     pub price_per_hour: Option<f64>,
@@ -118,11 +141,11 @@ impl ConstraintViolation {
 impl fmt::Display for ConstraintViolation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { throughput_per_s, latency_ns_p50, .. } = self;
-        write!(
-            f,
-            "no plan meets the constraints; the closest reaches {throughput_per_s:.0}/s with a latency of {:.0} us",
-            latency_ns_p50 / 1e3
-        )?;
+        write!(f, "no plan meets the constraints; the closest reaches {throughput_per_s:.0}/s with a latency of ")?;
+        match latency_ns_p50 / 1e3 {
+            us if us < 10_000.0 => write!(f, "{us:.0} us")?,
+            us => write!(f, "{:.1} ms", us / 1e3)?,
+        }
         self.price_per_hour.map_or(Ok(()), |price| write!(f, ", at {price:.2} USD per hour"))
     }
 }

@@ -31,7 +31,7 @@ pub mod skew;
 mod stop;
 pub mod volume;
 
-pub use goal::{ConstraintViolation, Constraints, Goal, Interrupt, Objective};
+pub use goal::{ConstraintViolation, Constraints, Goal, Interrupt, Objective, Survive};
 pub use helpers::configure_helpers;
 pub use optimize::{
     Check, Failure, Inputs, Objection, Planner, RefusedCandidate, are_separated, certificate_as_written, fusions,

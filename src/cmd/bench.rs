@@ -3,6 +3,7 @@
 mod arguments;
 mod cell;
 mod costs;
+mod distances;
 mod hosts;
 mod kept;
 mod logs;
@@ -151,6 +152,9 @@ impl<'a> Bench<'a> {
             announcements,
         };
         bench.measure_basis()?;
+        if bench.file.request.options().target.regions.is_some() {
+            bench.file.trace_requests(&bench.asked)?;
+        }
         bench.count_supplied_rates()?;
         Ok(bench)
     }

@@ -115,6 +115,7 @@ fn target(name: &str, cores: usize, measured: &Constants) -> Target {
         runtime: suki_cost_model::Runtime::default(),
         regions: None,
         cloud: None,
+        load_per_s: None,
     }
 }
 

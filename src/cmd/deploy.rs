@@ -14,6 +14,7 @@ mod remembered;
 #[cfg(test)]
 mod tests;
 mod volumes;
+mod zones;
 
 use crate::args::{Search, time};
 use crate::build::cargo::Profile;

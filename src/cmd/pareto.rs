@@ -13,9 +13,9 @@ use crate::ui::Ui;
 use crate::ui::front::chart;
 use std::path::PathBuf;
 use suki_driver::front::{self, Point};
-use suki_driver::{CheckedPlan, PlanError, known_price};
+use suki_driver::{CheckedPlan, PlanError};
 
-/// Print the Pareto front of plans over throughput, latency and number of machines
+/// Print the Pareto front of plans over throughput, latency, machines and price
 #[derive(Debug, clap::Args)]
 #[group(id = "pareto")]
 pub struct Args {
@@ -43,7 +43,8 @@ pub struct Args {
 /// Plans, leaves out what is beaten, chooses.
 pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
     args.plans.as_deref().map_or(Ok(()), |folder| Output::RESULTS.check(folder))?;
-    // Plans of all kinds are looked for, whatever is asked for.
+    let mut file = FileRequest::read(&args.file, &args.search, ui)?;
+    // The members are placed for the goal, and queues and traffic stay those of its load. Plans of all kinds are looked for.
     let all = Search {
         objective: Goal::Throughput,
         max_latency: None,
@@ -51,12 +52,12 @@ pub fn run(args: &Args, ui: &Ui) -> Result<(), Problem> {
         max_price: None,
         ..args.search.clone()
     };
-    let file = FileRequest::read(&args.file, &all, ui)?;
+    file.request.change(|options| options.goal = goal(&all));
     let target = &file.request.options().target;
-    known_price(args.search.max_price, target).map_err(|error| file.problem(error))?;
     let most = file.plan()?;
     let points = points(&most, &args.search, ui).map_err(|error| file.problem(error))?;
-    let mut points = front::front(points);
+    let is_within_budget = |point: &Point| point.machines <= most.outcome().machines_max.into();
+    let mut points = front::front(points.into_iter().filter(is_within_budget).collect());
     choice::choose(&args.search, &mut points);
     let front = Front {
         program: read::stem(&args.file),

@@ -48,7 +48,7 @@ pub struct Args {
     pub form: Option<Form>,
 
     /// Skip the search, and predict the performance of FILE with the helpers and partitions that it states
-    #[arg(long, conflicts_with_all = ["objective", "max_latency", "min_throughput", "max_price", "time_limit", "prove", "colocate"])]
+    #[arg(long, conflicts_with_all = ["objective", "max_latency", "min_throughput", "max_price", "survive", "time_limit", "prove", "colocate"])]
     as_placed: bool,
 
     /// Plan again whenever the program or one of its imports changes

@@ -11,7 +11,7 @@ macro_rules! examples {
 #[rustfmt::skip]
 pub const EXAMPLES: &[(&str, &str)] = examples![
     "cart", "documents", "echo", "gossip_membership", "kvs", "lock_service", "multipaxos", "paxos", "primary_backup", "raft",
-    "reliable_broadcast", "store", "token_ring", "total_order", "transitive_closure", "two_pc", "voting", "word_count",
+    "reliable_broadcast", "store", "tiers", "token_ring", "total_order", "transitive_closure", "two_pc", "voting", "word_count",
     "ask/cart", "ask/inventory", "consensus/single_log", "epochs/bfs", "epochs/cart", "epochs/nexmark", "epochs/word_count",
 ];
 

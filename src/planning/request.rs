@@ -7,7 +7,7 @@ use crate::build::cargo::Profile;
 use crate::input::read;
 use crate::problem::{Exit, Problem};
 use crate::report::why_uncountable;
-use crate::simulation;
+use crate::simulation::Counter;
 use crate::text::{Text, did_you_mean};
 use crate::ui::Ui;
 use std::path::{Path, PathBuf};
@@ -15,7 +15,7 @@ use suki_cost_model::{Assumption, Counts, Target, rates};
 use suki_driver::{CheckedPlan, Options, PlanError, Request, UnknownMeasurement};
 use suki_ir::check::Vocabulary;
 use suki_ir::{Program, Sources};
-use suki_optimizer::{Failure, Goal};
+use suki_optimizer::{Failure, Goal, Objective};
 use suki_supervisor::StopSignal;
 
 /// The environment variable in which a Rust program passes its executable, if that can count its rates.
@@ -33,6 +33,13 @@ pub struct FileRequest {
     /// See [`Search::counter`].
     counter: Option<PathBuf>,
     ui: Ui,
+}
+
+/// The simulated runs that a command wants for planning.
+#[derive(Clone, Copy)]
+struct Runs {
+    counts: bool,
+    traces: bool,
 }
 
 impl FileRequest {
@@ -66,10 +73,32 @@ impl FileRequest {
         // A Rust program counts by default, because it needs no build for that.
         let by_default = counter.is_some() && why_uncountable(program, false).is_none();
         let mut file = Self { source, request, warnings: 0, is_counted: false, counter, ui: *ui };
-        if Rates::are_counted(search.rates, search.profile.as_ref()) && (by_default || search.rates.is_some()) {
-            file.count_rates(Profile::Dev, &StopSignal::default())?;
-        }
+        let may_count = Rates::are_counted(search.rates, search.profile.as_ref());
+        let is_asked = may_count && (by_default || search.rates.is_some());
+        let has_regions = file.request.options().target.regions.is_some();
+        let traces = is_asked && (has_regions || file.request.guess().is_some()) || file.needs_trace().is_some();
+        let counts = is_asked || may_count && (traces || file.prices_traffic());
+        file.simulate(Runs { counts, traces: traces || counts && has_regions }, Profile::Dev, &StopSignal::default())?;
         Ok(file)
+    }
+
+    /// Returns whether the goal depends on the price of traffic between regions.
+    fn prices_traffic(&self) -> bool {
+        let Options { target, goal, .. } = self.request.options();
+        (goal.objective == Objective::Price || goal.price_per_hour_max.is_some())
+            && target.load_per_s.is_some()
+            && target.regions.as_ref().is_some_and(|regions| regions.price_per_gb > 0.0)
+    }
+
+    /// Returns what the goal asks for that only a trace can decide, if there is anything.
+    fn needs_trace(&self) -> Option<String> {
+        let goal = &self.request.options().goal;
+        if let Some(survive) = goal.survive.filter(|_| !self.request.is_traced()) {
+            return Some(format!("only a simulation shows that it survives the loss of a {survive}"));
+        }
+        let asks_latency = goal.objective == Objective::Latency || goal.latency_ns_max.is_some();
+        let figure = if asks_latency { "latency" } else { self.prices_traffic().then_some("traffic")? };
+        Some(format!("its {figure} would be a guess, because {}", self.request.guess()?))
     }
 
     /// Returns whether the cost model makes an assumption of the given `kind` about the program.
@@ -81,27 +110,65 @@ impl FileRequest {
             .any(kind)
     }
 
-    /// Replaces guessed rates and sizes by the counts of a simulated run. If that run fails, it warns and keeps the guesses.
+    /// Replaces guessed rates and sizes by the counts of a simulated run, and traces requests if the target has regions.
     ///
     /// # Errors
     /// Fails if the program does not compile, or if a signal has arrived.
     pub fn count_rates(&mut self, build: Profile, asked: &StopSignal) -> Result<(), Problem> {
-        if !self.guesses(|it| it.guesses_rate() || it.guesses_size()) {
+        self.simulate(Runs { counts: true, traces: self.request.options().target.regions.is_some() }, build, asked)
+    }
+
+    /// Traces requests, unless that has been done.
+    pub fn trace_requests(&mut self, asked: &StopSignal) -> Result<(), Problem> {
+        self.simulate(Runs { counts: false, traces: true }, Profile::Dev, asked)
+    }
+
+    /// Makes those of the `runs` that can still replace a guess. If one fails, the guess stays, unless the goal depends on it.
+    fn simulate(&mut self, runs: Runs, build: Profile, asked: &StopSignal) -> Result<(), Problem> {
+        let counts = runs.counts && !self.is_counted && self.guesses(|it| it.guesses_rate() || it.guesses_size());
+        let traces = runs.traces && !self.request.is_traced();
+        if !counts && !traces {
             return Ok(());
         }
-        let (program, counter) = (self.request.program().clone(), self.counter.as_deref());
-        let counts = match why_uncountable(&program, self.request.options().goal.keeps_closures && counter.is_none()) {
-            Some(reason) => Err(Problem::could_not_run(reason)),
-            None => simulation::count(self.source(), counter, build, asked, &self.ui),
-        };
+        let program = self.request.program().clone();
+        let counter =
+            match why_uncountable(&program, self.request.options().goal.keeps_closures && self.counter.is_none()) {
+                Some(reason) => Err(Problem::could_not_run(reason)),
+                None => Counter::new(self.source(), self.counter.as_deref(), build, asked, &self.ui),
+            };
         asked.check()?;
-        self.is_counted = counts.is_ok();
-        match counts {
-            Ok(counts) => self.request.change(|options| add_counts(&mut options.profile, &counts, &program, &self.ui)),
+        let counter = match counter {
             Err(problem) if problem.exit == Exit::Failed => return Err(problem),
-            Err(Problem { message: why, .. }) => {
-                self.ui.say(&format!("note: using derived rates, because {} cannot be counted: {why}", self.name()))
+            counter => counter.map_err(|problem| problem.message),
+        };
+        let ui = self.ui;
+        if counts {
+            let count = |counter: &Counter| ui.during("counting rates", || counter.count());
+            let found = counter.as_ref().map_err(Problem::could_not_run).and_then(count);
+            asked.check()?;
+            self.is_counted = found.is_ok();
+            match found {
+                Ok(found) => self.request.change(|options| add_counts(&mut options.profile, &found, &program, &ui)),
+                Err(problem) if problem.exit == Exit::Failed => return Err(problem),
+                Err(Problem { message: why, .. }) => {
+                    ui.say(&format!("note: using derived rates, because {} cannot be counted: {why}", self.name()))
+                }
             }
+        }
+        if !traces {
+            return Ok(());
+        }
+        let mut tracer = |scenes: &[_]| counter.as_ref().map_err(Clone::clone)?.trace(scenes).map_err(|it| it.message);
+        let traced = ui.during("tracing requests", || self.request.trace(&mut tracer));
+        asked.check()?;
+        let Err(PlanError::Untraced(why)) = traced else { return traced.map_err(|error| self.problem(error)) };
+        if let Some(need) = self.needs_trace() {
+            return Err(Problem::failed(format!("could not plan {}: {need}", self.name()))
+                .notes(vec![format!("its requests cannot be traced: {why}")])
+                .help("give it a workload whose requests are answered one at a time, or plan without that limit or objective"));
+        }
+        if self.request.guess().is_some() {
+            ui.say(&format!("note: the latency is a guess, because {} cannot be traced: {why}", self.name()));
         }
         Ok(())
     }
@@ -205,6 +272,7 @@ pub fn goal(search: &Search) -> Goal {
         latency_ns_max: search.max_latency.map(|time| time.as_nanos() as f64),
         throughput_per_s_min: search.min_throughput,
         price_per_hour_max: search.max_price,
+        survive: search.survive.map(Into::into),
         flush: search.flush().into(),
         colocate: search.colocate.iter().map(|group| group.0.clone()).collect(),
         fixed_addresses: search.fixed_addresses,
@@ -241,6 +309,11 @@ pub fn problem(error: PlanError, source: &Text, options: &Options) -> Problem {
             Problem::could_not_run(format!("--colocate: {words}")).help(did_you_mean(&name, "the program has", &known))
         }
         PlanError::Separated { .. } => Problem::could_not_run(format!("--colocate: {words}")),
+        PlanError::NoSurvival { .. } => Problem::failed(format!("{} {words}", source.name)).help(
+            "each cluster needs enough places in the target, and no `#[region]` that puts its members together; \
+             the program must replace a lost member, and its clients must retry",
+        ),
+        PlanError::Untraced(_) => Problem::could_not_run(words),
         PlanError::NotFound(failure) => not_found(failure, &source.name, options),
         PlanError::Refused(refusals) => Problem::failed(format!("the checker rejected every plan for {}", source.name))
             .notes(refusals.iter().map(ToString::to_string).collect())
@@ -276,8 +349,12 @@ fn not_found(failure: Failure, name: &str, options: &Options) -> Problem {
                     None => format!("raise the limit: --max-machines {needed}"),
                 })
         }
-        Failure::Unmet(_) => Problem::failed(format!("could not plan {name}: {words}"))
-            .help("`suki-opt pareto` shows the available trade-offs"),
+        Failure::Unmet(_) => {
+            let placement = "; the optimizer places the members that have no `#[region]`";
+            let placement = if options.target.regions.is_some() { placement } else { "" };
+            Problem::failed(format!("could not plan {name}: {words}"))
+                .help(format!("`suki-opt pareto` shows the available trade-offs{placement}"))
+        }
         Failure::UnknownLocation(_) => Problem::could_not_run(words),
         Failure::Operator(_) => Problem::failed(format!("could not plan {name}: {words}"))
             .help("the program is valid, but the optimizer does not support this operator in this position"),

@@ -16,6 +16,8 @@ pub struct Explanation {
     pub program: String,
     /// The location or stream that was asked for.
     pub place: Option<String>,
+    /// The quantity by which the suggestions are ranked.
+    pub objective: suki_driver::Objective,
     /// Units of workload per second, as written.
     pub before_per_s: Option<f64>,
     /// As planned.
@@ -96,6 +98,7 @@ impl Explanation {
             reason: "explanation",
             program: program.to_string(),
             place: place.map(str::to_string),
+            objective: plan.goal().objective,
             before_per_s: finite(plan.before().throughput_per_s),
             after_per_s: finite(plan.after().throughput_per_s),
             bottleneck: plan.after().bottleneck.clone(),

@@ -2,9 +2,9 @@
 //!
 //! Fields are added, never changed or removed, without raising [`FORMAT_VERSION`].
 
-use super::{Limit, Suggestion, key_names};
+use super::{Geography, LatencyBasis, Limit, Suggestion, key_names};
 use serde::Serialize;
-use suki_cost_model::{Assumption, Bound, GatewayEstimate, RoleEstimate, role_includes};
+use suki_cost_model::{Assumption, Bound, ClientLatency, GatewayEstimate, RoleEstimate, Traffic, role_includes};
 use suki_driver::explain::{Costliest, costliest};
 use suki_driver::{CheckedPlan, ChosenRegion, CostedProgram};
 use suki_ir::blocks::BLOCK;
@@ -51,6 +51,10 @@ pub struct Report {
     pub assignment: Vec<super::MachineGroup>,
     /// Where locations stand that name no region, and where else they could.
     pub regions: Vec<ChosenRegion>,
+    /// The members and clients in each region; null if the target has none.
+    pub geography: Option<Geography>,
+    /// The source of the latencies.
+    pub latency_basis: LatencyBasis,
     /// The rules that the plan uses, in the order of the rule table.
     pub rules: Vec<RuleUse>,
     /// What nothing states or measures.
@@ -81,15 +85,19 @@ pub struct Report {
 pub struct Figures {
     /// Units of workload per second.
     pub throughput_per_s: Option<f64>,
-    /// Median from request to answer at low load.
+    /// The median time from request to answer at the requested load, in the slowest region of clients.
     pub latency_ns_p50: Option<f64>,
+    /// The latency in each region of clients.
+    pub clients: Vec<ClientLatency>,
+    /// The traffic between regions.
+    pub traffic: Traffic,
     /// Bytes on the network each second, at that throughput.
     pub network_bytes_per_s: Option<f64>,
     /// Instances, all together, including those of the gateway.
     pub machines: u64,
     /// The HTTP gateway; null if clients connect directly.
     pub gateway: Option<GatewayEstimate>,
-    /// US dollars for an hour of all of them; null where the target states no price.
+    /// US dollars for an hour of all of them and of the traffic; null where the target states no price.
     pub price_per_hour: Option<f64>,
     /// The location that binds.
     pub bottleneck: String,
@@ -200,6 +208,8 @@ impl Report {
             locations: locations(&planned, &outcome.certificate),
             assignment: super::MachineGroup::all(&planned, &plan.options().target),
             regions: plan.request().regions().to_vec(),
+            geography: Geography::of(plan.request(), plan.after()),
+            latency_basis: LatencyBasis::of(plan.request()),
             rules: outcome.rules.clone(),
             assumptions: outcome.assumptions.iter().map(Assumption::to_string).collect(),
             guessed_rates: outcome.before.assumptions.iter().filter(|it| it.guesses_rate()).count(),
@@ -237,6 +247,8 @@ impl Figures {
             network_bytes_per_s: costed.network_bytes_per_s(),
             throughput_per_s: finite(estimate.throughput_per_s),
             latency_ns_p50: finite(estimate.latency_ns_p50),
+            clients: estimate.clients.clone(),
+            traffic: estimate.traffic.clone(),
             machines: estimate.machines,
             gateway: estimate.gateway,
             price_per_hour: estimate.price_per_hour,

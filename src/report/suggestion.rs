@@ -5,8 +5,8 @@ use super::words::{self, in_a_row, parts, statement, unordered_promise};
 use super::{obstacles, restatement, shards};
 use serde::Serialize;
 use std::collections::BTreeSet;
-use suki_driver::CheckedPlan;
 use suki_driver::alternatives::{Alternative, Change};
+use suki_driver::{CheckedPlan, Objective};
 use suki_ir::Sources;
 use suki_ir::connectors::written_name;
 use suki_rewrites::language::condition::Condition;
@@ -63,7 +63,7 @@ impl Suggestion {
 
     /// Returns the weakest edits of the `sources` that let the program scale, if there are any. Shards are the strongest.
     pub fn restatement(plan: &CheckedPlan, sources: &dyn Fn() -> Option<Sources>) -> Option<Self> {
-        let sources = sources()?;
+        let sources = (plan.goal().objective == Objective::Throughput).then(sources)??;
         let weakest = restatement::weakest(plan, &sources);
         let least_per_s = weakest.as_ref().map_or(plan.after().throughput_per_s, |(_, per_s)| *per_s) * EDIT_GAIN_MIN;
         let (edits, throughput_per_s, words, how) = match shards::edit(plan, &sources) {
@@ -79,7 +79,7 @@ impl Suggestion {
         let (change, gain) =
             (Change::Together { changes: Vec::new() }, throughput_per_s / plan.after().throughput_per_s);
         Some(Self {
-            alternative: Alternative { change, throughput_per_s, gain },
+            alternative: Alternative { change, throughput_per_s, gain, effect: None },
             words,
             how,
             lines: edited_lines(&sources, &edits),
@@ -144,8 +144,11 @@ fn in_words(plan: &CheckedPlan, change: &Change) -> (String, String) {
         Change::Prove => ("a longer search".into(), "--prove".into()),
         Change::Colocate { locations } => {
             let quoted: Vec<String> = locations.iter().map(|it| format!("`{it}`")).collect();
-            let how = format!("colocate({}); if they may fail together", locations.join(", "));
-            (format!("{} run in the same processes", quoted.join(" and ")), how)
+            let is_cluster =
+                |name: &String| plan.source().location_named(name).is_some_and(|at| plan.source().members(at) > 1);
+            let subject = if locations.iter().any(is_cluster) { "member i of " } else { "" };
+            let words = format!("{subject}{} then share a process, and fail together", in_a_row(&quoted));
+            (words, format!("`colocate({});`", locations.join(", ")))
         }
         Change::Without { condition } => {
             let (words, how) = words::condition_in(plan.source(), *condition);

@@ -108,7 +108,8 @@ impl Counted {
             let cpu_ns = self.each_ns.get(name).cloned().unwrap_or_default();
             (name.clone(), Measured { rate: Some(rounded(*elements as f64 / units)), per_s: None, bytes, cpu_ns })
         };
-        let profile = Profile { hash_ns: self.hash_ns, streams: self.elements.iter().map(measured).collect() };
+        let profile =
+            Profile { hash_ns: self.hash_ns, streams: self.elements.iter().map(measured).collect(), trace: None };
         let toml = toml::to_string(&profile).map_err(|error| Problem::could_not_run(error.to_string()))?;
         let mut text = format!(
             "# Measured by `suki-opt profile`: {requests} requests, {how}.\n# Rates are elements per request, over all \

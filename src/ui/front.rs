@@ -1,7 +1,7 @@
 //! Plans of which none is better than another in everything.
 
 use super::chart::{Chart, Line};
-use super::number::{per_hour, per_s, time};
+use super::number::{per_month, per_s, time};
 use super::table::{table, text};
 use super::{Paint, Render, json};
 use crate::report::Front;
@@ -13,7 +13,7 @@ impl Render for Front {
         let write = if *flush == "each" { "message" } else { "turn" };
         let mut table = table(&["machines", "throughput", "median latency", "price", "bottleneck", ""], 0..4);
         for point in points {
-            let price = per_hour(point.price_per_hour);
+            let price = per_month(point.price_per_hour);
             table.add_row([
                 point.machines.to_string(),
                 per_s(point.throughput_per_s),

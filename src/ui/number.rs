@@ -35,6 +35,12 @@ pub fn per_hour(dollars: Option<f64>) -> String {
     dollars.map_or("-".into(), |dollars| format!("${dollars:.2}/h"))
 }
 
+/// Formats an hourly price in US dollars as that of a month, or as `-` if there is none.
+pub fn per_month(dollars_per_hour: Option<f64>) -> String {
+    dollars_per_hour
+        .map_or("-".into(), |it| format!("${}/month", grouped((it * suki_cost_model::HOURS_PER_MONTH).round() as u64)))
+}
+
 /// An amount of bytes, in the unit that suits it.
 pub fn bytes(bytes: f64) -> String {
     match bytes {

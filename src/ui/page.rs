@@ -1,30 +1,24 @@
 //! The plan for people: one screen, the same text for the same program.
 
-use super::number::{bytes, count, cpu, grouped, per_hour, per_s, percent, time};
+use super::number::{bytes, count, cpu, grouped, per_hour, per_month, per_s, percent, time};
 use super::paint::Paint;
+use super::reasons::reasons;
 use super::table::{INDENT, Table, section, table, untitled};
-use super::{Render, json};
-use crate::report::{Figures, Kind, Location, Report, why_uncountable, words};
-use comfy_table::{Cell, CellAlignment, ColumnConstraint, Width};
+use super::{Render, geography, json};
+use crate::report::{Figures, Kind, Location, Report, why_uncountable};
 use std::fmt::Write;
-use suki_cost_model::{Assumption, Bound, Flush, Gateway, Isolation, role_includes};
-use suki_driver::{CheckedPlan, ChosenRegion, RegionChoice};
+use suki_cost_model::{Bound, Flush, Gateway, Isolation, Target, role_includes};
+use suki_driver::CheckedPlan;
 use suki_ir::LocationKind;
 use suki_ir::view::in_short;
 use suki_optimizer::{Goal, Objective, Stop};
 use suki_supervisor::CommandLine;
 
-/// Characters of a reason, or of one line of advice.
-const REASON_CHARACTERS_MAX: usize = 88;
-/// Characters of an operator.
-const OPERATOR_CHARACTERS_MAX: usize = 32;
-/// Characters of a statement's name.
-const STATEMENT_CHARACTERS_MAX: usize = 20;
 /// Characters of the list of partitioning keys.
 const KEYS_CHARACTERS_MAX: usize = 24;
 /// Characters of the opening sentence, above which it counts locations instead of naming them.
 const SENTENCE_CHARACTERS_MAX: usize = 110;
-/// Lines of the page, without its diff, unless its locations and advice alone need more.
+/// Lines of the page, without its diff, unless it has regions, or its locations and advice alone need more.
 const LINES_MAX: usize = 25;
 
 /// A plan and the report on it.
@@ -66,6 +60,7 @@ fn page(planned: &CheckedPlan, report: &Report, verbose: bool, paint: Paint) -> 
     });
     // The closing line, and the one before this section.
     let rows_max = LINES_MAX.saturating_sub(page.lines().count() + 2);
+    report.geography.iter().for_each(|it| geography::append(&mut page, it, planned.after(), paint));
     section(&mut page, reasons(planned, report, verbose, rows_max), plain);
     // On a full screen, an edit is a better next step than the commands in the closing line.
     if page.lines().count() < LINES_MAX || report.refused.as_ref().is_none_or(|step| step.lines.is_empty()) {
@@ -92,7 +87,11 @@ fn line(planned: &CheckedPlan, report: &Report) -> String {
 
 /// Returns the sentence that opens the page: the predicted gain, the machines, and what the plan changes.
 fn opening(planned: &CheckedPlan, report: &Report) -> String {
-    let throughput = report.gain.map_or("unbounded throughput".into(), |gain| format!("{gain:.2}x the throughput"));
+    let figure = match planned.goal().objective {
+        Objective::Latency => format!("a median latency of {}", time(Some(planned.after().mean_latency_ns()))),
+        Objective::Price if report.after.price_per_hour.is_some() => per_month(report.after.price_per_hour),
+        _ => report.gain.map_or("unbounded throughput".into(), |gain| format!("{gain:.2}x the throughput")),
+    };
     let (before, after) = (report.before.machines, report.after.machines);
     let machines = count(after as usize, instance(planned).0, instance(planned).1);
     let instead = if before == after { String::new() } else { format!(" instead of {before}") };
@@ -101,22 +100,25 @@ fn opening(planned: &CheckedPlan, report: &Report) -> String {
             [] => "with the program as written".into(),
             changes => format!("by {}", changes.join(" and ")),
         };
-        format!("Predicted: {throughput} on {machines}{instead}, {how}.")
+        format!("Predicted: {figure} on {machines}{instead}, {how}.")
     };
     Some(sentence(2)).filter(|it| it.len() <= SENTENCE_CHARACTERS_MAX).unwrap_or_else(|| sentence(0))
 }
 
 /// Lists what the plan does to the program, as in "partitioning `leader`". More than `names_max` locations are only counted.
 fn changes(planned: &CheckedPlan, report: &Report, names_max: usize) -> Vec<String> {
-    let change_of = |name: &str| {
-        let helpers = report.locations.iter().filter(|it| it.source == name && it.kind != Kind::Source);
-        let is_fused = report.locations.iter().any(|it| it.name != name && role_includes(&it.name, name));
-        let split = helpers.map(|it| it.count).max().map(|parts| if parts > 1 { "partitioning" } else { "decoupling" });
-        if is_fused { Some("fusing") } else { split }
+    let plan = planned.program();
+    let fused = plan.fused_roots().concat();
+    let changes_of = |name: &str| {
+        let root = plan.location_named(name);
+        let helpers = plan.location_ids().filter(|at| Some(*at) != root && Some(plan.root_of(*at)) == root);
+        let parts = helpers.map(|at| plan.parts(at)).max();
+        let split = parts.map(|parts| if parts > 1 { "partitioning" } else { "decoupling" });
+        [split, root.filter(|at| fused.contains(at)).map(|_| "fusing")]
     };
     let mut changes = Vec::new();
     for verb in ["partitioning", "decoupling", "fusing"] {
-        let roles = planned.before().roles.iter().filter(|role| change_of(&role.name) == Some(verb));
+        let roles = planned.before().roles.iter().filter(|role| changes_of(&role.name).contains(&Some(verb)));
         match Vec::from_iter(roles.map(|role| format!("`{}`", role.name))) {
             names if names.len() > names_max => {
                 changes.push(format!("{verb} {}", count(names.len(), "location", "locations")))
@@ -164,14 +166,17 @@ fn pays(report: &Report) -> bool {
     report.gain.is_some_and(|gain| gain >= 1.005)
 }
 
+fn can_simulate(planned: &CheckedPlan) -> bool {
+    why_uncountable(planned.source(), planned.goal().keeps_closures).is_none()
+}
+
 fn steps(planned: &CheckedPlan, report: &Report) -> Table {
     let (program, proof) = (planned.source(), &report.certificate);
     let places = program.locations.iter().filter(|location| location.kind != LocationKind::External).count();
     let aside = if planned.request().is_replanned() { "; the input's placement is ignored" } else { "" };
     let mut table = untitled();
     if report.guessed_rates > 0 {
-        let can_count = why_uncountable(program, planned.goal().keeps_closures).is_none()
-            && planned.options().profile.streams.is_empty();
+        let can_count = can_simulate(planned) && planned.options().profile.streams.is_empty();
         let remedy = if can_count { "`--rates counted` counts in a simulation" } else { "see --emit cost" };
         let rates = count(report.guessed_rates, "rate", "rates");
         table.add_row(["guessed".to_string(), format!("{rates}, on which the plan and its figures rest; {remedy}")]);
@@ -226,7 +231,7 @@ fn placed(planned: &CheckedPlan, report: &Report) -> String {
         _ => (per_s(bound), "below the upper", "exceeds"),
     };
     match extraction.gap {
-        Some(gap) if gap > 0.0 && bound.is_some() => {
+        Some(gap) if gap > 0.0 && extraction.stop != Stop::Optimal && bound.is_some() => {
             format!("{stop}: {:.1} % {worse} bound of {figure}", gap * 100.0)
         }
         // Nobody asks for anything.
@@ -308,20 +313,32 @@ fn figures(planned: &CheckedPlan, report: &Report) -> Table {
     let mut table = table(&["predicted", "before", "after", ""], [1, 2]);
     let target = &planned.options().target;
     let machine = (target.isolation == Isolation::Machine).then(|| format!("with {} each", cpu(&target.machine)));
+    let basis = geography::latency_remark(report.latency_basis, planned.after(), can_simulate(planned));
     let rows = [
         ["throughput".into(), per_s(before.throughput_per_s), per_s(after.throughput_per_s), gain(report)],
-        ["median latency".into(), time(before.latency_ns_p50), time(after.latency_ns_p50), String::new()],
+        ["median latency".into(), time(before.latency_ns_p50), time(after.latency_ns_p50), basis],
         ["network".into(), network(before), network(after), String::new()],
         [many.into(), grouped(before.machines), grouped(after.machines), machine.unwrap_or_default()],
     ];
     let asks_price = planned.goal().objective == Objective::Price || planned.goal().price_per_hour_max.is_some();
-    let [cost, costs] = [before, after].map(|figures| per_hour(figures.price_per_hour));
-    let price = asks_price.then(|| ["price".into(), cost, costs, String::new()]);
+    let [old, new] = [before, after].map(|figures| per_month(figures.price_per_hour));
+    let shows_price = asks_price || target.regions.is_some() && after.price_per_hour.is_some();
+    let price = shows_price.then(|| ["price".into(), old, new, price_remark(after, target)]);
     let last = ["bottleneck".into(), bottleneck(before), bottleneck(after), String::new()];
     for row in rows.into_iter().chain(price).chain([last]) {
         table.add_row(row);
     }
     table
+}
+
+/// Returns the hourly price of a plan, and the part of its traffic.
+fn price_remark(Figures { price_per_hour, traffic, .. }: &Figures, target: &Target) -> String {
+    let hourly = price_per_hour.map_or_default(|price| per_hour(Some(price)));
+    match target.load_per_s {
+        _ if traffic.bytes == 0.0 || price_per_hour.is_none() => hourly,
+        None => format!("{hourly}, without traffic: --min-throughput sets the load"),
+        load => format!("{hourly}, with {} for traffic at {}", per_month(Some(traffic.price_per_hour)), per_s(load)),
+    }
 }
 
 fn bottleneck(figures: &Figures) -> String {
@@ -335,129 +352,6 @@ fn bottleneck(figures: &Figures) -> String {
 
 fn network(figures: &Figures) -> String {
     figures.network_bytes_per_s.map_or("-".into(), |per_s| format!("{}/s", bytes(per_s)))
-}
-
-/// Lists assumptions, regions and suggestions in at most `rows_max` rows, after all rule counts if `verbose` is set.
-/// The first assumption and the advice are never left out, and advice is never cut.
-fn reasons(planned: &CheckedPlan, report: &Report, verbose: bool, rows_max: usize) -> Table {
-    let mut table = untitled();
-    for (name, times) in words::uses(&report.rules).into_iter().filter(|_| verbose) {
-        let times = Cell::new(grouped(times as u64)).set_alignment(CellAlignment::Right);
-        table.add_row([Cell::new(name), times, Cell::new(words::effect(name))]);
-    }
-    let advice = advice(report);
-    let rows_max = rows_max.saturating_sub(caveats(&planned.outcome().assumptions, 0).len() + advice.len());
-    let last = Vec::from_iter(regions(report).into_iter().chain(costliest(report)).take(rows_max));
-    for (name, line) in caveats(&planned.outcome().assumptions, rows_max - last.len()) {
-        table.add_row([name, "", &line]);
-    }
-    for (name, words) in last {
-        table.add_row([name, "", &in_short(&words, REASON_CHARACTERS_MAX)]);
-    }
-    for (name, line) in advice {
-        table.add_row([name, "", &line]);
-    }
-    if let Some(column) = table.column_mut(0) {
-        column.set_constraint(ColumnConstraint::LowerBoundary(Width::Fixed(12)));
-    }
-    table
-}
-
-/// Returns the start of the first assumption. Up to `spare` further rows name the unpriced closures, and complete that assumption.
-fn caveats(all: &[Assumption], spare: usize) -> Vec<(&'static str, String)> {
-    let Some((first, others)) = all.split_first() else { return Vec::new() };
-    let closures = others.iter().find(|other| other.lists_closures() && spare > 0);
-    let shown = usize::from(closures.is_some());
-    let more = match others.len() - shown {
-        0 => String::new(),
-        more => format!(" (and {more} more: --emit cost)"),
-    };
-    let mut lines = wrapped(&format!("{first}{more}"));
-    if lines.len() + shown > 1 + spare || first.lists_closures() {
-        lines = wrapped(&(first_clauses(&first.sentence, REASON_CHARACTERS_MAX - more.len()) + &more));
-    }
-    let closures = closures.map(|closures| ("caveat", first_clauses(&closures.sentence, REASON_CHARACTERS_MAX)));
-    labelled("caveat", lines).chain(closures).collect()
-}
-
-/// Shortens a text to `width` characters, after a comma or semicolon. The first clause stays whole, even if it is longer.
-fn first_clauses(text: &str, width: usize) -> String {
-    let ends = text.rmatch_indices(' ').map(|(at, _)| &text[..at]).filter(|start| start.ends_with([',', ';']));
-    let forms = std::iter::once(text.to_string()).chain(ends.map(|start| format!("{start} ..")));
-    forms.reduce(|form, shorter| if form.chars().count() <= width { form } else { shorter }).unwrap_or_default()
-}
-
-/// Returns rows for `lines`, of which only the first has the name.
-fn labelled(name: &'static str, lines: Vec<String>) -> impl Iterator<Item = (&'static str, String)> {
-    std::iter::once(name).chain(std::iter::repeat("")).zip(lines)
-}
-
-/// Where locations stand that name no region, with those together that have the same reason.
-fn regions(report: &Report) -> Vec<(&'static str, String)> {
-    let figures = |it: &RegionChoice| {
-        let price = it.price_per_hour.map(|machines| machines + it.traffic_price_per_hour);
-        format!("{}, {}", time(Some(it.latency_ns_p50)), per_hour(price))
-    };
-    let is_same =
-        |one: &&ChosenRegion, other: &ChosenRegion| one.choice == other.choice && one.instead == other.instead;
-    let firsts =
-        report.regions.iter().enumerate().filter(|(at, it)| !report.regions[..*at].iter().any(|one| is_same(&one, it)));
-    let rows = firsts.map(|(_, it)| {
-        let names: Vec<_> = report.regions.iter().filter(|one| is_same(one, it)).map(|one| &*one.location).collect();
-        let why = it.instead.as_ref().map(|other| format!("; {}: {}", other.region, figures(other)));
-        let words =
-            format!("{}: {}{} ({})", it.choice.region, figures(&it.choice), why.unwrap_or_default(), names.join(", "));
-        ("region", words)
-    });
-    rows.collect()
-}
-
-/// Returns the row for the most expensive operator at the bottleneck.
-fn costliest(report: &Report) -> Option<(&'static str, String)> {
-    let is_cpu = matches!(report.after.bound, Bound::Instance | Bound::Cores);
-    report.costliest.as_ref().filter(|_| is_cpu).map(|most| {
-        let operator = in_short(&most.operator, OPERATOR_CHARACTERS_MAX);
-        let bottleneck = &report.after.bottleneck;
-        let within = if most.statement.contains('"') {
-            String::new()
-        } else {
-            format!(" in `{}`", in_short(&most.statement, STATEMENT_CHARACTERS_MAX))
-        };
-        ("costliest", format!("`{bottleneck}`: {} of its CPU is `{operator}`{within}", percent(most.share)))
-    })
-}
-
-/// Returns the rows for the obstacle, its fix and the best planned change. Long texts continue in rows without a name.
-fn advice(report: &Report) -> Vec<(&'static str, String)> {
-    // An edit that has been planned replaces the general advice.
-    let rows = if report.refused.as_ref().is_some_and(|step| !step.lines.is_empty()) { 1 } else { 2 };
-    let obstacle = report
-        .obstacle
-        .iter()
-        .flat_map(|limit| [("obstacle", limit.to_string()), ("help", format!("{} (gain not estimated)", limit.fix))]);
-    let obstacle = obstacle.take(rows);
-    let suggestion = report.with_flag.iter().chain(&report.refused).map(|step| {
-        ("suggestion", format!("a further {:.2}x with {}: {}", step.alternative.gain, step.how, step.words))
-    });
-    let rows = |(name, text): (&'static str, String)| labelled(name, wrapped(&text));
-    // A command is not wrapped, so that it can be copied.
-    let test =
-        report.refused.iter().filter_map(|step| Some(("test", format!("after the patch: {}", step.test.as_ref()?))));
-    obstacle.chain(suggestion).flat_map(rows).chain(test).collect()
-}
-
-/// Breaks a text at spaces into lines of at most [`REASON_CHARACTERS_MAX`] characters. A longer word has its own line.
-pub(super) fn wrapped(text: &str) -> Vec<String> {
-    let mut lines: Vec<String> = Vec::new();
-    for word in text.split(' ') {
-        match lines.last_mut() {
-            Some(line) if line.chars().count() + word.chars().count() < REASON_CHARACTERS_MAX => {
-                line.extend([" ", word])
-            }
-            _ => lines.push(word.to_string()),
-        }
-    }
-    lines
 }
 
 fn closing(planned: &CheckedPlan, report: &Report) -> String {
@@ -474,15 +368,4 @@ fn closing(planned: &CheckedPlan, report: &Report) -> String {
     let start = if verdict.is_empty() { "print it: --emit ir; " } else { verdict };
     let explain = CommandLine::new("suki-opt explain").arg(name);
     format!("{INDENT}{start}diagram: --emit html=p.html; details: {explain}")
-}
-
-#[cfg(test)]
-mod tests {
-    use super::first_clauses;
-
-    #[test]
-    fn a_caveat_is_cut_only_between_clauses() {
-        let text = "one two, three; four five";
-        assert_eq!([25, 20, 5].map(|width| first_clauses(text, width)), [text, "one two, three; ..", "one two, .."]);
-    }
 }

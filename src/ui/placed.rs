@@ -3,7 +3,8 @@
 use super::number::{count, grouped, per_s, percent, time};
 use super::paint::Paint;
 use super::table::{section, table};
-use super::{Render, json};
+use super::{Render, geography, json};
+use crate::report::{Geography, LatencyBasis};
 use serde::Serialize;
 use suki_cost_model::{Estimate, Gateway};
 use suki_driver::PlacedProgram;
@@ -24,6 +25,7 @@ struct Object<'a> {
     program: &'a str,
     before: &'a Estimate,
     after: &'a Estimate,
+    latency_basis: LatencyBasis,
 }
 
 /// Describes the change of throughput and machines between two estimates.
@@ -65,10 +67,17 @@ impl Render for PlacedPage<'_> {
         section(&mut page, locations, titled);
         let mut figures = table(&["predicted", "without helpers", "as placed", ""], 1..=3);
         figures.add_row(["throughput".into(), throughput(before), throughput(after), gain(before, after)]);
-        figures.add_row(["median latency".into(), time(Some(before.latency_ns_p50)), time(Some(after.latency_ns_p50))]);
+        let basis = geography::latency_remark(LatencyBasis::of(self.placed.request()), after, false);
+        figures.add_row([
+            "median latency".into(),
+            time(Some(before.latency_ns_p50)),
+            time(Some(after.latency_ns_p50)),
+            basis,
+        ]);
         figures.add_row(["machines".into(), grouped(before.machines), grouped(after.machines)]);
         figures.add_row(["bottleneck", &before.bottleneck, &after.bottleneck]);
         section(&mut page, figures, titled);
+        Geography::of(self.placed.request(), after).inspect(|it| geography::append(&mut page, it, after, paint));
         page
     }
 
@@ -79,6 +88,7 @@ impl Render for PlacedPage<'_> {
 
     fn json(&self) -> String {
         let (before, after) = self.estimates();
-        json::object(&Object { reason: "as-placed", version: 1, program: self.name, before, after })
+        let latency_basis = LatencyBasis::of(self.placed.request());
+        json::object(&Object { reason: "as-placed", version: 1, program: self.name, before, after, latency_basis })
     }
 }

@@ -1,11 +1,12 @@
 //! Why a plan is as it is, for each reader.
 
 use super::number::{count, per_s, percent};
-use super::page::wrapped;
 use super::paint::Paint;
+use super::reasons::wrapped;
 use super::table::{Table, section, table};
 use super::{Render, json};
 use crate::report::{Explanation, RunnerUp, Suggestion};
+use suki_driver::Objective;
 use suki_driver::explain::{Placed, Unreadable};
 use suki_ir::view::in_short;
 
@@ -68,11 +69,18 @@ fn limits(found: &Explanation, paint: Paint) -> String {
         all.iter().filter_map(described).collect()
     };
     let obstacles = found.obstacles.iter().map(|it| with_help(&it.to_string(), &it.fix)).collect();
-    let more = suggestions(&found.more, "none found in the program, the budget or the flags");
-    let laws = suggestions(&found.laws, "none: no rule condition blocks a better plan");
+    let more = suggestions(found, &found.more, "none found in the program, the budget or the flags");
+    let laws = suggestions(found, &found.laws, "none: no rule condition blocks a better plan");
+    let aim = match found.objective {
+        Objective::Throughput => "raise throughput",
+        Objective::Latency => "lower latency",
+        Objective::Machines => "save machines",
+        Objective::Price => "lower the price",
+    };
+    let changes = format!("changes that would {aim}, each planned separately");
     let sections = [
         ("obstacles at the bottleneck and at processes almost as busy, the most fundamental first", obstacles),
-        ("changes that would raise throughput, each planned separately", more),
+        (&changes, more),
         ("gains blocked by rule conditions, which are needed for correctness", laws),
         ("closures outside the subset that the checker can analyze", unreadable(&found.unreadable)),
         ("conditions that prevent a barrier for shared state", unreadable(&found.barriers)),
@@ -128,11 +136,12 @@ fn operators(operators: &[Placed]) -> Table {
     table
 }
 
-fn suggestions(suggestions: &[Suggestion], none: &str) -> String {
+fn suggestions(found: &Explanation, suggestions: &[Suggestion], none: &str) -> String {
     let mut page = if suggestions.is_empty() { paragraph("  ", none) } else { String::new() };
     for Suggestion { alternative, how, words, test, diff, .. } in suggestions {
         let rate = per_s(Some(alternative.throughput_per_s).filter(|rate| rate.is_finite()));
-        page += &paragraph(&format!("  {:.2}x  ", alternative.gain), &format!("{rate} with {how}: {words}"));
+        let effect = super::reasons::effect(found.objective, alternative).unwrap_or(rate);
+        page += &paragraph(&format!("  {:.2}x  ", alternative.gain), &format!("{effect} with {how}: {words}"));
         page.extend(test.iter().map(|test| format!("         test after the patch: {test}\n")));
         page.extend(diff.as_deref());
     }

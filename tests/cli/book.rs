@@ -177,7 +177,7 @@ fn follow(build: bool) -> usize {
         let text = std::fs::read_to_string(&page).expect("pages are UTF-8");
         let blocks: Vec<Commands> =
             commands(&text).into_iter().filter(|block| block.build == build || block.edits.is_some()).collect();
-        if blocks.is_empty() {
+        if blocks.iter().all(|block| block.edits.is_some()) {
             continue;
         }
         let name = page.file_stem().map(|stem| stem.to_string_lossy().into_owned()).unwrap_or_default();
@@ -201,6 +201,7 @@ fn follow(build: bool) -> usize {
 /// The folder of somebody who reads a page, and has saved what it says should be saved; with the examples.
 fn reader(name: &str, page: &str) -> PathBuf {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
+    let _ = std::fs::remove_dir_all(&folder);
     // The pages name no file in a subfolder.
     for example in names_in("examples", "").iter().map(|name| format!("examples/{name}")) {
         if root().join(&example).is_file() {

@@ -49,42 +49,136 @@ fn spread(name: &str, text: &str, cluster: &str, regions: &str, flags: &[&str]) 
     plan(name, &text, &[&["--target", target.to_str().expect("it is UTF-8"), "--max-machines", "9"], flags].concat())
 }
 
+/// Three members in three regions, without a workload.
+fn unsimulated() -> String {
+    format!(
+        r#"#[region("us-east-1")] external clients; #[region("us-east-1")] process front;
+        #[region({US_FIRST:?})] cluster members[3];
+        clients.output("out", clients.input::<u64>("in").send(front).broadcast(members).send(front).quorum(|x| *x, 2));"#
+    )
+}
+
 #[test]
-#[ignore = "slow: plans many or large programs"]
-fn a_quorum_waits_for_its_nearest_members() {
-    let voting = |count| include_str!("../../examples/voting.ir").replace("id, N)", &format!("id, {count})"));
-    let [paxos, store] = [include_str!("../../examples/paxos.ir"), include_str!("../../examples/store.ir")];
-    for (text, cluster, regions, round_trip_ms) in [
-        (&*voting(1), "participants", US_FIRST, 0.0),
-        (&voting(2), "participants", US_FIRST, 91.0),
-        (&voting(3), "participants", US_FIRST, 147.0),
-        (&voting(2), "participants", "us-east-1, eu-central-1", 0.0),
-        (paxos, "acceptors", US_FIRST, 91.0),
-        (store, "nodes", US_FIRST, 91.0),
-        (store, "nodes", "ap-northeast-1, eu-central-1, us-east-1", 147.0),
-    ] {
-        let report = spread("quorum", text, cluster, regions, &[]);
-        for found in ["before", "after"].map(|side| latency_ms(&report[side])) {
-            assert!(
-                (0.0..5.0).contains(&(found - round_trip_ms)),
-                "{cluster} in {regions}: {found} ms, not {round_trip_ms}"
-            );
-        }
+fn a_guess_is_named_and_decides_no_goal() {
+    let file = scratch("model_guess.ir", unsimulated()).display().to_string();
+    let planned =
+        |flags: &[&str]| suki_opt(&[&[&file, "--target", "aws-three-regions", "--max-machines", "4"], flags].concat());
+    assert!(planned(&[]).succeeds().stdout.contains("a guess"));
+    for goal in [["--max-latency", "1s"], ["--objective", "latency"]] {
+        planned(&goal).exits(1, "its latency would be a guess");
+    }
+    planned(&["--objective", "price", "--min-throughput", "100"]).exits(1, "its traffic would be a guess");
+}
+
+#[test]
+fn clients_in_several_regions_each_have_a_latency() {
+    let text = include_str!("model/far_cache.ir")
+        .replace("#[region(\"eu-central-1\")]", "#[region(\"eu-central-1, eu-central-1, us-east-1\")]");
+    let report = plan("clients", &text, &["--target", "aws-three-regions", "--objective", "latency"]);
+    let clients = report["after"]["clients"].as_array().expect("it is a list");
+    assert_eq!(Vec::from_iter(clients.iter().map(latency_ms)), [0.0, 0.0, 91.0]);
+    assert_eq!(latency_ms(&report["after"]), 91.0);
+}
+
+#[test]
+fn clients_without_a_region_are_named_as_an_assumption() {
+    let report = plan("unplaced", TWO_PRICES, &["--target", "aws-three-regions", "--max-machines", "2"]);
+    assert_eq!(
+        (report["geography"]["assumed_clients"].as_str(), latency_ms(&report["after"])),
+        (Some("us-east-1"), 147.0)
+    );
+}
+
+#[test]
+fn a_price_limit_counts_the_traffic_at_the_requested_load() {
+    let text = r#"#[region("eu-central-1")] external clients; #[region("us-east-1")] process archive;
+        #[bytes(1_000)] let lines = clients.input::<String>("lines").send(archive);
+        #[bytes(1_000)] let copies = lines.map(|(client, line)| (client, line));
+        clients.output("copies", copies);"#;
+    let file = scratch("model_traffic.ir", text).display().to_string();
+    let planned = |load| {
+        suki_opt(&[&file, "--target", "aws-three-regions", "--max-price", "200/month", "--min-throughput", load])
+    };
+    // The machine costs 0.192 for an hour, and 2,000 bytes for each of 1,000 requests per second cost 0.144.
+    planned("100").succeeds();
+    planned("1000").exits(1, "at 0.34 USD per hour");
+}
+
+#[test]
+fn members_with_one_number_are_fused_whatever_the_spelling_of_their_regions() {
+    let machines = |first: &str| {
+        let text = format!(
+            r#"external clients; #[region({first:?})] cluster two[2]; #[region({US_FIRST:?})] cluster three[3]; colocate(two, three);
+            clients.output("out", clients.input::<u64>("in").broadcast(two).broadcast(three).map(|(_, x)| x));"#
+        );
+        plan("spelling", &text, &["--target", "aws-three-regions", "--objective", "machines"])["after"]["machines"]
+            .clone()
+    };
+    assert_eq!(["us-east-1,ap-northeast-1", "ap-northeast-1, us-east-1"].map(machines), [3, 5]);
+}
+
+#[test]
+fn fusion_is_suggested_for_the_objective() {
+    let apart = include_str!("../../examples/tiers.ir").replace("colocate(front, ledger);", "");
+    for objective in ["latency", "machines", "price"] {
+        let flags = ["--target", "gcp-n2-standard-4", "--max-machines", "3", "--objective", objective];
+        let suggested = &plan("tiers", &apart, &flags)["refused"];
+        let fused = &plan("tiers", include_str!("../../examples/tiers.ir"), &flags)["after"];
+        assert_eq!(suggested["how"], "`colocate(front, ledger);`", "{objective}");
+        assert!(
+            ["machines", "latency_ns_p50", "price_per_hour"].iter().all(|it| suggested[it] == fused[it]),
+            "{suggested} {fused}"
+        );
     }
 }
 
 #[test]
-fn a_quorum_in_another_region_hears_the_members_with_the_shortest_detour() {
-    let latencies = [1, 2].map(|count| {
-        let text = format!(
-            r#"#[region("us-east-1")] external clients; #[region("us-east-1")] process front;
-            #[region({US_FIRST:?})] cluster members[3]; #[region("eu-central-1")] process collector;
-            let votes = clients.input::<u64>("in").send(front).broadcast(members).send(collector);
-            clients.output("out", votes.quorum(|x| *x, {count}));"#
+fn the_front_begins_with_the_fused_plan() {
+    let front =
+        suki_opt(&["pareto", "examples/tiers.ir", "--max-machines", "3", "--message-format", "json"]).succeeds().json();
+    assert_eq!(front["points"][0]["machines"], 1, "{front}");
+}
+
+#[test]
+fn a_plan_counts_the_machines_of_its_assignment() {
+    let text = r#"process front; cluster left[3]; cluster right[3]; fuse(front, left, right); external clients;
+        helper work of left[2]; helper more of right[2];
+        let all = clients.input::<u64>("in").send(front).broadcast(work, |x| x.1).broadcast(more, |x| x.1);
+        clients.output("out", all.map(|(_, x)| x));"#;
+    let plan = suki_ir::parse(text).0;
+    let assigned = suki_ir::machines::machines(&plan, &suki_ir::infer(&plan).0, |_| 1);
+    let listed: usize = assigned.iter().map(|machine| machine.members.len()).sum();
+    // Only member 0 has a root process with work.
+    assert_eq!((self::plan("assigned", text, &["--as-placed"])["after"]["machines"].as_u64(), listed), (Some(13), 13));
+}
+
+#[test]
+fn a_deployment_follows_the_zones_and_refuses_a_contradiction() {
+    let zones =
+        "names = [\"us-east-1a\", \"us-east-1b\", \"us-east-1c\"], rtt_ms_p50 = [[0, 1, 1], [1, 0, 1], [1, 1, 0]]";
+    let target = scratch(
+        "model_zones.toml",
+        format!("base = \"aws-three-regions\"\nmachine.cores = 1\nregions = {{ {zones} }}"),
+    );
+    let deploy = |name: &str, attribute: &str| {
+        let file = scratch(
+            name,
+            include_str!("../../examples/voting.ir").replace("\ncluster", &format!("\n{attribute} cluster")),
         );
-        latency_ms(&plan("detour", &text, &["--target", "aws-three-regions"])["before"])
-    });
-    assert_eq!(latencies, [91.0; 2]);
+        let [file, target] = [&file, &target].map(|path| path.display().to_string());
+        suki_opt(&["deploy", &file, "--dry-run", "--target", &target, "--max-machines", "4", "--fault-domain", "zone"])
+    };
+    let objects = deploy("model_open.ir", "").succeeds().json();
+    let members = objects["items"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .filter(|it| it["metadata"]["name"].to_string().contains("participants"));
+    let zones =
+        members.filter_map(|it| it["spec"]["template"]["spec"]["nodeSelector"]["topology.kubernetes.io/zone"].as_str());
+    assert_eq!(std::collections::BTreeSet::from_iter(zones).len(), 3);
+    deploy("model_pinned.ir", "#[region(\"us-east-1a\")]")
+        .exits(1, "puts several members of `participants` in us-east-1a");
 }
 
 const TWO_PRICES: &str = r#"external clients; #[region("us-east-1")] process front; #[region("ap-northeast-1")] process back;

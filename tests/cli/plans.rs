@@ -9,7 +9,7 @@ use suki_ir::text::wrap_long_lines;
 use suki_ir::{Diagnostic, infer, parse};
 
 /// The examples, with machines and the gains that they are known to reach: with one write per message, and per turn.
-const EXAMPLES: [(&str, &str, [f64; 2]); 18] = [
+const EXAMPLES: [(&str, &str, [f64; 2]); 19] = [
     ("voting", "20", [3.5, 5.0]),
     ("two_pc", "46", [15.0, 12.0]),
     ("kvs", "20", [19.0, 19.0]),
@@ -19,6 +19,7 @@ const EXAMPLES: [(&str, &str, [f64; 2]); 18] = [
     ("documents", "20", [3.0, 2.3]),
     ("store", "12", [2.9, 3.0]),
     ("echo", "20", [19.0, 19.0]),
+    ("tiers", "20", [15.0, 9.0]),
     ("reliable_broadcast", "20", [2.5, 4.0]),
     ("primary_backup", "20", [1.5, 2.6]),
     ("total_order", "20", [1.0, 1.0]),

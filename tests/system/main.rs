@@ -34,6 +34,7 @@ mod profile;
 mod program;
 mod programs;
 mod rates;
+mod regions;
 mod run;
 mod serving;
 mod shards;

@@ -144,7 +144,7 @@ impl ByHand {
             admin: None,
         };
         let logs = std::env::temp_dir().join("suki-cluster-log");
-        Cluster { servers: processes.servers.into_iter().map(server).collect(), client, logs }
+        Cluster { servers: processes.servers.into_iter().map(server).collect(), client, logs, relays: None }
     }
 }
 

@@ -24,7 +24,7 @@ pub use kubernetes::{Deployment, GATEWAY_PORT, OneProgram, PAUSED, PLAN};
 pub use members::{LOST_EXIT_CODE, MEMBER_RECORD, STORAGE_ANNOTATION};
 pub use mounts::FILES;
 pub use names::host_name;
-pub use place::{Apart, DOMAIN_LABEL, FaultDomain, ROOT_LABEL, machine_owner, place_label, region_of_zone};
+pub use place::{Apart, DOMAIN_LABEL, FaultDomain, ROOT_LABEL, machine_owner, place_label};
 
 use crate::manifest::{Instance, Manifest};
 use crate::workspace::Files;

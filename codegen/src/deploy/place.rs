@@ -10,6 +10,7 @@ use crate::manifest::{Instance, Manifest, ProcessEntry};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
+use suki_ir::region_of_zone;
 use suki_physical::assignment::Assignment;
 
 /// The label that identifies the process of a pod.
@@ -59,13 +60,6 @@ impl FaultDomain {
             FaultDomain::Zone => "topology.kubernetes.io/zone",
         }
     }
-}
-
-/// The region that a zone is in, such as Google's `us-east1-b` or `us-east-1a` of AWS; none for what is itself a region.
-pub fn region_of_zone(name: &str) -> Option<&str> {
-    let region = name.strip_suffix(|letter: char| letter.is_ascii_lowercase())?;
-    let region = region.strip_suffix('-').unwrap_or(region);
-    region.ends_with(|digit: char| digit.is_ascii_digit()).then_some(region)
 }
 
 /// The label of nodes that are in the region or zone `name`.

@@ -41,6 +41,7 @@ fn region_list(Location { name, kind, wishes, span }: &Location) -> Option<Diagn
     let count = Some(wishes.regions().count()).filter(|count| *count > 1)?;
     let (problem, help) = match kind {
         _ if wishes.regions().any(str::is_empty) => ("one has no name", "remove the extra comma"),
+        LocationKind::External => return None,
         LocationKind::Cluster { members, .. } if count <= *members as usize => return None,
         LocationKind::Cluster { .. } => ("has fewer members", "list at most one region for each member"),
         _ => ("is not a cluster", "name one region"),
@@ -91,6 +92,7 @@ mod tests {
     #[test]
     fn each_listed_region_needs_a_name_and_a_member() {
         check("#[region(\"a, b\")] cluster c[2];", &[]);
+        check("#[region(\"a, b\")] external clients;", &[]);
         check("#[region(\"a, b\")] cluster c[1];", &["`c` lists 2 regions, but has fewer members"]);
         check("#[region(\"a, \")] cluster c[2];", &["`c` lists 2 regions, but one has no name"]);
         check("#[region(\"a, b\")] process p;", &["`p` lists 2 regions, but is not a cluster"]);

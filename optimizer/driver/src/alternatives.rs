@@ -1,20 +1,18 @@
-//! What-if analysis: changes that could allow a better plan, and the throughput that planning with each one predicts.
+//! What-if analysis: changes that could allow a better plan, and the gain that planning with each one predicts.
 //!
 //! The results are predictions, not plans. Only the author can change the program, and must ensure that a new fact is true. A
 //! side condition of the rules cannot be lifted in practice, but planning without it identifies the obstacle.
 
 use serde::Serialize;
 use std::collections::BTreeSet;
-use suki_cost_model::{Flush, Target, estimate};
+use suki_cost_model::{Estimate, Flush, Target, estimate};
 use suki_ir::check::Vocabulary;
 use suki_ir::reach::reached;
-use suki_ir::{
-    AffinityKind, Diagnostic, Fact, Kind, LocationKind, Op, Operator, OperatorId, Order, Program, Shape, Stream,
-};
+use suki_ir::{AffinityKind, Diagnostic, Fact, Kind, Op, Operator, OperatorId, Order, Program, Shape, Stream};
 use suki_optimizer::inference::Inference;
 use suki_optimizer::limits::GAIN_TOLD_MIN;
 use suki_optimizer::skew::unbalanced_demuxes;
-use suki_optimizer::{Failure, Goal, Inputs, Planner, are_separated, optimize};
+use suki_optimizer::{Failure, Goal, Inputs, Objective, Planner, are_separated, optimize};
 use suki_rewrites::language::condition::{Condition, Conditions};
 
 /// The maximum number of ordered streams in which unneeded orders are sought. Each requires another check of the program.
@@ -78,9 +76,89 @@ pub struct Alternative {
     /// The predicted throughput of the best plan with the change, in units of workload per second. If no plan gains
     /// [`GAIN_TOLD_MIN`], it is at least the throughput without the change.
     pub throughput_per_s: f64,
-    /// The ratio of that throughput to the throughput without the change. A fact about rates makes no machine faster, so the
+    /// The factor by which the objective improves: that of the throughput, or the inverse of that of the latency, the machines or the price.
+    ///
+    /// A fact about rates makes no machine faster, so the
     /// factor by which it also changes the estimate of the source program is divided out.
     pub gain: f64,
+    /// The other figures of that plan. They are left out if only its throughput was predicted.
+    #[serde(flatten)]
+    pub effect: Option<Effect>,
+}
+
+/// The predictions for the best plan with a change.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize)]
+pub struct Effect {
+    /// The number of machines.
+    pub machines: u64,
+    /// The median latency.
+    pub latency_ns_p50: f64,
+    /// The price of machines and traffic in US dollars per hour, or `None` if the target defines no prices.
+    pub price_per_hour: Option<f64>,
+}
+
+impl Effect {
+    /// Extracts the figures of an estimate.
+    pub fn of(&Estimate { machines, latency_ns_p50, price_per_hour, .. }: &Estimate) -> Self {
+        Self { machines, latency_ns_p50, price_per_hour }
+    }
+}
+
+/// Plans with `change` for the objective of the goal, and compares the result with the `base` plan.
+///
+/// A colocation is reduced to the locations that this plan fuses. Returns `None` if no plan can be better.
+pub(crate) fn planned(inputs: Inputs<'_>, mut change: Change, base: &Estimate) -> Option<Alternative> {
+    let mut changed = Changed::of(inputs, &change);
+    match changed.goal.objective {
+        Objective::Throughput => {}
+        // No plan shortens the wait for distant members.
+        Objective::Latency => {
+            let paths = inputs.profile.trace.iter().flat_map(|trace| &trace.run.paths);
+            let waited_ns = paths.map(|it| it.waited_us_p50).max().unwrap_or(0) as f64 * 1e3;
+            (base.latency_ns_p50 >= waited_ns * GAIN_TOLD_MIN).then_some(())?;
+        }
+        Objective::Machines | Objective::Price => {
+            changed.goal.machines_max = Some(u32::try_from(base.machines.checked_sub(1)?).ok().filter(|it| *it > 0)?);
+        }
+    }
+    let Changed { program, target, goal, .. } = &changed;
+    let must_fuse = matches!(change, Change::Colocate { .. });
+    let found = Planner::new(Inputs { program, target, goal, ..inputs }).ok()??.unchecked_plan(must_fuse).ok()?;
+    if let Change::Colocate { locations } = &mut change {
+        let groups = found.plan.fused_roots();
+        let largest = groups.iter().max_by_key(|group| group.len())?;
+        let names = Vec::from_iter(largest.iter().map(|at| found.plan.location(*at).name.clone()));
+        let is_narrowed = names.len() < locations.len();
+        *locations = names;
+        if is_narrowed && groups.len() > 1 {
+            return planned(inputs, change, base);
+        }
+    }
+    let cost = |it: &Estimate| match goal.objective {
+        Objective::Throughput => 1.0 / it.throughput_per_s,
+        Objective::Latency => it.mean_latency_ns(),
+        Objective::Machines => it.machines as f64,
+        Objective::Price => it.price_per_hour.unwrap_or(it.machines as f64),
+    };
+    let gain = cost(base) / cost(&found.after);
+    Some(Alternative {
+        change,
+        throughput_per_s: found.after.throughput_per_s,
+        gain,
+        effect: Some(Effect::of(&found.after)),
+    })
+}
+
+/// Returns the colocation of all processes and clusters, unless the program or the goal has decided about each pair.
+pub(crate) fn colocation_of_all(program: &Program, goal: &Goal) -> Option<Change> {
+    let is_new = |change: &Change| match change {
+        Change::Colocate { locations } => {
+            !goal.colocate.iter().any(|group| locations.iter().all(|it| group.contains(it)))
+        }
+        _ => false,
+    };
+    let locations = program.root_locations().map(|at| program.location(at).name.clone()).collect();
+    colocations(program).iter().any(is_new).then_some(Change::Colocate { locations })
 }
 
 /// Lists the changes of the program, the goal and the budget that might increase throughput.
@@ -103,8 +181,7 @@ pub fn settings(goal: &Goal, machines_max: u32) -> Vec<Change> {
 /// Lists the pairs of locations that the program neither colocates nor separates, as [`changes`].
 pub fn colocations(program: &Program) -> Vec<Change> {
     let mut changes = Vec::new();
-    let own = |kind: &LocationKind| matches!(kind, LocationKind::Process | LocationKind::Cluster { .. });
-    let places: Vec<_> = program.location_ids().filter(|id| own(&program.location(*id).kind)).collect();
+    let places = Vec::from_iter(program.root_locations());
     let allowed = program.groups(AffinityKind::Colocate);
     for (position, one) in places.iter().enumerate() {
         for other in &places[position + 1..] {
@@ -213,19 +290,12 @@ pub fn laws() -> Vec<Change> {
     laws.chain(guarantees).map(|condition| Change::Without { condition }).collect()
 }
 
-/// Predicts the effect of planning with `change`. `base_per_s` is the throughput without it.
+/// Predicts the throughput of planning with `change`. `base_per_s` is the throughput without it.
 ///
 /// # Errors
 /// Fails if the changed program has no plan that meets the changed goal.
 pub fn alternative(inputs: Inputs<'_>, change: Change, base_per_s: f64) -> Result<Alternative, Failure> {
-    let mut changed = Changed {
-        program: inputs.program.clone(),
-        target: inputs.target.clone(),
-        goal: inputs.goal.clone(),
-        conditions: Conditions::all(),
-    };
-    changed.apply(&change);
-    let Changed { program, target, goal, conditions } = &changed;
+    let Changed { program, target, goal, conditions } = &Changed::of(inputs, &change);
     let as_written = |program: &Program| {
         let streams = suki_ir::infer(program).0;
         estimate(program, &streams, &Vocabulary::of(program), inputs.profile, target, goal.flush).throughput_per_s
@@ -246,7 +316,7 @@ pub fn alternative(inputs: Inputs<'_>, change: Change, base_per_s: f64) -> Resul
         optimize(inputs, &mut |_| Ok(()))?.0.after.throughput_per_s
     };
     let throughput_per_s = found_per_s.max(base_per_s);
-    Ok(Alternative { change, throughput_per_s, gain: throughput_per_s / base_per_s })
+    Ok(Alternative { change, throughput_per_s, gain: throughput_per_s / base_per_s, effect: None })
 }
 
 /// Predicts the throughput under each of the `lifted` conditions, or `base_per_s` where it would not gain. The program is read once.
@@ -283,6 +353,17 @@ struct Changed {
 }
 
 impl Changed {
+    fn of(inputs: Inputs<'_>, change: &Change) -> Self {
+        let mut changed = Changed {
+            program: inputs.program.clone(),
+            target: inputs.target.clone(),
+            goal: inputs.goal.clone(),
+            conditions: Conditions::all(),
+        };
+        changed.apply(change);
+        changed
+    }
+
     fn apply(&mut self, change: &Change) {
         match change {
             Change::Machines { machines_max } => {

@@ -1,7 +1,7 @@
 //! Planning errors.
 
 use suki_ir::Span;
-use suki_optimizer::Failure;
+use suki_optimizer::{Failure, Survive};
 use suki_verification::Refusal;
 
 /// The reason why planning failed.
@@ -43,6 +43,17 @@ pub enum PlanError {
         /// The second location.
         other: String,
     },
+    /// No placement survives the failure that the goal names.
+    #[error("cannot survive the loss of a {survive}: {why}")]
+    NoSurvival {
+        /// The failure.
+        survive: Survive,
+        /// The cause, as a clause.
+        why: String,
+    },
+    /// Requests could not be traced in a simulated run.
+    #[error("{0}")]
+    Untraced(String),
     /// The search found no plan.
     #[error(transparent)]
     NotFound(#[from] Failure),

@@ -1,10 +1,12 @@
-//! Explanations of a plan: the rule behind each placement, the main cost, and changes that would raise throughput.
+//! Explanations of a plan: the rule behind each placement, the main cost, and changes that would serve the objective.
 
 pub use crate::advice::findings::{Unreadable, barrier_obstacles, combiner_obstacles, unreadable};
 pub use crate::advice::new_closure::{NewClosure, new_closure};
 use crate::advice::obstacle::is_at_bottleneck;
 pub use crate::advice::obstacle::{Cause, Obstacle, obstacles, scales};
-use crate::alternatives::{Alternative, Change, alternative, colocations, facts, laws, settings, throughputs_under};
+use crate::alternatives::{
+    Alternative, Change, alternative, colocation_of_all, colocations, facts, laws, planned, settings, throughputs_under,
+};
 use crate::reliance::Reliance;
 use crate::{CheckedPlan, CostedProgram, parallel};
 use serde::Serialize;
@@ -168,7 +170,7 @@ pub fn costliest_operator(plan: &CheckedPlan, costed: &CostedProgram<'_>) -> Opt
     (all_ns > 0.0).then(|| (id, cost_ns(&id) / all_ns))
 }
 
-/// Returns changes to the program, goal or machine budget that would raise throughput, best first.
+/// Returns changes to the program, goal or machine budget that would serve the objective, best first.
 ///
 /// Each change is tried alone. Declarations that help only in combination are returned as one change.
 /// In a large program, where each attempt is slow, only changes that could relieve the bottleneck are tried, and declarations are
@@ -183,6 +185,7 @@ pub fn changes_that_gain(plan: &CheckedPlan) -> Vec<Alternative> {
     }
     let mut found = gains(plan, [settings(plan.goal(), plan.outcome().machines_max), stated, colocated].concat());
     add(&mut found, together);
+    add(&mut found, fusion(plan));
     found
 }
 
@@ -251,8 +254,12 @@ pub fn conditions_that_bind(plan: &CheckedPlan) -> Vec<Alternative> {
     }
     let per_s = plan.after().throughput_per_s;
     let found = throughputs_under(plan.inputs(), &lifted, per_s).unwrap_or_default();
-    let alternative =
-        |(change, throughput_per_s)| Alternative { change, throughput_per_s, gain: throughput_per_s / per_s };
+    let alternative = |(change, throughput_per_s)| Alternative {
+        change,
+        throughput_per_s,
+        gain: throughput_per_s / per_s,
+        effect: None,
+    };
     best_first(changes.into_iter().zip(found).map(alternative).filter(|found| found.gain >= GAIN_MIN))
 }
 
@@ -264,7 +271,9 @@ pub fn longer_search(plan: &CheckedPlan, known: [&mut Vec<Alternative>; 2]) -> O
     // No search exceeds the bound, so a clear gain over the bound is no noise.
     let noise_per_s = plan.outcome().extraction.bound_throughput_per_s * GAIN_MIN;
     let is_small = |found: &&Alternative| found.gain < GAIN_BY_LUCK_MAX && found.throughput_per_s < noise_per_s;
-    let is_proved = plan.outcome().extraction.stop == Stop::Optimal || plan.goal().prove;
+    let is_proved = plan.goal().objective != Objective::Throughput
+        || plan.outcome().extraction.stop == Stop::Optimal
+        || plan.goal().prove;
     if is_proved || !known.iter().flat_map(|found| found.iter()).any(|found| is_small(&found)) {
         return None;
     }
@@ -301,7 +310,7 @@ pub fn statements_that_gain(plan: &CheckedPlan) -> Option<Alternative> {
 
 fn fewest_that_gain(plan: &CheckedPlan, mut changes: Vec<Change>) -> Option<Alternative> {
     // A large program may have many declarations, and each needs a plan without it.
-    if plan.goal().objective != Objective::Throughput || changes.is_empty() || changes.len() > STATEMENTS_MAX {
+    if changes.is_empty() || changes.len() > STATEMENTS_MAX {
         return None;
     }
     let with = |changes: &[Change]| {
@@ -309,7 +318,7 @@ fn fewest_that_gain(plan: &CheckedPlan, mut changes: Vec<Change>) -> Option<Alte
             [one] => one.clone(),
             all => Change::Together { changes: all.to_vec() },
         };
-        alternative(plan.inputs(), change, plan.after().throughput_per_s).ok()
+        predicted(plan, change)
     };
     let mut best = with(&changes).filter(|all| all.gain >= GAIN_MIN)?;
     // The strongest declarations come last, and are dropped first.
@@ -328,7 +337,7 @@ fn fewest_that_gain(plan: &CheckedPlan, mut changes: Vec<Change>) -> Option<Alte
 
 /// Returns the most promising single change, or `None` if none helps or the program is too large.
 ///
-/// It tries a larger machine budget, if the current one is used up, and declarations about streams. If neither helps, it
+/// It tries a larger machine budget, if the current one is used up, declarations about streams, and fusion. If neither helps, it
 /// tries one write per turn. Each gain is that of a plan with the change. [`obstacles`] names causes without such a change.
 pub fn next_step(plan: &CheckedPlan) -> Option<Alternative> {
     next_steps(plan).into_iter().next()
@@ -348,26 +357,40 @@ pub fn next_steps(plan: &CheckedPlan) -> Vec<Alternative> {
     if stated.len() < trials_max(plan) {
         add(&mut found, fewest_that_gain(plan, stated));
     }
+    // Fusion raises the throughput only by freeing machines, and its search is too slow for a budget that nobody has asked for.
+    if plan.goal().objective != Objective::Throughput || plan.goal().machines_max.is_some() && plan.uses_budget() {
+        add(&mut found, fusion(plan));
+    }
     if found.is_empty() {
         found = gains(plan, last);
     }
     found
 }
 
-/// Returns the changes that raise throughput, best first, and skips those for which planning fails. The result is empty if
-/// the objective is not throughput.
+/// Returns the fusion that serves the objective best, among those that neither the program nor the goal allows yet.
+fn fusion(plan: &CheckedPlan) -> Option<Alternative> {
+    let all = colocation_of_all(plan.source(), plan.goal())?;
+    planned(plan.inputs(), all, plan.after()).filter(|found| found.gain >= GAIN_MIN)
+}
+
+/// Returns the changes that serve the objective, best first, and skips those for which planning fails.
 fn gains(plan: &CheckedPlan, changes: Vec<Change>) -> Vec<Alternative> {
-    if plan.goal().objective != Objective::Throughput {
-        return Vec::new();
-    }
-    let per_s = plan.after().throughput_per_s;
-    let tried = parallel::each(&changes, |change| match change {
-        Change::Machines { .. } => plan.other_budgets()[1].as_ref().map(|&Estimate { throughput_per_s, .. }| {
-            Alternative { change: change.clone(), throughput_per_s, gain: throughput_per_s / per_s }
-        }),
-        _ => alternative(plan.inputs(), change.clone(), per_s).ok(),
-    });
+    let tried = parallel::each(&changes, |change| predicted(plan, change.clone()));
     best_first(tried.into_iter().flatten().filter(|found| found.gain >= GAIN_MIN))
+}
+
+/// Predicts the gain of a change. For the throughput, bounds and earlier searches save most of the work.
+fn predicted(plan: &CheckedPlan, change: Change) -> Option<Alternative> {
+    let per_s = plan.after().throughput_per_s;
+    match (plan.goal().objective, &change) {
+        (Objective::Throughput, Change::Machines { .. }) => {
+            let throughput_per_s = plan.other_budgets()[1].as_ref()?.throughput_per_s;
+            Some(Alternative { change, throughput_per_s, gain: throughput_per_s / per_s, effect: None })
+        }
+        (Objective::Throughput, _) => alternative(plan.inputs(), change, per_s).ok(),
+        (Objective::Machines | Objective::Price, Change::Machines { .. }) => None,
+        _ => planned(plan.inputs(), change, plan.after()),
+    }
 }
 
 /// Returns the best plan with one machine fewer, or `None` if the program as written already needs all of them.

@@ -1,8 +1,10 @@
-//! The Pareto front of plans over throughput, latency and number of machines.
+//! The Pareto front of plans over throughput, latency, number of machines and price.
 
 use crate::{CheckedPlan, PlanError, Request, parallel};
 use serde::Serialize;
 use suki_cost_model::Estimate;
+use suki_ir::AffinityKind;
+use suki_optimizer::{Goal, Objective};
 use suki_rewrites::Certificate;
 
 /// The number of operators beyond which [`few_budgets`] returns none, because planning for each would take too long.
@@ -17,9 +19,9 @@ pub struct Point {
     pub machines: u64,
     /// The throughput in units of workload per second, or `None` if it is unbounded.
     pub throughput_per_s: Option<f64>,
-    /// The median request latency at low load.
+    /// The median request latency.
     pub latency_ns_p50: f64,
-    /// The price in US dollars per hour, or `None` if the target defines no prices.
+    /// The price of machines and traffic in US dollars per hour, or `None` if the target defines no prices.
     pub price_per_hour: Option<f64>,
     /// The location that limits throughput.
     pub bottleneck: String,
@@ -38,9 +40,12 @@ pub struct Point {
     pub certificate: Option<Certificate>,
 }
 
-/// Returns every machine budget from the size of the program as written up to, but excluding, the budget of `most`.
+/// Returns every machine budget from that of the smallest plan up to, but excluding, the budget of `most`.
 pub fn budgets(most: &CheckedPlan) -> Vec<u32> {
-    (most.before().machines as u32..most.outcome().machines_max).collect()
+    let may_fuse = !most.goal().colocate.is_empty() || !most.source().groups(AffinityKind::Colocate).is_empty();
+    let fewest = Goal { objective: Objective::Machines, ..most.goal().clone() };
+    let smallest = may_fuse.then(|| most.request().plan_if_any(&fewest).ok().flatten()).flatten();
+    (smallest.as_ref().map_or(most.before(), CheckedPlan::after).machines as u32..most.outcome().machines_max).collect()
 }
 
 /// Returns a few evenly spaced budgets below the size of `most`. The result is empty for large programs.
@@ -85,7 +90,7 @@ pub fn sooner(request: &Request, points: &[Point], machines: u32, slowest: &Poin
     Ok(found)
 }
 
-/// Returns the points that no other point dominates, sorted by number of machines.
+/// Returns the points that no other point dominates, beginning with the cheapest. Without prices, that has the fewest machines.
 pub fn front(mut points: Vec<Point>) -> Vec<Point> {
     let kept = (0..points.len()).map(|at| {
         let beats =
@@ -96,7 +101,11 @@ pub fn front(mut points: Vec<Point>) -> Vec<Point> {
     let mut all = kept.into_iter();
     points.retain(|_| all.next().unwrap_or(false));
     points.sort_by(|one, other| {
-        one.machines.cmp(&other.machines).then(one.latency_ns_p50.total_cmp(&other.latency_ns_p50))
+        let [one_price, other_price] = [one, other].map(Point::price);
+        one_price
+            .total_cmp(&other_price)
+            .then(one.machines.cmp(&other.machines))
+            .then(one.latency_ns_p50.total_cmp(&other.latency_ns_p50))
     });
     points
 }
@@ -136,9 +145,14 @@ impl Point {
         self.throughput_per_s.unwrap_or(f64::INFINITY)
     }
 
-    /// Returns whether this point is at least as good as `other` in throughput, latency and machines.
+    /// Returns whether this point is at least as good as `other` in throughput, latency, machines and price.
     pub fn beats(&self, other: &Point) -> bool {
         let no_slower = self.per_s() >= other.per_s() && self.latency_ns_p50 <= other.latency_ns_p50;
-        no_slower && self.machines <= other.machines
+        no_slower && self.machines <= other.machines && self.price() <= other.price()
+    }
+
+    /// Returns the price in millionths of a dollar, so that rounding errors decide nothing.
+    fn price(&self) -> f64 {
+        (self.price_per_hour.unwrap_or(0.0) * 1e6).round()
     }
 }

@@ -27,11 +27,11 @@ pub use error::{PlanError, UnknownMeasurement};
 pub use options::Options;
 pub use placed::PlacedProgram;
 pub use plan::{CheckedPlan, plan};
-pub use regions::{ChosenRegion, RegionChoice};
-pub use request::{Request, known_price, permissions};
+pub use regions::{ChosenRegion, Outage, RegionChoice, Tracer};
+pub use request::{Request, permissions};
 
 pub use suki_cost_model::{Estimate, Flush, Profile, RoleEstimate, Target};
-pub use suki_optimizer::{Goal, Objective};
+pub use suki_optimizer::{Goal, Objective, Survive};
 pub use suki_rewrites::Certificate;
 
 /// Reading, checking and printing programs. A [`Program`](ir::Program) prints as its text.

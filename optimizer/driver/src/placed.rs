@@ -27,6 +27,10 @@ impl PlacedProgram {
         let mut placed = request.program().clone();
         if request.is_replanned() {
             placed = program.clone();
+            for chosen in &request.program().locations {
+                let own = placed.locations.iter_mut().find(|it| it.name == chosen.name);
+                own.into_iter().for_each(|it| it.wishes.region.clone_from(&chosen.wishes.region));
+            }
             options.profile.price(&mut placed, &mut options.target.clone());
         }
         let Options { profile, target, goal, .. } = request.options();
@@ -35,6 +39,11 @@ impl PlacedProgram {
             estimate_within(program, &infer(program).0, &Vocabulary::of(program), profile, target, goal.flush, budget)
         });
         Ok(Self { request, program: placed, before, after })
+    }
+
+    /// Returns the request for the program without its helpers.
+    pub fn request(&self) -> &Request {
+        &self.request
     }
 
     /// Returns the options, with the target that the program implies.

@@ -1,18 +1,25 @@
-//! Region selection for locations that specify none: lowest latency first, then lowest price.
+//! Chooses the regions and zones of the members that name none.
+//!
+//! Placements are compared on the program as written, because a plan adds only local messages. The formula gives a first choice. If the caller
+//! can simulate the program, [traces](traced) replace it.
 
-use crate::Options;
+mod failures;
+mod space;
+mod traced;
+
+pub use traced::{Outage, Tracer};
+
+use crate::{Options, PlanError};
 use serde::Serialize;
-use suki_cost_model::{Estimate, estimate, rates};
+use space::{Placement, Space};
+use std::cmp::Ordering;
+use std::collections::BTreeSet;
+use std::convert::Infallible;
+use suki_cost_model::{Estimate, Profile, Trace, estimate};
 use suki_ir::check::Vocabulary;
-use suki_ir::{LocationKind, Program, infer};
-use suki_optimizer::{Goal, Objective};
-
-/// The maximum number of rounds that try each location in each region. Most programs need one, and another to confirm the result.
-const ROUNDS_MAX: usize = 4;
-/// The number of pairs of a location and a region beyond which all unassigned locations share a region. Each pair needs an estimate.
-const PAIRS_MAX: usize = 500;
-/// The relative difference below which two scores count as equal.
-const SAME: f64 = 1e-9;
+use suki_ir::{Affinity, AffinityKind, LocationId, Program, Span, Stream, infer, region_of_zone};
+use suki_optimizer::{Goal, Objective, Survive, fusions};
+use suki_rewrites::language::condition::Conditions;
 
 /// The region that the optimizer chose for a location that specifies none.
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -29,9 +36,9 @@ pub struct ChosenRegion {
 /// A candidate region for a location, with the predictions for the program before optimization.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct RegionChoice {
-    /// The name of the region.
+    /// The name of the region, or the list that the members take in turn.
     pub region: String,
-    /// The median request latency at low load.
+    /// The median request latency, on average over the regions of clients.
     pub latency_ns_p50: f64,
     /// The price of all machines in US dollars per hour, or `None` if the target defines no prices.
     pub price_per_hour: Option<f64>,
@@ -39,188 +46,177 @@ pub struct RegionChoice {
     pub traffic_price_per_hour: f64,
 }
 
-/// The criteria of an assignment, compared lexicographically. Less is better.
-type Score = [f64; 4];
-/// The latency, the price of machines and the price of traffic.
-type Figures = (f64, Option<f64>, f64);
-
-/// Assigns a region to each location of `program` that has none, if the target has regions.
-pub fn choose(program: &mut Program, options: &Options) -> Vec<ChosenRegion> {
-    let Some(regions) = &options.target.regions else { return Vec::new() };
-    let is_open = |at: &usize| {
-        let location = &program.locations[*at];
-        let has_machines = matches!(location.kind, LocationKind::Process | LocationKind::Cluster { .. });
-        has_machines && location.wishes.region.is_none()
-    };
-    let open: Vec<usize> = (0..program.locations.len()).filter(is_open).collect();
-    if open.is_empty() || regions.names.is_empty() {
-        return Vec::new();
-    }
-    let streams = infer(program).0;
-    let names = &regions.names;
-    let vocabulary = Vocabulary::of(program);
-    let rates = rates(program, &streams, &vocabulary, &options.profile);
-    let units_per_hour = options.goal.throughput_per_s_min.unwrap_or(0.0) * 3_600.0;
-    // Evaluates the program with each unassigned location in the region whose index `places` gives.
-    let mut figures = |places: &[usize]| -> (Score, Figures) {
-        for (at, region) in open.iter().zip(places) {
-            program.locations[*at].wishes.region = Some(names[*region].clone());
-        }
-        let found = estimate(program, &streams, &vocabulary, &options.profile, &options.target, options.goal.flush);
-        let traffic = regions.traffic_price(program, &streams, &rates) * units_per_hour;
-        (score(&found, traffic, &options.goal), (found.latency_ns_p50, found.price_per_hour, traffic))
-    };
-    // Start with all locations in one region, because locations that communicate seldom gain from moving alone.
-    let together: Vec<_> = (0..names.len()).map(|region| figures(&vec![region; open.len()])).collect();
-    let first =
-        (1..names.len()).fold(0, |best, at| if is_better(&together[at].0, &together[best].0) { at } else { best });
-    let mut places = vec![first; open.len()];
-    let mut best = together[first];
-    let rounds = if open.len() * names.len() > PAIRS_MAX { 0 } else { ROUNDS_MAX };
-    for _ in 0..rounds {
-        let before = places.clone();
-        for at in 0..open.len() {
-            for region in 0..names.len() {
-                let kept = std::mem::replace(&mut places[at], region);
-                let found = figures(&places);
-                if is_better(&found.0, &best.0) { best = found } else { places[at] = kept }
-            }
-        }
-        if places == before {
-            break;
-        }
-    }
-    let choice = |region: usize, (latency_ns_p50, price_per_hour, traffic_price_per_hour): Figures| RegionChoice {
-        region: names[region].clone(),
-        latency_ns_p50,
-        price_per_hour,
-        traffic_price_per_hour,
-    };
-    let mut instead = |at: usize| {
-        let others = (0..names.len()).filter(|region| *region != places[at]).flat_map(|region| {
-            let mut alone = places.clone();
-            alone[at] = region;
-            [(region, figures(&alone)), (region, together[region])]
-        });
-        let best = others.reduce(|best, other| if is_better(&other.1.0, &best.1.0) { other } else { best });
-        best.map(|(region, (_, figures))| choice(region, figures))
-    };
-    let instead: Vec<_> = (0..open.len()).map(&mut instead).collect();
-    figures(&places);
-    let chosen = open.iter().zip(&places).zip(instead).map(|((at, region), instead)| ChosenRegion {
-        location: program.locations[*at].name.clone(),
-        choice: choice(*region, best.1),
-        instead,
-    });
-    chosen.collect()
+/// The state of a request's placement.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Placing {
+    /// The locations that name no region.
+    open: Vec<LocationId>,
+    pub chosen: Vec<ChosenRegion>,
+    /// The latency without the leader's region, if that was traced.
+    pub outage: Option<Outage>,
 }
 
-fn score(found: &Estimate, traffic_price: f64, goal: &Goal) -> Score {
-    let price = found.price_per_hour.unwrap_or(0.0);
-    let is_slow = goal.latency_ns_max.is_some_and(|most| found.latency_ns_p50 > most);
-    let is_dear = goal.price_per_hour_max.is_some_and(|most| price > most);
-    let broken = f64::from(u8::from(is_slow) + u8::from(is_dear));
-    // The sum over all outputs breaks ties, so that the faster outputs count too.
-    let all_ns: f64 = found.latencies.iter().map(|output| output.latency_ns_p50).sum();
-    match goal.objective {
-        Objective::Price => [broken, price + traffic_price, found.latency_ns_p50, all_ns],
-        _ => [broken, found.latency_ns_p50, all_ns, price + traffic_price],
+impl Placing {
+    /// Gives each location of `program` without a region that of the profile's trace, or else the best one by the formula.
+    ///
+    /// # Errors
+    /// Fails if the members cannot be spread as the goal requires.
+    pub fn new(program: &mut Program, options: &Options) -> Result<Placing, PlanError> {
+        let Options { target, profile, goal, .. } = options;
+        if target.regions.as_ref().is_none_or(|regions| regions.names.is_empty()) {
+            let no_regions =
+                |survive| PlanError::NoSurvival { survive, why: format!("target `{}` has no regions", target.name) };
+            return goal.survive.map(no_regions).map_or(Ok(Placing::default()), Err);
+        }
+        for (name, region) in profile.trace.iter().flat_map(|trace| &trace.placement) {
+            let location = program.locations.iter_mut().find(|it| it.name == *name && it.wishes.region.is_none());
+            location.into_iter().for_each(|it| it.wishes.region.clone_from(region));
+        }
+        let open = program.root_locations().filter(|at| program.location(*at).wishes.region.is_none());
+        let mut placing = Placing { open: open.collect(), ..Placing::default() };
+        if !placing.open.is_empty() {
+            let judge = Judge::new(program, &placing.open, options);
+            let guessed =
+                |all: Vec<Placement>| Ok::<_, Infallible>(all.into_iter().map(|it| judge.evaluate(it, None)).collect());
+            let Ok(found) = judge.space.search(Evaluated::compare, guessed);
+            placing.chosen = judge.chosen(&found);
+            *program = judge.placed(&found[0].placement);
+        }
+        goal.survive.map_or(Ok(()), |survive| failures::check(program, target, survive))?;
+        Ok(placing)
     }
 }
 
-fn is_better(one: &Score, other: &Score) -> bool {
-    let differs = |(one, other): &(&f64, &f64)| (*one - *other).abs() > SAME * (one.abs() + other.abs());
-    one.iter().zip(other).find(differs).is_some_and(|(one, other)| one < other)
+/// A placement with its predictions.
+struct Evaluated {
+    placement: Placement,
+    estimate: Estimate,
+    trace: Option<Trace>,
+    /// The criteria in the order of their importance. Less is better.
+    score: Vec<i64>,
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use suki_cost_model::Target;
+impl Evaluated {
+    fn compare(&self, other: &Self) -> Ordering {
+        (&self.score, &self.placement).cmp(&(&other.score, &other.placement))
+    }
+}
 
-    const PROGRAMS: [&str; 3] = [
-        include_str!("../../../examples/voting.ir"),
-        include_str!("../../../examples/two_pc.ir"),
-        include_str!("../../../examples/paxos.ir"),
-    ];
+impl AsRef<Placement> for Evaluated {
+    fn as_ref(&self) -> &Placement {
+        &self.placement
+    }
+}
 
-    fn options() -> Options {
-        Options { target: Target::shipped("aws-three-regions").expect("it is built in"), ..Options::default() }
+/// Predicts and ranks the placements of one program.
+struct Judge<'a> {
+    program: Program,
+    open: Vec<LocationId>,
+    options: &'a Options,
+    space: Space<'a>,
+    streams: Vec<Stream>,
+    vocabulary: Vocabulary,
+    /// The groups of locations that a plan would fuse to save machines, as far as their regions agree.
+    fusable: Vec<Vec<LocationId>>,
+}
+
+impl<'a> Judge<'a> {
+    fn new(program: &Program, open: &[LocationId], options: &'a Options) -> Self {
+        let Options { target, goal, .. } = options;
+        let mut program = program.clone();
+        open.iter().for_each(|at| program.locations[at.index()].wishes.region = None);
+        let needed: u32 = program.root_locations().map(|at| program.members(at)).fold(0, u32::saturating_add);
+        let saves_machines = matches!(goal.objective, Objective::Machines | Objective::Price)
+            || goal.price_per_hour_max.is_some()
+            || goal.machines_max.is_some_and(|most| most < needed);
+        let ways =
+            saves_machines.then(|| fusions(&program, goal, Conditions::all()).ok()).flatten().unwrap_or_default();
+        let saved = |groups: &Vec<Vec<LocationId>>| groups.iter().map(|group| group.len() - 1).sum::<usize>();
+        Judge {
+            open: open.to_vec(),
+            options,
+            space: Space::new(&program, open, target, goal.survive.unwrap_or(Survive::Zone)),
+            streams: infer(&program).0,
+            vocabulary: Vocabulary::of(&program),
+            fusable: ways.into_iter().max_by_key(saved).unwrap_or_default(),
+            program,
+        }
     }
 
-    /// Parses a program, and assigns the regions in `named` to their locations.
-    fn program(text: &str, named: &[(&str, &str)]) -> Program {
-        let mut program = suki_ir::parse(text).0;
-        for (location, region) in named {
-            let at = program.location_named(location).expect("it has that location");
-            program.locations[at.index()].wishes.region = Some((*region).to_string());
-        }
+    fn placed(&self, placement: &Placement) -> Program {
+        let mut program = self.program.clone();
+        self.space.apply(placement, &mut program);
         program
     }
 
-    #[test]
-    fn open_locations_are_near_those_that_are_not_and_else_where_it_is_cheap() {
-        let check = |named: &[(&str, &str)], expected: &str| {
-            let chosen = choose(&mut program(PROGRAMS[0], named), &options());
-            assert_eq!(chosen.len(), 2 - named.iter().filter(|(location, _)| *location != "clients").count());
-            for it in chosen {
-                assert_eq!(it.choice.region, expected, "{named:?}: {it:?}");
-                assert_ne!(it.instead.expect("there are others").region, expected);
-            }
-        };
-        check(&[], "us-east-1");
-        check(&[("leader", "eu-central-1")], "eu-central-1");
-        check(&[("clients", "ap-northeast-1")], "ap-northeast-1");
-        check(&[("clients", "ap-northeast-1"), ("participants", "ap-northeast-1")], "ap-northeast-1");
-    }
-
-    #[test]
-    fn limits_go_first() {
-        let choose = |goal: Goal| {
-            let named = [("clients", "ap-northeast-1")];
-            choose(&mut program(PROGRAMS[0], &named), &Options { goal, ..options() })[0].choice.region.clone()
-        };
-        assert_eq!(choose(Goal::default()), "ap-northeast-1");
-        assert_eq!(choose(Goal { price_per_hour_max: Some(0.8), ..Goal::default() }), "us-east-1");
-        assert_eq!(choose(Goal { objective: Objective::Price, ..Goal::default() }), "us-east-1");
-        let limited = Goal { objective: Objective::Price, latency_ns_max: Some(5e6), ..Goal::default() };
-        assert_eq!(choose(limited), "ap-northeast-1");
-    }
-
-    /// The local search finds as good an assignment as an exhaustive one.
-    #[test]
-    fn nothing_is_better_than_the_choice() {
-        let options = options();
-        let names = &options.target.regions.as_ref().expect("it has regions").names;
-        let score_of = |program: &Program| {
-            let streams = infer(program).0;
-            let found = estimate(
-                program,
-                &streams,
-                &Vocabulary::of(program),
-                &options.profile,
-                &options.target,
-                options.goal.flush,
-            );
-            score(&found, 0.0, &options.goal)
-        };
-        for (text, clients) in PROGRAMS.iter().flat_map(|text| names.iter().map(move |region| (text, region))) {
-            let mut chosen = program(text, &[("clients", clients)]);
-            // One location is fixed in Europe, so that some traffic may have to cross regions.
-            chosen.locations.iter_mut().rfind(|it| it.kind != LocationKind::External).expect("one").wishes.region =
-                Some("eu-central-1".into());
-            let open: Vec<usize> =
-                (0..chosen.locations.len()).filter(|at| chosen.locations[*at].wishes.region.is_none()).collect();
-            let mut other = chosen.clone();
-            choose(&mut chosen, &options);
-            let best = score_of(&chosen);
-            for number in 0..names.len().pow(open.len() as u32) {
-                for (digit, at) in open.iter().enumerate() {
-                    let region = number / names.len().pow(digit as u32) % names.len();
-                    other.locations[*at].wishes.region = Some(names[region].clone());
+    fn evaluate(&self, placement: Placement, trace: Option<Trace>) -> Evaluated {
+        let Options { target, goal, .. } = self.options;
+        let mut program = self.placed(&placement);
+        for group in &self.fusable {
+            let mut fused: Vec<LocationId> = Vec::new();
+            for at in group {
+                if fused.iter().all(|other| program.regions_agree(*at, *other)) {
+                    fused.push(*at);
                 }
-                assert!(!is_better(&score_of(&other), &best), "{chosen}\n{other}");
             }
+            let affinity = Affinity { kind: AffinityKind::Fuse, locations: fused, span: Span::NONE };
+            program.affinities.extend(Some(affinity).filter(|it| it.locations.len() > 1));
         }
+        let profile = Profile { trace, ..self.options.profile.clone() };
+        let estimate = estimate(&program, &self.streams, &self.vocabulary, &profile, target, goal.flush);
+        Evaluated { score: score(&program, &estimate, goal), placement, estimate, trace: profile.trace }
+    }
+
+    /// Describes the first of the placements that were `found`, each location beside the best placement that differs in it.
+    fn chosen(&self, found: &[Evaluated]) -> Vec<ChosenRegion> {
+        let choice = |at: LocationId, Evaluated { placement, estimate, .. }: &Evaluated| RegionChoice {
+            region: self.placed(placement).location(at).wishes.region.clone().unwrap_or_default(),
+            latency_ns_p50: estimate.mean_latency_ns(),
+            price_per_hour: estimate.price_per_hour.map(|price| price - estimate.traffic.price_per_hour),
+            traffic_price_per_hour: estimate.traffic.price_per_hour,
+        };
+        let chosen = self.open.iter().map(|at| {
+            let best = choice(*at, &found[0]);
+            let instead = found.iter().map(|it| choice(*at, it)).find(|other| other.region != best.region);
+            ChosenRegion { location: self.program.location(*at).name.clone(), choice: best, instead }
+        });
+        chosen.collect()
     }
 }
+
+/// Ranks a placement: first by how far it exceeds the limits, and then by the objective and the latency.
+///
+/// Among equals, it prefers fewer regions, because a managed cluster spans only one. After the price, it prefers members with one number
+/// in one place, which leaves more to fuse.
+fn score(program: &Program, found: &Estimate, goal: &Goal) -> Vec<i64> {
+    let members = program.root_locations().flat_map(|at| (0..program.members(at)).map(move |member| (at, member)));
+    let places = BTreeSet::from_iter(members.filter_map(|(at, member)| Some((member, program.region_of(at, member)?))));
+    let regions = BTreeSet::from_iter(places.iter().map(|(_, place)| region_of_zone(place).unwrap_or(place)));
+    let price = found.price_per_hour.unwrap_or(0.0);
+    let limits = [
+        (found.latency_ns_p50, goal.latency_ns_max),
+        (price, goal.price_per_hour_max),
+        (found.machines as f64, goal.machines_max.map(f64::from)),
+    ];
+    let excess: f64 = limits.into_iter().filter_map(|(value, most)| Some((value / most? - 1.0).max(0.0))).sum();
+    let objective = match goal.objective {
+        Objective::Price => price,
+        Objective::Machines => found.machines as f64,
+        Objective::Throughput | Objective::Latency => 0.0,
+    };
+    // The sum over all outputs lets the faster ones count too. Latencies are compared in microseconds.
+    let all_ns: f64 = found.latencies.iter().map(|output| output.latency_ns_p50).sum();
+    let criteria = [
+        excess * 1e9,
+        objective * 1e6,
+        found.mean_latency_ns() / 1e3,
+        all_ns / 1e3,
+        regions.len() as f64,
+        price * 1e6,
+        places.len() as f64,
+    ];
+    criteria.map(|value| value.round() as i64).into()
+}
+
+#[cfg(test)]
+mod tests;

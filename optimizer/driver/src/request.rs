@@ -1,10 +1,11 @@
 //! Planning requests.
 
-use crate::{CheckedPlan, ChosenRegion, Options, PlanError, UnknownMeasurement, regions};
+use crate::regions::Placing;
+use crate::{CheckedPlan, ChosenRegion, Options, Outage, PlanError, Tracer, UnknownMeasurement};
 use std::sync::Arc;
 use std::time::Duration;
-use suki_cost_model::{Estimate, Profile, Target, operators_of_lets};
-use suki_ir::check::{keeps_forks, overtaken_requests};
+use suki_cost_model::{Estimate, Guess, Profile, Target, operators_of_lets, rates};
+use suki_ir::check::{Vocabulary, keeps_forks, overtaken_requests};
 use suki_ir::{Fact, LocationId, LocationKind, Op, OperatorId, Program};
 use suki_optimizer::{Failure, Goal, Inputs, Interrupt, Objection, Outcome, Planner, are_separated, optimize};
 use suki_rewrites::{Distribution, Layouts};
@@ -20,14 +21,15 @@ pub struct Request {
     options: Arc<Options>,
     permissions: Permissions,
     replanned: bool,
-    regions: Vec<ChosenRegion>,
+    placing: Placing,
 }
 
 impl Request {
     /// Prepares a program for planning. It must be free of errors. If it is already a plan, its placement is discarded.
     ///
     /// # Errors
-    /// Fails if a location, region or price that the options need does not exist, or if they colocate separated locations.
+    /// Fails if a location, region or price that the options need does not exist, if they colocate separated locations, or if
+    /// the members cannot be spread as [`Goal::survive`] requires.
     pub fn new(program: &Program, options: &Options) -> Result<Self, PlanError> {
         let mut options = options.clone();
         let replanned = program.is_placed();
@@ -41,16 +43,47 @@ impl Request {
         if program.names_durable() {
             options.target = options.target.durable();
         }
+        options.target.load_per_s = options.goal.throughput_per_s_min.or(options.target.load_per_s);
         known_regions(&program, &options.target)?;
         known_price(options.goal.price_per_hour_max, &options.target)?;
         let permissions = permissions(&program, &options.goal.colocate)?;
-        let regions = regions::choose(&mut program, &options);
-        Ok(Self { program: program.into(), options: options.into(), permissions, replanned, regions })
+        let placing = Placing::new(&mut program, &options)?;
+        Ok(Self { program: program.into(), options: options.into(), permissions, replanned, placing })
     }
 
     /// Returns the regions chosen for locations that specify none. The result is empty if the target has no regions.
     pub fn regions(&self) -> &[ChosenRegion] {
-        &self.regions
+        &self.placing.chosen
+    }
+
+    /// Returns the effect of losing the leader's zone or region, if requests were [traced](Self::trace) and other members are elsewhere.
+    pub fn outage(&self) -> Option<&Outage> {
+        self.placing.outage.as_ref()
+    }
+
+    /// Returns whether the predicted latencies come from a [trace](Self::trace).
+    pub fn is_traced(&self) -> bool {
+        self.options.profile.trace.as_ref().is_some_and(|trace| trace.applies_to(&self.program))
+    }
+
+    /// Returns why the predicted latencies are guesses, unless the formula is exact for this program or requests were traced.
+    pub fn guess(&self) -> Option<Guess> {
+        let Self { program, options, .. } = self;
+        if self.is_traced() {
+            return None;
+        }
+        let rates = rates(program, &suki_ir::infer(program).0, &Vocabulary::of(program), &options.profile);
+        Guess::of(program, &rates, &options.target)
+    }
+
+    /// Chooses the regions again from simulated runs, whose paths and traffic then replace those of the formula.
+    ///
+    /// # Errors
+    /// Fails if no run succeeds, or if the program does not survive what [`Goal::survive`] names. The request is then unchanged.
+    pub fn trace(&mut self, tracer: &mut Tracer<'_>) -> Result<(), PlanError> {
+        let trace = self.placing.trace(Arc::make_mut(&mut self.program), &self.options, tracer)?;
+        self.change(|options| options.profile.trace = Some(trace));
+        Ok(())
     }
 
     pub(crate) fn permissions(&self) -> &Permissions {
@@ -274,10 +307,7 @@ fn known_regions(program: &Program, target: &Target) -> Result<(), PlanError> {
 }
 
 /// Checks that the target defines prices if there is a price limit.
-///
-/// # Errors
-/// Returns [`PlanError::NoPrice`] if it does not.
-pub fn known_price(price_per_hour_max: Option<f64>, target: &Target) -> Result<(), PlanError> {
+fn known_price(price_per_hour_max: Option<f64>, target: &Target) -> Result<(), PlanError> {
     match (price_per_hour_max, target.machine.price_per_hour) {
         (Some(_), None) => Err(PlanError::NoPrice { target: target.name.clone() }),
         _ => Ok(()),

@@ -193,13 +193,17 @@ impl Charges {
         let is_synced = matches!(choice.means, Implementation::Enter(_)) && prices.encoded.waits_for_sync(site.stream);
         let logged_at = ends.leaves_process.then(|| self.logs_for(site.place.role));
         let may_be_near = choice.means == Implementation::Move && usable_cores(program, target, from) > 1;
-        let distance_ns = if may_be_near { LOOPBACK_DELAY_NS } else { link_delay_ns(program, target, from, to) };
+        let distance_ns = match prices.traced_ns {
+            _ if may_be_near => LOOPBACK_DELAY_NS,
+            Some(_) => target.link.delay_ns_p50,
+            None => link_delay_ns(program, target, from, to),
+        };
         let link_ns = if ends.leaves_process { distance_ns } else { 0.0 }
             + LogCost::wait_ns(program, target, is_synced.then_some(from), logged_at);
-        // An output carries the delay of the gateway for both directions.
-        let gateway_ns =
-            if matches!(choice.means, Implementation::Execute(_)) { gateway_delay_ns(target) } else { 0.0 };
-        ends.send_ns[2] + link_ns + ends.receive_ns[2] + gateway_ns
+        // An output carries the delay of the gateway for both directions, and that of the trace.
+        let is_output = matches!(choice.means, Implementation::Execute(_));
+        let common_ns = if is_output { gateway_delay_ns(target) + prices.traced_ns.unwrap_or(0.0) } else { 0.0 };
+        ends.send_ns[2] + link_ns + ends.receive_ns[2] + common_ns
     }
 
     /// Returns the charge for one end of a message. The array has its costs in the order of [`Ends`].

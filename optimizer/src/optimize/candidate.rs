@@ -143,16 +143,55 @@ impl DecodedPlan {
 
 impl Planner<'_> {
     /// Searches for the best plan for the goal.
-    pub(super) fn candidate(&self) -> Result<Candidate, Failure> {
+    ///
+    /// The work of a search grows with its budget. If the objective saves machines, the budget therefore doubles until it has a plan.
+    pub(super) fn candidate(&mut self) -> Result<Candidate, Failure> {
+        let machines_max = self.machines_max;
+        let program = self.source.program;
+        let mut budget = program.root_locations().map(|at| program.members(at)).max().unwrap_or(1).max(1);
+        while matches!(self.goal.objective, Objective::Machines | Objective::Price) && budget < machines_max {
+            self.machines_max = budget;
+            let found = self.search_budget();
+            self.machines_max = machines_max;
+            if let Ok(mut found) = found {
+                found.outcome.machines_max = machines_max;
+                found.outcome.extraction.bound_throughput_per_s = f64::INFINITY;
+                return Ok(found);
+            }
+            budget = budget.saturating_mul(2);
+        }
+        self.search_budget()
+    }
+
+    fn search_budget(&self) -> Result<Candidate, Failure> {
         let too_few = Failure::Budget { budget: self.machines_max, needed: self.source.estimate.machines };
         let found = self.search(&self.fusions).ok_or(too_few)?;
         let best = self.best_within(&found, self.machines_max)?;
-        Ok(self.without_relays(&best, found).unwrap_or(best))
+        if self.goal.objective == Objective::Throughput {
+            return Ok(self.without_relays(&best, found).unwrap_or(best));
+        }
+        Ok(self.without_helpers(&best, found).unwrap_or(best))
+    }
+
+    /// Returns a plan without helpers that serves the objective as well as `best`, unless their throughput is clearly higher.
+    fn without_helpers(&self, best: &Candidate, mut found: Found) -> Option<Candidate> {
+        let Outcome { plan, after: with, .. } = &best.outcome;
+        if !best.errors.is_empty() || plan.location_ids().all(|at| plan.root_of(at) == at) {
+            return None;
+        }
+        found.steps.retain(|(step, _)| step.found.shape.is_plain);
+        let plain = self.best_within(&found, self.machines_max).ok().filter(|it| it.errors.is_empty())?;
+        let without = &plain.outcome.after;
+        let is_as_good = match self.goal.objective {
+            Objective::Latency => without.latency_ns_p50 <= with.latency_ns_p50,
+            _ => without.machines <= with.machines,
+        };
+        (is_as_good && without.throughput_per_s * GAIN_MIN > with.throughput_per_s).then_some(plain)
     }
 
     /// Returns a plan without the [relays](super::relays) of `best`, unless they gain clearly or save machines.
     fn without_relays(&self, best: &Candidate, found: Found) -> Option<Candidate> {
-        let applies = self.goal.flush == Flush::Turn && self.goal.objective == Objective::Throughput;
+        let applies = self.goal.flush == Flush::Turn;
         let rank = |(step, _): &&(Step, _)| step.found.score.rank(&Constraints::from(self.goal));
         let (_, base) = found.steps.iter().min_by_key(rank).filter(|_| applies)?;
         let relays = Relays::of(&self.saturated, &base.traffic.volumes);

@@ -46,11 +46,10 @@ pub fn fusions(program: &Program, goal: &Goal, conditions: Conditions) -> Result
         own.map(|(operator, _)| &operator.op).filter(|op| matches!(op, Op::PersistTo { .. }))
     };
     let may_share = |one: LocationId, other: LocationId| {
-        let region = |id: LocationId| program.location(id).wishes.region.as_ref();
         one == other
             || program.rejoin_alike(one, other)
                 && [one, other].iter().all(|at| !unfusable.contains(at))
-                && region(one).zip(region(other)).is_none_or(|(one, other)| one == other)
+                && program.regions_agree(one, other)
                 && !(needs_permission && are_separated(program, one, other))
                 && !logs(one).any(|log| logs(other).any(|it| it == log))
                 && !opaque.iter().any(|ends| *ends == [one, other] || *ends == [other, one])

@@ -5,6 +5,7 @@ use super::{Failure, Planner, fusions};
 use crate::extract::staircase::choose;
 use crate::goal::Constraints;
 use crate::limits::GAIN_TOLD_MIN;
+use crate::outcome::Outcome;
 use crate::saturate::Saturated;
 use crate::score::Score;
 use suki_cost_model::Estimate;
@@ -28,6 +29,16 @@ impl Planner<'_> {
             return Ok(self.source.estimate.throughput_per_s);
         }
         Ok(self.extract(&mut |_| Ok(()))?.0.after.throughput_per_s)
+    }
+
+    /// Returns the best plan without checking it. With `must_fuse`, only plans that fuse some locations are searched.
+    ///
+    /// # Errors
+    /// Fails if no such plan meets the goal.
+    pub fn unchecked_plan(mut self, must_fuse: bool) -> Result<Outcome, Failure> {
+        self.fusions.retain(|groups| !(must_fuse && groups.is_empty()));
+        self.limit_price()?;
+        Ok(self.candidate()?.outcome)
     }
 
     /// Predicts the best plan within each of `budgets`, if there is one. None may exceed the budget of the goal, because the one

@@ -22,7 +22,7 @@ use crate::score::Score;
 use crate::stop::Stop;
 use egg::Id;
 use std::rc::Rc;
-use suki_cost_model::{Calls, Flush, KeySpread, edge, estimate};
+use suki_cost_model::{Calls, Flush, KeySpread, Target, edge, estimate};
 use suki_ir::LocationId;
 use suki_rewrites::analyses::space;
 use suki_rewrites::analyses::space::{Selection, Site, Space};
@@ -234,8 +234,9 @@ impl Planner<'_> {
             let mut plan = self.decode(fusion, &plan.selection(&fusion.problem), score).0.program;
             self.use_all_cores(&mut plan);
             self.inference.of(&plan, |streams, _, items| {
-                // At low load each message has its own calls.
-                estimate(&plan, &streams, items, self.profile, self.target, Flush::Each).latency_ns_p50
+                // The search compares latencies at low load, where each message has its own calls. Only candidates get their queues.
+                let unloaded = Target { load_per_s: None, ..self.target.clone() };
+                estimate(&plan, &streams, items, self.profile, &unloaded, Flush::Each).latency_ns_p50
             })
         };
         let (interrupt, exact_work_max) = (self.goal.interrupt.as_ref(), self.goal.prove.into());
@@ -247,7 +248,9 @@ impl Planner<'_> {
         let target = &self.prices;
         let flush = self.goal.flush;
         let Traffic { volumes, rates, .. } = traffic;
-        Prices { encoded, volumes, rates, target, flush, most_per_s: THROUGHPUT_MAX, piggyback, network }
+        let trace = self.profile.trace.as_ref().filter(|trace| trace.applies_to(self.source.program));
+        let traced_ns = trace.and_then(|trace| trace.added_ns(target).map(|[median, _]| median).reduce(f64::max));
+        Prices { encoded, volumes, rates, target, flush, most_per_s: THROUGHPUT_MAX, piggyback, network, traced_ns }
     }
 
     /// Builds the problem of one grouping for the sites of the e-graph, or for those of a `numbered` plan.

@@ -62,7 +62,17 @@ impl Search {
         let volumes = Volumes::of(encoded, &self.rates);
         let (rates, target) = (&self.rates, &self.prices());
         let (flush, most_per_s, network) = (self.flush, self.most_per_s, NetworkWeights::default());
-        let prices = Prices { encoded, volumes: &volumes, rates, target, flush, most_per_s, piggyback: &[], network };
+        let prices = Prices {
+            encoded,
+            volumes: &volumes,
+            rates,
+            target,
+            flush,
+            most_per_s,
+            piggyback: &[],
+            traced_ns: None,
+            network,
+        };
         let charges = Charges::of(space, &self.program, &self.fused);
         let machines_max = self.machines_max;
         let (sends_once, needs_latency) = (self.sends_once, true);

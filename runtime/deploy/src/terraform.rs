@@ -8,9 +8,9 @@ mod google;
 use crate::{Error, Result};
 use serde_json::{Map, Value, json};
 use std::collections::{BTreeMap, BTreeSet};
-use suki_codegen::deploy::{host_name, region_of_zone};
+use suki_codegen::deploy::host_name;
 use suki_cost_model::{Cloud, Estimate, Gateway, Provider, RoleEstimate, Target};
-use suki_ir::{AffinityKind, Program};
+use suki_ir::{AffinityKind, Program, region_of_zone};
 
 /// A reason why the nodes may not suit the plan.
 #[derive(Debug, thiserror::Error)]
@@ -122,7 +122,7 @@ fn roles(program: &Program, estimate: &Estimate) -> Vec<Role> {
             machines: machines.saturating_add(member) / members,
             cores: program.location(root).wishes.cpu_milli.map_or(0.0, |milli| f64::from(milli) / 1e3),
             machine: wishes().find_map(|it| it.machine.clone()),
-            region: wishes().find_map(|it| it.region_of(member)).map(Into::into),
+            region: program.region_of(role.location, member).map(Into::into),
         };
         (0..members).map(member).collect::<Vec<_>>()
     };

@@ -1,6 +1,6 @@
 //! The plans that are measured, each beside the source.
 
-use super::{Args, kept};
+use super::{Args, distances, kept};
 use crate::args::When;
 use crate::planning::request::FileRequest;
 use crate::problem::Problem;
@@ -53,6 +53,8 @@ pub struct Cell {
     pub source_usage: Vec<RoleUsage>,
     /// The predicted costs of each role of the plan.
     pub optimised_usage: Vec<RoleUsage>,
+    /// The runs of the source and of the plan with the delays between regions.
+    pub distances: [Vec<distances::Planned>; 2],
 }
 
 impl Cell {
@@ -73,6 +75,7 @@ impl Cell {
             plan: plan.to_string(),
             client_partitions: partitions_by_client(plan, &streams),
             source_client_partitions: 1,
+            distances: sides.map(|(program, estimate, _)| distances::planned(program, estimate, target)),
             source: before.clone(),
             optimised: after.clone(),
             source_usage: usage(source, &source_streams, source_profile, target, flush.into(), before),
@@ -102,6 +105,8 @@ impl Cell {
         if machines + u64::from(self.source.gateways()) > self.source.machines {
             (self.source, self.source_client_partitions) = (self.optimised.clone(), self.client_partitions);
         }
+        // The regions and the predictions of the source do not apply to it.
+        self.distances[0].clear();
         self.source.machines = machines + u64::from(self.source.gateways());
     }
 

@@ -1,6 +1,7 @@
 //! The pairs of runs.
 
 use super::arguments::{Clients, Offered};
+use super::distances::{self, Distances};
 use super::hosts::Session;
 use super::logs::FailedLogs;
 use super::measured::{Details, Measured};
@@ -189,6 +190,11 @@ impl<'a> One<'a, '_> {
             }
             self.measure_latencies(quota, loads, later, &mut details).map_err(|error| self.problem(error))?;
         }
+        if self.purpose == Purpose::Report && remote.is_none() {
+            for (side, details) in details.iter_mut().enumerate() {
+                details.distances = self.measure_distances(side, later).map_err(|error| self.problem(error))?;
+            }
+        }
         let [clients, plan_clients] = loads;
         let load_drivers =
             remote.map_or(1, |it| it.drivers.min(clients.connections.max(plan_clients.connections) as usize));
@@ -287,6 +293,22 @@ impl<'a> One<'a, '_> {
                 run("a single request", side, None, load, 1 - side)?.map(|it| it.latency_ns.p50);
         }
         Ok(())
+    }
+
+    /// Measures one side with the delays between regions and without quotas, once for each region of clients.
+    fn measure_distances(&mut self, side: usize, later: Runs) -> Result<Option<Distances>, Error> {
+        let cell = self.cell;
+        let load = distances::load(self.args, self.rate_per_s, cell.flush.as_str());
+        let mut runs = Vec::new();
+        for planned in &cell.distances[side] {
+            let what = format!("{}: the {} with the delays between regions", self.name, self.args.sides()[side]);
+            self.progress.start_run(&what, load.warm_up_s + load.seconds, later);
+            self.sides[side].mode_mut().geography = Some(planned.geography.clone());
+            let run = self.run(side, None, &load)?;
+            check(side, &run.outcome)?;
+            runs.push((planned, run));
+        }
+        Ok(Distances::of(&runs, [&cell.source, &cell.optimised][side]))
     }
 
     /// Returns the usual number of trial runs for each side, and their measured duration.

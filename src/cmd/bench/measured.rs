@@ -13,6 +13,8 @@ pub struct Details {
     pub peak_memory_bytes: Option<u64>,
     /// The median latency with one request in flight and no quotas; null if such a request got no reply.
     pub single_request_ns: Option<u64>,
+    /// The runs with the delays between regions; null if the target has none.
+    pub distances: Option<super::distances::Distances>,
     /// The evidence that its load was too high.
     pub overloaded: Option<String>,
     /// The runs of `--plot`, by ascending load.

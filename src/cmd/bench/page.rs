@@ -1,6 +1,7 @@
 //! What measurements have shown: a page, one line for each plan, Markdown, charts.
 
 use super::cell::label;
+use super::distances;
 use super::report::{Cell, Report, SPEED_UNKNOWN, Side};
 use crate::text::counted;
 use crate::ui::chart::{Chart, Line};
@@ -95,7 +96,7 @@ fn conclusion(report: &Report) -> String {
     )
 }
 
-/// Returns the table of the comparisons, and the table of their sides.
+/// Returns the tables of the comparisons, of their sides, and of the runs with delays.
 fn comparisons(report: &Report, is_markdown: bool) -> String {
     let header =
         ["machines", "flush", "load", report.base(), "optimised", "ratio", "predicted", "bottleneck (predicted)"];
@@ -109,7 +110,22 @@ fn comparisons(report: &Report, is_markdown: bool) -> String {
             side.details.peak_memory_bytes.map_or("-".into(), |count| bytes(count as f64)),
         ]
     });
-    format!("{}\n{}", table(&header, &cells(report), is_markdown), table(&SIDES, &Vec::from_iter(sides), is_markdown))
+    let mut tables =
+        vec![table(&header, &cells(report), is_markdown), table(&SIDES, &Vec::from_iter(sides), is_markdown)];
+    let mut delayed = Vec::new();
+    for cell in report.cells.iter().filter(|cell| cell.same_as_budget.is_none()) {
+        for (name, side) in [(report.base(), &cell.source), ("plan", &cell.optimised)] {
+            let name = format!("{name} on {}", side.machines);
+            delayed.extend(side.details.distances.iter().flat_map(|found| distances::rows(&name, found)));
+        }
+    }
+    if !delayed.is_empty() {
+        let indent = if is_markdown { "" } else { "  " };
+        tables
+            .push(format!("{indent}with the delays between regions, measured (predicted); the runs above had none:\n"));
+        tables.push(table(&distances::HEADER, &delayed, is_markdown));
+    }
+    tables.join("\n")
 }
 
 /// Returns both sides of each comparison that has valid runs of its own, with their names.

@@ -20,6 +20,7 @@ pub(super) fn appended_file(program: &Program) -> Option<String> {
 impl Args {
     /// Refuses a program that its pods could not run, or whose results would be lost with them.
     pub(super) fn check_program(&self, program: &Program) -> Result<(), Problem> {
+        self.check_zones(program)?;
         let refuse = |why: &str, help: &str| {
             Err(Problem::failed(format!("cannot deploy {}: {why}", self.file.display())).help(help))
         };

@@ -59,9 +59,10 @@ impl Args {
                 origin: String::new(),
             });
         }
-        let target = self.available(&program, cluster, ui)?;
+        let placed = self.with_deployed_regions(&program, ui)?;
+        let target = self.available(&placed, cluster, ui)?;
         let machine = target.cloud.as_ref().map(|cloud| cloud.machine.clone());
-        let file = FileRequest::on(target, source, &program, &self.search(), ui)?;
+        let file = FileRequest::on(target, source, &placed, &self.search(), ui)?;
         let plan = self.plan(&file)?;
         let origin = origin(&program, plan.program(), plan.certificate().clone());
         let (program, source) = as_text(&plan, file.source(), "deploy", ui)?;

@@ -86,6 +86,8 @@ pub fn cluster(arguments: TokenStream, item: TokenStream) -> TokenStream {
 }
 
 /// Declares a location for external clients: `#[suki::external] struct Clients;`.
+///
+/// `region = "us-east-1, eu-west-1"` lists the regions from which they send equal shares of the requests.
 #[proc_macro_attribute]
 pub fn external(arguments: TokenStream, item: TokenStream) -> TokenStream {
     finished(place::expand(place::Kind::External, arguments.into(), item.into()))

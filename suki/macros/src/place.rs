@@ -32,7 +32,8 @@ impl Kind {
         match self {
             Kind::Process => &["name", "machine", "region", "cpu", "memory_mib", "durable"],
             Kind::Cluster => &["name", "machine", "region", "cpu", "memory_mib", "durable", "rejoin", "slots"],
-            Kind::External | Kind::Tick => &["name"],
+            Kind::External => &["name", "region"],
+            Kind::Tick => &["name"],
         }
     }
 }

@@ -139,7 +139,7 @@ fn start(build: Build<'_>) -> ExitCode {
             Err(delegated::call(&flow, &verb, &arguments))
         }
         "backup" | "restore" | "state" | "certificates" => Err(delegated::call(&flow, &verb, &arguments)),
-        "--count" => return plan::count(&flow).unwrap_or_else(failed),
+        "--count" | "--trace-requests" => return plan::count(&flow).unwrap_or_else(failed),
         "describe" => delegated::describe(&flow, build, &arguments),
         "" | "help" | "--help" | "-h" => {
             log::product(help::COMMANDS);

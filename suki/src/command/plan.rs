@@ -39,7 +39,7 @@ pub(super) fn can_count(flow: &Flow) -> bool {
     flow.services.is_none()
 }
 
-/// Prints the elements of each stream in a simulated run, for `suki-opt`. The simulator reads `--count` from the command line.
+/// Counts rates or traces requests in a simulated run, for `suki-opt`. The simulator reads its task from the command line.
 pub(super) fn count(flow: &Flow) -> Result<ExitCode, Failure> {
     let executable = as_written(flow)?;
     let clients = Clients::new(flow, &executable);

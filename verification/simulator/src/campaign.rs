@@ -7,12 +7,13 @@ use crate::faults::{FaultCounts, FaultKind};
 use crate::flags::{Flags, USAGE};
 use crate::limits::{PROCESS_STEP_COST, SEEDS_PER_PROCESS_SEED, SEEDS_PER_TURN};
 use crate::oracle::{Oracle, Violation};
+use crate::planning;
 use crate::processes::{self, Companions, Deployment, Requests};
 use crate::program::SimulatedProgram;
 use crate::report::{FailedSeed, Findings, Replies, Report};
 use crate::script::{self, Ending, Replay, Script};
 use crate::shrink::{FailingRun, shrink};
-use crate::simulation::{RunRecord, Setting, count, simulate};
+use crate::simulation::{RunRecord, Setting, simulate};
 
 use crate::trace::Trace;
 use std::cell::RefCell;
@@ -31,7 +32,7 @@ thread_local! {
 }
 
 /// The `main` of a simulation: reads the flags, simulates, and prints the report. Exit codes: 0 no violation, 1 a
-/// violation, 2 wrong flags. With the single flag `--count`, it prints the totals of the streams in one run instead.
+/// violation, 2 wrong flags. With `--count` or `--trace-requests FILE`, it makes the [runs for planning](crate::planning) instead.
 ///
 /// The program may ask any of the `callees`.
 pub fn main<P, S>(
@@ -47,34 +48,11 @@ where
     P::Reply: 'static,
 {
     let (companions, program) = (Companions { callees, successor: None }, erased::shared_program::<P, S>(program));
-    if host::arguments().eq(["--count"]) {
-        return print_counts(simulated, &program, erased::spec(spec()));
-    }
-    finish(start(simulated, companions, &program, &|| erased::spec(spec()), host::arguments().collect()))
-}
-
-/// Prints the counts of a run without faults as JSON, or else the reason why it has failed.
-fn print_counts(
-    simulated: &SimulatedProgram,
-    program: &ErasedProgram<dyn ProgramObject + Sync>,
-    spec: ErasedSpec,
-) -> ExitCode {
-    let run = || {
-        let flags = Flags::read(std::iter::empty(), simulated.plan)?;
-        let deployment = Deployment::new(simulated, Companions::default(), &flags, false)?;
-        let (topology, Flags { kinds, survives, bounded, durable, .. }) = (&deployment.main.topology, flags.clone());
-        let setting = Setting { simulated, topology, program, kinds, survives, bounded, durable };
-        let mut record = RunRecord::new(Choices::of_seed(0), Trace::default());
-        count(&setting, spec, &mut record).map_err(|violation| violation.why)
-    };
-    keep_messages();
-    let counted = crate::probe::scope(|| catch_unwind(AssertUnwindSafe(run)));
-    match counted.unwrap_or_else(|_| Err("the program has panicked".into())) {
-        Ok(counts) => {
-            host::say(&serde_json::to_string(&counts).unwrap_or_default());
-            ExitCode::SUCCESS
-        }
-        Err(why) => finish(Err(why)),
+    let spec = || erased::spec(spec());
+    match &Vec::from_iter(host::arguments())[..] {
+        [flag] if flag == "--count" => planning::print_counts(simulated, &program, &spec),
+        [flag, file] if flag == "--trace-requests" => planning::print_traces(simulated, &program, &spec, file),
+        arguments => finish(start(simulated, companions, &program, &spec, arguments.to_vec())),
     }
 }
 
@@ -227,7 +205,7 @@ pub(crate) fn last_panic() -> String {
 }
 
 /// Keeps the messages of panics in simulated programs. Other threads of this process may panic on their own account.
-fn keep_messages() {
+pub(crate) fn keep_messages() {
     static HOOK: Once = Once::new();
     HOOK.call_once(|| {
         let others = std::panic::take_hook();

@@ -52,8 +52,8 @@ pub struct Clients<'a, P: Program, S: Spec> {
 /// The effect of a reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ReplyEffect {
-    /// A request is answered.
-    Answered,
+    /// A request is answered that was first sent at this time.
+    Answered { asked_us: u64 },
     /// The request is sent again, to another member.
     Redirected,
     /// No effect: a repeated reply, or one that belongs to no request.
@@ -227,7 +227,7 @@ where
                     .iter()
                     .for_each(|release| self.program.send(*id, release, outbox));
                 self.waiting -= usize::from(!waiting.is_optional);
-                Ok(ReplyEffect::Answered)
+                Ok(ReplyEffect::Answered { asked_us: waiting.due_ns / 1_000 })
             }
             Outcome::Redirected(slot) => {
                 if let Some(request) = requests.request(slot) {

@@ -7,7 +7,7 @@
 //! its streams; `evidence` the elements that the checks have seen; `faults` counts of faults; `links` partial partitions; `storm` the links of long runs; `oracle` kinds of violations; `convergence` values
 //! that must become equal; [`epochs`] programs that end by themselves; `probe` the clock and checks of closures; `history` the operations of clients;
 //! `open_order` the order of elements within a process; `shrink` and `script` smaller failing runs; `campaign` many seeds;
-//! `count` the rates of streams, for planning; `limits`.
+//! `count` the rates of streams; `planning` the runs that count rates and trace requests; `limits`.
 //! **Out of scope**: the simulated disk, network and scheduler (`suki_runtime::simulation`); programs and plans (generated code passes a
 //! [`SimulatedProgram`] with the same nodes as in real processes); the check of replies (`suki-runtime`'s client).
 //!
@@ -30,6 +30,7 @@ mod links;
 mod network;
 pub mod open_order;
 mod oracle;
+mod planning;
 pub mod probe;
 mod processes;
 mod program;

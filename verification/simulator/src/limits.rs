@@ -108,3 +108,15 @@ pub const TIMER_PAUSE_US_MIN: u64 = 1_000_000;
 pub const COUNTING_PAUSE_PERIODS_MAX: u64 = 1_000;
 /// The time after the last answer in which a counting run lets the remaining messages arrive, such as the votes beyond a quorum.
 pub const COUNTING_PAUSE_US: u64 = 5_000;
+/// The clients in each region of a traced run. Each has one request in flight.
+pub const TRACED_CLIENTS: u32 = 12;
+/// The requests of each of them in a run that only compares placements.
+pub const TRACED_REQUESTS: u32 = 4;
+/// The requests of each of them in a run that also gives the 99th percentile.
+pub const TRACED_REQUESTS_LONG: u32 = 40;
+/// The requests of each of them after a crash that are not timed, because they wait for the failover.
+pub const TRACED_WARM_UP_REQUESTS: u32 = 3;
+/// The longest think time of these clients.
+pub const TRACED_THINK_US: u32 = 50_000;
+/// The time without requests in which a traced run counts the bytes of heartbeats.
+pub const TRACED_IDLE_US: u64 = 500_000;

@@ -17,6 +17,8 @@ pub struct Message {
     pub epoch: u32,
     /// The time at which it entered the network.
     pub sent_us: u64,
+    /// Its position among the messages of a traced run.
+    pub number: u32,
     /// The element, encoded.
     pub payload: Vec<u8>,
 }

@@ -12,6 +12,7 @@ mod replay;
 mod requests;
 mod retention;
 mod sessions;
+mod tracing;
 mod turn;
 
 use crate::choices::Choices;
@@ -41,6 +42,8 @@ use suki_runtime::client::program::{Collected, Program};
 use suki_runtime::host::Host;
 use suki_runtime::rejoin::{Storage, set_self_incarnation};
 use suki_runtime::{ClientId, Incarnation};
+use tracing::Tracing;
+pub use tracing::{Scene, TracedRun, trace};
 
 /// The end of a partition that lasts until its requests are answered.
 const FOREVER: u64 = u64::MAX;
@@ -200,6 +203,8 @@ struct Simulation<'a, P: Program, S: Spec> {
     may_lose: bool,
     outbox: Collected,
     outgoing: Vec<Message>,
+    /// The regions and the records of a traced run.
+    tracing: Option<Tracing>,
 }
 
 /// Runs one simulation to its end.
@@ -263,6 +268,7 @@ where
             may_lose: false,
             outbox: Collected::default(),
             outgoing: Vec::new(),
+            tracing: None,
         }
     }
 

@@ -428,3 +428,21 @@ fn flags_are_checked() {
     check("--bounded store --faults crash", "add `churn`");
     check("--verbose yes", "unknown flag");
 }
+
+#[test]
+fn a_trace_has_the_delays_and_the_bytes_of_each_link() {
+    let traced = |lost: &[usize]| {
+        let scene = serde_json::json!({
+            "members": { "store": [1] }, "clients": [0, 1], "distances_us": [[0, 30_000], [10_000, 0]], "lost": lost, "is_long": false,
+        });
+        let scene = serde_json::from_value(scene).expect("it is a scene");
+        crate::planning::run(&simulated(Bug::None), &CLIENTS, |setting, record| {
+            crate::simulation::trace(setting, register(), record, &scene)
+        })
+    };
+    let run = traced(&[]).expect("all requests are answered");
+    assert_eq!(Vec::from_iter(run.paths.iter().map(|it| (it.waited_us_p50, it.hops))), [(40_000, 2), (0, 2)]);
+    // Half of the replies leave the region. Each has two integers and the header of its frame.
+    assert_eq!((run.bytes[1][0], run.leader), ((16.0 + 6.0) / 2.0, 1));
+    assert!(traced(&[1]).is_err_and(|why| why.contains("is still waiting")));
+}

@@ -81,7 +81,9 @@ impl<'a, P: Program, S: Spec<Request = P::Request, Reply = P::Reply>> Requests<'
                 self.machine.trace("receives", || {
                     format!("client {client}: {}", self.version.program.shown(channel, &payload))
                 });
-                if self.clients.reply(client, channel, &payload, now_ms * 1_000, outbox)? == ReplyEffect::Answered {
+                if let ReplyEffect::Answered { .. } =
+                    self.clients.reply(client, channel, &payload, now_ms * 1_000, outbox)?
+                {
                     self.answered_ms = now_ms;
                 }
             }

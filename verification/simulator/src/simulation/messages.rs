@@ -77,6 +77,9 @@ where
     fn deliver(&mut self, message: Message) -> Result<(), Violation> {
         let topology = self.setting.topology;
         self.record.note(self.now_us, || Action::Deliver(MessageId::of(&message)));
+        if let Some(tracing) = &mut self.tracing {
+            tracing.deliver(&message);
+        }
         if let Some(client) = topology.as_client(message.to) {
             if self.clients.is_gone(client) {
                 return Ok(());
@@ -127,7 +130,12 @@ where
         }
         let lag_us = self.scenario.channel_lag_us.get(channel).filter(|_| !self.faults_have_ended());
         let lag_us = lag_us.map_or(0, |lag_us| u64::from(self.record.choices.below(*lag_us)));
-        let at_us = up_us.unwrap_or(self.now_us) + self.delay_us(message.to) + lag_us;
+        let is_from_client = self.setting.topology.as_client(message.from).is_some();
+        let delay_us = match &mut self.tracing {
+            Some(tracing) => tracing.send(&mut message, is_from_client),
+            None => self.delay_us(message.to),
+        };
+        let at_us = up_us.unwrap_or(self.now_us) + delay_us + lag_us;
         if self.setting.simulated.ordered[channel] || self.scenario.keeps_order {
             let (stream, at_us) = self.network.insert_ordered(message, at_us);
             self.event_queue.push(at_us, Event::OrderedArrival(stream));

@@ -28,7 +28,11 @@ where
 
     /// Schedules the next request of a client after its think time.
     pub(super) fn schedule_request(&mut self, client: u32) {
-        if self.clients.has_more(client) {
+        if self.clients.has_more(client) && self.tracing.is_some() {
+            // The think time keeps the clients out of step with each other and with timers.
+            let think_us = self.record.choices.below(self.scenario.think_us);
+            self.event_queue.push(self.now_us + 1 + u64::from(think_us), Event::Request(client));
+        } else if self.clients.has_more(client) {
             let think_us = if self.faults_have_ended() { 0 } else { self.scenario.think_us };
             let at_us = self.now_us + u64::from(self.record.choices.below(think_us + 1));
             // A long think time must not look like a lost request.
@@ -81,10 +85,12 @@ where
     /// Delivers a message to a client.
     pub(super) fn reply(&mut self, client: u32, message: Message) -> Result<(), Violation> {
         let replied = self.clients.reply(client, message.channel, &message.payload, self.now_us, &mut self.outbox)?;
+        let number = message.number;
         self.network.recycle(message);
         self.send_requests(client)?;
-        if replied != ReplyEffect::Answered {
-            return Ok(());
+        let ReplyEffect::Answered { asked_us } = replied else { return Ok(()) };
+        if let Some(tracing) = &mut self.tracing {
+            tracing.answer(client, number, asked_us, self.now_us);
         }
         self.answered_us = self.now_us;
         let may_leave =
@@ -161,7 +167,7 @@ where
             let Some(to) = setting.topology.endpoint(to) else { continue };
             let to = self.connected(to);
             let epoch = self.processes[to as usize].epoch;
-            let message = Message { channel, from, to, epoch, sent_us: 0, payload };
+            let message = Message { channel, from, to, epoch, sent_us: 0, number: 0, payload };
             self.trace_message(Transfer::Asked, &message);
             self.send(message)?;
         }

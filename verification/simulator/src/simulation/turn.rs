@@ -68,7 +68,15 @@ where
             };
 
             let payload = network.copy(frame.payload);
-            outgoing.push(Message { channel: frame.channel, from: place, to, epoch: 0, sent_us: 0, payload });
+            outgoing.push(Message {
+                channel: frame.channel,
+                from: place,
+                to,
+                epoch: 0,
+                sent_us: 0,
+                number: 0,
+                payload,
+            });
         });
         facts::end_turn()?;
         if let Some(ended) = host.ended() {
