@@ -45,14 +45,14 @@ def measure(suki_opt: str, build: str, file: Path) -> Any:
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("protocols", nargs="*", choices=list(PROTOCOLS))
+    parser.add_argument("protocols", nargs="*", default=list(PROTOCOLS))
     parser.add_argument("--suki-opt", default="suki-opt")
     parser.add_argument("--build", default="release")
     arguments = parser.parse_args()
     print("| program | members | clients | median, ms | p99, ms | bytes |\n| --- | --- | --- | ---: | ---: | ---: |")
     has_missed = False
     with tempfile.TemporaryDirectory() as folder:
-        for protocol in arguments.protocols or PROTOCOLS:
+        for protocol in arguments.protocols:
             for members, clients in PLACEMENTS:
                 file = Path(folder, f"{protocol}.ir")
                 file.write_text(placed(protocol, members, clients))

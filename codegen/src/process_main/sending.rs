@@ -58,40 +58,40 @@ impl Glue<'_> {
             return quote!(#check for (client, x) in #drain { net.#send; });
         }
         let is_single = channel.route.members == Members::First && !matches!(channel.route.parts, Parts::All);
-        let one_by_one = |route| {
-            let pattern = if is_tuple { quote!((#member #part x)) } else { quote!(x) };
-            quote!(#check for #pattern in #drain { #route })
-        };
+        let pattern = if is_tuple { quote!((#member #part x)) } else { quote!(x) };
         if plan.has_runs(id) {
-            if is_single && !is_tuple && !channel.route.is_local && !has_form {
+            if is_single && !is_tuple && !has_form {
                 return quote!(#check net.send_each_in_run(#number, Instance::new(#role, 0, 0), #drain););
             }
-            return one_by_one(self.route(channel, &quote!(send_in_runs), &x));
+            let send = self.route(channel, &quote!(send_in_runs), &x);
+            return quote!(#check for #pattern in #drain { #send });
         }
         let send_each = |arguments| self.route(channel, &quote!(send_each), &arguments);
-        if channel.route.is_local {
-            return one_by_one(send_each(quote!(std::slice::from_ref(&x), |x, out| #encoded)));
-        }
+        // The elements for this process move only after the others are encoded, so that those are still sent together.
+        let empty = match self.hand_over(channel) {
+            Some(hand_over) => quote!(for #pattern in #drain { #hand_over }),
+            None => quote!(#queue.clear();),
+        };
         if !is_tuple {
             let send = send_each(quote!(&#queue, |x, out| #encoded));
-            return quote!(#check #send #queue.clear(););
+            return quote!(#check #send #empty);
         }
         let send = send_each(quote!(run, |#sent, out| #encoded));
         let same_part = (member.is_some() && part.is_some()).then(|| quote!(&&a.1 == b.1));
         quote! {
             #check
             for run in #queue.chunk_by(|a, b| a.0 == b.0 #same_part) { let (#member #part _) = run[0]; #send }
-            #queue.clear();
+            #empty
         }
     }
 
-    /// Returns code that calls the method `send_all` with the receivers and the arguments `x`,
+    /// Returns code that calls the method `send_all` with the receivers in other processes and the arguments `x`,
     /// given the variables `member` and `part` if the route has them.
     fn route(&self, channel: &Channel, send_all: &TokenStream, x: &TokenStream) -> TokenStream {
         let Route { members, parts, is_local } = &channel.route;
         let [number, role] = [channel.number, channel.roles[1]].map(Literal::u16_unsuffixed);
-        let (list, count) = (self.own_field("to", channel.id), self.plan.topology.members(channel.to));
-        let (is_fewer, count) = (count < self.process.members, Literal::u32_unsuffixed(count));
+        let list = self.own_field("to", channel.id);
+        let count = Literal::u32_unsuffixed(self.plan.topology.members(channel.to));
         let one = |member: TokenStream| {
             let part = if channel.key().is_some() { quote!(part) } else { quote!(0) };
             quote!(net.#send_all(#number, &[Instance::new(#role, #member, #part)], #x);)
@@ -106,32 +106,41 @@ impl Glue<'_> {
             (Members::Addressed, _) => one(quote!(member.index())),
             (Members::Same, _) => one(quote!(self.me.member)),
         };
-        if !is_local {
-            return send;
+        let Some(is_here) = self.is_here(channel).filter(|_| *is_local) else { return send };
+        match members {
+            // The list of all receivers omits this process.
+            Members::All if channel.key().is_none() => send,
+            Members::All => quote! {
+                let first = part as usize * #count;
+                net.#send_all(#number, &self.#list[first..first + #count - usize::from(#is_here)], #x);
+            },
+            _ => quote!(if !(#is_here) { #send }),
         }
-        let (inputs, name) = (self.role(channel.to).inputs, self.field(channel.id));
+    }
+
+    /// Returns code that passes the element `x` to its receiver in this process, if the route may have one.
+    fn hand_over(&self, channel: &Channel) -> Option<TokenStream> {
+        let inputs = channel.route.is_local.then(|| self.role(channel.to).inputs)?;
+        let name = self.field(channel.id);
         let element = if channel.tag.is_some() { quote!((MemberId::new(self.me.member), x)) } else { quote!(x) };
         let here = quote!(self.#inputs.#name.push(#element); net.again(););
+        Some(self.is_here(channel).map_or(here.clone(), |is_here| quote!(if #is_here { #here })))
+    }
+
+    /// Returns the condition under which this process is a receiver on a local route, or `None` if it always is.
+    fn is_here(&self, channel: &Channel) -> Option<TokenStream> {
+        let members = channel.route.members;
+        let count = self.plan.topology.members(channel.to);
         // A fused location may have fewer members than its process.
-        let is_member = is_fewer.then(|| quote!(self.me.member < #count));
+        let is_fewer = count < self.process.members && members != Members::First;
+        let is_member = is_fewer.then(|| Literal::u32_unsuffixed(count)).map(|count| quote!(self.me.member < #count));
         let is_part = channel.key().map(|_| quote!(part == self.me.part));
         let is_addressed = match members {
             Members::All => None,
             Members::Addressed => Some(quote!(member.index() == self.me.member)),
             Members::First | Members::Same => Some(quote!(self.me.member == 0)),
         };
-        let is_member = is_member.filter(|_| *members != Members::First);
         let conditions: Vec<TokenStream> = [is_addressed, is_member, is_part].into_iter().flatten().collect();
-        let is_here = quote!(#(#conditions)&&*);
-        match members {
-            Members::All if conditions.is_empty() => quote!(#send #here),
-            Members::All if channel.key().is_none() => quote!(#send if #is_here { #here }),
-            Members::All => quote! {
-                let (first, is_here) = (part as usize * #count, #is_here);
-                net.#send_all(#number, &self.#list[first..first + #count - usize::from(is_here)], #x);
-                if is_here { #here }
-            },
-            _ => quote!(if #is_here { #here } else { #send }),
-        }
+        (!conditions.is_empty()).then(|| quote!(#(#conditions)&&*))
     }
 }
