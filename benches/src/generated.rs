@@ -6,7 +6,7 @@ use crate::load::Load;
 use crate::ports::free_addresses;
 use crate::process::Spec;
 use crate::quota::Quota;
-use crate::regions::{Geography, Relays};
+use crate::regions::{Geography, RAMP, Relays};
 use crate::run::Run;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -143,7 +143,7 @@ impl Generated {
 
     /// Writes the list of addresses for each region, and starts the relays in it. Returns the address on which each process must listen.
     fn link_regions(&self, folders: &Folders) -> Result<(BTreeMap<String, SocketAddr>, Relays), Error> {
-        let mut relays = Relays::default();
+        let mut relays = Relays::new(RAMP);
         let Some(Geography { clients, distances_us, .. }) = &self.mode.geography else {
             return Ok((BTreeMap::new(), relays));
         };

@@ -12,6 +12,8 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, mpsc};
 use std::time::{Duration, Instant};
 
+/// The time in which the delays of a run grow to their full length. Its warm-up must be longer.
+pub const RAMP: Duration = Duration::from_secs(2);
 /// The most bytes that a relay reads at a time.
 const READ_BYTES: usize = 64 << 10;
 /// The number of reads that a relay holds before it lets its sender wait.
@@ -29,19 +31,41 @@ pub struct Geography {
 }
 
 /// The relays of one run. They stop accepting connections when this is dropped.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct Relays {
     addresses: Vec<SocketAddr>,
     shared: Arc<Shared>,
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct Shared {
+    began: Instant,
+    ramp: Duration,
     bytes: AtomicU64,
     has_ended: AtomicBool,
 }
 
+impl Shared {
+    /// Returns the time at which bytes that enter a link with this `delay` now are due.
+    fn due(&self, delay: Duration) -> Instant {
+        let elapsed = self.began.elapsed();
+        self.began
+            + elapsed
+            + if elapsed < self.ramp { delay.mul_f64(elapsed.div_duration_f64(self.ramp)) } else { delay }
+    }
+}
+
 impl Relays {
+    /// Creates an empty set of relays, whose delays grow to their full length during `ramp`.
+    ///
+    /// With short timeouts, the order in which distant processes connect would otherwise decide the first election.
+    #[must_use]
+    pub fn new(ramp: Duration) -> Self {
+        let shared =
+            Shared { began: Instant::now(), ramp, bytes: AtomicU64::new(0), has_ended: AtomicBool::new(false) };
+        Relays { addresses: Vec::new(), shared: shared.into() }
+    }
+
     /// Starts a relay to `process`, and returns its address. `delays` are those towards the process and back.
     ///
     /// # Errors
@@ -93,7 +117,7 @@ fn forward(mut from: TcpStream, mut to: TcpStream, delay: Duration, shared: Arc<
     std::thread::Builder::new().spawn(move || {
         let mut buffer = vec![0; READ_BYTES];
         while let Ok(count @ 1..) = from.read(&mut buffer)
-            && held.send((Instant::now() + delay, buffer[..count].to_vec())).is_ok()
+            && held.send((shared.due(delay), buffer[..count].to_vec())).is_ok()
         {
             shared.bytes.fetch_add(count as u64, Ordering::Relaxed);
         }
@@ -115,7 +139,7 @@ mod tests {
     #[test]
     fn a_relay_delays_and_counts_both_directions() {
         let process = TcpListener::bind("127.0.0.1:0").unwrap();
-        let mut relays = Relays::default();
+        let mut relays = Relays::new(Duration::ZERO);
         let address = relays.add(process.local_addr().unwrap(), [30, 10].map(Duration::from_millis)).unwrap();
         let mut caller = TcpStream::connect(address).unwrap();
         let mut callee = process.accept().unwrap().0;

@@ -16,7 +16,7 @@ use crate::{
 };
 use serde::Serialize;
 use suki_ir::check::Vocabulary;
-use suki_ir::{LocationId, OperatorId, Program, Stream, member_region};
+use suki_ir::{LocationId, OperatorId, Program, Stream};
 
 /// The predicted performance of a program on a target.
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -78,6 +78,9 @@ pub struct RoleEstimate {
     pub parts: u32,
     /// The number of machines. One that several roles share counts for the first that has a core of its own there.
     pub machines: u64,
+    /// The part of those machines that each member has.
+    #[serde(skip)]
+    pub member_machines: Vec<u32>,
     /// The CPU time of the hottest instance per unit of workload, including a root process on the same core.
     pub load_ns: f64,
     /// The load of the hottest instance relative to the hottest of all roles, from 0 to 1.
@@ -135,7 +138,8 @@ pub fn estimate_within(
     let target = &with_turn_rate(&stated);
     let mut costs = Costs { target, ..stated };
     let machines = roles.machine_counts();
-    let instances: u64 = machines.iter().sum();
+    let total = |counts: &Vec<u32>| counts.iter().copied().map(u64::from).sum::<u64>();
+    let instances: u64 = machines.iter().map(total).sum();
     let spare = machines_max.saturating_sub(u32::try_from(instances).unwrap_or(u32::MAX)).max(1);
     let gateway = Gateway::of(program, &rates, target);
     // On one machine, the connections of further instances would only take time from the other processes.
@@ -168,7 +172,8 @@ pub fn estimate_within(
         name: role.name.clone(),
         members: role.members,
         parts: role.parts,
-        machines: machines[at],
+        machines: total(&machines[at]),
+        member_machines: machines[at].clone(),
         load_ns: found.loads_ns[at],
         load: relative_load(&found, at),
         operators: role.operators,
@@ -249,10 +254,11 @@ fn alignment(&Costs { program, streams, rates, keys, .. }: &Costs) -> Option<Ass
 /// processes.
 fn price_per_hour(program: &Program, target: &Target, roles: &Roles, gateways: u32) -> Option<f64> {
     let prices = roles.roles.iter().zip(roles.machine_counts()).map(|(role, machines)| {
-        let list = target.regions.as_ref().and_then(|_| program.region_list(role.locations[0]));
-        let price = |member| target.price_per_hour_in(list.and_then(|list| member_region(list, member)));
-        let members = if list.is_some_and(|list| list.contains(',')) { role.members } else { 1 };
-        Some((0..members).map(price).sum::<Option<f64>>()? / f64::from(members) * machines as f64)
+        let regions = target.regions.as_ref().map_or_default(|_| program.member_regions(role.locations[0]));
+        let price = |(member, count): (usize, u32)| {
+            Some(target.price_per_hour_in(regions.get(member).copied())? * f64::from(count))
+        };
+        machines.into_iter().enumerate().map(price).sum::<Option<f64>>()
     });
     if target.isolation == Isolation::Machine {
         return Some(prices.sum::<Option<f64>>()? + target.machine.price_per_hour? * f64::from(gateways));

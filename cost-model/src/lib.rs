@@ -86,7 +86,7 @@ pub use op_cost::{lock_ns, op_ns, stated_ns, whole_key_ns};
 pub use piggyback::piggyback;
 pub use profile::{Measured, Profile, ProfileError, operators_of_lets};
 pub use rate::{Rate, Rates, rates};
-pub use region::{Regions, client_regions, clients_of};
+pub use region::{Regions, clients_differ, clients_of};
 pub use routing::Routing;
 pub use runtime::{LogCost, Runtime};
 pub use shares::{RateSource, Share, rate_source, shares};

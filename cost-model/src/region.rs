@@ -4,7 +4,7 @@ use crate::counts::driven_inputs;
 use crate::{Rates, Target};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-use suki_ir::{Kind, LocationId, LocationKind, Op, OperatorId, Program, Stream, member_region};
+use suki_ir::{Kind, LocationId, LocationKind, Op, OperatorId, Program, Stream};
 
 /// A set of regions and the round-trip times between them.
 ///
@@ -49,6 +49,11 @@ impl TryFrom<Table> for Regions {
         if price_per_hour.values().chain([&price_per_gb]).any(|price| !price.is_finite() || *price < 0.0) {
             return Err("prices must be finite and not negative".into());
         }
+        if let Some(name) = names.iter().find(|name| name.is_empty() || name.contains(',') || name.trim() != *name) {
+            return Err(format!(
+                "{name:?} cannot name a region: it is empty, has a comma, or begins or ends with a space"
+            ));
+        }
         if let Some(twice) = (1..count).find(|at| names[..*at].contains(&names[*at])) {
             return Err(format!("`{}` is listed twice", names[twice]));
         }
@@ -86,7 +91,7 @@ pub fn clients_of(program: &Program) -> Option<LocationId> {
 /// Lists the regions of the clients `at`, each of which sends an equal share of the requests.
 ///
 /// Clients that name none are assumed to be beside the first member to which they send.
-pub fn client_regions(program: &Program, at: LocationId) -> Vec<&str> {
+pub(crate) fn client_regions(program: &Program, at: LocationId) -> Vec<&str> {
     let wishes = &program.location(at).wishes;
     if wishes.region.is_some() {
         return wishes.regions().collect();
@@ -96,28 +101,41 @@ pub fn client_regions(program: &Program, at: LocationId) -> Vec<&str> {
     entry.and_then(|to| program.region_of(to, 0)).into_iter().collect()
 }
 
+/// Returns whether the program has several locations of clients with different regions. A trace has only one of them.
+pub fn clients_differ(program: &Program) -> bool {
+    let externals = program.location_ids().filter(|at| program.location(*at).kind == LocationKind::External);
+    let mut lists = externals.map(|at| client_regions(program, at)).filter(|list| !list.is_empty());
+    lists.next().is_some_and(|first| lists.any(|list| list != first))
+}
+
+/// The share of some members or clients that is in each region.
+pub(crate) type Shares<'a> = BTreeMap<&'a str, f64>;
+
 /// Returns the regions at the sending and the receiving end of `id`, unless it stays within a fault domain.
 ///
-/// An end lists one region for each member. `clients` selects one region of clients.
+/// `clients` selects one region of clients.
 pub(crate) fn ends<'a>(
     program: &'a Program,
     streams: &[Stream],
     id: OperatorId,
     clients: Option<usize>,
-) -> Option<[Vec<&'a str>; 2]> {
+) -> Option<[Shares<'a>; 2]> {
     let operator = program.operator(id);
     let to = match operator.op {
         Op::Output { to, .. } => to,
         ref op => op.target().filter(|_| op.kind() == Kind::Hop)?,
     };
     let end = |at: LocationId| {
-        if program.location(at).kind == LocationKind::External {
-            let all = client_regions(program, at);
-            return clients.map_or(all.clone(), |nth| all.into_iter().cycle().skip(nth).take(1).collect());
-        }
-        let Some(list) = program.region_list(at) else { return Vec::new() };
-        let members = if list.contains(',') { program.members(at) } else { 1 };
-        (0..members).filter_map(|member| member_region(list, member)).collect()
+        let regions = match (&program.location(at).kind, clients) {
+            (LocationKind::External, None) => client_regions(program, at),
+            (LocationKind::External, Some(nth)) => {
+                client_regions(program, at).into_iter().cycle().skip(nth).take(1).collect()
+            }
+            _ => program.member_regions(at).into_iter().take(program.members(at) as usize).collect(),
+        };
+        let mut shares = Shares::new();
+        regions.iter().for_each(|region| *shares.entry(region).or_default() += 1.0 / regions.len() as f64);
+        shares
     };
     let input = *operator.inputs.first()?;
     let both = [end(streams[input.index()].at), end(to)];
@@ -128,8 +146,8 @@ pub(crate) fn ends<'a>(
 pub(crate) fn crossing_bytes(program: &Program, streams: &[Stream], rates: &Rates) -> f64 {
     let bytes = program.operator_ids().filter_map(|id| {
         let [senders, receivers] = ends(program, streams, id, None)?;
-        let crossing = senders.iter().flat_map(|from| receivers.iter().filter(move |to| from != *to));
-        let share = crossing.count() as f64 / (senders.len() * receivers.len()) as f64;
+        let elsewhere = |from| receivers.iter().filter(|(to, _)| *to != from).map(|(_, share)| share).sum::<f64>();
+        let share: f64 = senders.iter().map(|(from, share)| share * elsewhere(from)).sum();
         Some(share * rates.of(id).total * rates.bytes[program.operator(id).inputs[0].index()])
     });
     bytes.fold(0.0, |sum, bytes| sum + bytes)
@@ -191,6 +209,10 @@ mod tests {
         check(
             "names = [\"a\"]\nrtt_ms_p50 = [[0.0]]\nprice_per_hour = { a = -1 }",
             "prices must be finite and not negative",
+        );
+        check(
+            "names = [\"a,b\"]\nrtt_ms_p50 = [[0.0]]",
+            "\"a,b\" cannot name a region: it is empty, has a comma, or begins or ends with a space",
         );
         check("names = [\"a\", \"a\"]\nrtt_ms_p50 = [[0.0, 0.0], [0.0, 0.0]]", "`a` is listed twice");
     }

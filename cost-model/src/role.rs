@@ -77,16 +77,16 @@ impl Roles {
         self.roles.iter().enumerate().filter(move |_| has_machines).filter_map(|(root, role)| Some((root, role.host?)))
     }
 
-    /// Returns the number of machines of each role. A shared machine counts for the first role that has a core there. On a single-machine
-    /// target, each process counts.
-    pub(crate) fn machine_counts(&self) -> Vec<u64> {
+    /// Returns for each role the number of machines of each member. A shared machine counts for the first role that has a core there.
+    /// On a single-machine target, each process counts.
+    pub(crate) fn machine_counts(&self) -> Vec<Vec<u32>> {
         if self.machines.is_empty() {
-            return self.roles.iter().map(|it| u64::from(it.members) * u64::from(it.parts)).collect();
+            return self.roles.iter().map(|it| vec![it.parts; it.members as usize]).collect();
         }
-        let mut counts = vec![0; self.roles.len()];
+        let mut counts = Vec::from_iter(self.roles.iter().map(|it| vec![0; it.members as usize]));
         for Machine { members, processes, .. } in &self.machines {
             if let Some(role) = processes.iter().filter(|it| it.has_core).find_map(|it| self.role_of(it)) {
-                counts[role] += members.len() as u64;
+                counts[role][members.start as usize..members.end as usize].iter_mut().for_each(|count| *count += 1);
             }
         }
         counts

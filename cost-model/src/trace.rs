@@ -6,7 +6,7 @@
 
 use crate::counts::driven_inputs;
 use crate::latency::hops;
-use crate::region::{client_regions, clients_of, crossing_bytes};
+use crate::region::{client_regions, clients_differ, clients_of, crossing_bytes};
 use crate::turn_rate::with_costs;
 use crate::{Flush, Rates, Target};
 use serde::{Deserialize, Serialize};
@@ -33,7 +33,10 @@ impl Scene {
     pub fn of(program: &Program, target: &Target) -> Scene {
         let names = region_names(target);
         let number = |region: Option<&str>| names.iter().position(|name| Some(*name) == region).unwrap_or(0);
-        let regions = |at| (0..program.members(at)).map(|member| number(program.region_of(at, member))).collect();
+        let regions = |at| {
+            let regions = program.member_regions(at).into_iter().map(Some).chain(std::iter::repeat(None));
+            regions.take(program.slots(at) as usize).map(number).collect()
+        };
         let row = |from: &&str| names.iter().map(|to| (target.distance_ns(from, to) / 1e3).round() as u64).collect();
         Scene {
             members: program.root_locations().map(|at| (program.location(at).name.clone(), regions(at))).collect(),
@@ -43,15 +46,22 @@ impl Scene {
             is_long: false,
         }
     }
+
+    /// Returns whether the members and the clients are in more than one region.
+    pub fn spans_regions(&self) -> bool {
+        let mut regions = self.members.values().flatten().chain(&self.clients);
+        regions.next().is_some_and(|first| regions.any(|other| other != first))
+    }
 }
 
 fn region_names(target: &Target) -> Vec<&str> {
     target.regions.as_ref().map_or(vec![""], |regions| regions.names.iter().map(String::as_str).collect())
 }
 
-/// Lists the regions for whose clients a latency is predicted. There is always one entry, which is `None` without regions.
+/// Lists the regions for whose clients a latency is predicted. There is always one entry, which is `None` without regions, or
+/// if the program has clients of several kinds in different places.
 pub(crate) fn timed_regions<'a>(program: &'a Program, target: &Target) -> Vec<Option<&'a str>> {
-    let clients = target.regions.as_ref().and_then(|_| clients_of(program));
+    let clients = target.regions.as_ref().and_then(|_| clients_of(program)).filter(|_| !clients_differ(program));
     let regions = clients.map_or_default(|at| client_regions(program, at));
     if regions.is_empty() { vec![None] } else { regions.into_iter().map(Some).collect() }
 }

@@ -72,7 +72,7 @@ pub fn member_region(list: &str, member: u32) -> Option<&str> {
     listed_regions(list).nth(member as usize % listed_regions(list).count())
 }
 
-fn listed_regions(list: &str) -> impl Iterator<Item = &str> {
+pub(crate) fn listed_regions(list: &str) -> impl Iterator<Item = &str> {
     list.split(',').map(str::trim)
 }
 

@@ -1,5 +1,6 @@
 //! The regions and zones in which members and clients are.
 
+use crate::location::listed_regions;
 use crate::{AffinityKind, LocationId, LocationKind, Program, member_region};
 
 /// Returns the region of a zone that is named as in a cloud, such as Google's `us-east1-b` or `us-east-1a` of AWS.
@@ -29,12 +30,19 @@ impl Program {
         member_region(self.region_list(at)?, member)
     }
 
+    /// Lists the region of each member of `at`, including those that it can grow by. The result is empty if it has no region.
+    pub fn member_regions(&self, at: LocationId) -> Vec<&str> {
+        let listed = self.region_list(at).map_or_default(|list| Vec::from_iter(listed_regions(list)));
+        listed.into_iter().cycle().take(self.slots(at) as usize).collect()
+    }
+
     /// Returns whether no member of `one` is in another region than the member of `other` with the same number.
     pub fn regions_agree(&self, one: LocationId, other: LocationId) -> bool {
-        (0..self.members(one).min(self.members(other))).all(|member| {
-            let [one, other] = [one, other].map(|at| self.location(at).wishes.region_of(member));
-            one.zip(other).is_none_or(|(one, other)| one == other)
-        })
+        let [one, other] = [one, other].map(|at| {
+            let listed = Vec::from_iter(self.location(at).wishes.regions());
+            listed.into_iter().cycle().take(self.slots(at) as usize)
+        });
+        one.zip(other).all(|(one, other)| one == other)
     }
 
     /// Lists the processes and clusters, without helpers and clients.

@@ -11,7 +11,7 @@ use crate::simulation::Counter;
 use crate::text::{Text, did_you_mean};
 use crate::ui::Ui;
 use std::path::{Path, PathBuf};
-use suki_cost_model::{Assumption, Counts, Target, rates};
+use suki_cost_model::{Assumption, Counts, Scene, Target, clients_differ, rates};
 use suki_driver::{CheckedPlan, Options, PlanError, Request, UnknownMeasurement};
 use suki_ir::check::Vocabulary;
 use suki_ir::{Program, Sources};
@@ -77,8 +77,8 @@ impl FileRequest {
         let is_asked = may_count && (by_default || search.rates.is_some());
         let has_regions = file.request.options().target.regions.is_some();
         let traces = is_asked && (has_regions || file.request.guess().is_some()) || file.needs_trace().is_some();
-        let counts = is_asked || may_count && (traces || file.prices_traffic());
-        file.simulate(Runs { counts, traces: traces || counts && has_regions }, Profile::Dev, &StopSignal::default())?;
+        let counts = is_asked || may_count && traces;
+        file.simulate(Runs { counts, traces }, Profile::Dev, &StopSignal::default())?;
         Ok(file)
     }
 
@@ -88,6 +88,7 @@ impl FileRequest {
         (goal.objective == Objective::Price || goal.price_per_hour_max.is_some())
             && target.load_per_s.is_some()
             && target.regions.as_ref().is_some_and(|regions| regions.price_per_gb > 0.0)
+            && (Scene::of(self.request.program(), target).spans_regions() || clients_differ(self.request.program()))
     }
 
     /// Returns what the goal asks for that only a trace can decide, if there is anything.
@@ -97,8 +98,14 @@ impl FileRequest {
             return Some(format!("only a simulation shows that it survives the loss of a {survive}"));
         }
         let asks_latency = goal.objective == Objective::Latency || goal.latency_ns_max.is_some();
-        let figure = if asks_latency { "latency" } else { self.prices_traffic().then_some("traffic")? };
-        Some(format!("its {figure} would be a guess, because {}", self.request.guess()?))
+        let figure = if asks_latency { "latency" } else { "traffic" };
+        if let Some(guess) = (asks_latency || self.prices_traffic()).then(|| self.request.guess()).flatten() {
+            return Some(format!("its {figure} would be a guess, because {guess}"));
+        }
+        let is_guess = self.prices_traffic()
+            && !self.request.is_traced()
+            && self.guesses(|it| it.guesses_rate() || it.guesses_size());
+        is_guess.then(|| "its traffic would be a guess, because a stream lacks the `#[rate]` or `#[bytes]` that `--emit cost` names".into())
     }
 
     /// Returns whether the cost model makes an assumption of the given `kind` about the program.

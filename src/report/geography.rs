@@ -67,9 +67,9 @@ impl Geography {
                 members.extend(program.region_of(at, 0).map(|region| (0, region, location.name.clone())));
                 continue;
             };
-            let regions = Vec::from_iter((0..count).filter_map(|member| program.region_of(at, member)));
-            let is_shared = |region: &&str| regions.iter().filter(|other| *other == region).count() > 1;
-            if regions.iter().any(|region| target.has_zones_in(region) && is_shared(region)) {
+            let regions = Vec::from_iter(program.member_regions(at).into_iter().take(count as usize));
+            let mut seen = std::collections::BTreeSet::new();
+            if regions.iter().any(|region| target.has_zones_in(region) && !seen.insert(region)) {
                 within_region.push(location.name.clone());
             }
             members.extend(

@@ -100,6 +100,9 @@ fn a_price_limit_counts_the_traffic_at_the_requested_load() {
         suki_opt(&[&file, "--target", "aws-three-regions", "--max-price", "200/month", "--min-throughput", load])
     };
     // The machine costs 0.192 for an hour, and 2,000 bytes for each of 1,000 requests per second cost 0.144.
+    let guessed = scratch("model_sizes.ir", text.replace("#[bytes(1_000)]", "")).display().to_string();
+    suki_opt(&[&guessed, "--target", "aws-three-regions", "--max-price", "1", "--min-throughput", "1"])
+        .exits(1, "would be a guess");
     planned("100").succeeds();
     planned("1000").exits(1, "at 0.34 USD per hour");
 }
@@ -115,6 +118,13 @@ fn members_with_one_number_are_fused_whatever_the_spelling_of_their_regions() {
             .clone()
     };
     assert_eq!(["us-east-1,ap-northeast-1", "ap-northeast-1, us-east-1"].map(machines), [3, 5]);
+}
+
+#[test]
+fn a_pinned_process_does_not_draw_a_cluster_into_its_zone() {
+    let text = r#"external clients; #[region("us-east1-b")] process p; cluster c[3]; colocate(p, c);
+        clients.output("out", clients.input::<u64>("in").send(p).broadcast(c));"#;
+    assert_eq!(plan("drawn", text, &["--objective", "machines"])["after"]["machines"], 4);
 }
 
 #[test]

@@ -184,3 +184,23 @@ fn terraform_accepts_the_files() {
         }
     }
 }
+
+/// Member 0 also runs the process, so it has more machines than the others.
+#[test]
+fn each_region_gets_the_nodes_of_its_own_members() {
+    let text = r#"#[region("eu-central-1")] process a; #[region("eu-central-1, us-east-1")] cluster b[2]; colocate(a, b); external clients;
+        let all = clients.input::<u64>("in").send(a).unordered().map(#[cost_ns(20_000)] |x| (x.0, x.1 ^ 1)).broadcast(b);
+        clients.output("out", all.map(#[cost_ns(20_000)] |x| (x.0, x.1 ^ 2)));"#;
+    let file = scratch("uneven.ir", text).display().to_string();
+    let folder = crate::support::fresh("uneven.d");
+    let emit = format!("terraform,rust={}", folder.display());
+    let nodes =
+        suki_opt(&[&file, "--target", "aws-three-regions", "--max-machines", "5", "--emit", &emit]).succeeds().json();
+    let pools = nodes["resource"]["aws_eks_node_group"].as_object().expect("it has pools").values();
+    let sizes = Vec::from_iter(pools.filter_map(|it| it["scaling_config"]["min_size"].as_u64()));
+    let manifest = crate::support::read_json(folder.join("manifest.json"));
+    let machines = manifest["machines"].as_array().expect("it shares machines");
+    let of_member =
+        |member| machines.iter().filter(|it| it["name"].to_string().contains(&format!("/{member}/"))).count() as u64;
+    assert!(sizes == [0, 1].map(of_member) && sizes[0] > sizes[1], "{sizes:?} {machines:?}");
+}

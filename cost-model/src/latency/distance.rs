@@ -12,9 +12,8 @@ pub fn link_delay_ns(program: &Program, target: &Target, from: LocationId, to: L
         LocationKind::External => client_regions(program, at),
         _ => program.location(program.root_of(at)).wishes.regions().collect(),
     };
-    let receivers = regions(to);
-    let distances =
-        regions(from).into_iter().flat_map(|from| receivers.iter().map(move |to| target.distance_ns(from, to)));
+    let [senders, receivers] = [from, to].map(|at| std::collections::BTreeSet::from_iter(regions(at)));
+    let distances = senders.into_iter().flat_map(|from| receivers.iter().map(move |to| target.distance_ns(from, to)));
     target.link.delay_ns_p50 + distances.reduce(f64::min).unwrap_or(0.0)
 }
 
@@ -34,5 +33,5 @@ pub(super) fn local_delay_ns(&Costs { program, streams, roles, target, .. }: &Co
 pub(super) fn distance_ns(&Costs { program, streams, target, .. }: &Costs, id: OperatorId, clients: usize) -> f64 {
     let ends = target.regions.as_ref().and_then(|_| ends(program, streams, id, Some(clients)));
     let Some([senders, receivers]) = ends else { return 0.0 };
-    senders.iter().flat_map(|from| receivers.iter().map(|to| target.distance_ns(from, to))).fold(0.0, f64::max)
+    senders.keys().flat_map(|from| receivers.keys().map(|to| target.distance_ns(from, to))).fold(0.0, f64::max)
 }

@@ -1,16 +1,18 @@
 //! Decides whether the formula for latency is exact for a program.
 
 use crate::graph::components;
-use crate::{Assumption, Rates, Target};
+use crate::{Assumption, Rates, Target, clients_differ};
 use std::fmt;
 use suki_ir::reach::reached;
-use suki_ir::{Kind, Op, OperatorId, Program};
+use suki_ir::{Kind, Location, LocationKind, Op, OperatorId, Program};
 
 /// The reason why the formula can only guess the path of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Guess {
     /// The members of a cluster are in several regions.
     Members,
+    /// There are several locations of clients with different regions, and one lists several.
+    Clients,
     /// A channel is on a cycle.
     Cycle,
     /// A reply may wait for a timer.
@@ -23,6 +25,7 @@ impl fmt::Display for Guess {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Guess::Members => "a request waits for only some members of a cluster, which are in several regions",
+            Guess::Clients => "several kinds of clients are in different lists of regions",
             Guess::Cycle => "a request may pass a channel several times",
             Guess::Timer => "a reply may wait for a timer",
             Guess::Shares => "requests take several paths, whose shares are guesses",
@@ -47,6 +50,10 @@ impl Guess {
         };
         if target.regions.is_some() && awaited.iter().any(|id| is_hop(id) && is_spread(id)) {
             return Some(Guess::Members);
+        }
+        let has_list = |it: &Location| it.kind == LocationKind::External && it.wishes.regions().count() > 1;
+        if target.regions.is_some() && clients_differ(program) && program.locations.iter().any(has_list) {
+            return Some(Guess::Clients);
         }
         // The fewest and the most channels on the paths to each operator.
         let mut lengths = vec![[0; 2]; program.operators.len()];

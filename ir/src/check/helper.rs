@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 /// Reports these attributes on other locations, and root processes that would have to run on two machines.
 pub(super) fn check(program: &Program) -> Vec<Diagnostic> {
     let mut diagnostics = fused_helpers(program);
+    diagnostics.extend(fused_regions(program));
     diagnostics.extend(program.locations.iter().filter_map(region_list));
     let mut hosts: BTreeMap<LocationId, &str> = BTreeMap::new();
     for Location { name, kind, wishes, span } in &program.locations {
@@ -42,7 +43,7 @@ fn region_list(Location { name, kind, wishes, span }: &Location) -> Option<Diagn
     let (problem, help) = match kind {
         _ if wishes.regions().any(str::is_empty) => ("one has no name", "remove the extra comma"),
         LocationKind::External => return None,
-        LocationKind::Cluster { members, .. } if count <= *members as usize => return None,
+        LocationKind::Cluster { members, .. } if count <= wishes.slots.unwrap_or(*members) as usize => return None,
         LocationKind::Cluster { .. } => ("has fewer members", "list at most one region for each member"),
         _ => ("is not a cluster", "name one region"),
     };
@@ -50,6 +51,24 @@ fn region_list(Location { name, kind, wishes, span }: &Location) -> Option<Diagn
         Diagnostic::new(Code::WrongAttribute, *span, format!("`{name}` lists {count} regions, but {problem}"))
             .help(help),
     )
+}
+
+/// Reports fused locations whose members with one number are in different regions.
+fn fused_regions(program: &Program) -> Vec<Diagnostic> {
+    let is_placed = |at: &LocationId| {
+        let location = program.locations.get(at.index());
+        location.is_some_and(|it| it.wishes.region.is_some() && !matches!(it.kind, LocationKind::Helper { .. }))
+    };
+    let found = program.groups(AffinityKind::Fuse).into_iter().filter_map(|mut group| {
+        group.retain(is_placed);
+        let largest = *group.iter().max_by_key(|at| program.slots(**at))?;
+        let other = *group.iter().find(|at| !program.regions_agree(largest, **at))?;
+        let [one, other] = [largest, other].map(|at| program.location(at));
+        let message = format!("`{}` and `{}` are fused, but are in different regions", one.name, other.name);
+        let help = "give their members with the same number the same region, or remove the `fuse`";
+        Some(Diagnostic::new(Code::AffinityConflict, other.span, message).help(help))
+    });
+    found.collect()
 }
 
 /// Reports helpers that cannot share processes. Each process has one partition number and one root process.
@@ -96,6 +115,14 @@ mod tests {
         check("#[region(\"a, b\")] cluster c[1];", &["`c` lists 2 regions, but has fewer members"]);
         check("#[region(\"a, \")] cluster c[2];", &["`c` lists 2 regions, but one has no name"]);
         check("#[region(\"a, b\")] process p;", &["`p` lists 2 regions, but is not a cluster"]);
+    }
+
+    #[test]
+    fn fused_members_are_in_one_region() {
+        let fused =
+            |region: &str| format!("#[region({region:?})] process p; #[region(\"a, b\")] cluster c[2]; fuse(p, c);");
+        check(&fused("a"), &[]);
+        check(&fused("b"), &["`c` and `p` are fused, but are in different regions"]);
     }
 
     #[test]

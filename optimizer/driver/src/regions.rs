@@ -17,8 +17,9 @@ use std::collections::BTreeSet;
 use std::convert::Infallible;
 use suki_cost_model::{Estimate, Profile, Trace, estimate};
 use suki_ir::check::Vocabulary;
+use suki_ir::machines::busy_locations;
 use suki_ir::{Affinity, AffinityKind, LocationId, Program, Span, Stream, infer, region_of_zone};
-use suki_optimizer::{Goal, Objective, Survive, fusions};
+use suki_optimizer::{Goal, Objective, fusions};
 use suki_rewrites::language::condition::Conditions;
 
 /// The region that the optimizer chose for a location that specifies none.
@@ -72,7 +73,10 @@ impl Placing {
             let location = program.locations.iter_mut().find(|it| it.name == *name && it.wishes.region.is_none());
             location.into_iter().for_each(|it| it.wishes.region.clone_from(region));
         }
-        let open = program.root_locations().filter(|at| program.location(*at).wishes.region.is_none());
+        // A location without operators has no machine, so no node could be selected for it.
+        let is_busy = busy_locations(program, &infer(program).0);
+        let open =
+            program.root_locations().filter(|at| is_busy[at.index()] && program.location(*at).wishes.region.is_none());
         let mut placing = Placing { open: open.collect(), ..Placing::default() };
         if !placing.open.is_empty() {
             let judge = Judge::new(program, &placing.open, options);
@@ -129,13 +133,15 @@ impl<'a> Judge<'a> {
         let saves_machines = matches!(goal.objective, Objective::Machines | Objective::Price)
             || goal.price_per_hour_max.is_some()
             || goal.machines_max.is_some_and(|most| most < needed);
+        let mut unplaced = program.clone();
+        unplaced.locations.iter_mut().for_each(|it| it.wishes.region = None);
         let ways =
-            saves_machines.then(|| fusions(&program, goal, Conditions::all()).ok()).flatten().unwrap_or_default();
+            saves_machines.then(|| fusions(&unplaced, goal, Conditions::all()).ok()).flatten().unwrap_or_default();
         let saved = |groups: &Vec<Vec<LocationId>>| groups.iter().map(|group| group.len() - 1).sum::<usize>();
         Judge {
             open: open.to_vec(),
             options,
-            space: Space::new(&program, open, target, goal.survive.unwrap_or(Survive::Zone)),
+            space: Space::new(&program, open, target, goal.survive),
             streams: infer(&program).0,
             vocabulary: Vocabulary::of(&program),
             fusable: ways.into_iter().max_by_key(saved).unwrap_or_default(),
@@ -189,8 +195,8 @@ impl<'a> Judge<'a> {
 /// Among equals, it prefers fewer regions, because a managed cluster spans only one. After the price, it prefers members with one number
 /// in one place, which leaves more to fuse.
 fn score(program: &Program, found: &Estimate, goal: &Goal) -> Vec<i64> {
-    let members = program.root_locations().flat_map(|at| (0..program.members(at)).map(move |member| (at, member)));
-    let places = BTreeSet::from_iter(members.filter_map(|(at, member)| Some((member, program.region_of(at, member)?))));
+    let places =
+        BTreeSet::from_iter(program.root_locations().flat_map(|at| program.member_regions(at).into_iter().enumerate()));
     let regions = BTreeSet::from_iter(places.iter().map(|(_, place)| region_of_zone(place).unwrap_or(place)));
     let price = found.price_per_hour.unwrap_or(0.0);
     let limits = [

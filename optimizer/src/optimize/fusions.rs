@@ -45,11 +45,18 @@ pub fn fusions(program: &Program, goal: &Goal, conditions: Conditions) -> Result
         let own = program.operators.iter().zip(&streams).filter(move |(_, stream)| stream.at == at);
         own.map(|(operator, _)| &operator.op).filter(|op| matches!(op, Op::PersistTo { .. }))
     };
+    // A process has one list of regions, which would also apply to the further members of a larger cluster.
+    let region = |at: LocationId| &program.location(at).wishes.region;
+    let would_pin = |small, large| {
+        region(small).is_some() && region(large).is_none() && program.slots(small) < program.slots(large)
+    };
     let may_share = |one: LocationId, other: LocationId| {
         one == other
             || program.rejoin_alike(one, other)
                 && [one, other].iter().all(|at| !unfusable.contains(at))
                 && program.regions_agree(one, other)
+                && !would_pin(one, other)
+                && !would_pin(other, one)
                 && !(needs_permission && are_separated(program, one, other))
                 && !logs(one).any(|log| logs(other).any(|it| it == log))
                 && !opaque.iter().any(|ends| *ends == [one, other] || *ends == [other, one])

@@ -115,16 +115,14 @@ fn roles(program: &Program, estimate: &Estimate) -> Vec<Role> {
         let root = program.root_of(role.location);
         let group = merged.iter().find(|group| group.contains(&root)).cloned().unwrap_or_else(|| vec![root]);
         let wishes = || group.iter().map(|at| &program.location(*at).wishes);
-        let (members, machines) = (role.members, u32::try_from(role.machines).unwrap_or(u32::MAX));
-        let member = |member: u32| Role {
+        let member = |(member, machines): (u32, &u32)| Role {
             name: program.location(group[0]).name.clone(),
-            // Only the first members may lack a machine, if their root processes share one.
-            machines: machines.saturating_add(member) / members,
+            machines: *machines,
             cores: program.location(root).wishes.cpu_milli.map_or(0.0, |milli| f64::from(milli) / 1e3),
             machine: wishes().find_map(|it| it.machine.clone()),
             region: program.region_of(role.location, member).map(Into::into),
         };
-        (0..members).map(member).collect::<Vec<_>>()
+        (0..).zip(&role.member_machines).map(member).collect::<Vec<_>>()
     };
     estimate.roles.iter().flat_map(role).filter(|role| role.machines > 0).collect()
 }

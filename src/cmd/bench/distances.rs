@@ -4,7 +4,7 @@ use super::Args;
 use crate::ui::number::{bytes, time};
 use serde::Serialize;
 use suki_benches::load::{Latency, Load};
-use suki_benches::regions::Geography;
+use suki_benches::regions::{Geography, RAMP};
 use suki_benches::run::Run;
 use suki_cost_model::{ClientLatency, Estimate, Scene, Target};
 use suki_ir::Program;
@@ -13,8 +13,8 @@ use suki_ir::Program;
 const LIGHT_RATE_PER_S: f64 = 400.0;
 /// The number of clients that share them.
 const CONNECTIONS: u32 = 4;
-/// The shortest warm-up. Connections and an election take several round trips, and the first requests may need a retry.
-const WARM_UP_S_MIN: f64 = 3.0;
+/// The shortest warm-up. It lasts until the delays are complete, and the requests of that time are answered.
+const WARM_UP_S_MIN: f64 = RAMP.as_secs_f64() + 1.0;
 
 /// The header of [`rows`].
 pub const HEADER: [&str; 5] = ["side", "clients in", "median", "p99", "between regions"];

@@ -6,7 +6,7 @@ use crate::planning::recheck;
 use crate::problem::Problem;
 use crate::ui::Ui;
 use std::collections::BTreeSet;
-use suki_ir::{LocationId, LocationKind, Program, region_of_zone};
+use suki_ir::{LocationId, Program, region_of_zone};
 
 impl Args {
     /// Returns `program` with the regions that its open locations have in the deployed plan, because their volumes cannot move.
@@ -19,13 +19,12 @@ impl Args {
         for at in program.root_locations().filter(|at| program.location(*at).wishes.region.is_none()) {
             let name = &program.location(at).name;
             let Some(old) = deployed.location_named(name).map(|old| &deployed.location(old).wishes) else { continue };
-            if old.regions().count() <= founders(program, at) as usize
+            if old.regions().count() <= program.slots(at) as usize
                 && old.regions().all(|it| known.names.iter().any(|name| name == it))
             {
                 placed.locations[at.index()].wishes.region.clone_from(&old.region);
             }
-            if let Some(zone) = shared_zone(&placed, at).filter(|_| known.names.len() >= founders(program, at) as usize)
-            {
+            if let Some(zone) = shared_zone(&placed, at).filter(|_| known.names.len() >= program.members(at) as usize) {
                 ui.warning(
                     &format!(
                         "several members of `{name}` stay in {zone}, where their volumes are, and fail together with it"
@@ -39,8 +38,8 @@ impl Args {
 
     /// Refuses a `plan` that puts members into one zone although the flags ask for separate ones.
     pub(super) fn check_zones(&self, plan: &Program) -> Result<(), Problem> {
-        let listed = read::target(self.search.target())?.regions.map_or(0, |regions| regions.names.len());
-        let must_differ = |at: &LocationId| self.apart || listed >= founders(plan, *at) as usize;
+        let listed = read::target(self.search.target())?.regions.map_or(usize::MAX, |regions| regions.names.len());
+        let must_differ = |at: &LocationId| self.apart || listed >= plan.members(*at) as usize;
         let mut clusters = plan.root_locations().filter(|at| self.fault_domain == Domain::Zone && must_differ(at));
         let Some((at, zone)) = clusters.find_map(|at| Some((at, shared_zone(plan, at)?))) else { return Ok(()) };
         let flags = if self.apart { "--fault-domain zone --apart" } else { "--fault-domain zone" };
@@ -50,14 +49,9 @@ impl Args {
     }
 }
 
-/// Returns the number of members that a location begins with.
-fn founders(program: &Program, at: LocationId) -> u32 {
-    if let LocationKind::Cluster { members, .. } = program.location(at).kind { members } else { 1 }
-}
-
 /// Finds a zone that the pods of several members of `at` select.
 fn shared_zone(program: &Program, at: LocationId) -> Option<&str> {
     let mut seen = BTreeSet::new();
-    let mut places = (0..founders(program, at)).filter_map(|member| program.region_of(at, member));
+    let mut places = (0..program.members(at)).filter_map(|member| program.region_of(at, member));
     places.find(|place| region_of_zone(place).is_some() && !seen.insert(*place))
 }

@@ -9,17 +9,19 @@ use suki_optimizer::Survive;
 pub(super) struct Failures {
     /// The name of each group.
     pub names: Vec<String>,
-    /// By region of the target: its group. A region that has several zones is in none, if only the loss of a zone is expected.
+    /// By region of the target: its group. By default, a region that has several zones is in none.
     pub groups: Vec<Option<usize>>,
 }
 
 impl Failures {
-    pub fn of(target: &Target, survive: Survive) -> Failures {
+    pub fn of(target: &Target, survive: Option<Survive>) -> Failures {
         let mut failures = Failures { names: Vec::new(), groups: Vec::new() };
         for place in target.regions.iter().flat_map(|regions| &regions.names) {
             let name = match survive {
-                Survive::Zone => Some(place.as_str()).filter(|place| !target.has_zones_in(place)),
-                Survive::Region => Some(region_of_zone(place).unwrap_or(place)),
+                None => Some(place.as_str()).filter(|place| !target.has_zones_in(place)),
+                // Members that share a region may get one zone, so a promise must count the whole region as that zone.
+                Some(Survive::Zone) => Some(place.as_str()),
+                Some(Survive::Region) => Some(region_of_zone(place).unwrap_or(place)),
             };
             let group = name.map(|name| {
                 failures.names.iter().position(|known| known == name).unwrap_or_else(|| {
@@ -50,9 +52,9 @@ impl Failures {
 
 /// Checks that the loss of one zone or region takes only one member of each cluster, or else leaves a majority.
 pub(super) fn check(program: &Program, target: &Target, survive: Survive) -> Result<(), PlanError> {
-    let failures = Failures::of(target, survive);
+    let failures = Failures::of(target, Some(survive));
     let scene = suki_cost_model::Scene::of(program, target);
-    for location in &program.locations {
+    for location in program.locations.iter().filter(|it| it.wishes.region.is_some()) {
         let LocationKind::Cluster { members, .. } = location.kind else { continue };
         let regions = &scene.members[&location.name][..members as usize];
         for (group, place) in failures.names.iter().enumerate() {

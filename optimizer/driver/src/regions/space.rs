@@ -19,7 +19,7 @@ pub(super) struct Space<'a> {
     target: &'a Target,
     names: &'a [String],
     failures: Failures,
-    /// The open clusters, each with its number of members.
+    /// The open clusters, each with the number of members that it can grow to.
     clusters: Vec<(LocationId, usize)>,
     processes: Vec<LocationId>,
     /// The largest number of members.
@@ -29,14 +29,14 @@ pub(super) struct Space<'a> {
 }
 
 impl<'a> Space<'a> {
-    pub fn new(program: &Program, open: &[LocationId], target: &'a Target, survive: Survive) -> Self {
+    pub fn new(program: &Program, open: &[LocationId], target: &'a Target, survive: Option<Survive>) -> Self {
         let members_of = |at: &LocationId| match program.location(*at).kind {
-            LocationKind::Cluster { members, .. } => Some((*at, members as usize)),
+            LocationKind::Cluster { .. } => Some((*at, program.slots(*at) as usize)),
             _ => None,
         };
         let clusters = Vec::from_iter(open.iter().filter_map(members_of));
         let scene = Scene::of(program, target);
-        let pinned = program.root_locations().filter(|at| !open.contains(at));
+        let pinned = program.root_locations().filter(|at| program.location(*at).wishes.region.is_some());
         Space {
             target,
             names: target.regions.as_ref().map_or(&[], |regions| &regions.names),

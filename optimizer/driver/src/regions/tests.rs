@@ -1,6 +1,7 @@
 use super::*;
 use crate::Request;
 use suki_cost_model::{Paths, Scene, Target, TracedRun};
+use suki_optimizer::Survive;
 
 const VOTING: &str = include_str!("../../../../examples/voting.ir");
 
@@ -94,6 +95,33 @@ fn surviving_a_region_separates_its_zones_or_is_refused() {
     let refusal = "cannot survive the loss of a region: 2 of the 3 members of `participants` are in us-east-1";
     assert_eq!(request(&names, &[("participants", "us-east-1a, us-east-1b, eu-west-1a")]).unwrap_err(), refusal);
     assert!(request(&names[..3], &[]).unwrap_err().contains("2 of the 3 members"));
+}
+
+#[test]
+fn a_region_whose_zones_are_not_listed_counts_as_one_zone_that_is_to_be_survived() {
+    let goal = Goal { survive: Some(Survive::Zone), ..Goal::default() };
+    let request = Request::new(&program(VOTING, &[]), &options(shipped("aws-three-regions"), goal)).unwrap();
+    assert_eq!(BTreeSet::from_iter(participants(&request)).len(), 3);
+}
+
+#[test]
+fn later_members_have_zones_of_their_own_and_idle_ones_have_none() {
+    let text = r#"external clients; #[rejoin] #[slots(3)] cluster growing[2]; cluster idle[3];
+        clients.output("out", clients.input::<(MemberId<growing>, u64)>("in").demux(growing));"#;
+    let request = Request::new(&program(text, &[]), &options(places(&["a", "b", "c"]), Goal::default())).unwrap();
+    let zones = |name| {
+        BTreeSet::from_iter(request.program().member_regions(request.program().location_named(name).unwrap())).len()
+    };
+    assert_eq!(["growing", "idle"].map(zones), [3, 0]);
+}
+
+#[test]
+fn one_trace_does_not_stand_for_clients_of_two_kinds() {
+    let text = r#"process p; #[region("us-east-1")] external near; #[region("ap-northeast-1")] external far;
+        near.output("a", near.input::<u64>("x").send(p)); far.output("b", far.input::<u64>("y").send(p));"#;
+    let mut request =
+        Request::new(&program(text, &[]), &options(shipped("aws-three-regions"), Goal::default())).unwrap();
+    assert!(matches!(request.trace(&mut |_| panic!("nothing can be simulated")), Err(PlanError::Untraced(_))));
 }
 
 /// Traces a protocol in which the first member leads, and waits for the nearest of the others.

@@ -5,7 +5,7 @@ use super::space::Placement;
 use super::{Evaluated, Judge, Placing};
 use crate::{Options, PlanError};
 use serde::Serialize;
-use suki_cost_model::{Rates, Scene, Trace, TracedRun, rates};
+use suki_cost_model::{Rates, Scene, Trace, TracedRun, clients_differ, rates};
 use suki_ir::Program;
 use suki_optimizer::Survive;
 
@@ -36,6 +36,11 @@ impl Placing {
         options: &Options,
         tracer: &mut Tracer<'_>,
     ) -> Result<Trace, PlanError> {
+        if options.target.regions.is_some() && clients_differ(program) {
+            return Err(PlanError::Untraced(
+                "it has several locations of clients, which are in different regions".into(),
+            ));
+        }
         let judge = Judge::new(program, &self.open, options);
         let rates = rates(&judge.program, &judge.streams, &judge.vocabulary, &options.profile);
         let mut runs = Runs { judge: &judge, rates, tracer };
@@ -89,7 +94,7 @@ impl Runs<'_, '_> {
         let is_used = |regions: &[usize]| scene.members.values().flatten().any(|region| regions.contains(region));
         let is_all = |regions: &[usize]| scene.members.values().flatten().all(|region| regions.contains(region));
         let places = |survive| {
-            let failures = Failures::of(target, survive);
+            let failures = Failures::of(target, Some(survive));
             let all = (0..failures.names.len()).map(|group| (failures.names[group].clone(), failures.regions(group)));
             Vec::from_iter(all.filter(|(_, regions)| is_used(regions)))
         };
