@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Compares predicted and measured latencies across regions, and prints the table of that name in benches/REPORT.md.
 
-Each protocol is measured as written, in three placements, by one run of `suki-opt bench`. With the names of some protocols, it measures only
-those. The exit code is 1 if a prediction misses its tolerance.
+Each protocol is measured as written, in three placements, by one run of `suki-opt bench`. With the names of some protocols, it measures
+only those. The exit code is 1 if a prediction misses its tolerance.
 """
 
 import argparse

@@ -262,6 +262,7 @@ pub fn positive(word: &str) -> Result<f64, String> {
 
 /// Parses a price in dollars per hour or per month, and returns it per hour.
 fn price(word: &str) -> Result<f64, String> {
+    let word = word.strip_prefix('$').unwrap_or(word);
     let per_hour = match word.strip_suffix("/month") {
         Some(dollars) => positive(dollars).map(|dollars| dollars / HOURS_PER_MONTH),
         None => positive(word.strip_suffix("/h").unwrap_or(word)),

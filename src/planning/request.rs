@@ -10,12 +10,13 @@ use crate::report::why_uncountable;
 use crate::simulation::Counter;
 use crate::text::{Text, did_you_mean};
 use crate::ui::Ui;
+use crate::ui::number::per_month;
 use std::path::{Path, PathBuf};
 use suki_cost_model::{Assumption, Counts, Scene, Target, clients_differ, rates};
 use suki_driver::{CheckedPlan, Options, PlanError, Request, UnknownMeasurement};
 use suki_ir::check::Vocabulary;
 use suki_ir::{Program, Sources};
-use suki_optimizer::{Failure, Goal, Objective};
+use suki_optimizer::{ConstraintViolation, Failure, Goal, Objective};
 use suki_supervisor::StopSignal;
 
 /// The environment variable in which a Rust program passes its executable, if that can count its rates.
@@ -328,6 +329,18 @@ pub fn problem(error: PlanError, source: &Text, options: &Options) -> Problem {
     }
 }
 
+/// Names the limits of `goal` that the `closest` plan misses.
+fn missed_limits(closest: &ConstraintViolation, goal: &Goal) -> Vec<String> {
+    let price = closest.price_per_hour.filter(|price| goal.price_per_hour_max.is_some_and(|most| *price > most));
+    let missed = [
+        (closest.throughput_ratio < 1.0).then(|| "its throughput is below --min-throughput".into()),
+        (closest.latency_ratio < 1.0)
+            .then(|| "its latency, which is that of the slowest clients, is above --max-latency".into()),
+        price.map(|price| format!("its price of {} is above --max-price", per_month(Some(price)))),
+    ];
+    missed.into_iter().flatten().collect()
+}
+
 fn no_price(words: &str) -> Problem {
     let is_priced = |name: &&str| Target::shipped(name).is_some_and(|target| target.machine.price_per_hour.is_some());
     let priced = Target::names().into_iter().filter(is_priced).collect::<Vec<_>>().join(" and ");
@@ -356,10 +369,11 @@ fn not_found(failure: Failure, name: &str, options: &Options) -> Problem {
                     None => format!("raise the limit: --max-machines {needed}"),
                 })
         }
-        Failure::Unmet(_) => {
+        Failure::Unmet(closest) => {
             let placement = "; the optimizer places the members that have no `#[region]`";
             let placement = if options.target.regions.is_some() { placement } else { "" };
             Problem::failed(format!("could not plan {name}: {words}"))
+                .notes(missed_limits(&closest, &options.goal))
                 .help(format!("`suki-opt pareto` shows the available trade-offs{placement}"))
         }
         Failure::UnknownLocation(_) => Problem::could_not_run(words),

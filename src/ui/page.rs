@@ -88,6 +88,9 @@ fn line(planned: &CheckedPlan, report: &Report) -> String {
 /// Returns the sentence that opens the page: the predicted gain, the machines, and what the plan changes.
 fn opening(planned: &CheckedPlan, report: &Report) -> String {
     let figure = match planned.goal().objective {
+        Objective::Latency if planned.after().clients.len() > 1 => {
+            format!("{} on average over the clients' regions", time(Some(planned.after().mean_latency_ns())))
+        }
         Objective::Latency => format!("a median latency of {}", time(Some(planned.after().mean_latency_ns()))),
         Objective::Price if report.after.price_per_hour.is_some() => per_month(report.after.price_per_hour),
         _ => report.gain.map_or("unbounded throughput".into(), |gain| format!("{gain:.2}x the throughput")),
@@ -116,16 +119,18 @@ fn changes(planned: &CheckedPlan, report: &Report, names_max: usize) -> Vec<Stri
         let split = parts.map(|parts| if parts > 1 { "partitioning" } else { "decoupling" });
         [split, root.filter(|at| fused.contains(at)).map(|_| "fusing")]
     };
-    let mut changes = Vec::new();
-    for verb in ["partitioning", "decoupling", "fusing"] {
+    let objects = ["partitioning", "decoupling", "fusing"].map(|verb| {
         let roles = planned.before().roles.iter().filter(|role| changes_of(&role.name).contains(&Some(verb)));
-        match Vec::from_iter(roles.map(|role| format!("`{}`", role.name))) {
-            names if names.len() > names_max => {
-                changes.push(format!("{verb} {}", count(names.len(), "location", "locations")))
-            }
-            names => changes.extend((!names.is_empty()).then(|| format!("{verb} {}", names.join(" and ")))),
+        (verb, Vec::from_iter(roles.map(|role| format!("`{}`", role.name))))
+    });
+    let objects = Vec::from_iter(objects.into_iter().filter(|(_, names)| !names.is_empty()));
+    let mut changes = Vec::from_iter(objects.chunk_by(|one, other| one.1 == other.1).map(|alike| {
+        let verbs = Vec::from_iter(alike.iter().map(|(verb, _)| *verb)).join(" and ");
+        match &alike[0].1 {
+            names if names.len() > names_max => format!("{verbs} {}", count(names.len(), "location", "locations")),
+            names => format!("{verbs} {}", names.join(" and ")),
         }
-    }
+    }));
     changes.extend((planned.after().gateways() > 1).then(|| "adding gateways".into()));
     if changes.is_empty() && (planned.checked().instances > 0 || pays(report)) {
         changes.push("rewriting operators".into());

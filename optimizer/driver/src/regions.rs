@@ -12,7 +12,6 @@ pub use traced::{Outage, Tracer};
 use crate::{Options, PlanError};
 use serde::Serialize;
 use space::{Placement, Space};
-use std::cmp::Ordering;
 use std::collections::BTreeSet;
 use std::convert::Infallible;
 use suki_cost_model::{Estimate, Profile, Trace, estimate};
@@ -21,6 +20,9 @@ use suki_ir::machines::busy_locations;
 use suki_ir::{Affinity, AffinityKind, LocationId, Program, Span, Stream, infer, region_of_zone};
 use suki_optimizer::{Goal, Objective, fusions};
 use suki_rewrites::language::condition::Conditions;
+
+/// The relative difference below which prices count as equal, because the traced bytes vary with the drawn requests.
+const SAME_PRICE: f64 = 0.003;
 
 /// The region that the optimizer chose for a location that specifies none.
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -82,7 +84,7 @@ impl Placing {
             let judge = Judge::new(program, &placing.open, options);
             let guessed =
                 |all: Vec<Placement>| Ok::<_, Infallible>(all.into_iter().map(|it| judge.evaluate(it, None)).collect());
-            let Ok(found) = judge.space.search(Evaluated::compare, guessed);
+            let Ok(found) = judge.space.search(|found| judge.rank(found), guessed);
             placing.chosen = judge.chosen(&found);
             *program = judge.placed(&found[0].placement);
         }
@@ -97,13 +99,7 @@ struct Evaluated {
     estimate: Estimate,
     trace: Option<Trace>,
     /// The criteria in the order of their importance. Less is better.
-    score: Vec<i64>,
-}
-
-impl Evaluated {
-    fn compare(&self, other: &Self) -> Ordering {
-        (&self.score, &self.placement).cmp(&(&other.score, &other.placement))
-    }
+    score: [i64; 7],
 }
 
 impl AsRef<Placement> for Evaluated {
@@ -173,6 +169,16 @@ impl<'a> Judge<'a> {
         Evaluated { score: score(&program, &estimate, goal), placement, estimate, trace: profile.trace }
     }
 
+    /// Sorts placements, best first. Prices that exceed the lowest by less than [`SAME_PRICE`] count as equal to it.
+    fn rank(&self, found: &mut [Evaluated]) {
+        let lowest = found.iter().map(|it| it.score).min().filter(|_| self.options.goal.objective == Objective::Price);
+        let floor = lowest.map_or(0, |[_, price, ..]| (price as f64 * (1.0 + SAME_PRICE)) as i64);
+        found.sort_by_cached_key(|it| {
+            let [excess, objective, others @ ..] = it.score;
+            (excess, objective.max(floor), others, it.placement.clone())
+        });
+    }
+
     /// Describes the first of the placements that were `found`, each location beside the best placement that differs in it.
     fn chosen(&self, found: &[Evaluated]) -> Vec<ChosenRegion> {
         let choice = |at: LocationId, Evaluated { placement, estimate, .. }: &Evaluated| RegionChoice {
@@ -194,7 +200,7 @@ impl<'a> Judge<'a> {
 ///
 /// Among equals, it prefers fewer regions, because a managed cluster spans only one. After the price, it prefers members with one number
 /// in one place, which leaves more to fuse.
-fn score(program: &Program, found: &Estimate, goal: &Goal) -> Vec<i64> {
+fn score(program: &Program, found: &Estimate, goal: &Goal) -> [i64; 7] {
     let places =
         BTreeSet::from_iter(program.root_locations().flat_map(|at| program.member_regions(at).into_iter().enumerate()));
     let regions = BTreeSet::from_iter(places.iter().map(|(_, place)| region_of_zone(place).unwrap_or(place)));
@@ -221,7 +227,7 @@ fn score(program: &Program, found: &Estimate, goal: &Goal) -> Vec<i64> {
         price * 1e6,
         places.len() as f64,
     ];
-    criteria.map(|value| value.round() as i64).into()
+    criteria.map(|value| value.round() as i64)
 }
 
 #[cfg(test)]

@@ -60,7 +60,10 @@ pub(super) fn check(program: &Program, target: &Target, survive: Survive) -> Res
         for (group, place) in failures.names.iter().enumerate() {
             let lost = regions.iter().filter(|region| failures.groups[**region] == Some(group)).count();
             if lost > 1 && 2 * lost >= regions.len() {
-                let why = format!("{lost} of the {members} members of `{}` are in {place}", location.name);
+                let mut why = format!("{lost} of the {members} members of `{}` are in {place}", location.name);
+                if failures.names.len() < regions.len() {
+                    why += &format!(", and the target has only {}", failures.names.join(" and "));
+                }
                 return Err(PlanError::NoSurvival { survive, why });
             }
         }

@@ -62,10 +62,10 @@ impl<'a> Space<'a> {
 
     /// Evaluates all placements, or those on the way to a local optimum if there are too many. Returns the results, best first.
     ///
-    /// `evaluate` gets many placements at a time, and may leave some out.
+    /// `rank` sorts results. `evaluate` gets many placements at a time, and may leave some out.
     pub fn search<T: AsRef<Placement>, E>(
         &self,
-        compare: impl Fn(&T, &T) -> std::cmp::Ordering,
+        rank: impl Fn(&mut [T]),
         mut evaluate: impl FnMut(Vec<Placement>) -> Result<Vec<T>, E>,
     ) -> Result<Vec<T>, E> {
         let mut next = self.all().unwrap_or_else(|| self.starts());
@@ -74,7 +74,7 @@ impl<'a> Space<'a> {
         while !next.is_empty() {
             next.retain(|placement| tried.insert(placement.clone()));
             found.extend(evaluate(next)?);
-            found.sort_by(&compare);
+            rank(&mut found);
             let neighbors = found.iter().take(1).flat_map(|best| self.neighbors(best.as_ref()));
             next =
                 neighbors.filter(|it| !tried.contains(it)).take(PLACEMENTS_MAX.saturating_sub(tried.len())).collect();

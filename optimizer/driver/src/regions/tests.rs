@@ -124,6 +124,17 @@ fn one_trace_does_not_stand_for_clients_of_two_kinds() {
     assert!(matches!(request.trace(&mut |_| panic!("nothing can be simulated")), Err(PlanError::Untraced(_))));
 }
 
+#[test]
+fn a_negligible_saving_does_not_outweigh_latency() {
+    let mut target = places(&["a", "b"]);
+    let regions = target.regions.as_mut().unwrap();
+    regions.price_per_hour.extend([("a".into(), 1.0), ("b".into(), 0.9999)]);
+    let text =
+        r#"process p; #[region("a")] external clients; clients.output("out", clients.input::<u64>("in").send(p));"#;
+    let goal = Goal { objective: Objective::Price, ..Goal::default() };
+    assert_eq!(Request::new(&program(text, &[]), &options(target, goal)).unwrap().regions()[0].choice.region, "a");
+}
+
 /// Traces a protocol in which the first member leads, and waits for the nearest of the others.
 fn trace_majority(scene: &Scene) -> Result<TracedRun, String> {
     let mut members = scene.members["participants"].iter().copied().filter(|region| !scene.lost.contains(region));

@@ -44,10 +44,10 @@ impl Placing {
         let judge = Judge::new(program, &self.open, options);
         let rates = rates(&judge.program, &judge.streams, &judge.vocabulary, &options.profile);
         let mut runs = Runs { judge: &judge, rates, tracer };
-        let mut found = judge.space.search(Evaluated::compare, |all| runs.evaluate(all, false))?;
+        let mut found = judge.space.search(|found| judge.rank(found), |all| runs.evaluate(all, false))?;
         let finalists = found.drain(..FINALISTS.min(found.len())).map(|it| it.placement).collect();
         let mut finalists = runs.evaluate(finalists, true)?;
-        finalists.sort_by(Evaluated::compare);
+        judge.rank(&mut finalists);
         found.splice(..0, finalists);
         let trace = found[0].trace.clone().expect("it was evaluated with a trace");
         self.outage = runs.outages(&found[0].placement, trace.run.leader)?;
