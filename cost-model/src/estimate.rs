@@ -254,7 +254,8 @@ fn alignment(&Costs { program, streams, rates, keys, .. }: &Costs) -> Option<Ass
 /// processes.
 fn price_per_hour(program: &Program, target: &Target, roles: &Roles, gateways: u32) -> Option<f64> {
     let prices = roles.roles.iter().zip(roles.machine_counts()).map(|(role, machines)| {
-        let regions = target.regions.as_ref().map_or_default(|_| program.member_regions(role.locations[0]));
+        let largest = role.locations.iter().max_by_key(|at| program.members(**at)).filter(|_| target.regions.is_some());
+        let regions = largest.map_or_default(|at| program.member_regions(*at));
         let price = |(member, count): (usize, u32)| {
             Some(target.price_per_hour_in(regions.get(member).copied())? * f64::from(count))
         };
@@ -431,6 +432,16 @@ mod tests {
         let found = voting_with_participants_in("eu-central-1").estimate(&target, Flush::Turn).price_per_hour;
         near(found.expect("it has a price"), one.expect("it is in the file") + 3.0 * three.expect("it is in the file"));
         assert!(one < three);
+    }
+
+    #[test]
+    fn each_member_of_a_fused_role_has_the_price_of_its_region() {
+        let target = target("aws-three-regions");
+        let text = r#"#[region("us-east-1, ap-northeast-1")] cluster c[2]; fuse(p, c); clients.output("out", requests.broadcast(c).send(p));"#;
+        near(
+            Fixture::server(text).estimate(&target, Flush::Turn).price_per_hour.expect("it has a price"),
+            0.192 + 0.248,
+        );
     }
 
     #[test]

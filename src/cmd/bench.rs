@@ -168,8 +168,9 @@ impl<'a> Bench<'a> {
         let takes_rates = runs_source
             && self.file.guesses(Assumption::guesses_rate)
             && costs::shows_rates(self.file.request.program());
-        // Only a simulation sees the sizes of the elements that stay in a process.
-        let skips_simulation = takes_rates && !self.file.guesses(Assumption::guesses_size);
+        // Only a simulation sees the sizes of the elements that stay in a process, and the paths between regions.
+        let has_regions = self.file.request.options().target.regions.is_some();
+        let skips_simulation = takes_rates && !has_regions && !self.file.guesses(Assumption::guesses_size);
         if Rates::are_counted(*rates, profile.as_ref()) && !skips_simulation {
             self.file.count_rates(Profile::Dev, &self.asked)?;
         }

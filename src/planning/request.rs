@@ -77,10 +77,27 @@ impl FileRequest {
         let may_count = Rates::are_counted(search.rates, search.profile.as_ref());
         let is_asked = may_count && (by_default || search.rates.is_some());
         let has_regions = file.request.options().target.regions.is_some();
-        let traces = is_asked && (has_regions || file.request.guess().is_some()) || file.needs_trace().is_some();
+        let traces = is_asked && (has_regions || file.request.guess().is_some())
+            || file.needs_trace().is_some()
+            || file.may_gain_by_spreading();
         let counts = is_asked || may_count && traces;
         file.simulate(Runs { counts, traces }, Profile::Dev, &StopSignal::default())?;
         Ok(file)
+    }
+
+    /// Returns whether the goal depends on the latency.
+    fn asks_latency(&self) -> bool {
+        let goal = &self.request.options().goal;
+        goal.objective == Objective::Latency || goal.latency_ns_max.is_some()
+    }
+
+    /// Returns whether a trace could find a faster placement. The formula only guesses for those that spread a cluster over regions.
+    fn may_gain_by_spreading(&self) -> bool {
+        let program = self.request.program();
+        let mut placed = self.request.regions().iter().filter_map(|it| program.location_named(&it.location));
+        self.asks_latency()
+            && placed.any(|at| program.members(at) > 1)
+            && Scene::of(program, &self.request.options().target).spans_regions()
     }
 
     /// Returns whether the goal depends on the price of traffic between regions.
@@ -98,7 +115,7 @@ impl FileRequest {
         if let Some(survive) = goal.survive.filter(|_| !self.request.is_traced()) {
             return Some(format!("only a simulation shows that it survives the loss of a {survive}"));
         }
-        let asks_latency = goal.objective == Objective::Latency || goal.latency_ns_max.is_some();
+        let asks_latency = self.asks_latency();
         let figure = if asks_latency { "latency" } else { "traffic" };
         if let Some(guess) = (asks_latency || self.prices_traffic()).then(|| self.request.guess()).flatten() {
             return Some(format!("its {figure} would be a guess, because {guess}"));
