@@ -133,6 +133,15 @@ fn the_price_of_fused_paxos_has_the_traffic_that_is_measured() {
     assert!((0.85..1.15).contains(&ratio), "{found}");
 }
 
+/// Member 2 has no proposer, which is the first location of its process.
+#[test]
+fn fused_paxos_is_verified() {
+    let (plan, _) = fused_paxos("regions_verified");
+    let source = plan.with_extension("").with_extension("ir");
+    run(cached(&["verify", utf8(&source), "--plan", utf8(&plan)]).args(["--states", "2000", "--seeds", "50"]))
+        .succeeds();
+}
+
 #[test]
 fn fused_paxos_stays_available_without_any_one_process() {
     let (plan, _) = fused_paxos("regions_killed");

@@ -5,7 +5,7 @@ use super::server::Server;
 use super::{Args, bounds};
 use crate::ui::Ui;
 use serde::Serialize;
-use suki_ir::OperatorId;
+use suki_ir::{AffinityKind, OperatorId};
 use suki_meaning::{
     Arrivals, Comparison as Compared, EvalContext as World, InterpretError as Trouble, Message as Letter,
     ProcessId as Place, Transducers, Value, compare,
@@ -119,8 +119,12 @@ impl Transducers for Processes<'_> {
             let (member, part) = letter.from;
             Value::Sequence(vec![channel, number(member), number(part), letter.element.clone()])
         });
+        // The interpreter names a fused process after its first location, which may lack this member.
+        let program = &self.0.program;
+        let fused = program.groups(AffinityKind::Fuse).into_iter().find(|group| group.contains(&place.location));
+        let location = fused.into_iter().flatten().max_by_key(|at| program.slots(*at)).unwrap_or(place.location);
         let arguments = [
-            number(place.location.index() as u64),
+            number(location.index() as u64),
             number(place.member),
             number(place.part),
             Value::Sequence(beats.collect()),
