@@ -144,7 +144,7 @@ impl Declaration {
         self
     }
 
-    /// Sets the region of the machines.
+    /// Sets the regions of the machines or clients.
     pub fn region(mut self, region: &str) -> Self {
         self.wishes.region = Some(region.to_string());
         self

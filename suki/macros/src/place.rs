@@ -112,10 +112,11 @@ pub fn expand(kind: Kind, arguments: TokenStream, item: TokenStream) -> syn::Res
         }
         Kind::External => {
             let here = quote_spanned!(name.span()=> ::suki::text::here());
+            let wishes = &choices.wishes;
             let code = quote! {
                 impl ::suki::Location for #name {
                     type Kind = ::suki::IsExternal;
-                    fn declaration() -> ::suki::text::Declaration { ::suki::text::Declaration::new(#word, #here) }
+                    fn declaration() -> ::suki::text::Declaration { ::suki::text::Declaration::new(#word, #here) #wishes }
                 }
                 impl ::suki::External for #name {}
             };

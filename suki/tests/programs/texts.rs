@@ -275,6 +275,19 @@ fn every_operator_has_its_text() {
     assert!(found.is_empty() && read.to_string() == text, "{found:?}\n{text}");
 }
 
+#[suki::external(region = "us-east-1, eu-west-1")]
+struct Visitors;
+
+#[suki::flow]
+fn visited(leader: Leader, visitors: Visitors) {
+    visitors.output("replies", visitors.input::<u64>("requests").send(leader));
+}
+
+#[test]
+fn clients_keep_their_regions() {
+    has(&text(visited), &["#[region(\"us-east-1, eu-west-1\")]\nexternal visitors;"]);
+}
+
 #[suki::flow]
 fn slots(leader: Leader, clients: Clients) {
     clients.output("replies", clients.input::<(u64, char)>("requests").send(leader).in_order(|(_, (slot, _))| *slot));
