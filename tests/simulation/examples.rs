@@ -56,7 +56,7 @@ fn check_golden_plan(name: &str) {
 
 cases!(sources => check_source, plans => check_golden_plan: [
     cart, documents, echo, gossip_membership, kvs, lock_service, multipaxos, paxos, primary_backup, raft,
-    reliable_broadcast, store, token_ring, total_order, transitive_closure, two_pc, voting, word_count,
+    reliable_broadcast, store, tiers, token_ring, total_order, transitive_closure, two_pc, voting, word_count,
 ]);
 
 cases!(protocols => check_source: [

@@ -61,7 +61,7 @@ fn fused_paxos_is_linearizable() {
 // These examples only have to give the right answers.
 cases! {
     runs: cart documents echo gossip_membership lock_service multipaxos primary_backup raft reliable_broadcast store
-    token_ring total_order transitive_closure word_count
+    tiers token_ring total_order transitive_closure word_count
 }
 
 fn runs(name: &str) {

@@ -33,7 +33,7 @@ fn kept(workspace: &Path) -> BTreeMap<[String; 3], [String; 2]> {
 // The plan of `auction`, which is no example, divides a map that is the state of one `scan`.
 cases! {
     check: auction cart documents echo gossip_membership kvs lock_service multipaxos paxos primary_backup raft reliable_broadcast
-    store token_ring total_order transitive_closure two_pc voting word_count
+    store tiers token_ring total_order transitive_closure two_pc voting word_count
 }
 
 fn check(name: &str) {

@@ -32,8 +32,8 @@ mod examples {
 
     cases! {
         check: multipaxos raft barrier locks;
-        release: cart documents echo gossip_membership kvs lock_service paxos primary_backup reliable_broadcast store token_ring
-        total_order transitive_closure two_pc voting word_count single_log combiner filter_before_map join_order
+        release: cart documents echo gossip_membership kvs lock_service paxos primary_backup reliable_broadcast store tiers
+        token_ring total_order transitive_closure two_pc voting word_count single_log combiner filter_before_map join_order
         key_across_channels two_tables
     }
 
